@@ -8,10 +8,11 @@ use crate::clock::Instant;
 use crate::config::Timing;
 use crate::core::Core;
 use crate::net::wire::{Renew, Renewed};
-use crate::net::{self, Lane};
+use crate::net::{self, Lane, Line, Topic};
 use crate::status::Leader;
 use crate::types::LeaderId;
 use migration::NodeId;
+use migration::ownership::Level;
 use openraft::async_runtime::watch::WatchReceiver;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use tonic::Status;
 
 /// Runs until openraft stops.
 pub(crate) async fn run(core: Arc<Core>) {
-    let mut asker = Asker { core, echo: None, hint: None, stood: None };
+    let mut asker = Asker { core, line: None, echo: None, hint: None, stood: None };
     let mut changes = asker.core.raft.server_metrics();
     loop {
         asker.core.note_leadership();
@@ -34,6 +35,7 @@ pub(crate) async fn run(core: Arc<Core>) {
 /// A node that asks for its lease.
 struct Asker {
     core: Arc<Core>,
+    line: Option<Line>,
     /// Stamp of the last answer, and the leadership that gave it.
     echo: Option<(LeaderId, u64)>,
     /// Leader that another node named.
@@ -84,12 +86,12 @@ impl Asker {
 
     /// Waits for this node to apply what is committed, but not so long that its next renewal, on which the
     /// leader's own lease may rest, is late.
-    async fn catches_up(&self, committed: Option<u64>) -> bool {
+    async fn catches_up(&mut self, committed: Option<u64>) -> bool {
         let wait = self.core.raft.wait(Some(self.core.timing.renewal()));
         wait.applied_index_at_least(committed, "to hold a lease").await.is_ok()
     }
 
-    async fn request(&self, leader: NodeId) -> Result<Renewed, Status> {
+    async fn request(&mut self, leader: NodeId) -> Result<Renewed, Status> {
         let unknown = || Status::not_found("the leader's address is unknown");
         let address = self.core.peers.address_of(leader).ok_or_else(unknown)?;
         let mut peer = self.core.peers.to(leader, &address, Lane::Urgent)?;
@@ -97,7 +99,14 @@ impl Asker {
         let promise = self.core.log.promise().map(|vote| vote.leader_id);
         let echo = self.echo.filter(|&(by, _)| promise == Some(by)).map(|(_, stamp)| stamp);
         let since_others_ns = self.core.since_others_ns(promise);
-        let sealed = peer.seal(&Renew { promise, echo, since_others_ns })?;
+        let renew = Renew { promise, echo, since_others_ns };
+        if self.core.state.read().state.level() >= Level::SECOND {
+            let (renewed, line) =
+                Line::ask(self.line.take(), peer, Topic::Renewals, &renew).await?;
+            self.line = Some(line);
+            return Ok(renewed);
+        }
+        let sealed = peer.seal(&renew)?;
         let answer = peer.client.renew(sealed).await;
         peer.note(answer.as_ref());
         answer.and_then(net::open)

@@ -7,6 +7,7 @@
 //! Raising and clearing never wait. An alarm that comes and goes is one alarm until it has been quiet for a while. While the
 //! cluster has members that know of no alarms, only this node's own status and log tell them.
 
+use crate::clock::next_round;
 use crate::cluster::log::Log;
 use crate::metrics::Metrics;
 use migration::ownership::{
@@ -151,7 +152,7 @@ pub(crate) async fn keep(log: Log, alarms: Alarms) {
     loop {
         tokio::select! {
             () = alarms.0.news.notified() => tokio::time::sleep(GATHER).await,
-            () = tokio::time::sleep(ROUND_EVERY) => {}
+            () = next_round(ROUND_EVERY) => {}
         }
         alarms.settle(Instant::now());
         let knows = |state: &Ownership| {

@@ -13,7 +13,7 @@ mod desk;
 pub(crate) mod restored;
 mod share;
 
-use crate::clock::unix_ms;
+use crate::clock::{next_round, unix_ms};
 use crate::config::Port;
 use crate::entrance::grpc::Caller;
 use crate::entrance::tls::{Identity, Refused, Role};
@@ -226,7 +226,7 @@ impl Audit {
 /// Hands on what was told, for the life of the process: at least once, should an answer of the log get lost.
 pub(crate) async fn keep(audit: Audit, consensus: Consensus) {
     loop {
-        tokio::time::sleep(EVERY).await;
+        next_round(EVERY).await;
         let _alone = audit.0.telling.lock().await;
         audit.hand_on(&consensus, |desk| desk.take(Instant::now())).await;
     }

@@ -1,6 +1,7 @@
 //! The node's clock: durations are monotonic; wall time is for people and for time lines, and goes on while the machine is
 //! suspended.
 
+use std::sync::LazyLock;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// A clock whose wall time never jumps: the system's is read once, and the rest is counted.
@@ -41,6 +42,20 @@ impl Clock {
     pub(crate) fn unix_ms(&self) -> u64 {
         self.unix_us() / 1_000
     }
+}
+
+/// Waits for the next round of periodic work, at most for `period`.
+///
+/// Rounds whose periods are multiples of each other begin together, so that an idle node wakes once for all of them.
+pub(crate) async fn next_round(period: Duration) {
+    tokio::time::sleep_until(aligned(Instant::now(), period).into()).await;
+}
+
+/// Returns the first moment after `at` that is a whole number of periods from a moment that all of this process shares.
+pub(crate) fn aligned(at: Instant, period: Duration) -> Instant {
+    static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let past = at.saturating_duration_since(*ORIGIN).as_nanos() % period.as_nanos().max(1);
+    at + period - Duration::from_nanos(past as u64)
 }
 
 /// Returns the system's wall clock, in milliseconds since 1970.

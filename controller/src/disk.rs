@@ -17,6 +17,7 @@
 //!
 //! Two marks keep it from going to and fro: a node starts with twice the room that makes it stop.
 
+use crate::clock::next_round;
 use consensus::{RESERVE_BYTES, free_bytes};
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -60,12 +61,8 @@ impl Shortage {
 
 /// Waits until the room under `dir` runs low.
 pub(crate) async fn runs_low(dir: &Path) {
-    let mut rounds = interval(ROUND_EVERY);
-    loop {
-        rounds.tick().await;
-        if Shortage::under(dir).free < LITTLE_BYTES {
-            return;
-        }
+    while Shortage::under(dir).free >= LITTLE_BYTES {
+        next_round(ROUND_EVERY).await;
     }
 }
 

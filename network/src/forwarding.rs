@@ -237,6 +237,10 @@ impl App for Forwarding {
         self.tell_loops(cx, out);
     }
 
+    fn is_calm(&self) -> bool {
+        self.has_probed() && self.upset.is_none() && self.probes.is_calm() && self.guard.is_calm()
+    }
+
     fn export(&self) -> Vec<u8> {
         // A switch that moves on before anything happened at it.
         if let Some(inherited) = &self.inherited {

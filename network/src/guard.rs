@@ -119,6 +119,11 @@ impl Guard {
         });
     }
 
+    /// Returns whether no port is under suspicion.
+    pub(super) fn is_calm(&self) -> bool {
+        self.suspects.is_empty()
+    }
+
     /// Forgets a port that is down.
     pub(super) fn forget_port(&mut self, port: PortNo) {
         self.recent.forget_port(port);

@@ -122,8 +122,13 @@ pub trait App: Send {
     /// These were behind a port of another switch that went down, or have turned up at another place.
     fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out);
 
-    /// Some time has passed: called every 100 ms or so while this node is master.
+    /// Some time has passed: called every 100 ms or so while this node is master, and every second while it [is calm](Self::is_calm).
     fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out);
+
+    /// Returns whether the next tick can wait for a second, unless something happens.
+    fn is_calm(&self) -> bool {
+        false
+    }
 
     /// Returns what the switch's next owner should know.
     fn export(&self) -> Vec<u8>;

@@ -112,6 +112,11 @@ impl Neighbours {
         news
     }
 
+    /// Returns whether there may be links that the cluster does not know.
+    pub(super) fn has_news(&self) -> bool {
+        self.has_news
+    }
+
     /// Returns whether the cluster may be about to learn that `port` has a link, so that nothing must be flooded by it.
     pub(super) fn is_pending(&self, port: PortNo, now: Duration) -> bool {
         let is_pending = |heard: &Heard| match (heard.reach, heard.ready) {

@@ -77,6 +77,13 @@ impl Probes {
         }
     }
 
+    /// Returns whether no port is held down, and nothing waits to be proven or told.
+    pub(super) fn is_calm(&self) -> bool {
+        self.unproven.is_empty()
+            && !self.neighbours.has_news()
+            && self.announced.values().all(|(_, ready)| *ready)
+    }
+
     /// Sends frames out of every port at the next opportunity.
     pub(super) fn announce_anew(&mut self) {
         self.announced.clear();

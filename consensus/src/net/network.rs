@@ -1,6 +1,7 @@
 //! openraft's requests to the other nodes.
 
 use super::lend::lend;
+use super::line::{Line, Topic};
 use super::peers::{self, Lane, Peer, Peers};
 use super::wire::{self, SnapshotHead};
 use crate::proto::Payload;
@@ -18,6 +19,7 @@ use openraft::raft::{
 use openraft::{BasicNode, OptionalSend};
 use serde::de::DeserializeOwned;
 use std::future::Future;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Response, Status};
@@ -39,7 +41,14 @@ impl Network {
 
     fn client(&self, target: u64, node: &BasicNode, lane: Lane) -> Client {
         let (peers, address) = (self.peers.clone(), node.addr.clone());
-        Client { from: self.node, target: NodeId(target), address, lane, peers }
+        Client {
+            from: self.node,
+            target: NodeId(target),
+            address,
+            lane,
+            peers,
+            line: Mutex::default(),
+        }
     }
 }
 
@@ -67,6 +76,8 @@ pub(crate) struct Client {
     address: String,
     lane: Lane,
     peers: Peers,
+    /// For heartbeats. It is never locked: openraft wants a client that threads can share, and a stream is none.
+    line: Mutex<Option<Line>>,
 }
 
 impl Client {
@@ -74,6 +85,28 @@ impl Client {
         let moved = self.peers.address_of(self.target);
         let address = moved.as_deref().unwrap_or(&self.address);
         self.peers.to(self.target, address, lane).map_err(|status| rpc_error(&status))
+    }
+
+    /// Sends heartbeats one after the other, until one is refused.
+    async fn beat(
+        &mut self,
+        mut requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
+    ) -> Result<Appended<'static>, RPCError<TypeConfig>> {
+        let mut answers = Vec::new();
+        while let Some(request) = requests.next().await {
+            let peer = self.peer(self.lane)?;
+            let kept = self.line.get_mut().unwrap_or_else(PoisonError::into_inner);
+            let answered = Line::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
+            let (answer, line): (StreamAppendResult<TypeConfig>, _) =
+                answered.map_err(|status| rpc_error(&status))?;
+            // The other node ends the stream after a refusal.
+            *kept = answer.is_ok().then_some(line);
+            answers.push(Ok(answer));
+            if kept.is_none() {
+                break;
+            }
+        }
+        Ok(Box::pin(tokio_stream::iter(answers)))
     }
 
     /// Waits for a reply of `peer` no longer than `limit`.
@@ -127,6 +160,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
+            if self.lane == Lane::Urgent {
+                return Ok(self.beat(requests).await? as Appended<'s>);
+            }
             // Where openraft backs off, it does so in here: to connect before would be to try again at once.
             let Some(first) = requests.next().await else {
                 return Ok(Box::pin(tokio_stream::empty()) as Appended<'s>);

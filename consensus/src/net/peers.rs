@@ -168,6 +168,11 @@ impl Peers {
 }
 
 impl Peer {
+    /// Returns whether `other` is the same node at the same address.
+    pub(crate) fn is_at(&self, other: &Self) -> bool {
+        (self.node, &self.address) == (other.node, &other.address)
+    }
+
     pub(crate) fn envelope(&self, payload: Vec<u8>) -> Envelope {
         let Inner { identity, reached, run, leased, .. } = &*self.peers.0;
         Envelope {

@@ -49,6 +49,14 @@ impl Service {
         wire::decode(&envelope.payload)
     }
 
+    /// Answers a request for a lease.
+    fn renewed(&self, connection: &Extensions, envelope: &Envelope) -> Result<Payload, Status> {
+        self.check(connection, envelope)?;
+        let ask: Renew = wire::decode(&envelope.payload)?;
+        let &Envelope { from, run, leased, .. } = envelope;
+        wire::payload(&self.core.renew(Claimant { node: NodeId(from), run, leased }, ask))
+    }
+
     /// Opens what only the node may send that is, or wants to be, the leader.
     fn open_led<T: DeserializeOwned + Led>(
         &self,
@@ -135,6 +143,7 @@ impl Service {
 #[tonic::async_trait]
 impl Consensus for Service {
     type ReplicateStream = Answers;
+    type RenewEachStream = Answers;
 
     async fn replicate(
         &self,
@@ -203,10 +212,16 @@ impl Consensus for Service {
     }
 
     async fn renew(&self, request: Request<Envelope>) -> Answer {
-        let &Envelope { from, run, leased, .. } = request.get_ref();
-        let ask: Renew = self.open(&request)?;
-        let claimant = Claimant { node: NodeId(from), run, leased };
-        Ok(Response::new(wire::payload(&self.core.renew(claimant, ask))?))
+        self.renewed(request.extensions(), request.get_ref()).map(Response::new)
+    }
+
+    async fn renew_each(
+        &self,
+        request: Request<Streaming<Envelope>>,
+    ) -> Result<Response<Answers>, Status> {
+        let (service, connection) = (self.clone(), request.extensions().clone());
+        let answers = request.into_inner().map(move |asked| service.renewed(&connection, &asked?));
+        Ok(Response::new(Box::pin(answers)))
     }
 
     async fn forward(&self, request: Request<Envelope>) -> Answer {

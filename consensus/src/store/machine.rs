@@ -170,7 +170,8 @@ impl RaftStateMachine<TypeConfig> for Replica {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, state: Vec<u8>) -> io::Result<()> {
         let (file, saved) = (self.file.clone(), meta.clone());
         let malformed = |flaw: Flaw| io::Error::new(io::ErrorKind::InvalidData, flaw.to_string());
-        let replacement = read(&state).map_err(malformed)?;
+        let (replacement, state) =
+            blocking(move || Ok((read(&state).map_err(malformed)?, state))).await?;
         let level = replacement.level();
         self.reach(level).await?;
         blocking(move || file.save(level, &saved, &state)).await?;

@@ -53,7 +53,9 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
     let mut doors = threads("baton-doors");
     doors.on_thread_start(step_back).event_interval(STEPS_BETWEEN_LOOKS);
     let doors = start(doors)?;
-    let threads = Threads { sessions, doors: doors.handle().clone() };
+    let log =
+        live(LOG, Builder::new_current_thread()).map_err(|error| failed(error.to_string()))?;
+    let threads = Threads { log, sessions, doors: doors.handle().clone() };
     match runtime.block_on(crate::node::run(config.clone(), source, join, &threads)) {
         Ok(()) => Ok(()),
         Err(RunError::Certificates(error)) => {
@@ -98,12 +100,18 @@ fn welcome(config: &Config) {
 /// less time.
 fn threads_for_sessions() -> io::Result<Handle> {
     let is_alone = available_parallelism().is_ok_and(|processors| processors.get() == 1);
-    let mut builder =
-        if is_alone { Builder::new_current_thread() } else { Builder::new_multi_thread() };
-    let runtime = builder.thread_name(SESSIONS).enable_all().build()?;
+    live(
+        SESSIONS,
+        if is_alone { Builder::new_current_thread() } else { Builder::new_multi_thread() },
+    )
+}
+
+/// Starts a runtime that lives until the process ends.
+fn live(name: &str, mut builder: Builder) -> io::Result<Handle> {
+    let runtime = builder.thread_name(name).enable_all().build()?;
     let handle = runtime.handle().clone();
     let live = move || runtime.block_on(pending::<()>());
-    thread::Builder::new().name(SESSIONS.to_owned()).spawn(live)?;
+    thread::Builder::new().name(name.to_owned()).spawn(live)?;
     Ok(handle)
 }
 
@@ -123,6 +131,7 @@ fn step_back() {
     let _ = rustix::process::nice(NICE);
 }
 
+const LOG: &str = "baton-log";
 const SESSIONS: &str = "baton-switches";
 /// Number of tasks that a door's thread polls before it checks the sockets again. A step of a handshake takes up to a
 /// millisecond, so with tokio's default of 61 the kernel's queue of new connections would overflow.

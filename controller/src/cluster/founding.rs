@@ -13,6 +13,7 @@
 //! A node with data looks around, too, before it serves, while its configuration names first members that its log does not have
 //! ([`look_around`]): those may have founded a cluster of their own while it was away.
 
+use crate::clock::next_round;
 use crate::cluster::joining;
 use crate::cluster::member::Member;
 use crate::proto::peer::{Belonging, StandingReply};
@@ -105,7 +106,7 @@ fn tell_strangers(node: &Member, answers: &Answers) {
 /// Goes on looking, since the others may have been out of reach; returns only if there is another cluster, and says so.
 pub(crate) async fn keep_looking(node: &Member) -> String {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_round(LOOK_EVERY).await;
         let members = node.log.consensus.status().members;
         let answers = ask(node, |id| !members.contains_key(&id)).await;
         if let Some(Other::Formed(address)) = other_cluster(node, &answers) {

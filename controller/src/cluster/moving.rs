@@ -14,6 +14,7 @@
 //! data tell: the mark of its cluster, and its last run. And a member that the leader reaches where the log has it stays there:
 //! whoever asks from elsewhere is a copy of it, and ends.
 
+use crate::clock::next_round;
 use crate::cluster::joining::{self, Proof};
 use crate::cluster::member::Member;
 use crate::entrance::security::Security;
@@ -30,7 +31,7 @@ use tonic::{Code, Status};
 pub(crate) async fn keep(node: Member) -> String {
     let mut refused_since = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_round(LOOK_EVERY).await;
         let Some(here) = node.log.consensus.status().moved_to else {
             if refused_since.take().is_some() {
                 node.log.consensus.wait_for(None);

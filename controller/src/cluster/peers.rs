@@ -102,9 +102,10 @@ impl Peers {
         self.releases.clone()
     }
 
-    /// Returns the service that other nodes stream to.
+    /// Returns the service that other nodes stream to. It makes long answers in the runtime that this is called in.
     pub(crate) fn service(self: &Arc<Self>) -> PeerServer<Inbound> {
-        PeerServer::new(Inbound(Arc::clone(self))).max_decoding_message_size(MAX_MESSAGE)
+        PeerServer::new(Inbound(Arc::clone(self), Handle::current()))
+            .max_decoding_message_size(MAX_MESSAGE)
     }
 
     /// Sends `message` to node `to`, after all that was sent to it before.
@@ -343,7 +344,18 @@ fn node_of<T>(request: &Request<T>) -> Option<NodeId> {
 }
 
 /// The receiving side.
-pub(crate) struct Inbound(Arc<Peers>);
+pub(crate) struct Inbound(Arc<Peers>, Handle);
+
+impl Inbound {
+    /// Makes an answer that may be long on another thread than the log's.
+    async fn aside<T: Send + 'static, F: Future<Output = Result<T, Status>> + Send + 'static>(
+        &self,
+        answer: impl FnOnce(Arc<Registry>) -> F,
+    ) -> Result<Response<T>, Status> {
+        let answer = self.1.spawn(answer(Arc::clone(&self.0.registry))).await;
+        answer.map_err(|error| Status::internal(error.to_string()))?.map(Response::new)
+    }
+}
 
 #[tonic::async_trait]
 impl Peer for Inbound {
@@ -436,7 +448,8 @@ impl Peer for Inbound {
         &self,
         request: Request<SessionRequest>,
     ) -> Result<Response<DeclaredStates>, Status> {
-        own_states(&self.0.registry, dpid_of(&request.get_ref().dpid)?).await.map(Response::new)
+        let dpid = dpid_of(&request.get_ref().dpid)?;
+        self.aside(|registry| async move { own_states(&registry, dpid).await }).await
     }
 
     async fn ask_switch(
@@ -445,7 +458,8 @@ impl Peer for Inbound {
     ) -> Result<Response<SwitchAnswer>, Status> {
         let SwitchQuestion { dpid, question } = request.into_inner();
         let dpid = dpid_of(&dpid)?;
-        registry::answer(&self.0.registry, dpid, question).await.map(Response::new)
+        self.aside(|registry| async move { registry::answer(&registry, dpid, question).await })
+            .await
     }
 
     async fn remove_flows(&self, request: Request<FlowRemoval>) -> Result<Response<Ack>, Status> {
@@ -455,7 +469,8 @@ impl Peer for Inbound {
     }
 
     async fn show_loads(&self, _: Request<LoadsRequest>) -> Result<Response<Loads>, Status> {
-        Ok(Response::new(own_loads(self.0.me, &self.0.registry)))
+        let me = self.0.me;
+        self.aside(|registry| async move { Ok(own_loads(me, &registry)) }).await
     }
 
     async fn standing(

@@ -11,6 +11,7 @@
 //! A node says it whenever it opens a stream, and its word holds as long as the stream does: whoever returns to an older program
 //! opens a new one. The leader raises the level only with a living word of every member, so that a member that is down holds it back.
 
+use crate::clock::next_round;
 use crate::cluster::log::Log;
 use crate::proto::peer;
 use migration::NodeId;
@@ -113,7 +114,7 @@ pub(crate) async fn keep(log: Log, releases: Releases) {
     loop {
         tokio::select! {
             () = releases.0.news.notified() => {}
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = next_round(LOOK_EVERY) => {}
         }
         let status = log.consensus.status();
         if !status.leader.is_me {

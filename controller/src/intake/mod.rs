@@ -21,6 +21,7 @@ mod share;
 pub(crate) use glance::Glance;
 pub(crate) use queue::{LOOK_EVERY, QUANTUM, Queue};
 
+use crate::clock::next_round;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use consensus::Consensus;
@@ -35,7 +36,7 @@ use tokio::time::{Instant, sleep};
 /// Time between looks at what switches ask.
 const ROUND: Duration = Duration::from_millis(50);
 /// Time between looks at the processors while they have little to do.
-const REST: Duration = Duration::from_millis(200);
+const REST: Duration = Duration::from_millis(250);
 /// Share of the time of the threads of sessions below which nobody can be in another's way.
 const LITTLE: f64 = 0.05;
 
@@ -53,21 +54,24 @@ pub(crate) async fn keep(keeper: Keeper, sessions: Handle) {
     let mut regulator = Regulator::new(*tenant_rate);
     let metrics = sessions.metrics();
     let (mut last, mut last_busy) = (Instant::now(), busy_time(&metrics));
-    let (mut pause, mut limited) = (ROUND, 0);
+    let (mut is_resting, mut limited) = (false, 0);
     loop {
-        sleep(pause).await;
+        if is_resting {
+            next_round(REST).await
+        } else {
+            sleep(ROUND).await
+        }
         let now = Instant::now();
         let (elapsed, busy) = (now - last, busy_time(&metrics));
         let threads = metrics.num_workers().max(1) as f64;
         let share = (busy - last_busy).as_secs_f64() / elapsed.as_secs_f64().max(1e-3) / threads;
         (last, last_busy) = (now, busy);
         // Tenants have rates, whatever there is to do.
-        if share < LITTLE && tenant_rate.is_none() && limited == 0 {
+        is_resting = share < LITTLE && tenant_rate.is_none() && limited == 0;
+        if is_resting {
             regulator = Regulator::new(None);
-            pause = REST;
             continue;
         }
-        pause = ROUND;
         let ceilings = regulator.handle(elapsed, share, sightings(&keeper));
         limited = registry.set_ceilings(&ceilings);
         told.switches_limited(limited);

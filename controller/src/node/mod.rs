@@ -58,9 +58,12 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-/// Threads apart from those that keep the cluster together.
+/// Threads apart from those that answer people and do periodic work.
 #[derive(Clone, Debug)]
 pub struct Threads {
+    /// One thread for the log and for messages between nodes. Each message passes several tasks, which on several threads would
+    /// wake each other. Nothing that takes long may run here: heartbeats and leases would wait for it.
+    pub log: Handle,
     /// For sessions with switches: however much switches send, consensus has its share of the processors, and no flood
     /// costs a node its lease.
     pub sessions: Handle,
@@ -147,13 +150,16 @@ pub async fn run(
         vouch: grpc::vouch(metrics.clone(), audit.clone()),
         ..consensus_config(&config)
     };
-    let (consensus, raft) = Consensus::start(raft_config, observer)
+    let starting = threads.log.spawn(Consensus::start(raft_config, observer));
+    let (consensus, raft) = starting
         .await
+        .map_err(|error| RunError::Fatal(error.to_string()))?
         .map_err(|error| not_started(&config, error))?;
     if join.is_some() {
         consensus.hold_back();
     }
     let id = config.node;
+    let on_the_log = threads.log.enter();
     let log = Log::new(id, consensus.clone(), feed.clone(), clock, metrics.clone());
     let peers = Peers::new(
         id,
@@ -164,6 +170,7 @@ pub async fn run(
         security.clone(),
         Arc::clone(&discovery),
     );
+    drop(on_the_log);
     let (handover, releases) = (peers.service(), peers.releases());
     let member = Member {
         log: log.clone(),
@@ -200,7 +207,7 @@ pub async fn run(
         .add_service(raft)
         .add_service(handover)
         .serve_with_incoming(others);
-    servers.spawn(named("the peer server", peer_server));
+    servers.spawn_on(named("the peer server", peer_server), &threads.log);
     let stopped = async move { drop(stopping.clone().changed().await) };
     let admin_server = api::serve(admin_listener, operators.clone(), stopped);
     servers.spawn(named("the admin server", admin_server));
@@ -217,9 +224,10 @@ pub async fn run(
     }));
     tokio::spawn(links::keep(log.clone(), Arc::clone(&links)));
     tokio::spawn(hosts::keep(Arc::clone(&registry), Arc::clone(&peers), clock));
+    tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
     let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
     let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
-    tokio::spawn(failures::keep(leader));
+    threads.log.spawn(failures::keep(leader));
     tokio::spawn(drain::keep(log.clone()));
     tokio::spawn(load::keep(Arc::clone(&load)));
     let keeper = Keeper {

@@ -22,7 +22,7 @@ use migration::ownership::{Identity, Sighting};
 use migration::seat::{Face, Guarantees, HandOver};
 use network::declared::Status;
 use openflow::{Dpid, GenerationId, Port, Role, Version};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -32,6 +32,8 @@ use tokio::sync::{Notify, oneshot};
 #[derive(Debug, Default)]
 pub struct Registry {
     sessions: Mutex<BTreeMap<Dpid, Session>>,
+    /// Switches whose sessions have come or gone, or show something that the log should know.
+    touched: Mutex<BTreeSet<Dpid>>,
     changed: Notify,
     /// What every session is to hear of.
     pub(crate) unplugged: Unplugged,
@@ -148,9 +150,14 @@ impl Registry {
         ceilings.iter().filter(|(_, ceiling)| *ceiling != Ceiling::NONE).count()
     }
 
-    /// Returns what is seen of every session's switch.
-    pub(crate) fn present(&self) -> BTreeMap<Dpid, Sighting> {
-        self.lock().iter().map(|(&dpid, session)| (dpid, session.card.sighting(dpid))).collect()
+    /// Returns the switches that this node has sessions with.
+    pub(crate) fn switches(&self) -> Vec<Dpid> {
+        self.lock().keys().copied().collect()
+    }
+
+    /// Returns what is seen of a switch, if this node has a session with it.
+    pub(crate) fn sighting(&self, dpid: Dpid) -> Option<Sighting> {
+        self.lock().get(&dpid).map(|session| session.card.sighting(dpid))
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
@@ -162,7 +169,7 @@ impl Registry {
         }
         sessions.insert(dpid, Session { mailbox: Arc::clone(&mailbox), card });
         drop(sessions);
-        self.changed.notify_one();
+        self.touch(dpid);
         Some(Registration { registry: Arc::clone(self), dpid, mailbox })
     }
 
@@ -193,8 +200,14 @@ impl Registry {
     }
 
     /// Says that a session's card shows something that the log should know.
-    pub(crate) fn touch(&self) {
+    pub(crate) fn touch(&self, dpid: Dpid) {
+        self.touched.lock().unwrap_or_else(PoisonError::into_inner).insert(dpid);
         self.changed.notify_one();
+    }
+
+    /// Returns the switches that were touched since the last call.
+    pub(crate) fn take_touched(&self) -> BTreeSet<Dpid> {
+        std::mem::take(&mut self.touched.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Dpid, Session>> {
@@ -205,7 +218,7 @@ impl Registry {
 impl Drop for Registration {
     fn drop(&mut self) {
         self.registry.lock().remove(&self.dpid);
-        self.registry.changed.notify_one();
+        self.registry.touch(self.dpid);
     }
 }
 

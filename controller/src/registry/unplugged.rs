@@ -4,6 +4,7 @@ use network::Station;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Notify;
 
 /// The last [`MAX_KEPT`] ports that went down with hosts behind them.
 ///
@@ -13,6 +14,7 @@ pub(crate) struct Unplugged {
     /// How many there were so far.
     told: AtomicU64,
     last: Mutex<VecDeque<Arc<[Station]>>>,
+    news: Notify,
 }
 
 /// Ports whose hosts are remembered until every session has looked; more within 100 ms are left to the age of addresses.
@@ -27,6 +29,12 @@ impl Unplugged {
         }
         last.push_back(stations.into());
         self.told.fetch_add(1, Ordering::Release);
+        self.news.notify_one();
+    }
+
+    /// Waits until something was told since the last wait.
+    pub(crate) async fn changed(&self) {
+        self.news.notified().await;
     }
 
     /// Returns how many ports were told of so far.

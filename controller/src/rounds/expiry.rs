@@ -1,7 +1,7 @@
 //! Certificates that end soon: an alarm for each, until it is replaced.
 
 use crate::alarms::Alarms;
-use crate::clock::{moment, unix_ms};
+use crate::clock::{moment, next_round, unix_ms};
 use crate::entrance::certificate::Facts;
 use crate::entrance::pki::{Authority, Subject};
 use crate::entrance::security::Security;
@@ -23,7 +23,7 @@ pub(crate) async fn keep(security: Security, alarms: Alarms) {
             alarms.raise(about, AlarmKind::CertificateEnds, text);
         }
         told = ending.into_keys().collect();
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_round(LOOK_EVERY).await;
     }
 }
 

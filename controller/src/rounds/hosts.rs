@@ -21,6 +21,8 @@ struct Batch {
 const MAX_BATCH: usize = 1_024;
 /// Time between looks for hosts that nobody tells of any more.
 const EXPIRE_EVERY: Duration = Duration::from_secs(60);
+/// Least time between two calls to all sessions, however often hosts move.
+const WAKE_EVERY: Duration = Duration::from_millis(100);
 
 /// Keeps the directory until the node stops.
 pub(crate) async fn keep(registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock) {
@@ -41,6 +43,15 @@ pub(crate) async fn keep(registry: Arc<Registry>, peers: Arc<Peers>, clock: Cloc
             registry.unplugged.tell(&batch.displaced);
         }
         peers.tell_hosts(batch.told);
+    }
+}
+
+/// Wakes resting sessions when hosts were unplugged, so that they forget them.
+pub(crate) async fn wake_sessions(registry: Arc<Registry>) {
+    loop {
+        registry.unplugged.changed().await;
+        registry.nudge_all();
+        tokio::time::sleep(WAKE_EVERY).await;
     }
 }
 

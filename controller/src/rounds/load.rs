@@ -1,9 +1,10 @@
 //! How busy this node is with packet-ins: what candidates of a migration report.
 
+use crate::clock::next_round;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::time::{Instant, interval};
+use tokio::time::Instant;
 
 /// Time that is spent on packet-ins, over all sessions.
 #[derive(Debug, Default)]
@@ -36,10 +37,10 @@ impl Load {
 
 /// Takes the load, for the life of the process.
 pub(crate) async fn keep(load: Arc<Load>) {
-    let mut rounds = interval(WINDOW);
     let mut last = Instant::now();
     loop {
-        let now = rounds.tick().await;
+        next_round(WINDOW).await;
+        let now = Instant::now();
         load.sample(now - last);
         last = now;
     }

@@ -3,13 +3,16 @@
 //!
 //! Nothing is proposed that this node could not see in its own log afterwards: it would propose it for ever.
 
+use crate::clock::next_round;
+use crate::cluster::feed::Feed;
 use crate::cluster::joining;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::peers::Peers;
 use crate::registry::{Letter, Registry};
+use consensus::News;
 use migration::NodeId;
-use migration::ownership::{Addresses, Done, Op, Ownership, Refusal, Reply, Sighting};
+use migration::ownership::{Addresses, Done, Op, Refusal, Reply, Sighting};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,13 +46,13 @@ pub(crate) struct Reporter {
 pub(crate) async fn keep(reporter: Reporter) -> String {
     let Reporter { member, registry, peers, .. } = &reporter;
     let log = &member.log;
-    let mut absent_since = BTreeMap::new();
+    let mut doubts = Doubts { feed: log.feed.clone(), since: BTreeMap::new() };
     let mut registration = Registration::default();
     let mut alone_since = None;
     loop {
         peers.warm(log.consensus.status().members.into_keys());
         match register_if_needed(&reporter, &mut registration).await {
-            Presence::Known => announce(&reporter, &mut absent_since).await,
+            Presence::Known => announce(&reporter, &mut doubts).await,
             Presence::Unknown => {}
             Presence::Unwanted(why) => return why,
         }
@@ -64,7 +67,7 @@ pub(crate) async fn keep(reporter: Reporter) -> String {
         }
         tokio::select! {
             () = registry.changed() => tokio::time::sleep(GATHER).await,
-            () = tokio::time::sleep(ROUND_EVERY) => {}
+            () = next_round(ROUND_EVERY) => {}
         }
     }
 }
@@ -169,21 +172,13 @@ fn double(node: NodeId) -> String {
     )
 }
 
-async fn announce(reporter: &Reporter, absent_since: &mut BTreeMap<Dpid, Instant>) {
+async fn announce(reporter: &Reporter, doubts: &mut Doubts) {
     let Reporter { member: Member { log, .. }, registry, .. } = reporter;
     if !log.lease.is_valid() {
         return;
     }
-    let present = registry.present();
-    let (up, gone) = log.consensus.read(|state| compare(log, state, &present));
-    let now = Instant::now();
-    absent_since.retain(|dpid, _| gone.contains(dpid));
-    let grace = reporter.grace;
-    let down: Vec<Dpid> = gone
-        .into_iter()
-        .filter(|&dpid| now - *absent_since.entry(dpid).or_insert(now) >= grace)
-        .take(MAX_BATCH)
-        .collect();
+    doubts.gather(log, registry);
+    let (up, down) = doubts.compare(log, registry, reporter.grace);
     if up.is_empty() && down.is_empty() {
         return;
     }
@@ -202,17 +197,62 @@ async fn announce(reporter: &Reporter, absent_since: &mut BTreeMap<Dpid, Instant
     }
 }
 
-/// Returns sessions that the log should learn of, and sessions that it should forget.
-fn compare(
-    log: &Log,
-    state: &Ownership,
-    present: &BTreeMap<Dpid, Sighting>,
-) -> (Vec<Sighting>, Vec<Dpid>) {
-    let news = present.values().filter(|seen| !state.knows(log.id, seen));
-    let up = news.take(MAX_BATCH).cloned().collect();
-    let connected = state.switches().iter().filter(|(_, s)| s.connected.contains_key(&log.id));
-    let gone = connected.map(|(&dpid, _)| dpid).filter(|dpid| !present.contains_key(dpid));
-    (up, gone.collect())
+/// Switches of which the log may not say what this node sees. No others are compared.
+struct Doubts {
+    feed: Feed,
+    /// With the time at which a session that the log knows was first missed.
+    since: BTreeMap<Dpid, Option<Instant>>,
+}
+
+impl Doubts {
+    /// Adds the switches that have changed, here or in the log.
+    fn gather(&mut self, log: &Log, registry: &Registry) {
+        let mut changed = registry.take_touched();
+        match self.feed.take() {
+            Some(News::Applied(changes)) => changed.extend(changes.switches),
+            Some(News::Anything) => {
+                changed.extend(registry.switches());
+                log.consensus.read(|state| changed.extend(state.switches().keys()));
+            }
+            None => {}
+        }
+        for dpid in changed {
+            self.since.entry(dpid).or_default();
+        }
+    }
+
+    /// Returns sessions that the log should learn of, and sessions that it should forget. They stay in doubt until it has.
+    fn compare(
+        &mut self,
+        log: &Log,
+        registry: &Registry,
+        grace: Duration,
+    ) -> (Vec<Sighting>, Vec<Dpid>) {
+        let (mut up, mut down, now) = (Vec::new(), Vec::new(), Instant::now());
+        self.since.retain(|&dpid, absent_since| {
+            let seen = registry.sighting(dpid);
+            let differs = log.consensus.read(|state| match &seen {
+                Some(seen) => !state.knows(log.id, seen),
+                None => {
+                    state.switches().get(&dpid).is_some_and(|it| it.connected.contains_key(&log.id))
+                }
+            });
+            match seen {
+                Some(seen) if differs => {
+                    *absent_since = None;
+                    up.push(seen);
+                }
+                None if differs && now - *absent_since.get_or_insert(now) >= grace => {
+                    down.push(dpid)
+                }
+                Some(_) | None => {}
+            }
+            differs
+        });
+        up.truncate(MAX_BATCH);
+        down.truncate(MAX_BATCH);
+        (up, down)
+    }
 }
 
 #[cfg(test)]

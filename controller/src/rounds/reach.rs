@@ -4,6 +4,7 @@
 //! leader speaks to it.
 
 use crate::alarms::Alarms;
+use crate::clock::next_round;
 use crate::cluster::log::Log;
 use consensus::Status;
 use migration::NodeId;
@@ -15,7 +16,7 @@ use std::time::Duration;
 pub(crate) async fn keep(log: Log, alarms: Alarms) {
     let mut raised = BTreeMap::new();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_round(LOOK_EVERY).await;
         let mut silent = unreached(&log.consensus.status());
         // Who has stopped in order is missed by nobody.
         log.consensus.read(|state| {

@@ -190,7 +190,7 @@ impl Outside for Desk<'_> {
         }
         // The log keeps these two.
         if (before.generation, before.probed) != (face.generation, face.probed) {
-            self.io.node.registry.touch();
+            self.io.node.registry.touch(self.post.dpid);
         }
     }
 

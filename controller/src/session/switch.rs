@@ -53,6 +53,7 @@ impl Switch {
         io.tally.received(&io.node.metrics, frame.message.type_name());
         if let Message::PortStatus(status) = &frame.message {
             self.post.card.note_port(&status.port);
+            io.node.registry.touch(self.post.dpid);
         }
         if self.questions.hear(frame) {
             return;

@@ -1,5 +1,6 @@
 //! Named timers of one session.
 
+use crate::clock::aligned;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -19,9 +20,15 @@ pub(crate) enum Timer {
 #[derive(Debug, Default)]
 pub(crate) struct Timers(BTreeMap<Timer, Instant>);
 
+/// Timers of this length or more may be late by [`SLACK`], so that a thread wakes once for those of many sessions.
+const UNHURRIED: Duration = Duration::from_secs(1);
+const SLACK: Duration = Duration::from_millis(100);
+
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
-        self.0.insert(timer, Instant::now() + after);
+        let due = Instant::now() + after;
+        let due = if after < UNHURRIED { due } else { aligned(due.into_std(), SLACK).into() };
+        self.0.insert(timer, due);
     }
 
     pub(crate) fn clear(&mut self, timer: Timer) {

@@ -91,6 +91,11 @@ impl Meter {
         self.set.is_some()
     }
 
+    /// Returns whether no time is being counted: there is no meter, and nothing was shed of late.
+    pub(super) fn is_calm(&self) -> bool {
+        !self.is_set() && self.over_for.is_zero()
+    }
+
     /// Looks after `elapsed` at how many packet-ins were shed so far, and how many a second there may be; returns what is to
     /// be done.
     pub(super) fn look(

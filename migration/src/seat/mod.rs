@@ -34,6 +34,7 @@ mod outside;
 mod packets;
 mod party;
 mod refused;
+mod rest;
 mod roles;
 mod upkeep;
 mod view;
@@ -113,6 +114,8 @@ pub struct Seat<A> {
     keys: Arc<Keyring>,
     /// Packet-ins that came in this session.
     packet_ins: u64,
+    /// Whether the next tick is a late one.
+    rests: bool,
     /// What the log said of the switch, when last looked at.
     log: LogView,
     /// When this node learnt that the switch is its own, until the switch agrees.
@@ -149,8 +152,6 @@ enum Held {
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// Time between the application's regular rounds.
 const TICK_EVERY: Duration = Duration::from_millis(100);
-/// The same while another node answers for the switch.
-const REST: Duration = Duration::from_secs(1);
 
 impl<A: App> Seat<A> {
     /// Takes the seat at a switch that has just greeted this node.
@@ -187,6 +188,7 @@ impl<A: App> Seat<A> {
             directory: None,
             keys: out.keys(),
             packet_ins: 0,
+            rests: false,
             log: LogView::default(),
             claimed_at: None,
             exit: Exit::new(info.version, settings.table),
@@ -275,6 +277,7 @@ impl<A: App> Seat<A> {
         }
         self.hear_waiting(out);
         self.show_probed(out);
+        self.wake(out);
     }
 
     /// Brings the switch's view of this node in line with who owns it.
@@ -315,7 +318,10 @@ impl<A: App> Seat<A> {
     /// Takes in one message from the switch.
     pub fn handle_frame(&mut self, out: &mut impl Outside, frame: &Frame) {
         match &frame.message {
-            Message::PacketIn(packet) => return self.handle_packet_in(out, packet),
+            Message::PacketIn(packet) => {
+                self.wake(out);
+                return self.handle_packet_in(out, packet);
+            }
             Message::RoleReply(reply) => {
                 self.handle_role(out, frame.xid, reply.role, reply.generation_id);
             }
@@ -358,6 +364,9 @@ impl<A: App> Seat<A> {
             _ => {}
         }
         out.look_at_clock();
+        if !self.is_calm(out) {
+            self.wake(out);
+        }
     }
 
     fn handle_error(&mut self, out: &mut impl Outside, xid: Xid, error: &ErrorMessage) {
@@ -402,9 +411,7 @@ impl<A: App> Seat<A> {
             }
             Timer::Tick => {
                 self.tick(out);
-                // There is nothing to look after while another node answers.
-                let answers = self.gate.mode() != Mode::Discard;
-                out.set_timer(Timer::Tick, if answers { TICK_EVERY } else { REST });
+                self.plan_tick(out);
             }
         }
     }

@@ -1,9 +1,7 @@
 //! The way of a packet-in: gate, application, fence.
 
 use super::exit::Sending;
-use super::{
-    Fate, Forger, Held, Marker, News, Outside, Party, Reading, Right, Seat, TICK_EVERY, Timer,
-};
+use super::{Fate, Forger, Held, Marker, News, Outside, Party, Reading, Right, Seat, Timer};
 use crate::engine::{self, Side};
 use crate::gate::{Mode, Order, Verdict};
 use network::{App, Context, Out};
@@ -158,8 +156,7 @@ impl<A: App> Seat<A> {
         if !releases {
             return self.answer_before_the_cut(out, released);
         }
-        // It may have rested.
-        out.set_timer(Timer::Tick, TICK_EVERY);
+        self.wake(out);
         let mut refused = std::mem::take(&mut self.unsent);
         if let Some(party) = &mut self.party {
             refused.append(&mut party.refused);

@@ -80,6 +80,11 @@ impl Upkeep {
         self.refusals == 1
     }
 
+    /// Returns whether the flow is to be put again.
+    pub(super) fn is_missing(&self) -> bool {
+        self.missing.is_some()
+    }
+
     /// Returns whether the switch refuses the flow, as far as is known.
     pub(super) fn is_refused(&self) -> bool {
         self.refusals > 0

@@ -151,11 +151,14 @@ impl Keeper {
         self.note_change();
     }
 
+    /// Returns whether nothing will be due by then, unless something happens.
+    pub fn is_idle_at(&self, then: Duration) -> bool {
+        self.idle_until > then || self.target.revision == 0 && self.roster.is_empty()
+    }
+
     /// Sends what is due.
     pub fn tick(&mut self, now: Duration, line: &mut dyn Line) {
-        let is_asleep = self.idle_until > now;
-        let has_nothing = self.target.revision == 0 && self.roster.is_empty();
-        if !self.is_owner || is_asleep || has_nothing {
+        if !self.is_owner || self.is_idle_at(now) {
             return;
         }
         if self.batch.is_some() && !self.has_patience_for_batch(now, line) {

@@ -1,0 +1,38 @@
+//! When a seat looks after its switch: often while something is going on, and rarely while nothing is.
+//!
+//! Most switches are idle most of the time, and a node may have thousands.
+
+use super::{Outside, Seat, TICK_EVERY, Timer};
+use crate::gate::Mode;
+use network::App;
+use std::time::Duration;
+
+/// Time between ticks while nothing is going on, or another node answers for the switch.
+const REST: Duration = Duration::from_secs(1);
+
+impl<A: App> Seat<A> {
+    /// Sets the time of the next tick.
+    pub(super) fn plan_tick(&mut self, out: &mut impl Outside) {
+        self.rests = self.gate.mode() == Mode::Discard || self.is_calm(out);
+        out.set_timer(Timer::Tick, if self.rests { REST } else { TICK_EVERY });
+    }
+
+    /// Ends the rest of a node that answers for the switch.
+    pub(super) fn wake(&mut self, out: &mut impl Outside) {
+        if self.rests && self.gate.mode() != Mode::Discard {
+            self.rests = false;
+            out.set_timer(Timer::Tick, TICK_EVERY);
+        }
+    }
+
+    /// Returns whether nothing needs a tick before a rest would end.
+    pub(super) fn is_calm(&self, out: &impl Outside) -> bool {
+        self.gate.mode() == Mode::Process
+            && self.party.is_none()
+            && self.app.is_calm()
+            && self.keeper.is_owner()
+            && self.keeper.is_idle_at(out.now() + REST)
+            && !self.exit.upkeep.is_missing()
+            && self.meter.is_calm()
+    }
+}
