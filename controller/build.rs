@@ -16,6 +16,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         // What an admin reply holds is what `-o json` prints, and what REST takes and gives.
         .type_attribute(".baton.admin.v1", "#[derive(serde::Serialize)]")
         .message_attribute(".baton.admin.v1", "#[derive(serde::Deserialize)] #[serde(default)]")
+        // Files for `baton apply` are read into these.
+        .message_attribute("ConnectionChange", "#[serde(deny_unknown_fields)]")
         // Its own form shows no secret.
         .skip_debug([".baton.peer.v1.DiscoveryKey"])
         .btree_map(".baton.admin.v1")

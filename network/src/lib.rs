@@ -6,6 +6,7 @@
 mod asked;
 mod beacon;
 mod budget;
+pub mod connection;
 pub mod declared;
 mod directory;
 mod ethernet;
@@ -37,7 +38,10 @@ mod view;
 mod vlans;
 
 pub use budget::Budget;
-pub use directory::{Directory, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Sighting};
+pub use directory::{
+    Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Names, NoHost, NoHostName,
+    Sighting,
+};
 pub use flows::miss;
 pub use forwarding::Forwarding;
 pub use hosts::Station;
@@ -50,7 +54,7 @@ pub use stats::{DropReason, Stats};
 pub use theft::Theft;
 pub use topology::Topology;
 pub use transit::{MAX_PATHS, NoPath, Transit, next_ports, paths_between};
-pub use vlans::{NoPort, PortVlans, Vlans};
+pub use vlans::{MAX_VLAN, NoPort, PortVlans, Vlans};
 
 use openflow::{Dpid, Message, PacketIn, PortStatus};
 use std::time::Duration;

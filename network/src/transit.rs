@@ -4,9 +4,10 @@ use super::directory::Directory;
 use super::hosts::Station;
 use super::topology::{Hop, Topology};
 use openflow::{Dpid, PortNo};
+use serde::{Deserialize, Serialize};
 
 /// One switch on the way of a frame.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Transit {
     /// The switch.
     pub dpid: Dpid,
@@ -49,7 +50,15 @@ pub fn paths_between(
     let place = |station| {
         directory.find(station).map(|known| known.place()).ok_or(NoPath::Unknown(station))
     };
-    let ((from, first_port), (to, last_port)) = (place(from)?, place(to)?);
+    paths_between_ports(topology, place(from)?, place(to)?)
+}
+
+/// Returns the same for the ports that two hosts are behind.
+pub(crate) fn paths_between_ports(
+    topology: &Topology,
+    (from, first_port): (Dpid, PortNo),
+    (to, last_port): (Dpid, PortNo),
+) -> Result<Vec<Vec<Transit>>, NoPath> {
     if from == to {
         return Ok(vec![vec![Transit { dpid: from, in_port: first_port, out_port: last_port }]]);
     }

@@ -105,7 +105,7 @@ pub(super) fn retag(has: Option<u16>, wanted: Option<u16>) -> Vec<Action> {
 /// Ethertype of a tag (IEEE 802.1Q).
 const TAG: u16 = 0x8100;
 /// The highest VLAN id; 4,095 is reserved.
-const MAX_VLAN: u16 = 4_094;
+pub const MAX_VLAN: u16 = 4_094;
 
 /// Why a text sets no port.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]

@@ -17,7 +17,9 @@ mod traffic;
 
 pub use chronicle::{Chronicle, witnesses};
 pub(crate) use grpc::{Client, Trouble, Unreachable, connect, reach};
-pub(crate) use operations::{Operations, marks_from, place_from, trail_from};
+pub(crate) use operations::{
+    MAX_REQUEST, Operations, marks_from, place_from, read_connection, trail_from,
+};
 pub use port::serve;
 pub(crate) use rest::{is_same_origin, problem};
 

@@ -4,6 +4,7 @@ mod audit;
 mod balance;
 mod completion;
 mod config;
+mod connection;
 mod context;
 mod declared;
 mod hosts;
@@ -26,6 +27,7 @@ pub(super) use audit::{AuditList, AuditVerb};
 pub(super) use balance::{BalanceHow, BalanceVerb};
 pub(super) use completion::Shell;
 pub(super) use config::ConfigVerb;
+pub(super) use connection::{Connect, ConnectionVerb};
 pub(super) use context::ContextVerb;
 pub(super) use declared::{
     Apply, DeclareHow, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
@@ -263,7 +265,7 @@ pub(super) enum Verb {
   baton why tcp,nw_src=10.0.0.1,nw_dst=10.0.0.2,tp_dst=80
   baton why in_port=1,tcp,nw_dst=10.0.0.2,tp_dst=80 --at s1")]
     Why(Why),
-    /// Declare what a file says: flows, groups and meters, which the owners of the switches keep there
+    /// Declare what a file says: flows, groups, meters, connections, and where switches may be
     ///
     /// The file has the switches by name, each with its flows, groups and meters as `ovs-ofctl` writes them. Only what differs is
     /// changed.
@@ -271,6 +273,14 @@ pub(super) enum Verb {
   baton apply -f network.yaml --dry-run
   baton apply -f network.yaml --prune --reason 'change 4711'")]
     Apply(Apply),
+    /// Give two hosts permanent flows to each other, which follow links and hosts
+    #[command(after_help = "Examples:
+  baton connect 10.0.0.1 10.0.0.2
+  baton connect 10.0.0.1 02:00:00:00:00:02 --name backup")]
+    Connect(Connect),
+    /// List and delete connections between hosts
+    #[command(subcommand)]
+    Connection(ConnectionVerb),
     /// Manage declared flows
     #[command(subcommand)]
     Flow(FlowVerb),

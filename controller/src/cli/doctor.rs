@@ -72,7 +72,8 @@ async fn ask(
     ask_down: bool,
 ) -> Result<(StatusReply, Skew), Failure> {
     let sent_ms = unix_ms();
-    let status = status::ask(client, common, StatusRequest { digest: false, ask_down }).await?;
+    let status =
+        status::ask(client, common, StatusRequest { ask_down, ..StatusRequest::default() }).await?;
     let skew = Skew::of(status.at_ms, sent_ms, unix_ms());
     Ok((status, skew))
 }

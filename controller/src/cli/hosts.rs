@@ -55,14 +55,16 @@ pub(super) async fn path(mut client: Client, common: &Common, args: Path) -> Res
     let asked = ShowPathsRequest { from, to, vlan: vlan.map(u32::from) };
     let reply = client.show_paths(request(common, asked)).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |ShowPathsReply { paths, .. }| {
-        let hop = |Transit { dpid, in_port, out_port }: &Transit| {
-            format!("{}:{}->{}", out::short(dpid), shown(*in_port), shown(*out_port))
-        };
-        let line = |path: &crate::proto::admin::Path| {
-            path.transits.iter().map(hop).collect::<Vec<_>>().join("  ") + "\n"
-        };
-        paths.iter().map(line).collect()
+        paths.iter().map(|path| way(&path.transits) + "\n").collect()
     })
+}
+
+/// Returns the switches of a path with their ports, on one line.
+pub(super) fn way(transits: &[Transit]) -> String {
+    let hop = |Transit { dpid, in_port, out_port }: &Transit| {
+        format!("{}:{}->{}", out::short(dpid), shown(*in_port), shown(*out_port))
+    };
+    transits.iter().map(hop).collect::<Vec<_>>().join("  ")
 }
 
 /// Returns a port by its name if it is a reserved one.

@@ -12,6 +12,7 @@ mod changes;
 mod chart;
 mod completion;
 mod config;
+mod connection;
 mod context;
 mod declared;
 mod doctor;
@@ -112,6 +113,8 @@ async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
         Verb::Path(args) => hosts::path(client, &common, args).await,
         Verb::Why(args) => why::why(client, &common, args).await,
         Verb::Apply(args) => apply::apply(client, &common, args).await,
+        Verb::Connect(args) => connection::connect(client, &common, args).await,
+        Verb::Connection(verb) => connection::carry_out(client, &common, verb).await,
         Verb::Flow(verb) => foreign::carry_out(client, &common, verb).await,
         Verb::Group(verb) => declared::carry_out(client, &common, ObjectKind::Group, verb).await,
         Verb::Meter(verb) => declared::carry_out(client, &common, ObjectKind::Meter, verb).await,

@@ -36,7 +36,7 @@ pub(super) async fn watch(mut client: Client, common: &Common) -> Result<(), Fai
 
 async fn look(client: &mut Client, common: &Common) -> Result<StatusReply, Failure> {
     let digest = common.output != Format::Table;
-    ask(client, common, StatusRequest { digest, ask_down: true }).await
+    ask(client, common, StatusRequest { digest, ask_down: true, brief: false }).await
 }
 
 /// Returns a node's view of the cluster.

@@ -40,6 +40,16 @@ impl Feed {
         }
     }
 
+    /// Waits for news that `concerns` the task, and skips all other.
+    pub async fn next_that(&mut self, concerns: impl Fn(&News) -> bool) -> Option<News> {
+        loop {
+            let news = self.next().await?;
+            if concerns(&news) {
+                return Some(news);
+            }
+        }
+    }
+
     /// Returns all news since the last call, if there is any.
     pub fn take(&mut self) -> Option<News> {
         let mut all = std::mem::take(&mut self.is_new).then_some(News::Anything);

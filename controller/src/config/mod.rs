@@ -12,7 +12,7 @@ mod names;
 mod tables;
 #[cfg(test)]
 mod tests;
-mod text;
+pub(crate) mod text;
 
 pub use error::ConfigError;
 pub use file::{File, LogFormat, Port};

@@ -4,7 +4,7 @@
 //! spaces that are not spaces, and the fence of a code block. Every line keeps its number.
 
 /// Returns the text of a file: in UTF-8, or in UTF-16, as Windows saves "Unicode".
-pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
+pub(crate) fn decode(bytes: &[u8]) -> Result<String, String> {
     let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> =
             bytes.chunks(2).map(|it| unit([it[0], *it.get(1).unwrap_or(&0)])).collect();
@@ -28,8 +28,8 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Returns a text as TOML wants it.
-pub(super) fn tidy(text: &str) -> String {
+/// Returns a text as TOML and YAML want it.
+pub(crate) fn tidy(text: &str) -> String {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let text = text.replace("\r\n", "\n").replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n");
     without_fence(&plain_spaces(&text))

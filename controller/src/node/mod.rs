@@ -42,6 +42,7 @@ use crate::rounds::load::Load;
 use crate::rounds::presence;
 use crate::rounds::presence::Reporter;
 use crate::rounds::reach;
+use crate::rounds::routes;
 use crate::rounds::topology;
 use crate::session::{self, Needs, Places};
 use consensus::{Consensus, Failed, News, Observer, Revision};
@@ -214,6 +215,8 @@ pub async fn run(
     servers.spawn(named("the HTTP server", http::serve(http_listener, operators, metrics.clone())));
     let (topology_sender, topology) = watch::channel(Arc::default());
     tokio::spawn(topology::keep(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
+    let tables = config.flow_tables.clone();
+    tokio::spawn(routes::keep(log.clone(), Arc::clone(&registry), topology.clone(), tables));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
     let mut presence = tokio::spawn(presence::keep(Reporter {
         member: member.clone(),

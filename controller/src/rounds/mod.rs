@@ -6,6 +6,7 @@
 //! | `failures` | at the log's leader: declares nodes dead and assigns their switches to others |
 //! | `drain` | at the log's leader: moves switches away from draining nodes |
 //! | `links`, `topology` | report links to the log, and compute the spanning tree from the log's links |
+//! | `routes` | at the log's leader: gives connections between hosts their flows |
 //! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
 //! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
 //! | `load` | measures how busy this node is with packet-ins |
@@ -18,4 +19,5 @@ pub(crate) mod links;
 pub(crate) mod load;
 pub(crate) mod presence;
 pub(crate) mod reach;
+pub(crate) mod routes;
 pub(crate) mod topology;

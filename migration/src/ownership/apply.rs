@@ -136,6 +136,8 @@ impl Entry<'_> {
             Op::Forget { dpid, reason: _ } => self.forget(dpid),
             Op::Paths(change) => self.paths(&change),
             Op::Balance { moves, reason } => self.balance(moves, reason),
+            Op::Connect { changes, reason } => self.connect(changes, &reason),
+            Op::Route { name, pair, route } => self.route(name, pair, route),
             Op::Declare { dpid, expects, changes, reason: _ } => {
                 self.declare(dpid, expects, changes)
             }

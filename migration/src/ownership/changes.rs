@@ -28,12 +28,14 @@ pub struct Changes {
     pub declared: BTreeMap<Dpid, BTreeSet<(ObjectKind, String)>>,
     /// Whether alarms were raised or cleared. Those of a node's earlier runs go with the change of that node.
     pub alarms: bool,
+    /// Whether connections were declared or taken back. Their routes count as declared objects.
+    pub connections: bool,
 }
 
 impl Changes {
     /// Adds what later entries have changed.
     pub fn add(&mut self, later: Self) {
-        let Self { switches, migrations, nodes, links, declared, alarms } = later;
+        let Self { switches, migrations, nodes, links, declared, alarms, connections } = later;
         for (dpid, objects) in declared {
             self.declared.entry(dpid).or_default().extend(objects);
         }
@@ -42,6 +44,7 @@ impl Changes {
         self.nodes.extend(nodes);
         self.links |= links;
         self.alarms |= alarms;
+        self.connections |= connections;
     }
 }
 

@@ -2,13 +2,15 @@
 
 use super::{
     AbortReason, Addresses, AlarmChange, Declaration, Deed, DrainId, DrainOrder, Level, Link,
-    MAX_CANDIDATES, MAX_CERTIFICATE, MAX_DEEDS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
-    MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind, Origin, Protocol, Rule, Sighting,
-    Token,
+    MAX_CANDIDATES, MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_DEEDS, MAX_LINKS,
+    MAX_OBJECT_NAME, MAX_RETIRED, MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind,
+    Origin, Protocol, Rule, Sighting, Token,
 };
 use crate::report::Report;
+use network::connection::{Pair, Route};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// One entry of the log: who asks for what.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -176,6 +178,22 @@ pub enum Op {
         moves: u32,
         /// Why, in the words of whoever asks.
         reason: String,
+    },
+    /// Hosts are to be connected, or no more.
+    Connect {
+        /// Names of connections, each with its hosts, or with none to take it back.
+        changes: Vec<(String, Option<Pair>)>,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
+    /// A connection is to take another route.
+    Route {
+        /// The connection.
+        name: String,
+        /// The hosts that the route was made for.
+        pair: Pair,
+        /// The route; none to remove its flows.
+        route: Option<Arc<Route>>,
     },
 }
 
@@ -458,6 +476,22 @@ pub enum Refusal {
     /// A name is empty, too long, or has control characters.
     #[error("the name of a {0} must have 1 to {MAX_OBJECT_NAME} bytes, and no control characters")]
     BadName(ObjectKind),
+    /// No connection has this name.
+    #[error("no connection {0:?}")]
+    UnknownConnection(String),
+    /// The name of a connection is empty, too long, or has control characters.
+    #[error(
+        "the name of a connection must have 1 to {MAX_CONNECTION_NAME} bytes, and no control characters"
+    )]
+    BadConnectionName,
+    /// As many connections are declared as the cluster keeps.
+    #[error("the cluster keeps {MAX_CONNECTIONS} connections and no more")]
+    TooManyConnections,
+    /// The name is kept for the flows of connections.
+    #[error(
+        "{0:?} is a name for a flow of a connection: change the connection, or choose another name"
+    )]
+    OfConnection(String),
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -476,6 +510,7 @@ impl Refusal {
             Self::UnknownSwitch(_)
             | Self::UnknownNode(_)
             | Self::UnknownMigration(_)
+            | Self::UnknownConnection(_)
             | Self::NotDeclared { .. } => Kind::NotFound,
             Self::OldBoot(_)
             | Self::NotUp(_)
@@ -510,6 +545,9 @@ impl Refusal {
             | Self::NeedsLevel { .. }
             | Self::InService { .. }
             | Self::Redeclared { .. }
+            | Self::BadConnectionName
+            | Self::TooManyConnections
+            | Self::OfConnection(_)
             | Self::BadName(_) => Kind::Guard,
         }
     }

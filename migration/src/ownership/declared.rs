@@ -4,7 +4,7 @@
 //! A switch need not have been seen yet: what is declared waits for it.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, ObjectKind, Ownership, Refusal};
+use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -54,6 +54,14 @@ pub const MAX_OBJECT_NAME: usize = 1_024;
 /// Objects that the cluster keeps; one more is refused.
 pub const MAX_OBJECTS: usize = 1_000_000;
 
+impl Declarations {
+    /// Returns the objects of one kind, in the order of their names.
+    pub fn of_kind(&self, kind: ObjectKind) -> impl Iterator<Item = &Object> {
+        let rest = self.objects.range((kind, String::new())..);
+        rest.take_while(move |((it, _), _)| *it == kind).map(|(_, object)| &**object)
+    }
+}
+
 impl Ownership {
     /// Returns what is declared, by switch.
     pub fn declared(&self) -> &BTreeMap<Dpid, Arc<Declarations>> {
@@ -76,6 +84,9 @@ impl Ownership {
             if name.is_empty() || name.len() > MAX_OBJECT_NAME || name.contains(char::is_control) {
                 return Err(Refusal::BadName(*kind));
             }
+            if name.starts_with(CONNECTION_FLOWS) {
+                return Err(Refusal::OfConnection(name.clone()));
+            }
             let key = (*kind, name.clone());
             if spec.is_none() && !known.is_some_and(|known| known.objects.contains_key(&key)) {
                 return Err(Refusal::NotDeclared { dpid, kind: *kind, name: name.clone() });
@@ -96,6 +107,11 @@ impl Entry<'_> {
         changes: Vec<Declaration>,
     ) -> Outcome {
         self.state.check_declare(dpid, expects, &changes)?;
+        Ok(Done::Declared { revision: self.put_declared(dpid, changes) })
+    }
+
+    /// Makes changes that were checked; returns the revision after them.
+    pub(super) fn put_declared(&mut self, dpid: Dpid, changes: Vec<Declaration>) -> u64 {
         let declared = &mut self.state.later.declared;
         let known = declared.get(&dpid);
         let object = |change: &Declaration| {
@@ -108,7 +124,7 @@ impl Entry<'_> {
         };
         let changes: Vec<_> = changes.into_iter().filter(differs).collect();
         if changes.is_empty() {
-            return Ok(Done::Declared { revision: known.map_or(0, |known| known.revision) });
+            return known.map_or(0, |known| known.revision);
         }
         // A snapshot that is being written may share it: then it is copied, but for its objects.
         let declarations = Arc::make_mut(declared.entry(dpid).or_default());
@@ -129,6 +145,6 @@ impl Entry<'_> {
             let object = Object { spec, actor, at_ms, revision, replaces, adopts };
             declarations.objects.insert(key, Arc::new(object));
         }
-        Ok(Done::Declared { revision })
+        revision
     }
 }

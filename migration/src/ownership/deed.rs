@@ -135,7 +135,13 @@ impl Op {
             }
             Self::Balance { moves: 0, reason } => ("balance off", String::new(), reason),
             Self::Balance { moves, reason } => ("balance on", format!("{moves} moves"), reason),
+            Self::Connect { changes, reason } => match &changes[..] {
+                [(name, Some(_))] => ("connect", format!("connection {name}"), reason),
+                [(name, None)] => ("connection delete", format!("connection {name}"), reason),
+                changes => ("connect", format!("{} connections", changes.len()), reason),
+            },
             // Nodes ask these by themselves.
+            Self::Route { name, .. } => ("route", format!("connection {name}"), ""),
             Self::Register { node, .. } => ("register", format!("node {node}"), ""),
             Self::Connected { node, .. } => ("sessions", format!("node {node}"), ""),
             Self::NodesDown { nodes } => {

@@ -28,6 +28,7 @@ pub(super) struct Later {
     pub(super) paths: BTreeSet<super::Link>,
     pub(super) declared: BTreeMap<Dpid, Arc<super::Declarations>>,
     pub(super) balancer: Option<super::Balancer>,
+    pub(super) connections: BTreeMap<String, super::Connection>,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -60,6 +61,7 @@ const FORGOTTEN: u32 = 2;
 const PATHS: u32 = 3;
 const DECLARED: u32 = 4;
 const BALANCER: u32 = 5;
+const CONNECTIONS: u32 = 6;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -69,6 +71,7 @@ impl Later {
         put(&mut sections, PATHS, &self.paths)?;
         put(&mut sections, DECLARED, &self.declared)?;
         put(&mut sections, BALANCER, &self.balancer)?;
+        put(&mut sections, CONNECTIONS, &self.connections)?;
         Ok(sections)
     }
 
@@ -80,6 +83,7 @@ impl Later {
             paths: take(&mut sections, PATHS)?,
             declared: take(&mut sections, DECLARED)?,
             balancer: take(&mut sections, BALANCER)?,
+            connections: take(&mut sections, CONNECTIONS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -169,7 +173,8 @@ mod tests {
             .with::<Read>("state")
             .with::<BTreeMap<super::super::Alarm, super::super::Details>>("alarms")
             .with::<BTreeSet<super::super::Link>>("paths")
-            .with::<BTreeMap<Dpid, Arc<super::super::Declarations>>>("declared");
+            .with::<BTreeMap<Dpid, Arc<super::super::Declarations>>>("declared")
+            .with::<BTreeMap<String, super::super::Connection>>("connections");
         formats.check(&folder, Level::NEWEST.0);
     }
 }

@@ -67,6 +67,8 @@ impl Op {
             | Self::Forget { .. }
             | Self::Paths(_)
             | Self::Declare { .. }
+            | Self::Connect { .. }
+            | Self::Route { .. }
             | Self::Balance { .. } => Level::SECOND,
         }
     }

@@ -206,7 +206,7 @@ impl Entry<'_> {
         Ok(Done::Applied)
     }
 
-    fn note(&self, reason: String) -> Note {
+    pub(super) fn note(&self, reason: String) -> Note {
         Note { actor: self.actor.clone(), reason, at_ms: self.at_ms }
     }
 }

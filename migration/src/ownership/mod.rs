@@ -15,6 +15,7 @@ mod audit;
 mod balancer;
 mod changes;
 mod command;
+mod connections;
 mod declared;
 mod deed;
 mod drain;
@@ -40,6 +41,7 @@ pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, 
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
 pub use command::{Command, Done, Kind, LinkChange, Op, Refusal, Reply, Wish};
+pub use connections::{CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS};
 pub use declared::{Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object};
 pub use deed::{Deed, MAX_DEEDS, Origin, Verdict};
 pub use drain::{

@@ -36,12 +36,11 @@ impl<A: App> Seat<A> {
             })
     }
 
-    /// Takes in what is declared, as the switch's owner; others need not know.
+    /// Takes in what is declared. A standby does so too, so that a hand-over never waits for thousands of flows to be read.
     pub(super) fn follow_declared(&mut self, out: &mut impl Outside) {
-        if self.log.owner == Some(out.me()) {
-            self.keeper.declare(&out.declared(), out.now());
-        } else if self.keeper.target().revision > 0 {
-            self.keeper = Keeper::new(self.exit.version);
+        self.keeper.declare(&out.declared(), out.now());
+        if self.log.owner != Some(out.me()) {
+            self.keeper.stand_by();
         }
         self.make_room_for_declared(out);
     }

@@ -151,6 +151,13 @@ impl Keeper {
         self.note_change();
     }
 
+    /// Another node owns the switch, and deletes what is declared no more: by the time that this one owns it, the same number may
+    /// be another program's.
+    pub fn stand_by(&mut self) {
+        self.disowned();
+        self.roster.drop_deletions();
+    }
+
     /// Returns whether nothing will be due by then, unless something happens.
     pub fn is_idle_at(&self, then: Duration) -> bool {
         self.idle_until > then || self.target.revision == 0 && self.roster.is_empty()

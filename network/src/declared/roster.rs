@@ -78,6 +78,12 @@ impl Roster {
         self.entries.is_empty() && self.leaving.is_empty() && self.strays.is_empty()
     }
 
+    /// Forgets what was to be deleted.
+    pub(super) fn drop_deletions(&mut self) {
+        self.leaving = Leaving::default();
+        self.strays.clear();
+    }
+
     /// Takes in what is declared now; `question` is the last that was asked. Returns whether flows may be left at the switch that
     /// only a comparison can find.
     pub(super) fn declare(&mut self, old: &Target, new: &Target, question: u32) -> bool {

@@ -16,8 +16,10 @@
 //!
 //! A copy of the directory is cheap: sessions look at one that does not change under them.
 
+mod name;
 mod record;
 
+pub use name::{HostName, Names, NoHost, NoHostName};
 pub use record::{HostRecord, MAX_ADDRESSES};
 
 use crate::hosts::Station;

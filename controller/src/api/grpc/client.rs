@@ -83,7 +83,8 @@ async fn probe(address: &str, tls: Option<Arc<ClientConfig>>) -> Result<(Channel
     let in_plain_text = tls.is_none();
     let channel = grpc::connect(&endpoint, move || tls.clone()).await;
     let channel = channel.map_err(|error| Trouble::of(&error))?;
-    let status = match client(channel.clone()).status(StatusRequest::default()).await {
+    let asked = StatusRequest { brief: true, ..StatusRequest::default() };
+    let status = match client(channel.clone()).status(asked).await {
         Ok(status) => status.into_inner(),
         Err(_) if in_plain_text && speaks_tls(address).await => return Err(Trouble::WantsTls),
         Err(status) if status.code() == Code::PermissionDenied => {

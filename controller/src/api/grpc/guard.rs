@@ -142,7 +142,7 @@ fn article(role: Role) -> &'static str {
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Every method, the least role for it, and what the command line calls it.
-const NEEDS: [(&str, Role, &str); 33] = [
+const NEEDS: [(&str, Role, &str); 35] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -156,6 +156,7 @@ const NEEDS: [(&str, Role, &str); 33] = [
     ("ShowPaths", Role::Viewer, "path"),
     ("Why", Role::Viewer, "why"),
     ("ListDeclared", Role::Viewer, "flow list"),
+    ("ListConnections", Role::Viewer, "connection list"),
     ("ListMigrations", Role::Viewer, "migration list"),
     ("ShowMigration", Role::Viewer, "migration show"),
     ("WatchMigrations", Role::Viewer, "migration watch"),
@@ -166,6 +167,7 @@ const NEEDS: [(&str, Role, &str); 33] = [
     ("DrainNode", Role::Operator, "node drain"),
     ("SetLogLevel", Role::Operator, "node log-level"),
     ("Declare", Role::Operator, "declare"),
+    ("ConnectHosts", Role::Operator, "connect"),
     ("RemoveFlows", Role::Operator, "flow remove"),
     ("Migrate", Role::Operator, "migrate"),
     ("Balance", Role::Operator, "balance"),

@@ -178,6 +178,20 @@ impl Admin for Service {
         Ok(self.scope(&request).answer(self.0.list_hosts()))
     }
 
+    async fn connect_hosts(
+        &self,
+        request: Request<proto::ConnectHostsRequest>,
+    ) -> Result<Response<proto::ConnectHostsReply>, Status> {
+        self.0.connect(Vouched::of(request)).await.map(Response::new)
+    }
+
+    async fn list_connections(
+        &self,
+        request: Request<proto::ListConnectionsRequest>,
+    ) -> Result<Response<proto::ListConnectionsReply>, Status> {
+        self.0.list_connections(request.into_inner()).await.map(Response::new)
+    }
+
     async fn list_links(
         &self,
         request: Request<proto::ListLinksRequest>,

@@ -195,10 +195,10 @@ fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {
     Ok(batches)
 }
 
-type States = BTreeMap<(String, String), (String, String)>;
+pub(super) type States = BTreeMap<(String, String), (String, String)>;
 
 /// Asks the owner of a switch what has become of each object there.
-async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
+pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
     let own = || own_states(&node.registry, dpid);
     let ask = move |mut peer: Peer| async move {
         peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await

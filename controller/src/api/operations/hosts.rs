@@ -1,12 +1,12 @@
 //! Where hosts are, how switches are linked, and which ways frames take: as this node knows it.
 
-use super::Operations;
+use super::{Operations, parse};
 use crate::proto::admin as proto;
 use migration::ownership::Level;
-use network::{HostRecord, Link, Station, Topology, Transit, paths_between};
-use openflow::MacAddr;
+use network::{
+    HostRecord, Link, MAX_VLAN, Names, NoHost, Station, Topology, Transit, paths_between,
+};
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use tonic::Status;
 
 impl Operations {
@@ -64,31 +64,23 @@ impl Operations {
 
     /// Returns the host that somebody names, by Ethernet address or by an IP address.
     fn station(&self, name: &str, vlan: Option<u32>) -> Result<Station, Status> {
-        let (mac, ip) = (name.parse::<MacAddr>().ok(), name.parse::<IpAddr>().ok());
-        if mac.is_none() && ip.is_none() {
-            let why = format!(
-                "{name:?} is no host; expected an address, like 10.0.0.1 or 02:00:00:00:00:01"
-            );
-            return Err(Status::invalid_argument(why));
-        }
-        let directory = self.node.registry.hosts.directory();
-        let is_it = |host: &&HostRecord| {
-            let has_name = mac == Some(host.station.address)
-                || ip.is_some_and(|ip| host.addresses.contains(&ip));
-            has_name && vlan.is_none_or(|vlan| vlan == u32::from(host.station.vlan))
-        };
-        let found: Vec<Station> = directory.iter().filter(is_it).map(|host| host.station).collect();
-        match found[..] {
-            [station] => Ok(station),
-            [] => Err(Status::not_found(format!(
-                "no host {name} is known; next: have it send something, such as a ping"
-            ))),
-            _ => Err(Status::failed_precondition(format!(
-                "{} hosts have the address {name}: name one by its Ethernet address and --vlan",
-                found.len()
-            ))),
+        let (name, directory) = (parse(name)?, self.node.registry.hosts.directory());
+        match Names::find(&directory, |it| *it == name).host(name, vlan_of(vlan)?) {
+            Ok(host) => Ok(host.station),
+            Err(why @ NoHost::Unknown(_)) => Err(Status::not_found(why.to_string())),
+            Err(why @ NoHost::Several(..)) => Err(Status::failed_precondition(why.to_string())),
         }
     }
+}
+
+/// Returns the VLAN that a request names; 0 stands for frames without a tag.
+pub(super) fn vlan_of(vlan: Option<u32>) -> Result<Option<u16>, Status> {
+    let read = |vlan| {
+        let wrong =
+            || Status::invalid_argument(format!("{vlan} is no VLAN; expected 0 to {MAX_VLAN}"));
+        u16::try_from(vlan).ok().filter(|vlan| *vlan <= MAX_VLAN).ok_or_else(wrong)
+    };
+    vlan.map(read).transpose()
 }
 
 pub(super) fn host_of(host: &HostRecord) -> proto::Host {
@@ -111,7 +103,7 @@ pub(super) fn link_of(link: Link, bridged: bool) -> proto::Link {
     proto::Link { from, from_port: from_port.0, to, to_port: to_port.0, bridged }
 }
 
-fn transit_of(transit: Transit) -> proto::Transit {
+pub(super) fn transit_of(transit: Transit) -> proto::Transit {
     let Transit { dpid, in_port, out_port } = transit;
     proto::Transit { dpid: dpid.to_string(), in_port: in_port.0, out_port: out_port.0 }
 }

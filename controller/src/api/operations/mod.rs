@@ -5,7 +5,7 @@
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `status`, `nodes`, `switches`, `declared`, `migrations`, `snapshot` | the requests, by subject |
+//! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
 //! | `request`, `change`, `audit` | who asks for a change, how it gets into the log, and its entry in the audit trail |
 //! | `balance` | whether the cluster balances itself |
 //! | `hosts`, `why` | where hosts are, the ways between them, and what becomes of a packet |
@@ -17,6 +17,7 @@
 mod audit;
 mod balance;
 mod change;
+mod connections;
 mod convert;
 mod declared;
 mod dump;
@@ -36,6 +37,7 @@ mod unready;
 mod watch;
 mod why;
 
+pub(crate) use connections::read as read_connection;
 pub(crate) use convert::{marks_from, place_from, trail_from};
 pub(super) use migrations::Streamed;
 pub(super) use request::{Asked, Vouched, asked};
@@ -117,7 +119,7 @@ pub(super) fn clip(text: &str) -> &str {
 }
 
 /// Bytes of one request.
-pub(super) const MAX_REQUEST: usize = 64 << 10;
+pub(crate) const MAX_REQUEST: usize = 64 << 10;
 /// Bytes of one reply: every switch of the largest cluster.
 pub(super) const MAX_REPLY: usize = 64 << 20;
 pub(super) const MAX_ACTOR: usize = 256;

@@ -120,6 +120,7 @@ change_requests! {
     PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
     ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
     DeclareRequest: "declare", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
+    ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.actor, it.reason, it.dry_run;
     RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
     MigrateRequest: "migrate", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
     BalanceRequest: "balance", |it| format!("{} moves", it.moves), it.actor, it.reason, it.dry_run;

@@ -18,14 +18,22 @@ use tonic::Status;
 impl Operations {
     /// Returns how the cluster is, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
-        let StatusRequest { digest, ask_down } = request;
+        let StatusRequest { digest, ask_down, brief } = request;
         let health = Health::of(&self.node.consensus);
+        let least = StatusReply {
+            answered_by: self.node.id.0,
+            quorum: health.lease_valid,
+            leader: health.leader.map(|leader| leader.0),
+            ..StatusReply::default()
+        };
+        if brief {
+            return Ok(least);
+        }
         let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
         let reply = self.node.consensus.read_applied(|state, applied| {
             let alarms = self.alarms(state);
             let (verdict, problems) = self.judge(&health, state, &alarms);
             StatusReply {
-                answered_by: self.node.id.0,
                 applied,
                 digest: if digest {
                     format!("{:016x}", consensus::digest(state))
@@ -34,8 +42,6 @@ impl Operations {
                 },
                 verdict: verdict.name().to_owned(),
                 problems: problems.iter().map(|problem| explained(problem, &why)).collect(),
-                quorum: health.lease_valid,
-                leader: health.leader.map(|leader| leader.0),
                 term: health.term,
                 committed: health.committed,
                 nodes: self.nodes(state),
@@ -49,6 +55,7 @@ impl Operations {
                 disk_free_bytes: Some(self.node.consensus.free_bytes()),
                 notes: self.notes(state),
                 balancer: balancer_of(state),
+                ..least
             }
         });
         Ok(reply)

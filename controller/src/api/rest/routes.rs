@@ -66,6 +66,8 @@ routes! {
         put "/v1/switches/{dpid}/pin" PinSwitch, pin_switch;
         post "/v1/switches/{dpid}/declared" Declare, declare;
         post "/v1/switches/{dpid}/remove-flows" RemoveFlows, remove_flows;
+        get "/v1/connections" ListConnections, list_connections;
+        post "/v1/connections" ConnectHosts, connect_hosts;
         get "/v1/loads" ListLoads, list_loads;
         put "/v1/balance" Balance, balance;
         get "/v1/hosts" ListHosts, list_hosts;

@@ -74,7 +74,7 @@ async fn flood(bench: &Bench, mut next: impl FnMut(u32) -> Vec<u8>) -> (Option<u
 const MOST: u32 = 1_000_000;
 
 async fn answers(bench: &Bench) {
-    let status = proto::StatusRequest { digest: false, ask_down: false };
+    let status = proto::StatusRequest::default();
     bench.client().await.status(status).await.unwrap();
 }
 

@@ -133,7 +133,7 @@ pub(in crate::cli) struct Apply {
     /// File in YAML or JSON, or - for standard input
     #[arg(long, short, value_name = "FILE")]
     pub(in crate::cli) file: PathBuf,
-    /// Also take back what is declared for the switches of the file, and is not in it
+    /// Also take back what is declared for the switches of the file and is not in it; connections too, if it has that section
     #[arg(long)]
     pub(in crate::cli) prune: bool,
     #[command(flatten)]

@@ -1,6 +1,8 @@
 //! Flows, groups and meters that users declare.
 
 use super::*;
+use network::connection::{Leg, Pair, Route};
+use network::{Station, Transit};
 use std::sync::Arc;
 
 fn flow(name: &str, spec: Option<&str>) -> Declaration {
@@ -75,4 +77,43 @@ fn it_survives_as_bytes_and_in_a_restored_cluster() {
     let read = Ownership::from_bytes(&replica.0.to_bytes().unwrap()).unwrap();
     assert_eq!(read, replica.0);
     assert_eq!(read.restored(&BTreeSet::new()).declared(), replica.0.declared());
+}
+
+#[test]
+fn the_flows_of_a_connection_come_and_go_with_its_route_and_in_no_other_way() {
+    let mut replica = newest();
+    let pair = |to: &str| Pair::new("10.0.0.1".parse().unwrap(), to.parse().unwrap(), None);
+    let connect =
+        |pair| Op::Connect { changes: vec![("web".to_owned(), pair)], reason: String::new() };
+    let leg = |dpid| Leg {
+        transit: Transit { dpid: Dpid(dpid), in_port: PortNo(1), out_port: PortNo(2) },
+        flows: ["there", "back"].map(str::to_owned),
+    };
+    let route = |switches: [u64; 2]| {
+        let stations = [Station { vlan: 0, address: MacAddr::default() }; 2];
+        let route = Some(Arc::new(Route { stations, legs: switches.map(leg).into() }));
+        Op::Route { name: "web".to_owned(), pair: pair("10.0.0.2"), route }
+    };
+    let declared = |replica: &Replica| -> Vec<_> {
+        replica
+            .0
+            .declared()
+            .iter()
+            .map(|(dpid, it)| (dpid.0, it.objects.len(), it.revision))
+            .collect()
+    };
+    replica.apply(connect(Some(pair("10.0.0.2")))).unwrap();
+    replica.apply(route([7, 8])).unwrap();
+    replica.apply(route([7, 9])).unwrap();
+    replica.apply(connect(Some(pair("10.0.0.2")))).unwrap();
+    assert_eq!(declared(&replica), [(7, 2, 1), (8, 0, 2), (9, 2, 1)]);
+    assert_eq!(Ownership::from_bytes(&replica.0.to_bytes().unwrap()).as_ref(), Ok(&replica.0));
+    let deleted = declare(&mut replica, None, &[flow("connection/web/back", None)]);
+    assert!(matches!(deleted, Err(Refusal::OfConnection(_))));
+
+    replica.apply(connect(Some(pair("10.0.0.3")))).unwrap();
+    assert!(replica.apply(route([7, 8])).is_err(), "it was made for other hosts");
+    assert_eq!(declared(&replica), [(7, 0, 2), (8, 0, 2), (9, 0, 2)]);
+    replica.apply(connect(None)).unwrap();
+    assert_eq!(replica.apply(connect(None)), Err(Refusal::UnknownConnection("web".to_owned())));
 }

@@ -174,6 +174,8 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Forget { .. }
         | Op::Declare { .. }
         | Op::Balance { .. }
+        | Op::Connect { .. }
+        | Op::Route { .. }
         | Op::Raise(_)) => op,
     }
 }

@@ -1,0 +1,224 @@
+//! What a file declares.
+//!
+//! ```yaml
+//! switches:
+//!   s1:
+//!     flows:
+//!       - priority=100,tcp,tp_dst=23,actions=drop
+//!       - { name: left, flow: "in_port=1,actions=output:2" }
+//!     groups:
+//!       - group_id=1,type=select,bucket=output:1,bucket=output:2
+//!     meters:
+//!       - meter=1,kbps,band=type=drop,rate=1000
+//!     ports:
+//!       - port=1,tag=10
+//! rules:
+//!   - allow: tcp,nw_src=10.0.0.5,tp_dst=23
+//!   - deny: tcp,tp_dst=23
+//! connections:
+//!   - hosts: [10.0.0.1, 10.0.0.2]
+//! ```
+
+use crate::api::read_connection;
+use crate::cli::exit::{Exit, Failure};
+use crate::config;
+use crate::proto::admin::ConnectionChange;
+use migration::ownership::ObjectKind;
+use network::connection::Pair;
+use network::declared::Spec;
+use openflow::{Dpid, ofctl};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::path::Path;
+
+/// A file, read and checked.
+#[derive(Debug, PartialEq)]
+pub(super) struct File {
+    pub(super) switches: BTreeMap<Dpid, Wanted>,
+    /// By name; nothing if the file does not speak of connections.
+    pub(super) connections: Option<BTreeMap<String, Pair>>,
+}
+
+/// The file, as it is written.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    #[serde(default)]
+    switches: BTreeMap<String, Option<Objects>>,
+    /// For every switch of the file, after its own.
+    #[serde(default)]
+    rules: Vec<Rule>,
+    connections: Option<Vec<ConnectionChange>>,
+}
+
+/// What may pass, as a match: the first rule that fits a packet decides.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Rule {
+    allow: Option<String>,
+    deny: Option<String>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Objects {
+    flows: Vec<Flow>,
+    groups: Vec<Group>,
+    meters: Vec<Meter>,
+    ports: Vec<String>,
+    rules: Vec<Rule>,
+}
+
+macro_rules! named_or_not {
+    ($($name:ident: $key:ident),*) => {$(
+        #[derive(Debug, Deserialize)]
+        #[serde(untagged)]
+        enum $name {
+            Plain(String),
+            Named { name: String, $key: String },
+        }
+
+        impl $name {
+            fn parts(self) -> (String, String) {
+                match self {
+                    Self::Plain(spec) => (String::new(), spec),
+                    Self::Named { name, $key } => (name, $key),
+                }
+            }
+        }
+    )*};
+}
+
+named_or_not!(Flow: flow, Group: group, Meter: meter);
+
+/// Texts by kind and name.
+pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
+
+/// What a file wants of one switch.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Wanted {
+    texts: Texts,
+    /// Matches, and whether what they take may pass.
+    rules: Vec<(String, bool)>,
+}
+
+pub(super) fn read(file: &Path) -> Result<File, Failure> {
+    let wrong = |why: String| {
+        let what = format!("{}", file.display());
+        Failure::new(Exit::Usage, what, why).hint("nothing has changed")
+    };
+    let bytes = if file == Path::new("-") {
+        let mut bytes = Vec::new();
+        std::io::stdin().read_to_end(&mut bytes).map(|_| bytes)
+    } else {
+        std::fs::read(file)
+    };
+    let text =
+        bytes.map_err(|error| error.to_string()).and_then(|bytes| config::text::decode(&bytes));
+    text.and_then(|text| parse(&text)).map_err(wrong)
+}
+
+impl Wanted {
+    /// Returns all texts, rules as flows of table 0; Baton's own flows are in `table`.
+    pub(super) fn texts(&self, table: u32) -> Result<Texts, String> {
+        let mut texts = self.texts.clone();
+        if self.rules.is_empty() {
+            return Ok(texts);
+        }
+        if table == 0 && self.rules.iter().any(|(_, passes)| *passes) {
+            let why = "rules: what is allowed goes on to Baton's own flows, which need a table of their own; next: set \
+                       `table = 1` in the section [openflow] of every node, and restart them one by one";
+            return Err(why.to_owned());
+        }
+        let goes_on = format!("goto_table:{table}");
+        let rules = self.rules.iter().zip((0..FIRST_RULE).rev());
+        let rules = rules.map(|((fields, passes), priority)| {
+            let does = if *passes { &goes_on } else { "drop" };
+            format!("priority={priority},{fields},actions={does}")
+        });
+        let rest = (table > 0).then(|| format!("priority=0,actions={goes_on}"));
+        for text in rules.chain(rest) {
+            let spec = Spec::read(ObjectKind::Flow, &text).map_err(|error| error.to_string())?;
+            let name = spec.usual_name();
+            if texts.insert((ObjectKind::Flow, name.clone()), spec.text()).is_some() {
+                return Err(format!("rules: flow {name:?} is in the place of a rule"));
+            }
+        }
+        Ok(texts)
+    }
+}
+
+/// The priority above that of the first rule.
+const FIRST_RULE: u16 = 60_000;
+/// Rules of one switch; below them is room for flows that rules come before.
+const MAX_RULES: usize = 20_000;
+
+/// Returns the match of a rule, and whether what it takes may pass.
+fn rule(rule: Rule) -> Result<(String, bool), String> {
+    let (text, passes) = match rule {
+        Rule { allow: Some(text), deny: None } => (text, true),
+        Rule { allow: None, deny: Some(text) } => (text, false),
+        _ => return Err("rules: expected either allow or deny, each with a match".to_owned()),
+    };
+    let fields = ofctl::parse_match(&text, &()).map_err(|error| {
+        format!("rules: {text:?}: {error}; expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23")
+    })?;
+    Ok((ofctl::fields(&fields).to_string(), passes))
+}
+
+pub(super) fn parse(text: &str) -> Result<File, String> {
+    // JSON is YAML too.
+    let text = &config::text::tidy(text);
+    let written: Written = serde_norway::from_str(text).map_err(|error| error.to_string())?;
+    if written.switches.is_empty() && written.connections.is_none() && written.rules.is_empty() {
+        return Err("it declares nothing; expected switches or connections".to_owned());
+    }
+    let for_all = written.rules.into_iter().map(rule).collect::<Result<Vec<_>, _>>()?;
+    if written.switches.is_empty() && !for_all.is_empty() {
+        return Err("rules: they apply to the switches of the file, and it names none".to_owned());
+    }
+    let mut wanted = BTreeMap::<Dpid, Wanted>::new();
+    for (switch, objects) in written.switches {
+        let dpid = config::switch(&switch).ok_or_else(|| {
+            format!("switches: {switch:?} is no switch; expected s1, or a datapath id")
+        })?;
+        let Objects { flows, groups, meters, ports, rules } = objects.unwrap_or_default();
+        let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.parts()));
+        let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.parts()));
+        let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.parts()));
+        let ports = ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it)));
+        let all = wanted.entry(dpid).or_default();
+        all.rules = rules.into_iter().map(rule).collect::<Result<_, _>>()?;
+        all.rules.extend(for_all.iter().cloned());
+        if all.rules.len() > MAX_RULES {
+            return Err(format!(
+                "switch {switch}: {} rules; {MAX_RULES} are the most",
+                all.rules.len()
+            ));
+        }
+        for (kind, (name, text)) in flows.chain(groups).chain(meters).chain(ports) {
+            let spec = Spec::read(kind, &text)
+                .map_err(|error| format!("switch {switch}: {kind} {text:?}: {error}"))?;
+            let name = if name.is_empty() { spec.usual_name() } else { name };
+            if all.texts.insert((kind, name.clone()), spec.text()).is_some() {
+                return Err(format!("switch {switch}: {kind} {name:?} stands there twice"));
+            }
+        }
+    }
+    Ok(File { switches: wanted, connections: written.connections.map(connections).transpose()? })
+}
+
+fn connections(written: Vec<ConnectionChange>) -> Result<BTreeMap<String, Pair>, String> {
+    let mut all = BTreeMap::new();
+    for connection in written {
+        let read = read_connection(&connection);
+        let (name, pair) = read.map_err(|error| format!("connections: {}", error.message()))?;
+        let pair =
+            pair.ok_or("connections: each needs its hosts, like hosts: [10.0.0.1, 10.0.0.2]")?;
+        if all.insert(name.clone(), pair).is_some() {
+            return Err(format!("connections: {name} stands there twice"));
+        }
+    }
+    Ok(all)
+}

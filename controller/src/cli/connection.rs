@@ -1,0 +1,79 @@
+//! `baton connect` and `baton connection`: permanent flows between two hosts.
+
+use super::args::{Common, Connect, ConnectionVerb, DeclareHow, View};
+use super::exit::Failure;
+use super::out::{self, or_dash};
+use super::{actor, hosts, not_read, request};
+use crate::api::Client;
+use crate::proto::admin::{
+    ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
+    ListConnectionsRequest,
+};
+
+pub(super) async fn connect(
+    mut client: Client,
+    common: &Common,
+    args: Connect,
+) -> Result<(), Failure> {
+    let Connect { one, other, vlan, name, how } = args;
+    let wanted = ConnectionChange { name, hosts: vec![one.to_string(), other.to_string()], vlan };
+    let done = change(&mut client, common, vec![wanted], &how).await?;
+    out::show(common.output, &done, |done| describe("declared", done, &how))
+}
+
+pub(super) async fn carry_out(
+    mut client: Client,
+    common: &Common,
+    verb: ConnectionVerb,
+) -> Result<(), Failure> {
+    match verb {
+        ConnectionVerb::List { view } => {
+            out::show(common.output, &list(&mut client, common, view).await?, table)
+        }
+        ConnectionVerb::Delete { names, how } => {
+            let gone = |name| ConnectionChange { name, ..ConnectionChange::default() };
+            let done =
+                change(&mut client, common, names.into_iter().map(gone).collect(), &how).await?;
+            out::show(common.output, &done, |done| describe("taken back", done, &how))
+        }
+    }
+}
+
+pub(super) async fn change(
+    client: &mut Client,
+    common: &Common,
+    changes: Vec<ConnectionChange>,
+    how: &DeclareHow,
+) -> Result<ConnectHostsReply, Failure> {
+    let DeclareHow { reason, dry_run } = how.clone();
+    let asked = request(common, ConnectHostsRequest { changes, actor: actor(), reason, dry_run });
+    let failed = |status| {
+        Failure::from_status("no connection was changed", &status)
+            .hint("see what there is: baton connection list")
+    };
+    Ok(client.connect_hosts(asked).await.map_err(failed)?.into_inner())
+}
+
+pub(super) async fn list(
+    client: &mut Client,
+    common: &Common,
+    view: View,
+) -> Result<ListConnectionsReply, Failure> {
+    let asked = request(common, ListConnectionsRequest { linearizable: view.is_linearizable() });
+    let failed = |status| not_read("the connections could not be listed", view, &status);
+    Ok(client.list_connections(asked).await.map_err(failed)?.into_inner())
+}
+
+fn describe(deed: &str, done: &ConnectHostsReply, how: &DeclareHow) -> String {
+    format!("{}{deed}: {}\n", if how.dry_run { "could be " } else { "" }, done.names.join(", "))
+}
+
+fn table(reply: &ListConnectionsReply) -> String {
+    let row = |connection: &Connection| {
+        let Connection { name, hosts, vlan, state, error, path, .. } = connection;
+        let path = or_dash((!path.is_empty()).then(|| hosts::way(path)));
+        let state = if error.is_empty() { state.clone() } else { format!("{state}: {error}") };
+        [name.clone(), hosts.join(" "), or_dash(*vlan), path, state]
+    };
+    out::table(["NAME", "HOSTS", "VLAN", "PATH", "STATE"], reply.connections.iter().map(row))
+}
