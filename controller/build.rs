@@ -17,7 +17,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .type_attribute(".baton.admin.v1", "#[derive(serde::Serialize)]")
         .message_attribute(".baton.admin.v1", "#[derive(serde::Deserialize)] #[serde(default)]")
         // Files for `baton apply` are read into these.
-        .message_attribute("ConnectionChange", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.ConnectionChange", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
         // Its own form shows no secret.
         .skip_debug([".baton.peer.v1.DiscoveryKey"])
         .btree_map(".baton.admin.v1")

@@ -31,7 +31,7 @@ HTTP = {1: 6656, 2: 7656, 3: 8656}
 TIMING = "heartbeat_ms = 200\nelection_min_ms = 1800\nelection_max_ms = 2400\nlease_ms = 1200\ndetect_ms = 1600\n"
 QUERIES = "http://127.0.0.1:9090/api/v1/"
 # The gauges and counters of a switch or a certificate begin with it.
-BORN_LATER = re.compile(r"baton_(switch_owned|switch_flows|port_[a-z_]+)\{")
+BORN_LATER = re.compile(r"baton_(switch_owned|switch_flows|switch_load_[a-z_]+|port_[a-z_]+)\{")
 
 
 def main():

@@ -134,7 +134,7 @@ impl<'a> Descent<'a> {
     }
 
     fn returns(&self, unit: &Unit, to: NodeId) -> bool {
-        let input = self.placement.input;
+        let input = &self.placement.input;
         let mut moved = unit.members.iter().filter_map(|dpid| input.switches[dpid].moved);
         moved.any(|moved| input.settings.is_return(moved, to, input.now_ms))
     }

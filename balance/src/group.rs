@@ -23,16 +23,6 @@ impl FromIterator<(Dpid, Dpid)> for Links {
 }
 
 impl Links {
-    /// Returns `root` and all that hangs on it: what is reached from there without passing `parent`.
-    pub fn subtree(&self, root: Dpid, parent: Option<Dpid>) -> BTreeSet<Dpid> {
-        let (mut found, mut next) = (BTreeSet::from([root]), vec![root]);
-        while let Some(dpid) = next.pop() {
-            let fresh = self.of(dpid).filter(|&it| Some(it) != parent && found.insert(it));
-            next.extend(fresh);
-        }
-        found
-    }
-
     /// Returns a set in the order in which it should move: from the outermost switches inwards, one branch after the other.
     ///
     /// In a tree, each switch follows all that hang on it, the largest branch first. A finished branch has one link to the rest. In
@@ -44,7 +34,9 @@ impl Links {
             // The last switch found is at an edge, so that a chain moves from one end to the other.
             let edge = Tree::new(self, first, set).found.last().map_or(first, |last| last.0);
             let tree = Tree::new(self, edge, set);
-            rest.retain(|dpid| !tree.holds(*dpid));
+            for dpid in &tree.known {
+                rest.remove(dpid);
+            }
             order.extend(tree.leaves_first());
         }
         order
@@ -72,10 +64,6 @@ impl Tree {
             next += 1;
         }
         Self { found, known }
-    }
-
-    fn holds(&self, dpid: Dpid) -> bool {
-        self.known.contains(&dpid)
     }
 
     /// Returns each switch after all that hang on it.
@@ -142,13 +130,5 @@ mod tests {
         let tree = links(&(2..64).map(|dpid| (dpid / 2, dpid)).collect::<Vec<_>>());
         assert!(widest(&tree, &order(&tree, 1..64)) <= 6);
         assert_eq!(widest(&tree, &(1..64).collect::<Vec<_>>()), 32, "from the root down");
-    }
-
-    #[test]
-    fn a_subtree_ends_at_its_parent() {
-        let tree = links(&[(1, 2), (1, 3), (3, 4), (4, 3), (3, 5), (5, 5)]);
-        assert_eq!(tree.subtree(Dpid(3), Some(Dpid(1))), [3, 4, 5].map(Dpid).into());
-        assert_eq!(tree.subtree(Dpid(3), None).len(), 5);
-        assert_eq!(tree.subtree(Dpid(9), None), [Dpid(9)].into());
     }
 }

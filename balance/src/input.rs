@@ -2,7 +2,7 @@
 //!
 //! Everything is an integer in an ordered map, so that equal inputs give equal plans on every machine, and a recorded input replays.
 
-use crate::{Feedback, Rule, Settings};
+use crate::{Constraints, Feedback, Rule, Settings};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ pub struct Input {
     pub unfinished: bool,
 }
 
-/// Number of a controller node.
+/// Number of a controller node, unique for the life of the cluster.
 #[derive(
     Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
 )]
@@ -78,7 +78,7 @@ pub enum NodeState {
 pub struct Switch {
     /// The node that answers for it.
     pub owner: Option<NodeId>,
-    /// Work that it makes, smoothed over a minute or two, in any unit that is the same for all switches. More than [`MAX_LOAD`]
+    /// Work that it makes, smoothed over a minute or two, in thousandths of a packet-in a second. More than [`MAX_LOAD`]
     /// counts as that.
     pub load: u64,
     /// Nodes that have a session with it.
@@ -103,6 +103,8 @@ pub struct Moved {
     pub from: Option<NodeId>,
 }
 
+/// The load of one packet-in a second.
+pub const LOAD_OF_ONE: u64 = 1_000;
 /// The largest load of one switch; sums over ten million switches still fit 64 bits.
 pub const MAX_LOAD: u64 = 1 << 40;
 
@@ -114,6 +116,15 @@ impl Switch {
 }
 
 impl Input {
+    /// Returns the same cluster under other constraints.
+    #[must_use]
+    pub fn under(mut self, constraints: &Constraints) -> Self {
+        for (id, node) in &mut self.nodes {
+            node.region = constraints.regions.get(id).cloned().unwrap_or_default();
+        }
+        Self { rules: constraints.rules.clone(), ..self }
+    }
+
     /// Returns a tenant's switches.
     pub fn tenant(&self, tenant: &str) -> BTreeSet<Dpid> {
         let all = self.switches.iter();

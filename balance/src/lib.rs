@@ -25,6 +25,7 @@
 //! |---|---|
 //! | what should move to balance the load? | [`Plan::balance`] |
 //! | where should these switches go, by the rules? | [`Plan::change`] |
+//! | can these rules hold, and what has to move for them? | [`Input::check`], [`Plan::repair`] |
 //! | which node is the best for this switch? | [`Placement::rank`] |
 //! | in which order should a set of switches move? | [`Links::order`] |
 //!
@@ -49,14 +50,6 @@
 //! assert_eq!(plan.moves[0].reason, "node 1 has 100 % more than the mean, node 2 has 100 % less than the mean");
 //! assert_eq!((plan.before.spread, plan.after.spread), (1_000, 0));
 //! ```
-//!
-//! # A driver
-//!
-//! The leader runs a loop, every ten seconds or so. It feeds the packet-in counters of all nodes to a [`Meter`], builds an [`Input`]
-//! from the replicated state, and asks for a plan. It opens one migration for each move, in the plan's order, and a few at a time. It
-//! drops the rest of the plan if a migration fails or a node's state changes, since the next round plans anew. It hands
-//! [`Plan::unfinished`] on to the next input, shows [`Plan::oversized`] as an alarm, and writes each move's reason into the migration's
-//! record. The times of the last moves come from the log, so that a new leader continues where the old one stopped.
 
 mod change;
 mod descent;
@@ -66,6 +59,7 @@ mod meter;
 mod placement;
 mod plan;
 mod ranking;
+mod repair;
 mod rule;
 mod settings;
 #[cfg(test)]
@@ -74,10 +68,10 @@ mod unit;
 
 pub use change::{MAX_VARIABLES, Refusal};
 pub use group::Links;
-pub use input::{Input, MAX_LOAD, Moved, Node, NodeId, NodeState, Switch};
+pub use input::{Input, LOAD_OF_ONE, MAX_LOAD, Moved, Node, NodeId, NodeState, Switch};
 pub use meter::Meter;
 pub use placement::Placement;
 pub use plan::{Idle, Loads, Move, Oversized, Plan};
 pub use ranking::{Candidate, Feedback};
-pub use rule::Rule;
+pub use rule::{Constraints, Rule};
 pub use settings::{Quiet, Settings};

@@ -2,19 +2,21 @@
 
 use crate::{Input, NodeId, NodeState, Rule};
 use openflow::Dpid;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which node has which switch. It begins as the input says; what is moved here counts in all later answers.
 #[derive(Clone, Debug)]
 pub struct Placement<'a> {
-    pub(crate) input: &'a Input,
+    pub(crate) input: Cow<'a, Input>,
     rules: Vec<Known>,
     /// By switch, the rules that name it.
     about: BTreeMap<Dpid, Vec<usize>>,
-    /// By node, the rules that limit its load.
+    /// By node, the rules that limit what it carries.
     limits: BTreeMap<NodeId, Vec<usize>>,
     at: BTreeMap<Dpid, NodeId>,
     loads: BTreeMap<NodeId, u64>,
+    counts: BTreeMap<NodeId, usize>,
     given: BTreeMap<NodeId, u32>,
 }
 
@@ -28,27 +30,35 @@ struct Known {
 impl<'a> Placement<'a> {
     /// Returns the placement of this moment.
     pub fn new(input: &'a Input) -> Self {
+        Self::of(Cow::Borrowed(input))
+    }
+
+    /// Returns the same for whoever keeps it longer than the input.
+    pub fn owning(input: Input) -> Self {
+        Self::of(Cow::Owned(input))
+    }
+
+    fn of(input: Cow<'a, Input>) -> Self {
+        let owned = input.switches.iter().filter_map(|(&dpid, switch)| Some((dpid, switch.owner?)));
+        let owned: Vec<_> = owned.collect();
         let mut placement = Self {
-            input,
             rules: Vec::new(),
             about: BTreeMap::new(),
             limits: BTreeMap::new(),
             at: BTreeMap::new(),
             loads: input.nodes.keys().map(|&node| (node, 0)).collect(),
+            counts: BTreeMap::new(),
             given: BTreeMap::new(),
+            input,
         };
-        Rule::all(input).into_iter().for_each(|rule| placement.learn(rule));
-        for (&dpid, switch) in &input.switches {
-            if let Some(owner) = switch.owner {
-                placement.put(dpid, owner);
-            }
-        }
+        Rule::all(&placement.input).into_iter().for_each(|rule| placement.learn(rule));
+        owned.into_iter().for_each(|(dpid, owner)| placement.put(dpid, owner));
         placement
     }
 
     fn learn(&mut self, rule: Rule) {
-        let (index, switches) = (self.rules.len(), rule.switches(self.input));
-        if let Rule::Capacity { node, .. } = rule {
+        let (index, switches) = (self.rules.len(), rule.switches(&self.input));
+        if let Rule::Capacity { node, .. } | Rule::Room { node, .. } = rule {
             self.limits.entry(node).or_default().push(index);
         } else {
             switches.iter().for_each(|&dpid| self.about.entry(dpid).or_default().push(index));
@@ -64,6 +74,45 @@ impl<'a> Placement<'a> {
     /// Returns the load of a node's switches.
     pub fn load_of(&self, node: NodeId) -> u64 {
         self.loads.get(&node).copied().unwrap_or_default()
+    }
+
+    /// Returns how many switches a node has.
+    pub(crate) fn count_of(&self, node: NodeId) -> usize {
+        self.counts.get(&node).copied().unwrap_or_default()
+    }
+
+    /// Returns the rules that a switch would break at a node, with those that have no node and must follow it.
+    ///
+    /// Replicas place the switches of a dead node by it, so that all builds must compute the same.
+    pub fn breaks(&self, dpid: Dpid, to: NodeId) -> BTreeSet<Rule> {
+        let about = self.about.get(&dpid).into_iter().flatten().map(|&index| &self.rules[index]);
+        let bound =
+            about.filter(|it| matches!(it.rule, Rule::Together { .. })).flat_map(|it| &it.switches);
+        let waits = |it: &Dpid| self.node_of(*it).is_none() && self.input.switches.contains_key(it);
+        let moving: BTreeSet<Dpid> = bound.copied().filter(waits).chain([dpid]).collect();
+        self.broken(&Vec::from_iter(moving), to).cloned().collect()
+    }
+
+    /// Returns the rules that do not hold now.
+    pub fn broken_now(&self) -> impl Iterator<Item = &Rule> {
+        let is_broken = |known: &&Known| self.offenders(known).next().is_some();
+        self.rules.iter().filter(is_broken).map(|known| &known.rule)
+    }
+
+    /// Returns the switches that break a rule where they are.
+    pub(crate) fn misplaced(&self) -> BTreeSet<Dpid> {
+        self.rules.iter().flat_map(|known| self.offenders(known)).collect()
+    }
+
+    fn offenders<'s>(&'s self, known: &'s Known) -> impl Iterator<Item = Dpid> {
+        let concerns = |at: &NodeId| match known.rule {
+            Rule::Capacity { node, .. } | Rule::Room { node, .. } => node == *at,
+            _ => true,
+        };
+        let nodes = self.counts.keys().copied().filter(concerns);
+        let wrong: Vec<NodeId> = nodes.filter(|&node| !self.keeps(known, &[], node)).collect();
+        let is_wrong = move |dpid: &Dpid| self.node_of(*dpid).is_some_and(|it| wrong.contains(&it));
+        known.switches.iter().copied().filter(is_wrong)
     }
 
     /// Gives a switch to a node, whatever the rules say.
@@ -83,15 +132,15 @@ impl<'a> Placement<'a> {
     pub(crate) fn put(&mut self, dpid: Dpid, node: NodeId) {
         self.lift(dpid);
         self.at.insert(dpid, node);
+        *self.counts.entry(node).or_default() += 1;
         *self.loads.entry(node).or_default() += self.weight(dpid);
     }
 
     /// Takes a switch from its node.
-    pub(crate) fn lift(&mut self, dpid: Dpid) {
-        let weight = self.weight(dpid);
-        if let Some(load) = self.at.remove(&dpid).and_then(|node| self.loads.get_mut(&node)) {
-            *load -= weight;
-        }
+    pub fn lift(&mut self, dpid: Dpid) {
+        let Some(node) = self.at.remove(&dpid) else { return };
+        *self.loads.entry(node).or_default() -= self.weight(dpid);
+        *self.counts.entry(node).or_default() -= 1;
     }
 
     pub(crate) fn weight(&self, dpid: Dpid) -> u64 {
@@ -119,6 +168,7 @@ impl<'a> Placement<'a> {
         to: NodeId,
     ) -> impl Iterator<Item = &'s Rule> {
         let about = moving.iter().filter_map(|dpid| self.about.get(dpid)).flatten();
+        let about = about.collect::<BTreeSet<_>>().into_iter();
         let limits = self.limits.get(&to).into_iter().flatten();
         let known = about.chain(limits).map(|&index| &self.rules[index]);
         known.filter(move |known| !self.keeps(known, moving, to)).map(|known| &known.rule)
@@ -131,6 +181,10 @@ impl<'a> Placement<'a> {
         match &known.rule {
             Rule::Pin { node, .. } => *node == to,
             Rule::Capacity { load, .. } => self.load_with(moving, to) <= *load,
+            Rule::Room { most, .. } => {
+                let new = moving.iter().filter(|&&dpid| self.node_of(dpid) != Some(to));
+                self.count_of(to) + new.count() <= *most
+            }
             Rule::Region { regions, .. } => {
                 self.input.nodes.get(&to).is_some_and(|node| regions.contains(&node.region))
             }

@@ -1,9 +1,9 @@
 //! What must hold for the place of switches.
 
-use crate::{Input, NodeId};
+use crate::{Input, LOAD_OF_ONE, NodeId};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// Something that must hold. Its text is what an operator reads.
@@ -48,6 +48,22 @@ pub enum Rule {
         /// How many of them one node has, at most.
         most: usize,
     },
+    /// A node owns no more than so many switches.
+    Room {
+        /// The node.
+        node: NodeId,
+        /// How many.
+        most: usize,
+    },
+}
+
+/// What an operator has said about the place of switches.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Constraints {
+    /// Where nodes stand.
+    pub regions: BTreeMap<NodeId, String>,
+    /// What must hold.
+    pub rules: Vec<Rule>,
 }
 
 impl Rule {
@@ -68,7 +84,7 @@ impl Rule {
     pub(crate) fn switches(&self, input: &Input) -> BTreeSet<Dpid> {
         match self {
             Self::Pin { dpid, .. } => BTreeSet::from([*dpid]),
-            Self::Capacity { .. } => input.switches.keys().copied().collect(),
+            Self::Capacity { .. } | Self::Room { .. } => input.switches.keys().copied().collect(),
             Self::Region { switches, .. }
             | Self::Together { switches }
             | Self::Apart { switches } => switches.clone(),
@@ -81,7 +97,12 @@ impl fmt::Display for Rule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Pin { dpid, node } => write!(f, "switch {dpid} is pinned to node {node}"),
-            Self::Capacity { node, load } => write!(f, "node {node} carries at most {load}"),
+            Self::Capacity { node, load } => write!(
+                f,
+                "node {node} carries at most {} packet-ins a second",
+                *load as f64 / LOAD_OF_ONE as f64
+            ),
+            Self::Room { node, most } => write!(f, "node {node} owns at most {most} switches"),
             Self::Region { switches, regions } => {
                 let regions: Vec<&str> = regions.iter().map(String::as_str).collect();
                 write!(f, "{} in region {}", list(switches), regions.join(" or "))

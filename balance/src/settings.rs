@@ -4,7 +4,7 @@ use crate::{Moved, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// How eager the balancer is.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Settings {
     /// Moves in one plan, at most. Switches that rules keep together move all in one plan, or not at all.
@@ -69,7 +69,7 @@ fn is_within(time_ms: u64, moved: Moved, now_ms: u64) -> bool {
 }
 
 /// A time of the day, UTC; over midnight if it ends before it begins.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Quiet {
     /// First minute of it, counted from midnight.

@@ -31,7 +31,7 @@ fn unit(placement: &Placement<'_>, members: Vec<Dpid>) -> Option<Unit> {
 }
 
 fn is_free(placement: &Placement<'_>, dpid: Dpid) -> bool {
-    let (input, switch) = (placement.input, &placement.input.switches[&dpid]);
+    let (input, switch) = (&placement.input, &placement.input.switches[&dpid]);
     let is_held = switch.moved.is_some_and(|moved| input.settings.holds(moved, input.now_ms));
     // An owner without a session could not hand the switch over.
     let is_served = switch.owner.is_some_and(|owner| switch.connected.contains(&owner));

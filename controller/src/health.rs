@@ -139,6 +139,9 @@ pub enum Problem {
     /// A member was never seen.
     #[error("node {0} is a member, but has never registered")]
     NeverRegistered(NodeId),
+    /// A rule of the placement does not hold.
+    #[error("a rule of the placement does not hold: {0}")]
+    BrokenRule(balance::Rule),
     /// A node tells that something is wrong at it, or at one of its switches.
     #[error("{0}: {1}")]
     Alarm(Subject, String),
@@ -158,6 +161,7 @@ impl Problem {
             | Self::HalfRemoved(_)
             | Self::Learner(_)
             | Self::NeverRegistered(_)
+            | Self::BrokenRule(_)
             | Self::Alarm(..) => Verdict::Degraded,
         }
     }
@@ -198,6 +202,7 @@ pub fn judge(
     let voters = health.members.iter().filter(voter);
     let unknown = voters.filter(|member| !state.nodes().contains_key(member));
     problems.extend(unknown.map(|&node| Problem::NeverRegistered(node)));
+    problems.extend(state.broken_rules().into_iter().map(Problem::BrokenRule));
     problems.extend(alarms.into_iter().map(|(subject, text)| Problem::Alarm(subject, text)));
     let silent = health.unreachable.iter().filter(|_| health.leader.is_none());
     let silent = silent.map(|(&node, why)| Problem::NoAnswer { node, why: why.clone() });

@@ -212,6 +212,14 @@ impl Topology {
         ways
     }
 
+    /// Returns a switch and all that the tree reaches through it, from the switch with the lowest number.
+    pub fn subtree(&self, dpid: Dpid) -> BTreeSet<Dpid> {
+        let ways = self.ways(dpid);
+        let up = ways.first_key_value().filter(|(root, _)| **root < dpid).map(|(_, port)| *port);
+        let below = ways.into_iter().filter(|(_, port)| Some(*port) != up);
+        below.map(|(dpid, _)| dpid).chain([dpid]).collect()
+    }
+
     /// Returns whether frames to known addresses take the shortest paths from this switch, and not the tree.
     pub fn has_short_paths(&self, dpid: Dpid) -> bool {
         self.has_segments && !self.fabric.is_bridged(dpid)

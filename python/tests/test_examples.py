@@ -27,6 +27,15 @@ def test_switches_move_by_time_of_day(lab: Lab, client: Client) -> None:
     assert client.switch("s1", linearizable=True).switch.owner == target
 
 
+def test_a_policy_relieves_the_busiest_node(lab: Lab, client: Client) -> None:
+    for switch in client.switches():
+        client.migrate(switch.dpid, to=1)
+    with running(lab, EXAMPLES / "policy.py") as until_said:
+        until_said("has moved from node 1")
+    assert {switch.owner for switch in client.switches(linearizable=True)} != {1}
+    until(lambda: not client.status().migrations, "its last move is over")
+
+
 @pytest.mark.parametrize(("avoided", "way"), [("s2", "s1, s4, s3"), ("s4", "s1, s2, s3")])
 def test_traffic_takes_a_detour(lab: Lab, client: Client, avoided: str, way: str) -> None:
     until(lambda: len(client.hosts()) == 8, "each host is heard")

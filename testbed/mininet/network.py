@@ -10,6 +10,7 @@ import json
 import re
 import subprocess
 import sys
+import tempfile
 import time
 
 import sandbox
@@ -171,9 +172,13 @@ class Net(Mininet):
         frames = received(second) - before
         assert frames < 40, f"{frames} frames in 2 s in which nobody sends"
 
+    def cables(self):
+        """The links between switches."""
+        return [link for link in self.links if link.intf1.node in self.switches and link.intf2.node in self.switches]
+
     def busiest(self, pairs):
         """The link between switches that most pings go along."""
-        links = [link for link in self.links if link.intf1.node in self.switches and link.intf2.node in self.switches]
+        links = self.cables()
         # A busy machine may lose one now and then.
         for _ in range(5):
             before = [sent(link) for link in links]
@@ -199,19 +204,29 @@ class Ping:
 
     ON_THE_WAY = 10
 
-    def __init__(self, host, address):
-        command = ["ping", "-n", "-i", "0.01", "-W", "1", address]
-        self.process = host.popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    def __init__(self, host, address, every_s=0.01):
+        command = ["ping", "-n", "-b", "-i", str(every_s), "-W", "1", address]
+        # A pipe would be full after ten seconds, and stop it.
+        self.output = tempfile.TemporaryFile("w+")  # noqa: SIM115
+        self.process = host.popen(command, stdout=self.output, stderr=subprocess.STDOUT)
 
     def stop(self):
         """Ends it; returns how many got no answer."""
         self.process.send_signal(subprocess.signal.SIGINT)
-        said = self.process.communicate(timeout=10)[0]
-        sent = int(re.search(r"(\d+) packets transmitted", said)[1])
-        answered = {int(number) for number in re.findall(r"icmp_seq=(\d+) ttl", said)}
+        self.process.wait(10)
+        with self.output:
+            self.output.seek(0)
+            said = self.output.read()
+        self.sent = int(re.search(r"(\d+) packets transmitted", said)[1])
+        answers = [0]
+        for number in map(int, re.findall(r"icmp_seq=(\d+) ttl", said)):
+            # The numbers have 16 bits.
+            answers.append(answers[-1] + (number - answers[-1] + 0x8000) % 0x10000 - 0x8000)
+        answered = set(answers[1:])
+        self.twice = len(answers) - 1 - len(answered)
         newest = max(answered, default=0)
         # The last ones may be on their way.
-        return newest - len(answered) + max(0, sent - newest - self.ON_THE_WAY)
+        return newest - len(answered) + max(0, self.sent - newest - self.ON_THE_WAY)
 
 
 def plug_into_vlan(switch, host, vlan):

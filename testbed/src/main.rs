@@ -3,6 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
+use testbed::fleet::{drain, idle, policy, ranking};
 use testbed::output::Form;
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
@@ -39,42 +40,39 @@ enum Verb {
 async fn main() -> ExitCode {
     match Arguments::parse().verb {
         Verb::Demo(options) => {
-            // Dropping the demo's future ends every process that it started.
-            let outcome = tokio::select! {
-                outcome = demo::run(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(demo::run(&options)).await;
             finish(options.output, outcome, |outcome| outcome.report.is_exactly_once())
         }
         Verb::Bench(bench::Verb::Migration(options)) => {
-            let outcome = tokio::select! {
-                outcome = bench::migration(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(bench::migration(&options)).await;
             finish(options.output, outcome, testbed::bench::Outcome::is_good)
         }
         Verb::Bench(bench::Verb::Controllers(options)) => {
-            // As above.
-            let outcome = tokio::select! {
-                outcome = controllers::run(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(controllers::run(&options)).await;
             finish(options.output, outcome, testbed::rivals::Outcome::is_good)
         }
         Verb::Bench(bench::Verb::Flood(options)) => {
-            // As above.
-            let outcome = tokio::select! {
-                outcome = flood::run(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(flood::run(&options)).await;
             finish(options.output, outcome, testbed::bench::flood::Outcome::is_good)
         }
+        Verb::Bench(bench::Verb::Idle(options)) => {
+            finish(options.common.output, interruptible(idle::run(&options)).await, |_| true)
+        }
+        Verb::Bench(bench::Verb::Ranking(options)) => {
+            finish(options.common.output, interruptible(ranking::run(&options)).await, |_| true)
+        }
+        Verb::Bench(bench::Verb::Drain(options)) => {
+            finish(options.common.output, interruptible(drain::run(&options)).await, |all| {
+                all.iter().all(|it| it.report.is_exactly_once())
+            })
+        }
+        Verb::Bench(bench::Verb::Policy(options)) => {
+            finish(options.common.output, interruptible(policy::run(&options)).await, |all| {
+                all.iter().all(|it| it.report.is_exactly_once())
+            })
+        }
         Verb::Faults(options) => {
-            // As above.
-            let outcome = tokio::select! {
-                outcome = faults::run(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(faults::run(&options)).await;
             finish(options.output(), outcome, faults::Outcome::is_good)
         }
         Verb::Load(options) => {
@@ -83,11 +81,7 @@ async fn main() -> ExitCode {
             finish(options.output, outcome, |outcome| outcome.served)
         }
         Verb::Restart(options) => {
-            // As above.
-            let outcome = tokio::select! {
-                outcome = restart::run(&options) => outcome,
-                () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
-            };
+            let outcome = interruptible(restart::run(&options)).await;
             finish(options.output, outcome, |outcome| outcome.report.is_exactly_once())
         }
         Verb::Sim(options) => finish(options.output, sim::run(&options), sim::Outcome::is_good),
@@ -116,6 +110,14 @@ fn finish<T: Serialize>(
             eprintln!("testbed: {failure}");
             ExitCode::FAILURE
         }
+    }
+}
+
+/// Runs an experiment until it is over or interrupted; dropping it ends every process that it has started.
+async fn interruptible<T>(run: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    tokio::select! {
+        outcome = run => outcome,
+        () = interruption() => Err(Failure("interrupted; every controller is ended".to_owned())),
     }
 }
 

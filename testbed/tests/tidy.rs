@@ -17,10 +17,14 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
     ("vswitch", &["openflow", "bytes"]),
     // The hashes are pure: their seeds come from whoever uses them.
     ("network", &["openflow", "bytes", "foldhash", "postcard", "serde", "siphasher", "thiserror"]),
+    ("balance", &["openflow", "good_lp", "microlp", "serde", "thiserror"]),
+    // `balance` says which rules a switch would break at a node: failover is decided in the log, and obeys them.
     // `sha2` is pure: what seals the audit trail is computed alike by replicas, and by whoever verifies it.
     // `postcard` is pure too: the state knows how its releases wrote it down.
-    ("balance", &["openflow", "good_lp", "microlp", "serde", "thiserror"]),
-    ("migration", &["openflow", "network", "bytes", "postcard", "serde", "sha2", "thiserror"]),
+    (
+        "migration",
+        &["openflow", "network", "balance", "bytes", "postcard", "serde", "sha2", "thiserror"],
+    ),
     (
         "consensus",
         &[
@@ -100,6 +104,8 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
             "vswitch",
             "bytes",
             "clap",
+            // To wait for thousands of switches at once.
+            "futures-util",
             "hdrhistogram",
             "nix",
             "plotters",

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 /// Sets of rules that are tried for a smaller conflict than the first one.
 const MAX_TRIES: usize = 500;
 /// Largest conflict that is looked for in a change that is too large to be solved as a whole.
-const MAX_BLIND: usize = 2;
+const MAX_BLIND: usize = 3;
 
 /// Returns the smallest set of rules that these switches cannot keep, if the solver can prove any.
 ///
@@ -73,7 +73,7 @@ impl Search<'_> {
     /// Returns whether these rules alone have no solution. Switches that none of them names could be anywhere.
     fn is_impossible(&self, rules: &[&Rule]) -> bool {
         let named: BTreeSet<Dpid> =
-            rules.iter().flat_map(|rule| rule.switches(self.others.input)).collect();
+            rules.iter().flat_map(|rule| rule.switches(&self.others.input)).collect();
         let mut options = self.options.clone();
         options.retain(|dpid, _| named.contains(dpid));
         solve(self.others, &options, rules) == Answer::Impossible

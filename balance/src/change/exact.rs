@@ -86,6 +86,11 @@ impl<'a> Program<'a> {
                 let nodes = &self.others.input.nodes;
                 self.only(switches, |node| regions.contains(&nodes[&node].region))
             }
+            Rule::Room { node, most } => {
+                let left = most.saturating_sub(self.others.count_of(*node)) as f64;
+                let there = self.x.iter().filter(|((_, it), _)| it == node).map(|(_, x)| x);
+                vec![constraint!(there.sum::<Expression>() <= left)]
+            }
             Rule::Together { switches } => self.together(switches),
             Rule::Apart { switches } => self.at_most(switches, 1),
             Rule::Spread { tenant, most } => self.at_most(&self.others.input.tenant(tenant), *most),

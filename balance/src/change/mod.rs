@@ -68,7 +68,7 @@ fn may_stay(now: &Placement<'_>, dpid: Dpid, node: NodeId) -> bool {
 }
 
 fn solve(others: &Placement<'_>, options: &Options) -> Result<BTreeMap<Dpid, NodeId>, Refusal> {
-    let rules = Rule::all(others.input);
+    let rules = Rule::all(&others.input);
     let rules: Vec<&Rule> = rules.iter().collect();
     // The solver rounds: what it says counts only if the rules agree.
     let exact = match exact::solve(others, options, &rules) {

@@ -93,6 +93,7 @@ pub(crate) fn holds(rule: &Rule, input: &Input, at: &BTreeMap<Dpid, NodeId>) -> 
             let region = |node| input.nodes.get(node).map(|it| &it.region);
             nodes.keys().all(|node| region(node).is_some_and(|it| regions.contains(it)))
         }
+        Rule::Room { node, most } => at.values().filter(|it| *it == node).count() <= *most,
         Rule::Together { switches } => places(&mut switches.iter()).len() <= 1,
         Rule::Apart { switches } => places(&mut switches.iter()).values().all(|&count| count <= 1),
         Rule::Spread { tenant, most } => {

@@ -17,6 +17,7 @@ use crate::disk::Shortage;
 use crate::entrance::door::{Bounds, Door, Guest, Refused, Summons};
 use crate::health::Health;
 use crate::metrics::{Format, Metrics};
+use crate::registry::own_loads;
 use crate::rounds::expiry;
 use axum::Router;
 use axum::extract::State;
@@ -107,6 +108,7 @@ async fn index(State((node, _)): State<(Node, Metrics)>) -> Response {
 
 async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderMap) -> Response {
     metrics.traffic(traffic::counts(&node).await);
+    metrics.loads(&own_loads(node.id, &node.registry).loads);
     let health = Health::of(&node.consensus);
     metrics.refresh(&health, node.consensus.metrics());
     metrics.disk(node.consensus.free_bytes(), node.consensus.is_disk_full());

@@ -49,6 +49,12 @@ impl Scope {
         })
     }
 
+    /// Refuses a group migration that has a switch of others, with the words for one that does not exist.
+    pub(super) fn check_group(&self, group: &proto::GroupMigration) -> Result<(), Status> {
+        let all = group.moves.iter().try_for_each(|it| self.check(&it.dpid));
+        all.map_err(|_| Status::not_found(format!("no group migration {}", group.id)))
+    }
+
     /// Returns a response without what may not be seen.
     pub(super) fn answer<T: Tells>(&self, answer: T) -> Response<T> {
         Response::new(self.limit(answer))
@@ -92,6 +98,7 @@ impl Tells for proto::WatchReply {
             hosts.hosts.retain(|it| sees(&it.dpid));
             hosts.gone.retain(|it| sees(&it.dpid));
         }
+        self.loads.retain(|it| sees(&it.dpid));
         self.raised.clear();
         self.cleared.clear();
         self.links = None;
@@ -122,7 +129,7 @@ lists! {
 }
 
 /// Methods for people of a tenant. All others concern the cluster as a whole, or the switches of several tenants.
-pub(super) const OF_TENANTS: [&str; 19] = [
+pub(super) const OF_TENANTS: [&str; 21] = [
     "Status",
     "ListNodes",
     "ShowNode",
@@ -142,4 +149,6 @@ pub(super) const OF_TENANTS: [&str; 19] = [
     "RemoveFlows",
     "Migrate",
     "CancelMigration",
+    "MigrateGroup",
+    "ShowGroupMigration",
 ];

@@ -1,19 +1,17 @@
-//! Spreading the load of switches over the nodes, by plans of the crate [`balance`].
+//! Moves that the cluster plans by itself, with the crate [`balance`]: `round` spreads the load, and `rules` keeps the placement.
 //!
-//! A plan is made from answers of the admin API and the packet-ins that a meter has counted. The command line plans so, and `round`,
-//! which balances at the leader of the log.
+//! Both run at the leader of the log, and put each plan there as a group migration.
 
 mod round;
+mod rules;
 
 pub(crate) use round::keep;
+pub(crate) use rules::keep as keep_rules;
 
-use crate::proto::admin::{ListLoadsReply, Migration, StatusReply, Switch as Known};
-use balance::{Input, Meter, Moved, Node, NodeId, NodeState, Settings, Switch};
-use openflow::Dpid;
-use std::collections::BTreeMap;
-
-/// How the reason of each move of the balancer begins in the log.
-pub(crate) const REASON: &str = "balance";
+use crate::cluster::log::Log;
+use crate::proto::admin::ListLoadsReply;
+use balance::{Input, Meter, Move, NodeId, Plan};
+use migration::ownership::{GroupMove, GroupOrder, Motive, Op, Ownership};
 
 /// Takes in how many packet-ins switches have sent until now.
 pub(crate) fn count(meter: &mut Meter, told: &ListLoadsReply, now_ms: u64) {
@@ -24,77 +22,41 @@ pub(crate) fn count(meter: &mut Meter, told: &ListLoadsReply, now_ms: u64) {
     }
 }
 
-/// Returns the cluster as a plan sees it.
-pub(crate) fn input(
-    status: &StatusReply,
-    switches: Vec<Known>,
-    migrations: Vec<Migration>,
-    meter: &Meter,
-    moves: u32,
-) -> Input {
-    let nodes = status.nodes.iter().map(|node| {
-        let state = match node.state.as_str() {
-            "up" => NodeState::Up,
-            "cordoned" => NodeState::Cordoned,
-            "draining" => NodeState::Draining,
-            _ => NodeState::Down,
-        };
-        (NodeId(node.id), Node { state, ..Node::default() })
-    });
-    let moved = last_moves(migrations);
-    let switches = switches.into_iter().filter_map(|switch| {
-        let dpid: Dpid = switch.dpid.parse().ok()?;
-        let about = Switch {
-            owner: switch.owner.map(NodeId),
-            load: meter.load(dpid),
-            connected: switch.connected.into_iter().map(NodeId).collect(),
-            tenant: switch.tenant,
-            moved: moved.get(&switch.dpid).copied(),
-            ..Switch::default()
-        };
-        Some((dpid, about))
-    });
-    Input {
-        now_ms: status.at_ms,
-        nodes: nodes.collect(),
-        switches: switches.collect(),
-        settings: Settings { budget: moves as usize, ..Settings::default() },
-        ..Input::default()
+/// Returns the cluster with the loads that a meter has counted.
+pub(crate) fn weighed(mut input: Input, meter: &Meter) -> Input {
+    for (&dpid, switch) in &mut input.switches {
+        switch.load = meter.load(dpid);
     }
+    input
 }
 
-/// Returns when each switch has moved last, and whether a person wanted it there.
-fn last_moves(mut migrations: Vec<Migration>) -> BTreeMap<String, Moved> {
-    migrations.retain(|it| it.outcome.as_deref() == Some("done"));
-    migrations.sort_unstable_by_key(|it| it.id);
-    let moved = migrations.into_iter().map(|it| {
-        let is_ours = [REASON, "drain of node"].iter().any(|reason| it.reason.starts_with(reason));
-        let from = Some(NodeId(it.source));
-        (it.dpid, Moved { at_ms: it.started_at_ms, by_operator: !is_ours, from })
-    });
-    moved.collect()
+/// Returns whether nobody else moves switches: the cluster does not get in the way of an operator or a drain.
+fn is_still(state: &Ownership) -> bool {
+    state.running_groups().next().is_none()
+        && state.nodes().values().all(|node| node.running_drain().is_none())
+        && state.switches().values().all(|switch| switch.migration.is_none())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_last_move_counts_and_who_wanted_it() {
-        let moved = |id, reason: &str, outcome: &str| Migration {
-            id,
-            dpid: "0000000000000001".to_owned(),
-            source: id,
-            started_at_ms: id * 10,
-            reason: reason.to_owned(),
-            outcome: Some(outcome.to_owned()),
-            ..Migration::default()
-        };
-        let last = |migrations| last_moves(migrations)["0000000000000001"];
-        let by_hand = moved(1, "closer", "done");
-        let expected = Moved { at_ms: 10, by_operator: true, from: Some(NodeId(1)) };
-        assert_eq!(last(vec![moved(2, "balance: x", "aborted"), by_hand.clone()]), expected);
-        let expected = Moved { at_ms: 20, by_operator: false, from: Some(NodeId(2)) };
-        assert_eq!(last(vec![moved(2, "balance: x", "done"), by_hand]), expected);
+/// Has the moves of a plan made in turn. The rest is dropped if one fails, since the next look plans anew.
+async fn begin(log: &Log, actor: String, motive: Motive, plan: Plan) {
+    if plan.moves.is_empty() {
+        return;
     }
+    // The reasons of all moves share one entry of the log.
+    let room = consensus::MAX_COMMAND_BYTES / 2 / plan.moves.len().min(MAX_MOVES);
+    let step = |Move { dpid, to, reason, .. }| {
+        let mut reason = format!("{motive} {reason}");
+        reason.truncate(reason.floor_char_boundary(room));
+        GroupMove { dpid, to, reason }
+    };
+    let moves = plan.moves.into_iter().take(MAX_MOVES).map(step).collect();
+    let op = Op::BeginGroup {
+        order: GroupOrder { moves, parallel: 1, returns: false },
+        reason: String::new(),
+    };
+    let begun = log.decide_for(actor, op).await.map(|reply| reply.result);
+    tracing::info!(?motive, ?begun, "the leader has planned moves");
 }
+
+/// Moves of one plan that are carried out; the next plan has the rest.
+const MAX_MOVES: usize = 1_000;

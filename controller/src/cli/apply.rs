@@ -7,9 +7,12 @@ mod tests;
 use super::args::{Apply, Common, DeclareHow, View};
 use super::declared::{declare, list};
 use super::exit::{Exit, Failure};
-use super::{actor, connection, out};
+use super::{actor, connection, out, request};
 use crate::api::{Client, MAX_REQUEST};
-use crate::proto::admin::{ConnectionChange, Declaration, DeclareRequest, ListDeclaredReply};
+use crate::proto::admin::{
+    ConnectionChange, Declaration, DeclareRequest, GroupMove, ListDeclaredReply, Placement,
+    SetPlacementReply, SetPlacementRequest,
+};
 use file::{File, Texts, Wanted};
 use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
 use network::connection::Pair;
@@ -27,6 +30,8 @@ struct Difference {
     changed: Vec<String>,
     removed: Vec<String>,
     same: usize,
+    /// Switches that move to other nodes for it.
+    moves: Vec<GroupMove>,
 }
 
 /// One pass over a file.
@@ -69,6 +74,9 @@ impl Pass<'_> {
         }
         if let Some(wanted) = &file.connections {
             done.push(self.connections(wanted).await?);
+        }
+        if let Some(placement) = &file.placement {
+            done.push(self.placement(placement.clone()).await?);
         }
         Ok(done)
     }
@@ -114,6 +122,23 @@ impl Pass<'_> {
             self.has_changed |= !self.how.dry_run;
         }
         Ok(Difference { section: "connections", ..difference })
+    }
+
+    async fn placement(&mut self, placement: Placement) -> Result<Difference, Failure> {
+        let DeclareHow { reason, dry_run } = self.how.clone();
+        let asked =
+            SetPlacementRequest { placement: Some(placement), actor: actor(), reason, dry_run };
+        let failed = |status| Failure::from_status("the placement is as it was", &status);
+        let reply = self.client.set_placement(request(self.common, asked)).await.map_err(failed)?;
+        let SetPlacementReply { added, removed, same, moves } = reply.into_inner();
+        Ok(Difference {
+            section: "placement",
+            added,
+            removed,
+            same: same as usize,
+            moves,
+            ..Difference::default()
+        })
     }
 
     fn broken_off(&self, failure: Failure) -> Failure {
@@ -190,11 +215,14 @@ fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
 
 fn describe(done: &[Difference], dry_run: bool) -> String {
     let mut text = String::new();
-    for Difference { section, dpid, added, changed, removed, same } in done {
+    for Difference { section, dpid, added, changed, removed, same, moves } in done {
         let switch = dpid.as_ref().map(|dpid| format!("switch {}", out::named(dpid)));
         text += &format!("{}: {same} unchanged\n", switch.as_deref().unwrap_or(section));
         for (sign, names) in [("+", added), ("~", changed), ("-", removed)] {
             text.extend(names.iter().map(|name| format!("  {sign} {name}\n")));
+        }
+        for GroupMove { dpid, to, .. } in moves {
+            text += &format!("  switch {} moves to node {to}\n", out::named(dpid));
         }
     }
     if dry_run { text + "nothing was changed\n" } else { text }

@@ -132,7 +132,7 @@ pub(super) struct Common {
     /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t)]
     pub(super) output: Format,
-    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 1m for node drain and node add]
+    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 1m for node drain, node add and groups]
     #[arg(long, global = true, value_parser = duration)]
     pub(super) timeout: Option<Duration>,
 }
@@ -209,6 +209,10 @@ pub(super) enum Verb {
     /// Spread the load of switches evenly over the nodes
     #[command(subcommand)]
     Balance(BalanceVerb),
+    /// Show the rules that say which nodes may own which switches; `baton apply` sets them
+    #[command(after_help = "Examples:
+  baton placement")]
+    Placement,
     /// Show the cluster in a browser, with the rights that you have at the command line
     #[command(after_help = "Examples:
   baton web
@@ -297,9 +301,12 @@ pub(super) enum Verb {
     ///
     /// With several switches, the result is a table, or one JSON object per switch. The exit code is 7 if only some of them
     /// have moved, and that of the first failure if none has. --timeout applies to each switch.
+    ///
+    /// A tenant or a subtree moves --to a node as a group, and so do other switches with --atomic: all of them move, or all return.
     #[command(override_usage = "\
 baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NODES>]>
-       baton migrate [OPTIONS] <DPID…|--from <NODE>|--tenant <NAME>> <--to <NODE>|--candidates <NODE,…>|--auto[=<NODES>]>")]
+       baton migrate [OPTIONS] <DPID…|--from <NODE>|--tenant <NAME>|--subtree <DPID>> <--to <NODE>|--candidates <NODE,…>|--auto[=<NODES>]>
+       baton migrate [OPTIONS] --undo <GROUP>")]
     #[command(after_help = "Examples:
   baton migrate 1 --to 2 --reason 'node 1 is hot'
   baton migrate 1 --candidates 2,3,4
@@ -311,6 +318,8 @@ baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NOD
   baton migrate s1 s2 s3 --to 2
   baton migrate --from 1 --auto --parallel 8
   baton migrate --tenant blue --to 3 --dry-run
+  baton migrate --subtree s2 --to 3
+  baton migrate --undo 1
   baton migrate 1 --to 2 --dry-run
   baton migrate 1 --to 2 --no-wait")]
     Migrate(Migrate),
@@ -376,7 +385,9 @@ impl Verb {
     /// Returns the switches that the command names.
     pub(super) fn switches(&self) -> Vec<Switch> {
         match self {
-            Self::Migrate(Migrate { switches, .. }) => switches.clone(),
+            Self::Migrate(Migrate { switches, subtree, .. }) => {
+                switches.iter().chain(subtree).copied().collect()
+            }
             Self::Migration(MigrationVerb::List { switch, .. }) => Vec::from_iter(*switch),
             Self::Switch(verb) => Vec::from_iter(verb.switch()),
             Self::Flow(verb) => Vec::from_iter(verb.switch()),

@@ -4,113 +4,140 @@
 
 use super::args::{BalanceHow, BalanceVerb, Common};
 use super::exit::{Exit, Failure};
-use super::{actor, migration, out, request, status, switch, top};
+use super::{actor, group, out, placement, request, status, top};
 use crate::api::Client;
-use crate::balancing::{self, REASON};
+use crate::balancing;
 use crate::clock::millis;
+use crate::config::text;
 use crate::proto::admin::{
-    BalanceRequest, Balancer, ListMigrationsRequest, MigrateRequest, Migration, StatusRequest,
+    BalanceRequest, Balancer, GroupMove, MigrateGroupRequest, StatusRequest,
 };
-use balance::{Idle, Input, Meter, Move, NodeId, Oversized, Plan};
-use tokio::time::sleep;
-use tokio_stream::StreamExt;
+use balance::{Idle, Input, LOAD_OF_ONE, Meter, Move, NodeId, Oversized, Plan};
+use migration::ownership::Motive;
+use std::path::Path;
+use tokio::time::{Instant, sleep};
 
 pub(super) async fn carry_out(
     mut client: Client,
     common: &Common,
     verb: BalanceVerb,
 ) -> Result<(), Failure> {
-    let how = match &verb {
-        BalanceVerb::Plan(how) | BalanceVerb::Run(how) => how,
-        BalanceVerb::On { moves, reason } => return turn(client, common, *moves, reason).await,
-        BalanceVerb::Off { reason } => return turn(client, common, 0, reason).await,
+    match verb {
+        BalanceVerb::Plan(how) => {
+            out::show(common.output, &plan(&mut client, common, &how).await?, describe)
+        }
+        BalanceVerb::Run(how) => run(client, common, &how).await,
+        BalanceVerb::Replay { file } => replay(common, &file),
+        BalanceVerb::On { moves, threshold, cooldown, quiet, reason } => {
+            let (threshold_percent, cooldown_ms) = (threshold, cooldown.map(millis));
+            let asked = BalanceRequest {
+                moves,
+                threshold_percent,
+                cooldown_ms,
+                quiet,
+                reason,
+                ..Default::default()
+            };
+            turn(client, common, asked).await
+        }
+        BalanceVerb::Off { reason } => {
+            turn(client, common, BalanceRequest { reason, ..Default::default() }).await
+        }
         BalanceVerb::Status => {
             let status = status::ask(&mut client, common, StatusRequest::default()).await?;
-            return out::show(common.output, &status.balancer, say);
+            out::show(common.output, &status.balancer, say)
         }
+    }
+}
+
+/// Shows the plan for a recorded moment.
+pub(super) fn replay(common: &Common, file: &Path) -> Result<(), Failure> {
+    let read = || {
+        let text = text::decode(&std::fs::read(file).map_err(|error| error.to_string())?)?;
+        serde_json::from_str::<Input>(&text::tidy(&text)).map_err(|error| error.to_string())
     };
-    let plan = Plan::balance(&input(&mut client, common, how).await?);
-    if matches!(verb, BalanceVerb::Plan(_)) {
+    let input = read().map_err(|why| {
+        Failure::new(Exit::Usage, file.display().to_string(), why)
+            .hint("record a moment: baton balance plan --record FILE")
+    })?;
+    out::show(common.output, &Plan::balance(&input), describe)
+}
+
+async fn run(mut client: Client, common: &Common, how: &BalanceHow) -> Result<(), Failure> {
+    let plan = plan(&mut client, common, how).await?;
+    if plan.moves.is_empty() {
         return out::show(common.output, &plan, describe);
     }
     out::say(describe(&plan).trim_end());
-    let mut ended = Vec::new();
-    for step in &plan.moves {
-        let record = move_switch(&mut client, common, step).await?;
-        out::say(migration::line(&record).trim_end());
-        let is_done = record.state == "done";
-        ended.push(record);
-        if !is_done {
-            let what = format!("{} of {} switches moved", ended.len() - 1, plan.moves.len());
-            let why = format!("switch {} stayed where it was", out::named(&step.dpid.to_string()));
-            return Err(Failure::new(Exit::Partly, what, why).hint("plan anew: baton balance plan"));
-        }
-    }
-    out::show(common.output, &ended, |_| String::new())
+    let step = |Move { dpid, to, reason, .. }| {
+        let reason = format!("{} {reason}", Motive::Balance);
+        GroupMove { dpid: dpid.to_string(), to: to.0, reason, ..GroupMove::default() }
+    };
+    let moves = plan.moves.into_iter().map(step).collect();
+    let asked = MigrateGroupRequest {
+        moves,
+        parallel: 1,
+        keep_moved: true,
+        actor: actor(),
+        ..Default::default()
+    };
+    group::migrate(client, common, asked, true).await
 }
 
-async fn turn(
-    mut client: Client,
-    common: &Common,
-    moves: u32,
-    reason: &str,
-) -> Result<(), Failure> {
+async fn turn(mut client: Client, common: &Common, asked: BalanceRequest) -> Result<(), Failure> {
     let failed = |status| {
         Failure::from_status("the balancer is as it was", &status)
             .hint("see it: baton balance status")
     };
-    let asked = BalanceRequest { moves, actor: actor(), reason: reason.to_owned(), dry_run: false };
-    let reply = client.balance(request(common, asked)).await.map_err(failed)?.into_inner();
-    out::show(common.output, &reply.balancer, say)
+    let asked = request(common, BalanceRequest { actor: actor(), ..asked });
+    out::show(
+        common.output,
+        &client.balance(asked).await.map_err(failed)?.into_inner().balancer,
+        say,
+    )
 }
 
 fn say(balancer: &Option<Balancer>) -> String {
-    let Some(Balancer { moves, actor, reason, at_ms }) = balancer else {
+    let Some(Balancer { moves, actor, reason, at_ms, threshold_percent, cooldown_ms, quiet }) =
+        balancer
+    else {
         return "the balancer is off\n".to_owned();
     };
-    let since = out::moment(*at_ms);
+    let (since, cooldown_s) = (out::moment(*at_ms), cooldown_ms / 1_000);
     let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-    format!("the balancer is on, with {moves} moves at a time, since {since} by {actor}{reason}\n")
+    let time = |minute: u32| format!("{:02}:{:02}", minute / 60, minute % 60);
+    let quiet = quiet
+        .iter()
+        .map(|it| format!(", quiet {}-{} UTC", time(it.from_minute), time(it.to_minute)));
+    format!(
+        "the balancer is on, since {since} by {actor}{reason}\n\
+         {moves} moves at a time, threshold {threshold_percent} %, cooldown {cooldown_s} s{}\n",
+        quiet.collect::<String>()
+    )
 }
 
-/// Returns what the plan is made from, after a look at the load.
-async fn input(client: &mut Client, common: &Common, how: &BalanceHow) -> Result<Input, Failure> {
+/// Returns the plan after a look at the load.
+async fn plan(client: &mut Client, common: &Common, how: &BalanceHow) -> Result<Plan, Failure> {
     let mut meter = Meter::new(millis(how.over));
     balancing::count(&mut meter, &top::loads(client, common).await?, 0);
+    let began = Instant::now();
     sleep(how.over).await;
-    balancing::count(&mut meter, &top::loads(client, common).await?, millis(how.over));
-    let status = status::ask(client, common, StatusRequest::default()).await?;
-    let switches = switch::all(client, common).await?;
-    let failed = |status| Failure::from_status("the last moves could not be read", &status);
-    let asked = request(common, ListMigrationsRequest::default());
-    let migrations = client.list_migrations(asked).await.map_err(failed)?.into_inner().migrations;
-    Ok(balancing::input(&status, switches, migrations, &meter, how.moves))
-}
-
-async fn move_switch(
-    client: &mut Client,
-    common: &Common,
-    step: &Move,
-) -> Result<Migration, Failure> {
-    let dpid = step.dpid.to_string();
-    let what = format!("switch {} was not moved", out::named(&dpid));
-    let failed = |status| Failure::from_status(what.clone(), &status);
-    let wish = MigrateRequest {
-        dpid,
-        candidates: vec![step.to.0],
-        protocol: "erc".to_owned(),
-        rule: "first".to_owned(),
-        reason: format!("{REASON}: {}", step.reason),
-        deadline_ms: millis(common.timeout()),
-        actor: actor(),
-        ..MigrateRequest::default()
-    };
-    let mut records = client.migrate(wish).await.map_err(failed)?.into_inner();
-    let mut last = Migration::default();
-    while let Some(record) = records.next().await {
-        last = record.map_err(failed)?;
+    balancing::count(&mut meter, &top::loads(client, common).await?, millis(began.elapsed()));
+    let outlook = serde_json::from_str(&placement::ask(client, common, true).await?.outlook);
+    let outlook = outlook.map_err(|error| {
+        Failure::new(Exit::Failed, "no plan was made", error.to_string())
+            .hint("use the release that the nodes run")
+    })?;
+    let mut input = balancing::weighed(outlook, &meter);
+    input.settings.budget = how.moves.unwrap_or(input.settings.budget);
+    if let Some(file) = &how.record {
+        let write = || std::fs::write(file, serde_json::to_string_pretty(&input)? + "\n");
+        write().map_err(|error| {
+            Failure::new(Exit::Failed, file.display().to_string(), error.to_string())
+                .hint("nothing has changed")
+        })?;
     }
-    Ok(last)
+    Ok(Plan::balance(&input))
 }
 
 fn describe(plan: &Plan) -> String {
@@ -145,9 +172,9 @@ fn describe(plan: &Plan) -> String {
     text + &out::table(["NODE", "PACKET-INS/S", "AFTERWARDS"], plan.before.nodes.iter().map(node))
 }
 
-/// Returns a load in words: the meter counts thousandths.
+/// Returns a load in words.
 fn per_second(load: u64) -> String {
-    (load / 1_000).to_string()
+    (load / LOAD_OF_ONE).to_string()
 }
 
 #[cfg(test)]

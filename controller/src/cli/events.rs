@@ -51,7 +51,7 @@ async fn attend(
         if is_gap { failure.hint("see all that there is now: baton status") } else { failure }
     };
     let mut client = connect(common).await?;
-    let asked = WatchRequest { since: *since, declared: true, hosts: false };
+    let asked = WatchRequest { since: *since, declared: true, ..WatchRequest::default() };
     let mut events = client.watch(asked).await.map_err(failed)?.into_inner();
     while let Some(event) = events.next().await {
         let event = event.map_err(failed)?;

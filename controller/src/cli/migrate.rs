@@ -1,15 +1,19 @@
 //! `baton migrate`: opens a migration, and follows it until it ends.
 
+mod chosen;
 mod several;
 
 use super::args::{Common, Migrate, MigrateHow, Switch};
 use super::exit::{Exit, Failure};
 use super::migration::line;
 use super::summary::describe;
-use super::{actor, advice, connect, out};
+use super::{actor, advice, connect, group, out};
 use crate::api::Client;
 use crate::clock::millis;
-use crate::proto::admin::{MigrateRequest, Migration, WatchMigrationsRequest};
+use crate::proto::admin::{
+    GroupMove, MigrateGroupRequest, MigrateRequest, Migration, WatchMigrationsRequest,
+};
+use migration::ownership::Protocol;
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -17,14 +21,50 @@ use tokio_stream::StreamExt;
 use tonic::{Code, Status, Streaming};
 
 pub(super) async fn migrate(
-    client: Client,
+    mut client: Client,
     common: &Common,
     args: &Migrate,
 ) -> Result<(), Failure> {
-    match args.switches[..] {
-        [switch] => one(client, common, &args.how, switch).await,
-        _ => several::migrate(client, common, args).await,
+    if args.undo.is_some() {
+        return as_group(client, common, args, &[]).await;
     }
+    let switches = chosen::chosen(&mut client, common, args).await?;
+    match args.switches[..] {
+        _ if switches.is_empty() => {
+            out::say("no switch is to be moved: nothing was to do");
+            Ok(())
+        }
+        _ if args.is_group() => as_group(client, common, args, &switches).await,
+        [switch] => one(client, common, &args.how, switch).await,
+        _ => several::migrate(client, common, args, switches).await,
+    }
+}
+
+async fn as_group(
+    client: Client,
+    common: &Common,
+    args: &Migrate,
+    switches: &[Switch],
+) -> Result<(), Failure> {
+    let MigrateHow { to, protocol, reason, no_wait, dry_run, .. } = args.how.clone();
+    if protocol != Protocol::Erc {
+        return Err(Failure::new(Exit::Usage, "--protocol", "a group moves by erc")
+            .hint("nothing has changed")
+            .hint("move each switch by itself: --candidates NODE in the place of --to NODE"));
+    }
+    let step = |switch: &Switch| {
+        Some(GroupMove { dpid: switch.dpid.to_string(), to: to?.0, ..GroupMove::default() })
+    };
+    let asked = MigrateGroupRequest {
+        moves: switches.iter().filter_map(step).collect(),
+        undo: args.undo,
+        parallel: args.parallel,
+        keep_moved: false,
+        actor: actor(),
+        reason,
+        dry_run,
+    };
+    group::migrate(client, common, asked, !no_wait).await
 }
 
 async fn one(

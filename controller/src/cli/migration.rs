@@ -18,6 +18,7 @@ pub(super) async fn carry_out(
     verb: MigrationVerb,
 ) -> Result<(), Failure> {
     match verb {
+        MigrationVerb::Group { id } => super::group::show(client, common, id).await,
         MigrationVerb::List { switch, running, view } => {
             list_all(client, common, switch, running, view).await
         }

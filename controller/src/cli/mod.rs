@@ -20,6 +20,7 @@ mod drain;
 mod events;
 mod exit;
 mod foreign;
+mod group;
 mod hosts;
 mod lab;
 mod manual;
@@ -29,6 +30,7 @@ mod mininet;
 mod node;
 mod out;
 mod pki;
+mod placement;
 mod ready;
 mod run;
 mod snapshot;
@@ -49,7 +51,7 @@ use crate::api::{self, Client, Trouble, Unreachable};
 use crate::decode::decode_lines;
 use crate::entrance::tls::ClientMaterial;
 use ::migration::ownership::ObjectKind;
-use args::{Common, HostVerb, LinkVerb, Verb, View};
+use args::{BalanceVerb, Common, HostVerb, LinkVerb, Verb, View};
 use clap::FromArgMatches;
 use nix::unistd::{User, getuid};
 use out::Format;
@@ -90,6 +92,7 @@ fn carry_out(common: Common, said: context::Said, verb: Verb) -> Result<(), Fail
         Verb::Completion { shell } => completion::print(shell),
         Verb::Manual { dir } => manual::write(&dir),
         Verb::Web(args) => wait_for(web::web(common, args)),
+        Verb::Balance(BalanceVerb::Replay { file }) => balance::replay(&common, &file),
         Verb::Doctor => wait_for(doctor::doctor(&common)),
         Verb::SupportBundle(args) => wait_for(support::save(&common, &args)),
         verb => wait_for(ask(common, verb)),
@@ -122,6 +125,7 @@ async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
         Verb::Migrate(args) => migrate::migrate(client, &common, &args).await,
         Verb::Migration(verb) => migration::carry_out(client, &common, verb).await,
         Verb::Balance(verb) => balance::carry_out(client, &common, verb).await,
+        Verb::Placement => placement::show(client, &common).await,
         Verb::Upgrade(verb) => upgrade::carry_out(client, &common, verb).await,
         Verb::Audit(verb) => audit::carry_out(client, &common, verb).await,
         Verb::Run(_)

@@ -16,6 +16,7 @@ use crate::entrance::security::Security;
 use crate::entrance::tls::Identity;
 use crate::metrics::Metrics;
 use crate::proto::admin::Session;
+use crate::proto::peer::Busy;
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::peer_server::{Peer, PeerServer};
 use crate::proto::peer::{
@@ -59,6 +60,7 @@ pub(crate) struct Peers {
 enum Outgoing {
     HandOver(HandOver),
     Hosts(Arc<[Arc<HostRecord>]>),
+    Busy(Busy),
 }
 
 /// Hosts in one message: some 100 bytes each.
@@ -121,11 +123,7 @@ impl Peers {
         if records.is_empty() {
             return;
         }
-        let others: Vec<NodeId> = self.consensus.read(|state| {
-            let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
-            let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());
-            others.map(|(id, _)| *id).collect()
-        });
+        let others = self.listeners();
         while !records.is_empty() {
             let rest = records.split_off(records.len().min(MAX_HOSTS));
             let part: Arc<[_]> = std::mem::replace(&mut records, rest).into();
@@ -134,6 +132,24 @@ impl Peers {
                 drop(self.link(*to).try_send(Outgoing::Hosts(Arc::clone(&part))));
             }
         }
+    }
+
+    /// Tells all nodes how many tenths of a processor this one spends on packet-ins.
+    pub(crate) fn tell_busy(&self, tenths: u32) {
+        self.registry.busy.note(self.me, tenths);
+        for to in self.listeners() {
+            // It is told again soon.
+            drop(self.link(to).try_send(Outgoing::Busy(Busy { node: self.me.0, tenths })));
+        }
+    }
+
+    /// Returns the other nodes that are up; none while a node of the first level is among them.
+    fn listeners(&self) -> Vec<NodeId> {
+        self.consensus.read(|state| {
+            let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
+            let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());
+            others.map(|(id, _)| *id).collect()
+        })
     }
 
     /// Returns the hosts at switches of this node, for a node that may know none.
@@ -179,6 +195,13 @@ impl Peers {
         stream: &Stream,
         envelope: &Envelope,
     ) {
+        if let Some(Busy { node, tenths }) = envelope.busy {
+            let is_member = self.consensus.read(|state| state.nodes().contains_key(&NodeId(node)));
+            if is_member && !self.is_impostor(caller, who, NodeId(node), || "its load".to_owned()) {
+                self.registry.busy.note(NodeId(node), tenths);
+            }
+            return;
+        }
         match &envelope.discovery_key {
             Some(key) if self.receive_key(caller, who, key) => {
                 stream.tells(NodeId(key.node), Release::told(envelope.release.as_ref()));
@@ -318,6 +341,9 @@ async fn stream_to(
                     sender.send(Envelope { payload, ..Envelope::default() }).await?;
                 }
                 Some(Outgoing::Hosts(records)) => sender.send(envelope_of(&records)).await?,
+                Some(Outgoing::Busy(busy)) => {
+                    sender.send(Envelope { busy: Some(busy), ..Envelope::default() }).await?;
+                }
                 None => return Ok(()),
             },
             // Nothing is acknowledged: the answer only shows that the other side is still there.
@@ -551,7 +577,7 @@ mod tests {
     #[tokio::test]
     async fn a_node_joins_in_its_own_name_only() {
         let bench = Bench::start().await;
-        let inbound = Inbound(peers(&bench));
+        let inbound = Inbound(peers(&bench), Handle::current());
         let asks = async |identity, node| {
             let wish =
                 JoinRequest { node, address: "127.0.0.1:1".to_owned(), ..Default::default() };
@@ -577,7 +603,7 @@ mod tests {
     #[tokio::test]
     async fn a_release_that_is_too_old_for_the_cluster_is_not_let_in() {
         let bench = Bench::start().await;
-        let inbound = Inbound(peers(&bench));
+        let inbound = Inbound(peers(&bench), Handle::current());
         let op = Op::Raise(Level::SECOND);
         let raise = Command { actor: String::new(), at_ms: 0, origin: None, op };
         bench.node.consensus.propose(raise).await.unwrap();

@@ -59,7 +59,7 @@ impl Cluster {
 const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
 
 /// Every word that [`name`] has.
-const REASONS: [&str; 12] = [
+const REASONS: [&str; 13] = [
     "waiting",
     "no-answer",
     "no-leader",
@@ -71,6 +71,7 @@ const REASONS: [&str; 12] = [
     "node-half-removed",
     "node-learning",
     "node-never-registered",
+    "broken-rule",
     "alarm",
 ];
 
@@ -87,6 +88,7 @@ fn name(problem: &Problem) -> &'static str {
         Problem::HalfRemoved(_) => "node-half-removed",
         Problem::Learner(_) => "node-learning",
         Problem::NeverRegistered(_) => "node-never-registered",
+        Problem::BrokenRule(_) => "broken-rule",
         Problem::Alarm(..) => "alarm",
     }
 }

@@ -7,6 +7,7 @@ mod cluster;
 mod folder;
 mod format;
 mod histogram;
+mod loads;
 mod process;
 mod raft;
 mod tally;
@@ -55,6 +56,7 @@ struct Inner {
     disk: Disk,
     doors: Doors,
     alarms: alarms::Alarms,
+    loads: loads::Loads,
     cluster: Cluster,
     traffic: Traffic,
 }
@@ -89,6 +91,7 @@ impl Metrics {
             disk: Disk::register(registry),
             doors: Doors::register(registry),
             alarms: alarms::Alarms::register(registry),
+            loads: loads::Loads::register(registry),
             cluster: Cluster::register(registry),
             traffic: Traffic::register(registry),
             registry: all,
@@ -226,6 +229,11 @@ impl Metrics {
         self.0.traffic.show(counts);
     }
 
+    /// Notes the load of the switches that this node answers for.
+    pub fn loads(&self, loads: &[crate::proto::admin::Load]) {
+        self.0.loads.show(loads);
+    }
+
     /// Notes how much room is left on the disk, and whether the node waits for more.
     pub fn disk(&self, free_bytes: u64, full: bool) {
         self.0.disk.free.set(free_bytes);
@@ -299,6 +307,7 @@ struct Migrations {
     phase: Family<Phase, Histogram>,
     window: Family<Protocol, Histogram>,
     probe: Family<Candidate, Histogram>,
+    races: Family<Won, Counter>,
     buffered: Counter,
     shadowed: Counter,
     replayed: Counter,
@@ -315,6 +324,7 @@ impl Migrations {
             phase: Family::default(),
             window: Family::default(),
             probe: Family::default(),
+            races: Family::default(),
             buffered: disposed("buffered"),
             shadowed: disposed("shadowed"),
             replayed: disposed("replayed"),
@@ -331,6 +341,8 @@ impl Migrations {
         registry.register_with_unit("migration_window", help, s(), metrics.window.clone());
         let help = "Time from the source's start to the candidate's answer";
         registry.register_with_unit("migration_probe", help, s(), metrics.probe.clone());
+        let help = "Migrations with several candidates, by the place of the winner among them";
+        registry.register("migration_races", help, metrics.races.clone());
         let help = "Packet-ins that a hand-over held back, by what happened to them";
         registry.register("migration_packets", help, packets);
         metrics.begin_at_zero();
@@ -338,6 +350,10 @@ impl Migrations {
     }
 
     fn begin_at_zero(&self) {
+        at_zero(
+            &self.races,
+            (1..=ownership::MAX_CANDIDATES).map(|winner_rank| Won { winner_rank }),
+        );
         for protocol in ownership::Protocol::ALL.map(ownership::Protocol::name) {
             at_zero(&self.total, ["done", "aborted"].map(|outcome| Ended { protocol, outcome }));
             let run = |rule: Rule| Run { protocol, rule: rule.name(), outcome: "done" };
@@ -358,6 +374,10 @@ impl Migrations {
         };
         let Phases { invite_us, drain_us, take_over_us, commit_us, window_us, total_us } =
             report.phases(migration.source, winner);
+        let place = migration.candidates.iter().position(|candidate| *candidate == winner);
+        if let Some(place) = place.filter(|_| migration.candidates.len() > 1) {
+            self.races.get_or_create(&Won { winner_rank: place + 1 }).inc();
+        }
         self.buffered.inc_by(report.buffered);
         self.shadowed.inc_by(report.shadowed);
         // What was skipped has no duration.
@@ -379,6 +399,11 @@ impl Migrations {
             observe(&self.phase.get_or_create(&Phase { protocol, phase }), us);
         }
     }
+}
+
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct Won {
+    winner_rank: usize,
 }
 
 const PHASES: [&str; 4] = ["invite", "drain", "take-over", "commit"];

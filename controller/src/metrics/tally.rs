@@ -12,6 +12,10 @@ pub(crate) struct Tally {
     packet_ins: u64,
     /// When the first of them came.
     began: Option<Instant>,
+    /// Messages that were handed in since the session began.
+    pub(crate) all_messages: u64,
+    /// Time that its packet-ins took.
+    pub(crate) busy: Duration,
 }
 
 /// Messages of one type in one direction.
@@ -51,6 +55,7 @@ impl Tally {
         }
         for messages in &mut self.messages {
             if messages.news > 0 {
+                self.all_messages += messages.news;
                 messages.counter.inc_by(std::mem::take(&mut messages.news));
             }
         }
@@ -59,6 +64,7 @@ impl Tally {
         let switches = &metrics.0.switches;
         switches.packet_in.observe_many(took, self.packet_ins);
         switches.packet_ins.inc_by(std::mem::take(&mut self.packet_ins));
+        self.busy += took;
         took
     }
 

@@ -115,6 +115,15 @@ fn used() -> Metrics {
         abilities: None,
     };
     let counts = Counts { ports: vec![port], tables: vec![table(0, 5), table(1, 2)] };
+    let (dpid, packet_ins_per_s, messages_per_s, processor) =
+        (Dpid(0xa).to_string(), 100.0, 300.0, 0.25);
+    metrics.loads(&[crate::proto::admin::Load {
+        dpid,
+        packet_ins_per_s,
+        messages_per_s,
+        processor,
+        ..Default::default()
+    }]);
     metrics.traffic(vec![(Dpid(0xa), counts)]);
     metrics.peer_dropped();
     metrics.committed(0.003);
@@ -159,6 +168,7 @@ fn every_series_is_there_before_anything_happens() {
     let late = [
         "baton_switch_owned{",
         "baton_switch_flows{",
+        "baton_switch_load_",
         "baton_port_",
         "baton_certificate_",
         "baton_raft_",

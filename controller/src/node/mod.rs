@@ -35,6 +35,7 @@ use crate::rounds::drain;
 use crate::rounds::expiry;
 use crate::rounds::failures;
 use crate::rounds::failures::Leader;
+use crate::rounds::groups;
 use crate::rounds::hosts;
 use crate::rounds::links::{self, Links};
 use crate::rounds::load;
@@ -198,7 +199,7 @@ pub async fn run(
         flow_tables: config.flow_tables.clone(),
     };
     let balancer = api::Operations::new(operators.clone());
-    tokio::spawn(balancing::keep(log.clone(), balancer, config.timing.balance));
+    tokio::spawn(balancing::keep(log.clone(), balancer, alarms.clone(), config.timing.balance));
     let mut servers = JoinSet::new();
     let bounds = Bounds::with_places(MAX_PEER_CONNECTIONS);
     let door = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
@@ -232,7 +233,9 @@ pub async fn run(
     let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
     threads.log.spawn(failures::keep(leader));
     tokio::spawn(drain::keep(log.clone()));
-    tokio::spawn(load::keep(Arc::clone(&load)));
+    tokio::spawn(groups::keep(log.clone()));
+    tokio::spawn(balancing::keep_rules(log.clone()));
+    tokio::spawn(load::keep(Arc::clone(&load), Arc::clone(&peers)));
     let keeper = Keeper {
         consensus: consensus.clone(),
         registry: Arc::clone(&registry),

@@ -1,11 +1,13 @@
 //! The sessions of this node: which task serves which switch, and how to reach it.
 
 mod asked;
+mod busy;
 mod ceiling;
 mod hosts;
 mod mailbox;
 mod told;
 mod unplugged;
+mod usage;
 
 pub(crate) use asked::{
     Answer, Question, Removal, answer, ask_own, deletions, parts, question, remove,
@@ -16,6 +18,8 @@ use hosts::Hosts;
 pub(crate) use mailbox::{Mailbox, Word};
 pub(crate) use told::{own_loads, own_session, own_states, words};
 use unplugged::Unplugged;
+pub(crate) use usage::Smoother;
+pub use usage::Usage;
 
 use migration::gate::Mode;
 use migration::ownership::{Identity, Sighting};
@@ -38,6 +42,7 @@ pub struct Registry {
     /// What every session is to hear of.
     pub(crate) unplugged: Unplugged,
     pub(crate) hosts: Hosts,
+    pub(crate) busy: busy::Busy,
 }
 
 /// What an operator can see of one session.
@@ -61,6 +66,8 @@ pub struct SessionView {
     pub packet_ins: u64,
     /// How many of them were shed: there were more than the switch may have.
     pub shed: u64,
+    /// What it asks of this node in a second.
+    pub usage: Usage,
     /// How many packet-ins a second it may have answered now; `None` for all that come.
     pub ceiling: Option<u32>,
     /// Messages that the fence kept from the switch.
@@ -97,6 +104,7 @@ pub(crate) struct Card {
     /// Those that were shed included.
     pub(crate) packet_ins: AtomicU64,
     pub(crate) shed: AtomicU64,
+    pub(crate) usage: Mutex<Smoother>,
     /// Set by the keeper of the intake.
     pub(crate) ceiling: SharedCeiling,
     pub(crate) fenced: AtomicU64,
@@ -227,6 +235,10 @@ impl Card {
         *self.face.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn usage(&self) -> MutexGuard<'_, Smoother> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Shows another face from now on; returns the last.
     pub(crate) fn show(&self, face: Face) -> Face {
         std::mem::replace(&mut self.face.lock().unwrap_or_else(PoisonError::into_inner), face)
@@ -255,6 +267,7 @@ impl Card {
             connected_for: self.since.elapsed(),
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
             shed: self.shed.load(Ordering::Relaxed),
+            usage: self.usage().rates(),
             ceiling: self.ceiling.look().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
             n_ports: face.n_ports,

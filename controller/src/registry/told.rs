@@ -60,11 +60,15 @@ const ANSWER_WITHIN: Duration = Duration::from_millis(400);
 /// Returns the load of the switches whose packet-ins this node answers.
 pub(crate) fn own_loads(node: NodeId, registry: &Registry) -> Loads {
     let served = registry.all().into_iter().filter(|session| session.gate != Mode::Discard);
-    let load = |SessionView { dpid, packet_ins, shed, .. }| Load {
+    let load = |SessionView { dpid, packet_ins, shed, usage, .. }| Load {
         node: node.0,
         dpid: dpid.to_string(),
         packet_ins,
         shed,
+        packet_ins_per_s: usage.packet_ins,
+        shed_per_s: usage.shed,
+        messages_per_s: usage.messages,
+        processor: usage.processor,
     };
     Loads { loads: served.map(load).collect() }
 }

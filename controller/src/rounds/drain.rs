@@ -3,21 +3,19 @@
 //! All that lasts is in the log: which node is draining, and each migration. Whoever leads next goes on; it only
 //! counts the drain's time anew, and forgets which candidates have declined.
 
-use crate::clock::millis;
+use super::moves::{self, MOVE_WITHIN};
 use crate::cluster::log::Log;
 use migration::ownership::{
-    Done, Drain, DrainId, Migration, Occasion, Op, Ownership, Protocol, Rule, State, Wish,
+    Drain, DrainId, GroupMove, Motive, Occasion, Op, Ownership, Protocol, State,
 };
 use migration::{MigrationId, NodeId};
 use openflow::Dpid;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 /// Longest time between two rounds while something is drained; a change of the log brings one at once.
 const ROUND_EVERY: Duration = Duration::from_millis(100);
-/// Time that one move has at most, to its commit.
-const MOVE_WITHIN: Duration = Duration::from_secs(5);
 /// Least time for one move: what is begun shortly before the end of a drain may be brought to an end.
 const MOVE_AT_LEAST: Duration = Duration::from_millis(500);
 /// Time between two attempts at one switch, after every candidate has declined.
@@ -26,14 +24,16 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// What this leader remembers of one drain.
 struct Effort {
     since: Instant,
-    opened: BTreeMap<MigrationId, (Dpid, NodeId)>,
+    opened: Vec<MigrationId>,
+    /// What is left of the last plan. It is made anew once it is used up or has gone wrong: each looks at all switches.
+    planned: VecDeque<(Dpid, NodeId)>,
     /// Candidates that were tried in vain, and when the last one was.
     avoided: BTreeMap<(Dpid, NodeId), Instant>,
 }
 
 /// What is to be done for one drain now.
 enum Errand {
-    Open { drain: DrainId, actor: String, wish: Wish },
+    Open { drain: DrainId, actor: String, moves: Vec<GroupMove>, within: Duration },
     End { node: NodeId, drain: DrainId },
 }
 
@@ -91,86 +91,75 @@ fn round(state: &Ownership, efforts: &mut BTreeMap<DrainId, Effort>) -> Vec<Erra
 
 impl Effort {
     fn new() -> Self {
-        Self { since: Instant::now(), opened: BTreeMap::new(), avoided: BTreeMap::new() }
+        Self {
+            since: Instant::now(),
+            opened: Vec::new(),
+            planned: VecDeque::new(),
+            avoided: BTreeMap::new(),
+        }
     }
 
     /// Remembers who has not taken what it was offered.
     fn learn(&mut self, state: &Ownership) {
-        let over = |id: &MigrationId| {
-            state.migrations().get(id).is_none_or(|migration| migration.state.is_final())
-        };
-        let (over, running) =
-            std::mem::take(&mut self.opened).into_iter().partition(|(id, _)| over(id));
-        let over: BTreeMap<MigrationId, (Dpid, NodeId)> = over;
-        self.opened = running;
-        for (id, offer) in over {
-            let aborted = |it: &Migration| matches!(it.state, State::Aborted(_));
-            if state.migrations().get(&id).is_some_and(aborted) {
-                self.avoided.insert(offer, Instant::now());
+        self.opened.retain(|id| {
+            let Some(migration) = state.migrations().get(id) else { return false };
+            if matches!(migration.state, State::Aborted(_)) {
+                self.avoided.insert((migration.dpid, migration.candidates[0]), Instant::now());
+                self.planned.clear();
             }
-        }
+            !migration.state.is_final()
+        });
     }
 
-    fn next(&self, state: &Ownership, node: NodeId, drain: &Drain) -> Vec<Errand> {
+    fn next(&mut self, state: &Ownership, node: NodeId, drain: &Drain) -> Option<Errand> {
         let under_way = state.moves_of(node);
-        let end = || vec![Errand::End { node, drain: drain.id }];
-        if state.is_drained(node) || !state.nodes().get(&node).is_some_and(|it| it.is_up()) {
-            return end();
+        let end = Errand::End { node, drain: drain.id };
+        let is_up = state.nodes().get(&node).is_some_and(|it| it.is_up());
+        if !is_up || under_way == 0 && state.is_drained(node) {
+            return Some(end);
         }
         let left =
             Duration::from_millis(drain.order.deadline_ms).saturating_sub(self.since.elapsed());
         if left.is_zero() {
             // What is under way has its own deadline.
-            return if under_way == 0 { end() } else { Vec::new() };
-        }
-        let plan = state.drain_plan(node, |dpid, to| self.avoided.contains_key(&(dpid, to)));
-        if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {
-            return end();
+            return (under_way == 0).then_some(end);
         }
         let places = (drain.order.parallel as usize).saturating_sub(under_way);
-        let ripe = |offer: &&(Dpid, NodeId)| {
-            self.avoided.get(offer).is_none_or(|declined| declined.elapsed() >= RETRY_AFTER)
+        let holds = |&(dpid, to): &(Dpid, NodeId)| {
+            state.owner_of(dpid) == Some(node)
+                && state.check_open(dpid, &[to], Protocol::Erc).is_ok()
         };
-        let deadline = left.clamp(MOVE_AT_LEAST, MOVE_WITHIN);
-        let open = |&(dpid, to): &(Dpid, NodeId)| Errand::Open {
-            drain: drain.id,
-            actor: drain.actor.clone(),
-            wish: Wish {
-                dpid,
-                candidates: vec![to],
-                protocol: Protocol::Erc,
-                rule: Rule::default(),
-                reason: reason(node, drain),
-                deadline_ms: millis(deadline),
-                nonce: 0,
-            },
-        };
-        plan.moves.iter().filter(ripe).take(places).map(open).collect()
+        if self.planned.is_empty() || !self.planned.iter().take(places).all(holds) {
+            let plan = state.drain_plan(node, |dpid, to| self.avoided.contains_key(&(dpid, to)));
+            if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {
+                return Some(end);
+            }
+            let ripe = |offer: &(Dpid, NodeId)| {
+                self.avoided.get(offer).is_none_or(|declined| declined.elapsed() >= RETRY_AFTER)
+            };
+            self.planned = plan.moves.into_iter().filter(ripe).collect();
+        }
+        let next = self.planned.drain(..places.min(self.planned.len()));
+        let moves: Vec<_> =
+            next.map(|(dpid, to)| GroupMove { dpid, to, reason: reason(node, drain) }).collect();
+        let (actor, within) = (drain.actor.clone(), left.clamp(MOVE_AT_LEAST, MOVE_WITHIN));
+        (!moves.is_empty()).then_some(Errand::Open { drain: drain.id, actor, moves, within })
     }
 }
 
 fn reason(node: NodeId, drain: &Drain) -> String {
     match drain.order.reason.as_str() {
-        "" => format!("drain of node {node}"),
-        reason => format!("drain of node {node}: {reason}"),
+        "" => format!("{} {node}", Motive::Drain),
+        reason => format!("{} {node}: {reason}", Motive::Drain),
     }
 }
 
 async fn carry_out(log: &Log, efforts: &mut BTreeMap<DrainId, Effort>, errand: Errand) {
     match errand {
-        Errand::Open { drain, actor, mut wish } => {
-            let Ok(nonce) = getrandom::u64() else { return };
-            wish.nonce = nonce;
-            let offer = (wish.dpid, wish.candidates[0]);
-            let reply = log.decide_for(actor, Op::Open(wish)).await;
-            match reply.map(|reply| reply.result) {
-                Ok(Ok(Done::Opened(id))) => {
-                    if let Some(effort) = efforts.get_mut(&drain) {
-                        effort.opened.insert(id, offer);
-                    }
-                }
-                Ok(other) => tracing::debug!(?other, "a drain was overtaken by events"),
-                Err(error) => tracing::warn!(%error, "a drain could not open a migration"),
+        Errand::Open { drain, actor, moves, within } => {
+            let opened = moves::open(log, &actor, moves, within).await;
+            if let Some(effort) = efforts.get_mut(&drain) {
+                effort.opened.extend(opened);
             }
         }
         Errand::End { node: drained, drain } => {

@@ -1,6 +1,7 @@
 //! How busy this node is with packet-ins: what candidates of a migration report.
 
 use crate::clock::next_round;
+use crate::cluster::peers::Peers;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -35,14 +36,17 @@ impl Load {
     }
 }
 
-/// Takes the load, for the life of the process.
-pub(crate) async fn keep(load: Arc<Load>) {
+/// Takes the load and tells the other nodes of it, for the life of the process.
+pub(crate) async fn keep(load: Arc<Load>, peers: Arc<Peers>) {
     let mut last = Instant::now();
     loop {
         next_round(WINDOW).await;
         let now = Instant::now();
         load.sample(now - last);
         last = now;
+        if let tenths @ 1.. = load.permille() / 100 {
+            peers.tell_busy(tenths);
+        }
     }
 }
 

@@ -55,7 +55,7 @@ impl Desk<'_> {
             News::NewerElection(generation) => {
                 tracing::warn!(%dpid, generation = generation.0, "the switch has heard of a newer election than the log");
                 // The node's presence round tells the log, whose token then grows beyond it.
-                self.io.node.registry.touch();
+                self.io.node.registry.touch(dpid);
             }
             News::MissFlowPut => {
                 tracing::info!(%dpid, "the flow that asks about packets is missing: it is put again");

@@ -4,7 +4,8 @@ use super::desk::{Desk, Post};
 use super::questions::Questions;
 use super::task::Io;
 use crate::registry::Card;
-use crate::registry::{Ceiling, Question};
+use crate::registry::{Ceiling, Question, Smoother, Usage};
+use migration::gate::Mode;
 use migration::seat::{HandOver, Seat, Settings, Timer};
 use network::Forwarding;
 use network::declared::Status;
@@ -70,6 +71,7 @@ impl Switch {
         self.seat.handle_timer(&mut Desk { io, post: &mut self.post }, timer);
         if timer == Timer::Tick {
             self.judge_declared(io);
+            self.show_usage(io);
         }
     }
 
@@ -125,6 +127,21 @@ impl Switch {
         self.show_packet_ins();
         self.post.card.shed.fetch_add(packets, Ordering::Relaxed);
         io.node.metrics.packet_ins_shed(reason, packets);
+    }
+
+    fn show_usage(&self, io: &Io) {
+        let card = &self.post.card;
+        if self.seat.mode() == Mode::Discard {
+            *card.usage() = Smoother::default();
+            return;
+        }
+        let totals = Usage {
+            packet_ins: self.seat.packet_ins() as f64,
+            shed: card.shed.load(Ordering::Relaxed) as f64,
+            messages: io.tally.all_messages as f64,
+            processor: io.tally.busy.as_secs_f64(),
+        };
+        card.usage().note(totals, io.node.clock.elapsed());
     }
 
     fn show_packet_ins(&self) {

@@ -445,6 +445,7 @@ impl Session {
             since: std::time::Instant::now(),
             packet_ins: AtomicU64::new(0),
             shed: AtomicU64::new(0),
+            usage: Mutex::default(),
             ceiling: SharedCeiling::default(),
             fenced: AtomicU64::new(0),
             face: Mutex::new(Face::of(&info)),

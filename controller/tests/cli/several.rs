@@ -97,7 +97,7 @@ async fn a_node_or_a_tenant_names_its_switches() {
         (&["--tenant", "blue", "--from", "2"], &[]),
         (&["--from", "2"], &[]),
     ] {
-        let wish = [&["migrate", "--dry-run", "-o", "json", "--to", "1"], which].concat();
+        let wish = [&["migrate", "--dry-run", "-o", "json", "--candidates", "1"], which].concat();
         let (code, stdout, stderr) = cluster.baton(&wish).await;
         let objects = objects(&stdout);
         let dpids = objects.iter().map(|it| it["dpid"].as_str().unwrap().trim_start_matches('0'));

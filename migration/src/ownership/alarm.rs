@@ -60,11 +60,13 @@ pub enum AlarmKind {
     AddressTheft,
     /// A switch does not take what is declared for it.
     DeclaredMissing,
+    /// A switch has more load than a node's share, while the balancer is on.
+    Oversized,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -72,6 +74,7 @@ impl AlarmKind {
         Self::CertificateEnds,
         Self::AddressTheft,
         Self::DeclaredMissing,
+        Self::Oversized,
     ];
 
     /// Returns the name that commands and metrics use.
@@ -84,6 +87,7 @@ impl AlarmKind {
             Self::CertificateEnds => "certificate-ends",
             Self::AddressTheft => "address-theft",
             Self::DeclaredMissing => "declared-missing",
+            Self::Oversized => "oversized",
         }
     }
 }

@@ -106,7 +106,7 @@ pub(super) struct Entry<'a> {
     pub(super) actor: String,
     pub(super) at_ms: u64,
     pub(super) changes: Changes,
-    /// How many switches each node serves, once that was asked, until sessions change: one entry may orphan thousands.
+    /// How many switches each node serves, once that was asked: one entry may orphan thousands.
     served: Option<Loads>,
 }
 
@@ -117,7 +117,7 @@ impl Entry<'_> {
             Op::Connected { node, boot, up, down } => self.connected(node, boot, up, &down),
             Op::NodesDown { nodes } => self.nodes_down(&nodes),
             Op::Assign { dpid, token } => self.assign(dpid, token),
-            Op::Open(wish) => self.open(wish),
+            Op::Open(wish) => self.open(wish).map(Done::Opened),
             Op::Commit { id, token, winner } => self.commit(id, token, winner),
             Op::Abort { id, reason } => self.abort(id, reason),
             Op::Finish { id, winner, report } => self.finish(id, winner, report),
@@ -135,7 +135,13 @@ impl Entry<'_> {
             Op::Alarms(change) => self.alarms(change),
             Op::Forget { dpid, reason: _ } => self.forget(dpid),
             Op::Paths(change) => self.paths(&change),
-            Op::Balance { moves, reason } => self.balance(moves, reason),
+            Op::Balance { settings, reason } => self.balance(settings, reason),
+            Op::Constrain { constraints, reason: _ } => self.constrain(constraints),
+            Op::OpenEach(wishes) => Ok(Done::OpenedEach(
+                wishes.into_iter().filter_map(|it| self.open(it).ok()).collect(),
+            )),
+            Op::BeginGroup { order, reason } => self.begin_group(order, reason),
+            Op::AdvanceGroup { id, stage, trouble } => self.advance_group(id, stage, trouble),
             Op::Connect { changes, reason } => self.connect(changes, &reason),
             Op::Route { name, pair, route } => self.route(name, pair, route),
             Op::Declare { dpid, expects, changes, reason: _ } => {
@@ -191,7 +197,6 @@ impl Entry<'_> {
     }
 
     fn session_up(&mut self, node: NodeId, sighting: Sighting) {
-        self.served = None;
         let state = &mut *self.state;
         let switch = state.switches.entry(sighting.dpid).or_insert_with(|| {
             let token = state.later.forgotten.remove(&sighting.dpid).unwrap_or_default();
@@ -200,7 +205,12 @@ impl Entry<'_> {
         switch.probed |= switch.learns_of_ports(node, &sighting);
         let Sighting { dpid, generation: seen, identity, probed: _ } = sighting;
         self.changes.switches.insert(dpid);
-        switch.connected.insert(node, identity);
+        if switch.connected.insert(node, identity).is_none()
+            && switch.owner == Some(node)
+            && let Some(served) = &mut self.served
+        {
+            served.give(dpid, node);
+        }
         if switch.owner != Some(node) && !switch.standbys.contains(&node) {
             switch.standbys.push(node);
         }
@@ -216,7 +226,9 @@ impl Entry<'_> {
         if switch.connected.remove(&node).is_none() {
             return;
         }
-        self.served = None;
+        if let Some(served) = self.served.as_mut().filter(|_| switch.owner == Some(node)) {
+            served.take(dpid, node);
+        }
         switch.standbys.retain(|&standby| standby != node);
         switch.equals.remove(&node);
         self.changes.switches.insert(dpid);
@@ -354,11 +366,12 @@ impl Entry<'_> {
         let Some(switch) = self.state.switches.get_mut(&dpid) else { return };
         let from = switch.owner.replace(to);
         if let Some(served) = &mut self.served {
-            let loses = from.filter(|from| switch.connected.contains_key(from));
-            if let Some(load) = loses.and_then(|from| served.get_mut(&from)) {
-                *load -= 1;
+            if let Some(from) = from.filter(|from| switch.connected.contains_key(from)) {
+                served.take(dpid, from);
             }
-            *served.entry(to).or_default() += usize::from(switch.connected.contains_key(&to));
+            if switch.connected.contains_key(&to) {
+                served.give(dpid, to);
+            }
         }
         switch.token = token;
         switch.equals.remove(&to);
@@ -383,7 +396,7 @@ impl Entry<'_> {
         self.count_move(from, to);
     }
 
-    fn open(&mut self, wish: Wish) -> Outcome {
+    fn open(&mut self, wish: Wish) -> Result<MigrationId, Refusal> {
         let dpid = wish.dpid;
         self.state.check_open(dpid, &wish.candidates, wish.protocol)?;
         let id = MigrationId(self.state.last_migration.0 + 1);
@@ -396,7 +409,7 @@ impl Entry<'_> {
         self.state.migrations.insert(id, migration);
         self.changes.migrations.insert(id);
         self.changes.switches.insert(dpid);
-        Ok(Done::Opened(id))
+        Ok(id)
     }
 
     fn commit(&mut self, id: MigrationId, token: Token, winner: NodeId) -> Outcome {

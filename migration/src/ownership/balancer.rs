@@ -2,13 +2,14 @@
 
 use super::apply::{Entry, Outcome};
 use super::{Done, Note, Ownership};
+use balance::Settings;
 use serde::{Deserialize, Serialize};
 
 /// The balancer, while it is on.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Balancer {
-    /// Moves in one round, at most.
-    pub moves: u32,
+    /// How eager it is.
+    pub settings: Settings,
     /// Who turned it on, when and why.
     pub note: Note,
 }
@@ -21,10 +22,10 @@ impl Ownership {
 }
 
 impl Entry<'_> {
-    /// Turns the balancer on, or off with no moves.
-    pub(super) fn balance(&mut self, moves: u32, reason: String) -> Outcome {
-        let note = Note { actor: self.actor.clone(), reason, at_ms: self.at_ms };
-        self.state.later.balancer = (moves > 0).then_some(Balancer { moves, note });
+    /// Turns the balancer on, or off with no settings.
+    pub(super) fn balance(&mut self, settings: Option<Settings>, reason: String) -> Outcome {
+        let note = self.note(reason);
+        self.state.later.balancer = settings.map(|settings| Balancer { settings, note });
         Ok(Done::Applied)
     }
 }

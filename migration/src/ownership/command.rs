@@ -1,10 +1,11 @@
 //! What can be asked of [`super::Ownership`], and what it answers.
 
 use super::{
-    AbortReason, Addresses, AlarmChange, Declaration, Deed, DrainId, DrainOrder, Level, Link,
-    MAX_CANDIDATES, MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_DEEDS, MAX_LINKS,
-    MAX_OBJECT_NAME, MAX_RETIRED, MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind,
-    Origin, Protocol, Rule, Sighting, Token,
+    AbortReason, Addresses, AlarmChange, Declaration, Deed, DrainId, DrainOrder, GroupId,
+    GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, MAX_CANDIDATES, MAX_CERTIFICATE,
+    MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_DEEDS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
+    MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind, Origin, Protocol, Rule, Sighting,
+    Token,
 };
 use crate::report::Report;
 use network::connection::{Pair, Route};
@@ -174,8 +175,8 @@ pub enum Op {
     },
     /// The cluster is to balance itself, or no more.
     Balance {
-        /// Moves in one round, at most; none to turn it off.
-        moves: u32,
+        /// How eagerly; none to turn it off.
+        settings: Option<balance::Settings>,
         /// Why, in the words of whoever asks.
         reason: String,
     },
@@ -194,6 +195,31 @@ pub enum Op {
         pair: Pair,
         /// The route; none to remove its flows.
         route: Option<Arc<Route>>,
+    },
+    /// Switches are to be placed by these rules, and by no others.
+    Constrain {
+        /// The rules.
+        constraints: balance::Constraints,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
+    /// Several switches are to move, each if it can.
+    OpenEach(Vec<Wish>),
+    /// Several switches are to move as one operation.
+    BeginGroup {
+        /// Which, and how.
+        order: GroupOrder,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
+    /// Such an operation enters another stage.
+    AdvanceGroup {
+        /// The operation.
+        id: GroupId,
+        /// The stage.
+        stage: GroupStage,
+        /// Why a switch could not move.
+        trouble: String,
     },
 }
 
@@ -255,6 +281,10 @@ pub enum Done {
         /// The revision.
         revision: u64,
     },
+    /// It opened these migrations.
+    OpenedEach(Vec<MigrationId>),
+    /// Switches move as this group.
+    Grouped(GroupId),
 }
 
 /// Why a command changed nothing.
@@ -492,6 +522,18 @@ pub enum Refusal {
         "{0:?} is a name for a flow of a connection: change the connection, or choose another name"
     )]
     OfConnection(String),
+    /// A rule of the placement would no longer hold.
+    #[error("it would break a rule of the placement: {0}")]
+    BreaksRule(String),
+    /// No such group, or one so old that it was forgotten.
+    #[error("no group migration {0}")]
+    UnknownGroup(GroupId),
+    /// The switch is named twice, or belongs to a group that is under way.
+    #[error("switch {0} is in a group migration already")]
+    InGroup(Dpid),
+    /// As many groups are under way as the cluster keeps.
+    #[error("{KEPT_GROUPS} group migrations are under way: ask again in a moment")]
+    TooManyGroups,
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -511,6 +553,7 @@ impl Refusal {
             | Self::UnknownNode(_)
             | Self::UnknownMigration(_)
             | Self::UnknownConnection(_)
+            | Self::UnknownGroup(_)
             | Self::NotDeclared { .. } => Kind::NotFound,
             Self::OldBoot(_)
             | Self::NotUp(_)
@@ -548,6 +591,9 @@ impl Refusal {
             | Self::BadConnectionName
             | Self::TooManyConnections
             | Self::OfConnection(_)
+            | Self::BreaksRule(_)
+            | Self::InGroup(_)
+            | Self::TooManyGroups
             | Self::BadName(_) => Kind::Guard,
         }
     }

@@ -133,14 +133,24 @@ impl Op {
             Self::Declare { dpid, changes, reason, .. } => {
                 ("declare", objects(*dpid, changes), reason)
             }
-            Self::Balance { moves: 0, reason } => ("balance off", String::new(), reason),
-            Self::Balance { moves, reason } => ("balance on", format!("{moves} moves"), reason),
+            Self::Balance { settings: None, reason } => ("balance off", String::new(), reason),
+            Self::Balance { settings: Some(it), reason } => {
+                ("balance on", format!("{} moves", it.budget), reason)
+            }
+            Self::Constrain { constraints, reason } => {
+                ("placement", format!("{} rules", constraints.rules.len()), reason)
+            }
+            Self::BeginGroup { order, reason } => {
+                ("migrate group", format!("{} switches", order.moves.len()), reason)
+            }
             Self::Connect { changes, reason } => match &changes[..] {
                 [(name, Some(_))] => ("connect", format!("connection {name}"), reason),
                 [(name, None)] => ("connection delete", format!("connection {name}"), reason),
                 changes => ("connect", format!("{} connections", changes.len()), reason),
             },
             // Nodes ask these by themselves.
+            Self::OpenEach(wishes) => ("open", format!("{} switches", wishes.len()), ""),
+            Self::AdvanceGroup { id, .. } => ("advance", format!("group {id}"), ""),
             Self::Route { name, .. } => ("route", format!("connection {name}"), ""),
             Self::Register { node, .. } => ("register", format!("node {node}"), ""),
             Self::Connected { node, .. } => ("sessions", format!("node {node}"), ""),
@@ -168,7 +178,10 @@ impl From<&Result<Done, Refusal>> for Verdict {
             Ok(Done::Opened(id)) => Self::Done(format!("migration {id}")),
             Ok(Done::Draining(id)) => Self::Done(format!("drain {id}")),
             Ok(Done::Declared { revision }) => Self::Done(format!("revision {revision}")),
-            Ok(Done::Applied | Done::Strangers(_)) => Self::Done(String::new()),
+            Ok(Done::Grouped(id)) => Self::Done(format!("group {id}")),
+            Ok(Done::Applied | Done::OpenedEach(_) | Done::Strangers(_)) => {
+                Self::Done(String::new())
+            }
             Err(refusal) => Self::Refused(refusal.to_string()),
         }
     }

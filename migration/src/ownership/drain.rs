@@ -3,7 +3,7 @@
 //! A drain moves what the node *serves*: switches that it owns and has a session with. A switch that no node is
 //! connected to has no controller before or after it.
 
-use super::{AbortReason, NodeId, Ownership, Protocol, Refusal};
+use super::{AbortReason, NodeId, Ownership, Protocol, Refusal, Switch};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -110,23 +110,25 @@ pub struct DrainPlan {
 impl Ownership {
     /// Plans where the switches that `node` serves should go: each to the best of the willing nodes, which counts what this
     /// plan has given it already. A node that is to be `avoided` for a switch is chosen only
-    /// if there is no other.
+    /// if there is no other that keeps the rules as well.
     pub fn drain_plan(&self, node: NodeId, avoided: impl Fn(Dpid, NodeId) -> bool) -> DrainPlan {
         let mut loads = self.expected();
         let mut plan = DrainPlan::default();
-        for (&dpid, switch) in &self.switches {
-            if switch.owner != Some(node) || !switch.connected.contains_key(&node) {
-                continue;
-            }
-            if switch.migration.is_some() {
-                plan.moving.push(dpid);
-                continue;
-            }
+        let served =
+            |(_, it): &(_, &Switch)| it.owner == Some(node) && it.connected.contains_key(&node);
+        let (moving, waiting): (Vec<_>, Vec<_>) =
+            self.switches.iter().filter(served).partition(|(_, it)| it.migration.is_some());
+        plan.moving = moving.into_iter().map(|(&dpid, _)| dpid).collect();
+        // A switch follows those that it is kept together with, not those that are still here.
+        waiting.iter().for_each(|(dpid, _)| loads.take(**dpid, node));
+        for (&dpid, switch) in waiting {
             let able = |to: &NodeId| self.check_open(dpid, &[*to], Protocol::Erc).is_ok();
             let able = switch.connected.keys().copied().filter(able);
-            match able.min_by_key(|&to| (avoided(dpid, to), self.rank(dpid, to, &loads))) {
+            match able.min_by_key(|&to| {
+                (loads.breaks(dpid, to), avoided(dpid, to), self.rank(dpid, to, &loads))
+            }) {
                 Some(to) => {
-                    *loads.entry(to).or_default() += 1;
+                    loads.give(dpid, to);
                     plan.moves.push((dpid, to));
                 }
                 None => plan.stuck.push(dpid),
@@ -156,7 +158,7 @@ impl Ownership {
 
     /// Returns whether nothing of `node` is left to move: it serves no switch, and none is on its way to it.
     pub fn is_drained(&self, node: NodeId) -> bool {
-        self.served_by(node) == 0 && self.moves_of(node) == 0
+        self.moves_of(node) == 0 && self.served_by(node) == 0
     }
 
     /// Returns how many migrations under way take a switch from `node`, or may bring it one.

@@ -29,6 +29,8 @@ pub(super) struct Later {
     pub(super) declared: BTreeMap<Dpid, Arc<super::Declarations>>,
     pub(super) balancer: Option<super::Balancer>,
     pub(super) connections: BTreeMap<String, super::Connection>,
+    pub(super) constraints: balance::Constraints,
+    pub(super) groups: BTreeMap<super::GroupId, super::Group>,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -62,6 +64,8 @@ const PATHS: u32 = 3;
 const DECLARED: u32 = 4;
 const BALANCER: u32 = 5;
 const CONNECTIONS: u32 = 6;
+const CONSTRAINTS: u32 = 7;
+const GROUPS: u32 = 8;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -72,6 +76,8 @@ impl Later {
         put(&mut sections, DECLARED, &self.declared)?;
         put(&mut sections, BALANCER, &self.balancer)?;
         put(&mut sections, CONNECTIONS, &self.connections)?;
+        put(&mut sections, CONSTRAINTS, &self.constraints)?;
+        put(&mut sections, GROUPS, &self.groups)?;
         Ok(sections)
     }
 
@@ -84,6 +90,8 @@ impl Later {
             declared: take(&mut sections, DECLARED)?,
             balancer: take(&mut sections, BALANCER)?,
             connections: take(&mut sections, CONNECTIONS)?,
+            constraints: take(&mut sections, CONSTRAINTS)?,
+            groups: take(&mut sections, GROUPS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -174,7 +182,10 @@ mod tests {
             .with::<BTreeMap<super::super::Alarm, super::super::Details>>("alarms")
             .with::<BTreeSet<super::super::Link>>("paths")
             .with::<BTreeMap<Dpid, Arc<super::super::Declarations>>>("declared")
-            .with::<BTreeMap<String, super::super::Connection>>("connections");
+            .with::<BTreeMap<String, super::super::Connection>>("connections")
+            .with::<super::super::Balancer>("balancer")
+            .with::<balance::Constraints>("constraints")
+            .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);
     }
 }

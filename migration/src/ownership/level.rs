@@ -69,6 +69,10 @@ impl Op {
             | Self::Declare { .. }
             | Self::Connect { .. }
             | Self::Route { .. }
+            | Self::Constrain { .. }
+            | Self::OpenEach(_)
+            | Self::BeginGroup { .. }
+            | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
         }
     }

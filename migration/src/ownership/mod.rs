@@ -10,6 +10,7 @@
 //!   reserved token and the migration's state `Open`.
 
 mod alarm;
+mod answers;
 mod apply;
 mod audit;
 mod balancer;
@@ -21,10 +22,12 @@ mod deed;
 mod drain;
 mod encoding;
 mod forget;
+mod group;
 mod level;
 mod membership;
 mod migration;
 mod node;
+mod placement;
 mod ranking;
 mod restore;
 mod sighting;
@@ -38,6 +41,7 @@ pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
 };
 pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, Trail};
+pub use balance::NodeId;
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
 pub use command::{Command, Done, Kind, LinkChange, Op, Refusal, Reply, Wish};
@@ -48,11 +52,13 @@ pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
 };
 pub use encoding::NoState;
+pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupStep, KEPT_GROUPS};
 pub use level::Level;
 pub use migration::{AbortReason, Migration, MigrationId, Protocol, Rule, State, UnknownName};
 pub use network::Link;
 pub use network::declared::Kind as ObjectKind;
-pub use node::{Addresses, Life, Node, NodeId, NodeState, Note};
+pub use node::{Addresses, Life, Node, NodeState, Note};
+pub use placement::Motive;
 pub use restore::RESTORE_JUMP;
 pub use sighting::{Identity, Sighting};
 pub use switch::{Cause, Change, Switch, Token};
@@ -135,6 +141,11 @@ impl Ownership {
     /// Returns who did what, why and from where: the audit trail.
     pub fn trail(&self) -> &Trail {
         &self.trail
+    }
+
+    /// Returns the node that owns `dpid`.
+    pub fn owner_of(&self, dpid: Dpid) -> Option<NodeId> {
+        self.switches.get(&dpid)?.owner
     }
 
     /// Returns the migration that is moving `dpid` now.

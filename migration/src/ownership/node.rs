@@ -4,20 +4,6 @@
 
 use super::{Drain, Occasion};
 use serde::{Deserialize, Serialize};
-use std::fmt;
-
-/// Number of a controller node, unique for the life of the cluster.
-#[derive(
-    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
-)]
-#[serde(transparent)]
-pub struct NodeId(pub u64);
-
-impl fmt::Display for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
 
 /// What the cluster holds of one controller node.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

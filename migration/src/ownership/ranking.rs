@@ -1,24 +1,59 @@
-//! Which of several nodes should serve a switch: failover, drains, `--auto` and first placement all rank nodes like this.
+//! Which of several nodes should serve a switch: failover, drains and first placement all rank nodes like this.
 
 use super::{Migration, NodeId, Ownership, Protocol};
+use balance::Placement;
 use openflow::Dpid;
 use std::collections::BTreeMap;
 
-/// How many switches each node has to serve; those that are not in it have none.
-pub(super) type Loads = BTreeMap<NodeId, usize>;
+/// What nodes have to serve, while switches are given out one after the other.
+#[derive(Debug)]
+pub(super) struct Loads {
+    /// How many switches; nodes that are not in it have none.
+    counts: BTreeMap<NodeId, usize>,
+    /// Which ones, if there are rules.
+    placement: Option<Placement<'static>>,
+}
+
+impl Loads {
+    /// Notes that a node serves a switch.
+    pub(super) fn give(&mut self, dpid: Dpid, node: NodeId) {
+        *self.counts.entry(node).or_default() += 1;
+        if let Some(placement) = &mut self.placement {
+            placement.give(dpid, node);
+        }
+    }
+
+    /// Notes that it no longer does.
+    pub(super) fn take(&mut self, dpid: Dpid, node: NodeId) {
+        self.counts.entry(node).and_modify(|count| *count -= 1);
+        if let Some(placement) = &mut self.placement {
+            placement.lift(dpid);
+        }
+    }
+
+    /// Returns how many rules a switch would break at a node.
+    pub(super) fn breaks(&self, dpid: Dpid, node: NodeId) -> usize {
+        self.placement.as_ref().map_or(0, |placement| placement.breaks(dpid, node).len())
+    }
+}
 
 /// How good a choice a node is: the least is the best.
-pub(super) type Rank = (usize, Option<usize>, NodeId);
+pub(super) type Rank = (usize, usize, Option<usize>, NodeId);
 
 impl Ownership {
-    /// Ranks `node` as an owner of `dpid`: by the switches that it has to serve, then by its place among the standbys, then by
-    /// its number.
+    /// Ranks `node` as an owner of `dpid`: by the rules that it would break, then by the switches that it has to serve, then by its
+    /// place among the standbys, then by its number.
     ///
     /// The log's entries depend on it, so that all builds must compute the same.
     pub(super) fn rank(&self, dpid: Dpid, node: NodeId, loads: &Loads) -> Rank {
         let standbys = self.switches.get(&dpid).map(|switch| &switch.standbys);
         let place = standbys.and_then(|all| all.iter().position(|standby| *standby == node));
-        (loads.get(&node).copied().unwrap_or_default(), place, node)
+        (
+            loads.breaks(dpid, node),
+            loads.counts.get(&node).copied().unwrap_or_default(),
+            place,
+            node,
+        )
     }
 
     /// Returns the nodes that could take `dpid` by `protocol`, the best first.
@@ -34,19 +69,19 @@ impl Ownership {
 
     /// Returns how many switches each node owns and has a session with.
     pub(super) fn served(&self) -> Loads {
-        let mut served = Loads::new();
+        let mut served = BTreeMap::new();
         for switch in self.switches.values() {
             if let Some(owner) = switch.owner.filter(|owner| switch.connected.contains_key(owner)) {
                 *served.entry(owner).or_default() += 1;
             }
         }
-        served
+        Loads { counts: served, placement: self.placement() }
     }
 
     /// Returns the same as it will be once all migrations are over, as far as that is known: a switch on the move counts for its
     /// first candidate.
     pub(super) fn expected(&self) -> Loads {
-        let mut loads = Loads::new();
+        let mut loads = BTreeMap::new();
         for switch in self.switches.values() {
             let coming = switch.migration.and_then(|id| self.migrations.get(&id));
             let serves = switch.owner.filter(|owner| switch.connected.contains_key(owner));
@@ -55,6 +90,6 @@ impl Ownership {
                 *loads.entry(node).or_default() += 1;
             }
         }
-        loads
+        Loads { counts: loads, placement: self.placement() }
     }
 }

@@ -13,7 +13,7 @@
 //! - **Unfinished migrations are aborted**, committed or not: nobody holds packet-ins back for them any more.
 //! - History, finished migrations and the numbers of migrations go on; so do the audit trail, labels and pins.
 
-use super::{AbortReason, Life, NodeId, Ownership, State, Switch, Token};
+use super::{AbortReason, GroupStage, Life, NodeId, Ownership, State, Switch, Token};
 use std::collections::BTreeSet;
 
 /// How far a restore raises every token.
@@ -34,6 +34,9 @@ impl Ownership {
         }
         for token in self.later.forgotten.values_mut() {
             *token = raised(*token);
+        }
+        for group in self.later.groups.values_mut().filter(|it| !it.stage.is_final()) {
+            (group.stage, group.trouble) = (GroupStage::Partly, AbortReason::Restored.to_string());
         }
         self.links.clear();
         self.later.paths.clear();

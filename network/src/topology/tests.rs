@@ -183,3 +183,12 @@ fn nodes_of_the_first_level_get_the_digest_that_they_expect() {
     let links = [link(1, 2, 3, 4), link(3, 4, 1, 2)];
     assert_eq!(Topology::new(links).digest(), 12_769_304_217_993_744_024);
 }
+
+#[test]
+fn a_subtree_has_what_is_behind_a_switch_also_where_links_make_a_ring() {
+    let links =
+        [link(1, 1, 2, 1), link(1, 2, 3, 1), link(2, 2, 4, 1), link(3, 2, 5, 1), link(4, 2, 5, 2)];
+    let topology = Topology::with_segments(links, []);
+    let subtree = |root| topology.subtree(Dpid(root)).iter().map(|dpid| dpid.0).collect::<Vec<_>>();
+    assert_eq!([1, 2, 5, 9].map(subtree), [vec![1, 2, 3, 4, 5], vec![2, 4], vec![5], vec![9]]);
+}

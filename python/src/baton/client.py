@@ -102,15 +102,16 @@ class Client:
         """
         return self._nodes.read("/v1/status", Status, query={"digest": digest, "ask_down": ask_down})
 
-    def watch(self, since: int | None = None, *, patience: float = 30.0) -> Watch:
+    def watch(self, since: int | None = None, *, loads: bool = False, patience: float = 30.0) -> Watch:
         """Follows everything that happens, at whichever node is there.
 
         Args:
             since: Revision of the last event that you know. Without it, the first event has the whole state.
+            loads: Also get an event with the load of every switch, once a second.
             patience: Seconds without any node after which `UnavailableError` is raised.
 
         """
-        return Watch(self._nodes, since, patience)
+        return Watch(self._nodes, since, patience, loads=loads)
 
     def audit(self, since: int = 0, *, linearizable: bool = False) -> AuditTrail:
         """Returns the audit trail after the entry number `since`."""
@@ -203,7 +204,7 @@ class Client:
 
         Args:
             switch: The switch.
-            to: Node that receives the switch. Without it and `candidates`, the least loaded node does.
+            to: Node that receives the switch. Without it and `candidates`, the best node does.
             candidates: Nodes of which one receives the switch.
             protocol: Protocol of the hand-over.
             deadline: Seconds until the commit; later, the migration is aborted.

@@ -34,7 +34,7 @@ class Watch:
     The first event has the whole state (`is_present`), as has one after a gap that no node can fill.
     """
 
-    def __init__(self, nodes: Nodes, since: int | None, patience_s: float) -> None:
+    def __init__(self, nodes: Nodes, since: int | None, patience_s: float, *, loads: bool = False) -> None:
         """Prepares to follow `nodes` from the event after `since`."""
         self.revision = since
         """Revision of the last event; a new watch can go on from there."""
@@ -42,6 +42,7 @@ class Watch:
         """Address of the node that is followed now."""
         self._nodes = nodes
         self._patience_s = patience_s
+        self._path = "/v1/watch?loads=true" if loads else "/v1/watch"
         self._events = self._follow()
 
     def __iter__(self) -> Iterator[Event]:
@@ -84,7 +85,7 @@ class Watch:
         """Yields what one node tells, until it is lost."""
         headers = {} if self.revision is None else {"Last-Event-ID": str(self.revision)}
         try:
-            with self._nodes.listen(address, "/v1/watch", headers) as response:
+            with self._nodes.listen(address, self._path, headers) as response:
                 if not response.is_success:
                     response.read()
                     raise problem_of(response)
@@ -98,6 +99,8 @@ class Watch:
                         self.revision = event.revision
                         # What is read from now on is at least as new as this event.
                         self._nodes.prefer(address)
+                        yield event
+                    elif event.loads:
                         yield event
                 raise UnavailableError("the node has gone away")
         except httpx.TransportError as error:

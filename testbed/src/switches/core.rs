@@ -138,6 +138,14 @@ impl Core {
         due
     }
 
+    /// Returns the time until the next packet is to be raised.
+    pub(super) fn until_due(&self, now: Duration) -> Duration {
+        let Traffic { per_second, since, raised } = self.traffic;
+        let after_us = ((raised + 1) * 1_000_000).checked_div(per_second);
+        after_us
+            .map_or(Duration::MAX, |us| (since + Duration::from_micros(us + 1)).saturating_sub(now))
+    }
+
     /// Lets a numbered packet come in by port 1.
     pub(super) fn raise(&mut self, packet: Numbered, now: Duration) {
         let mut outputs = std::mem::take(&mut self.outputs);

@@ -29,9 +29,10 @@ use rustls::ClientConfig;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use tokio::sync::Notify;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, interval, timeout};
 use vswitch::{ConnectionId, DEFAULT_SERIAL, Habits, Switch};
 use worlds::numbered::Numbered;
 
@@ -109,6 +110,7 @@ impl VirtualSwitch {
     /// Raises this many numbered packet-ins a second from now on; 0 stops.
     pub fn set_rate(&self, per_second: u64) {
         self.shared.lock().set_rate(per_second, self.shared.now());
+        self.shared.new_rate.notify_one();
     }
 
     /// Returns in words what was never answered: how many, how long ago, and who was sent the last of them.
@@ -320,7 +322,7 @@ impl VirtualSwitch {
             if last.1.elapsed() >= patience {
                 return;
             }
-            tokio::time::sleep(BETWEEN_PACKETS * 20).await;
+            tokio::time::sleep(BETWEEN_LOOKS).await;
         }
     }
 
@@ -336,11 +338,12 @@ impl VirtualSwitch {
 struct Shared {
     started: Instant,
     core: Mutex<Core>,
+    new_rate: Notify,
 }
 
 impl Shared {
     fn new(core: Core) -> Self {
-        Self { started: Instant::now(), core: Mutex::new(core) }
+        Self { started: Instant::now(), core: Mutex::new(core), new_rate: Notify::new() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Core> {
@@ -353,10 +356,10 @@ impl Shared {
 }
 
 async fn raise_at_rate(shared: Arc<Shared>) {
-    let mut clock = interval(BETWEEN_PACKETS);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
-        clock.tick().await;
+        let pause = shared.lock().until_due(shared.now());
+        // Either is a reason to look.
+        let _ = timeout(pause, shared.new_rate.notified()).await;
         let mut core = shared.lock();
         let source = core.switch().dpid().0;
         for _ in 0..core.due(shared.now()) {
@@ -376,7 +379,7 @@ async fn tell_time(shared: Arc<Shared>) {
 
 /// Numbers of controllers that are looked at.
 const MOST_CONTROLLERS: u64 = 16;
-const BETWEEN_PACKETS: Duration = Duration::from_millis(1);
+const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
 const BETWEEN_TICKS: Duration = Duration::from_millis(250);
 /// How long no answer may come before a run counts as over: duplicates come late.
 const QUIET: Duration = Duration::from_millis(500);

@@ -4,6 +4,7 @@ use crate::bench::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::environment::{self, Environment};
 use crate::bench::study::{self, Study, Wanted};
 use crate::bench::{Cell, Outcome, Request, figure, table};
+use crate::fleet::{drain, idle, policy, ranking};
 use crate::output::{Form, save, save_json};
 use crate::proxy::Distribution;
 use crate::verbs::{controllers, flood};
@@ -20,6 +21,14 @@ pub enum Verb {
     Controllers(Box<controllers::Options>),
     /// Measures what a switch that floods costs the others
     Flood(Box<flood::Options>),
+    /// Measures what a cluster costs while nothing happens, beside the first release
+    Idle(idle::Options),
+    /// Measures drains of many switches under load
+    Drain(drain::Options),
+    /// Compares ways to decide where switches are
+    Policy(policy::Options),
+    /// Compares ranked candidates with random ones, while one node has bursts
+    Ranking(ranking::Options),
 }
 
 /// Measures hand-over protocols side by side in one run: real processes, real sockets, chosen delays.

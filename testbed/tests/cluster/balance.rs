@@ -1,6 +1,6 @@
 //! A cluster that balances itself.
 
-use super::pages::run;
+use super::pages::{chapter, run};
 use super::{LONG, Lab, patient};
 use testbed::cluster::Options;
 use testbed::wait::wait_until;
@@ -31,10 +31,26 @@ async fn two_busy_switches_of_one_node_come_apart_once_the_balancer_is_on() {
     .unwrap();
     let list = lab.cluster.baton(&["migration", "list"]).await.unwrap();
     assert!(list.to_string().contains("balance: node"), "{list}");
+    wait_until("word of a switch that is larger than a node's share", LONG, async || {
+        let alarms = lab.cluster.baton(&["status"]).await.unwrap().json["alarms"].to_string();
+        if alarms.contains("oversized") { Ok(()) } else { Err(alarms) }
+    })
+    .await
+    .unwrap();
+    lab.cluster.baton(&["balance", "off"]).await.unwrap().done().unwrap();
+
+    let dir = tempfile::tempdir().unwrap();
+    let moment = dir.path().join("moment").display().to_string();
+    let plan = lab
+        .cluster
+        .baton(&["balance", "plan", "--over", "500ms", "--record", &moment])
+        .await
+        .unwrap();
+    let again = lab.cluster.baton(&["balance", "replay", &moment]).await.unwrap();
+    assert_eq!(again.done().unwrap(), plan.done().unwrap());
     // The page turns it off at its end.
-    let page = include_str!("../../../docs/operations.md");
-    let section = page.split("\n## ").find(|it| it.starts_with("Balance the load")).unwrap();
-    run(section, &std::env::temp_dir(), &lab.cluster.admin()).await;
+    let section = chapter(include_str!("../../../docs/balancing.md"), "Balance the load");
+    run(section, dir.path(), &lab.cluster.admin()).await;
     let status = lab.cluster.baton(&["status"]).await.unwrap();
     assert!(status.json["balancer"].is_null(), "{status}");
 }

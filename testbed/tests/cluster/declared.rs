@@ -199,3 +199,16 @@ async fn the_page_about_declared_flows_works_as_it_stands_there() {
     run(page, dir.path(), &lab.cluster.admin()).await;
     assert_eq!(lab.installed("s1", 2).await.len(), 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_impossible_flow_at_the_end_of_a_file_leaves_all_of_it_undone() {
+    let lab = Lab::patient(2).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let long = serde_json::json!({ "name": "x".repeat(32 << 10), "flow": DROP });
+    let text = serde_json::json!({ "switches": { "s1": { "flows": [DROP] }, "s2": { "flows": [DROP, long] } } });
+    fs::write(&file, text.to_string()).unwrap();
+    let refused = lab.cluster.baton(&["apply", "-f", file.path().to_str().unwrap()]).await.unwrap();
+    assert!(refused.code == 4 && refused.stderr.contains("1024 bytes"), "{refused}");
+    let list = lab.cluster.baton(&["flow", "list"]).await.unwrap().done().unwrap();
+    assert_eq!(list["switches"], serde_json::json!([]));
+}

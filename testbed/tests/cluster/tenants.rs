@@ -40,12 +40,20 @@ async fn people_of_a_tenant_see_and_change_its_switches_only() {
     assert_eq!((stats("desc/1").await.0, stats("desc/2").await.0), (200, 404));
 
     let target = lab.another(lab.owner(&lab.switches[0]).await).to_string();
+    lab.cluster.baton(&["migrate", "s2", "--to", "1", "--atomic"]).await.unwrap().done().unwrap();
     for (arguments, code) in [
         (&["migrate", "s1", "--to", &*target][..], DONE),
         (&["flow", "add", "s1", "tcp,tp_dst=23,actions=drop"], DONE),
         (&["flow", "add", "s2", "tcp,tp_dst=23,actions=drop"], NOT_FOUND),
         (&["switch", "show", "s2"], NOT_FOUND),
         (&["migrate", "s2", "--to", "1"], NOT_FOUND),
+        (&["migrate", "s1", "s2", "--to", "1", "--atomic"], NOT_FOUND),
+        (&["migrate", "--undo", "1"], NOT_FOUND),
+        (&["migration", "group", "1"], NOT_FOUND),
+        (&["migrate", "--tenant", "blue", "--to", "1"], DONE),
+        (&["migrate", "--undo", "2"], DONE),
+        (&["connect", "10.0.0.1", "10.0.0.2"], NOT_AUTHORISED),
+        (&["placement"], NOT_AUTHORISED),
         (&["switch", "label", "s1", "tenant=red"], NOT_AUTHORISED),
         (&["node", "drain", "2"], NOT_AUTHORISED),
         (&["audit", "list"], NOT_AUTHORISED),

@@ -142,7 +142,7 @@ fn article(role: Role) -> &'static str {
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Every method, the least role for it, and what the command line calls it.
-const NEEDS: [(&str, Role, &str); 35] = [
+const NEEDS: [(&str, Role, &str); 39] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -159,6 +159,8 @@ const NEEDS: [(&str, Role, &str); 35] = [
     ("ListConnections", Role::Viewer, "connection list"),
     ("ListMigrations", Role::Viewer, "migration list"),
     ("ShowMigration", Role::Viewer, "migration show"),
+    ("ShowGroupMigration", Role::Viewer, "migration group"),
+    ("ShowPlacement", Role::Viewer, "placement"),
     ("WatchMigrations", Role::Viewer, "migration watch"),
     ("ListAudit", Role::Viewer, "audit list"),
     ("Watch", Role::Viewer, "events"),
@@ -170,6 +172,8 @@ const NEEDS: [(&str, Role, &str); 35] = [
     ("ConnectHosts", Role::Operator, "connect"),
     ("RemoveFlows", Role::Operator, "flow remove"),
     ("Migrate", Role::Operator, "migrate"),
+    ("MigrateGroup", Role::Operator, "migrate group"),
+    ("SetPlacement", Role::Operator, "placement"),
     ("Balance", Role::Operator, "balance"),
     ("CancelMigration", Role::Operator, "migration cancel"),
     ("LabelSwitch", Role::Operator, "switch label"),

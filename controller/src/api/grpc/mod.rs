@@ -230,6 +230,42 @@ impl Admin for Service {
         self.0.migrate(Vouched::of(request)).await.map(Response::new)
     }
 
+    async fn migrate_group(
+        &self,
+        request: Request<proto::MigrateGroupRequest>,
+    ) -> Result<Response<proto::GroupMigration>, Status> {
+        let scope = self.scope(&request);
+        request.get_ref().moves.iter().try_for_each(|it| scope.check(&it.dpid))?;
+        if let Some(id) = request.get_ref().undo {
+            let asked = proto::ShowGroupMigrationRequest { id, wait: false };
+            scope.check_group(&self.0.show_group_migration(asked).await?)?;
+        }
+        self.0.migrate_group(Vouched::of(request)).await.map(Response::new)
+    }
+
+    async fn show_group_migration(
+        &self,
+        request: Request<proto::ShowGroupMigrationRequest>,
+    ) -> Result<Response<proto::GroupMigration>, Status> {
+        let scope = self.scope(&request);
+        let group = self.0.show_group_migration(request.into_inner()).await?;
+        scope.check_group(&group).map(|()| Response::new(group))
+    }
+
+    async fn set_placement(
+        &self,
+        request: Request<proto::SetPlacementRequest>,
+    ) -> Result<Response<proto::SetPlacementReply>, Status> {
+        self.0.set_placement(Vouched::of(request)).await.map(Response::new)
+    }
+
+    async fn show_placement(
+        &self,
+        request: Request<proto::ShowPlacementRequest>,
+    ) -> Result<Response<proto::ShowPlacementReply>, Status> {
+        self.0.show_placement(request.into_inner()).await.map(Response::new)
+    }
+
     async fn balance(
         &self,
         request: Request<proto::BalanceRequest>,

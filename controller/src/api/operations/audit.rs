@@ -64,4 +64,4 @@ fn is_refusal(status: &Status) -> bool {
 }
 
 /// Bytes of a reason.
-const MAX_REASON: usize = 1 << 10;
+pub(super) const MAX_REASON: usize = 1 << 10;

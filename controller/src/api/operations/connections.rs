@@ -35,7 +35,7 @@ impl Operations {
         let switches: BTreeSet<Dpid> = legs.map(|leg| leg.transit.dpid).collect();
         let mut told = BTreeMap::new();
         for dpid in switches {
-            let owner = |state: &Ownership| peer_of(state, state.switches().get(&dpid)?.owner?);
+            let owner = |state: &Ownership| peer_of(state, state.owner_of(dpid)?);
             told.insert(dpid, states(node, dpid, node.consensus.read(owner)).await);
         }
         let connections = all.into_iter().map(|routed| connection_of(routed, &told)).collect();

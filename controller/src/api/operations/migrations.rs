@@ -5,11 +5,13 @@ use super::follow::Follower;
 use super::request::Vouched;
 use super::seats::check_role_status;
 use super::{MAX_DEADLINE_MS, Operations, parse};
+use crate::clock::unix_ms;
 use crate::cluster::asker::refused;
 use crate::proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{
-    AbortReason, Done, Migration, MigrationId, Op, Ownership, Protocol, Refusal, State, Wish,
+    AbortReason, Done, MAX_CANDIDATES, Migration, MigrationId, Op, Ownership, Protocol, Refusal,
+    State, Wish,
 };
 use migration::protocol::Probe;
 use openflow::Dpid;
@@ -86,6 +88,15 @@ impl Operations {
         if let Some(record) = self.unchanged(&wish, &asker.actor).await? {
             return Ok(only(record));
         }
+        let keeps_rules = |state: &Ownership| {
+            let mut candidates = wish.candidates.iter().take(MAX_CANDIDATES);
+            candidates.try_for_each(|&node| state.check_places(&[(wish.dpid, node)]))
+        };
+        if self.look(keeps_rules).await.is_err() {
+            // What this node knows may be old.
+            self.catch_up().await?;
+            self.look(keeps_rules).await?;
+        }
         if vouched.request.dry_run {
             return self.plan(wish, asker.actor).await;
         }
@@ -160,16 +171,17 @@ impl Operations {
         Ok(wish)
     }
 
-    /// Returns up to `most` nodes that could take a switch, the least loaded first.
+    /// Returns up to `most` nodes that could take a switch, the best first.
     async fn pick(&self, dpid: Dpid, protocol: Protocol, most: u32) -> Result<Vec<NodeId>, Status> {
         let most = match protocol.table().probe {
             Probe::None => 1,
             Probe::Marker | Probe::Ready => most as usize,
         };
+        let busy = self.node.registry.busy.now();
         let mut willing = self
             .look(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
-                let willing = state.willing(dpid, protocol);
+                let willing = state.candidates(dpid, protocol, unix_ms(), &busy);
                 match switch.migration.filter(|_| willing.is_empty()) {
                     Some(id) => Err(Refusal::Running { id, dpid }),
                     None => Ok(willing),
@@ -177,7 +189,9 @@ impl Operations {
             })
             .await?;
         if willing.is_empty() {
-            let why = format!("no other node can take switch {dpid} by {protocol}");
+            let could = self.node.consensus.read(|state| !state.willing(dpid, protocol).is_empty());
+            let rules = if could { " and keep the rules of the placement" } else { "" };
+            let why = format!("no other node can take switch {dpid} by {protocol}{rules}");
             return Err(Status::failed_precondition(why));
         }
         willing.truncate(most);

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
 //! | `request`, `change`, `audit` | who asks for a change, how it gets into the log, and its entry in the audit trail |
-//! | `balance` | whether the cluster balances itself |
+//! | `balance`, `placement`, `groups` | whether the cluster balances itself, where switches may be, and moves of many as one |
 //! | `hosts`, `why` | where hosts are, the ways between them, and what becomes of a packet |
 //! | `dump`, `foreign`, `everyone`, `seats`, `loads`, `unready` | questions to other nodes |
 //! | `follow` | the changes of migrations, for clients that watch them |
@@ -24,10 +24,12 @@ mod dump;
 mod everyone;
 mod follow;
 mod foreign;
+mod groups;
 mod hosts;
 mod loads;
 mod migrations;
 mod nodes;
+mod placement;
 mod request;
 mod seats;
 mod snapshot;

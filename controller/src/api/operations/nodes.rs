@@ -209,6 +209,7 @@ impl Operations {
                 Ok(state.drain_plan(node, |_, _| false))
             })
             .await?;
+        self.check_rules_without(node).await?;
         let mut drain = None;
         if !dry_run {
             let order = DrainOrder { parallel, deadline_ms, reason: asker.reason.clone() };

@@ -123,6 +123,8 @@ change_requests! {
     ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.actor, it.reason, it.dry_run;
     RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
     MigrateRequest: "migrate", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
+    MigrateGroupRequest: "migrate group", |it| format!("{} switches", it.moves.len()), it.actor, it.reason, it.dry_run;
+    SetPlacementRequest: "placement", |it| String::new(), it.actor, it.reason, it.dry_run;
     BalanceRequest: "balance", |it| format!("{} moves", it.moves), it.actor, it.reason, it.dry_run;
     CancelMigrationRequest: "migration cancel", |it| format!("migration {}", it.id), it.actor, it.reason, it.dry_run;
     SaveSnapshotRequest: "snapshot save", |it| String::new(), it.actor, it.reason, false;

@@ -37,6 +37,7 @@ impl Route {
     fn defaults(self) -> &'static [(&'static str, &'static str)] {
         match self.method {
             "Migrate" => &[("protocol", "erc"), ("rule", "first"), ("deadline_ms", "10000")],
+            "MigrateGroup" => &[("parallel", "4")],
             "DrainNode" => &[("parallel", "4"), ("deadline_ms", "60000")],
             _ => &[],
         }

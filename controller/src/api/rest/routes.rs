@@ -70,6 +70,10 @@ routes! {
         post "/v1/connections" ConnectHosts, connect_hosts;
         get "/v1/loads" ListLoads, list_loads;
         put "/v1/balance" Balance, balance;
+        get "/v1/placement" ShowPlacement, show_placement;
+        put "/v1/placement" SetPlacement, set_placement;
+        post "/v1/group-migrations" MigrateGroup, migrate_group;
+        get "/v1/group-migrations/{id}" ShowGroupMigration, show_group_migration;
         get "/v1/hosts" ListHosts, list_hosts;
         get "/v1/links" ListLinks, list_links;
         get "/v1/paths" ShowPaths, show_paths;

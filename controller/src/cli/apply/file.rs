@@ -22,7 +22,7 @@
 use crate::api::read_connection;
 use crate::cli::exit::{Exit, Failure};
 use crate::config;
-use crate::proto::admin::ConnectionChange;
+use crate::proto::admin::{ConnectionChange, Placement};
 use migration::ownership::ObjectKind;
 use network::connection::Pair;
 use network::declared::Spec;
@@ -38,6 +38,7 @@ pub(super) struct File {
     pub(super) switches: BTreeMap<Dpid, Wanted>,
     /// By name; nothing if the file does not speak of connections.
     pub(super) connections: Option<BTreeMap<String, Pair>>,
+    pub(super) placement: Option<Placement>,
 }
 
 /// The file, as it is written.
@@ -50,6 +51,7 @@ struct Written {
     #[serde(default)]
     rules: Vec<Rule>,
     connections: Option<Vec<ConnectionChange>>,
+    placement: Option<Placement>,
 }
 
 /// What may pass, as a match: the first rule that fits a packet decides.
@@ -171,8 +173,12 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
     // JSON is YAML too.
     let text = &config::text::tidy(text);
     let written: Written = serde_norway::from_str(text).map_err(|error| error.to_string())?;
-    if written.switches.is_empty() && written.connections.is_none() && written.rules.is_empty() {
-        return Err("it declares nothing; expected switches or connections".to_owned());
+    if written.switches.is_empty()
+        && written.connections.is_none()
+        && written.placement.is_none()
+        && written.rules.is_empty()
+    {
+        return Err("it declares nothing; expected switches, connections or placement".to_owned());
     }
     let for_all = written.rules.into_iter().map(rule).collect::<Result<Vec<_>, _>>()?;
     if written.switches.is_empty() && !for_all.is_empty() {
@@ -206,7 +212,11 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
             }
         }
     }
-    Ok(File { switches: wanted, connections: written.connections.map(connections).transpose()? })
+    Ok(File {
+        switches: wanted,
+        connections: written.connections.map(connections).transpose()?,
+        placement: written.placement,
+    })
 }
 
 fn connections(written: Vec<ConnectionChange>) -> Result<BTreeMap<String, Pair>, String> {

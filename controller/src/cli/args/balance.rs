@@ -1,7 +1,9 @@
 //! Subcommands of `baton balance`.
 
-use super::values::duration;
+use super::values::{duration, span};
+use crate::proto::admin::QuietHours;
 use clap::{Args, Subcommand};
+use std::path::PathBuf;
 use std::time::Duration;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -15,17 +17,34 @@ pub(in crate::cli) enum BalanceVerb {
     #[command(after_help = "Examples:
   baton balance run --moves 5")]
     Run(BalanceHow),
+    /// Make the plan of a recorded moment again, without a cluster
+    #[command(after_help = "Examples:
+  baton balance plan --record moment.json
+  baton balance replay moment.json")]
+    Replay {
+        /// What --record has written; change it to see what would happen otherwise
+        file: PathBuf,
+    },
     /// Have the cluster balance itself from now on, whichever node leads
     ///
     /// Every ten seconds the leader looks at the load of the last minute. It moves a switch only where that gains enough, and leaves
     /// switches alone that somebody has moved within a day.
     #[command(after_help = "Examples:
   baton balance on
-  baton balance on --moves 3 --reason 'a quiet week'")]
+  baton balance on --moves 3 --quiet 08:00-18:00 --reason 'a quiet week'")]
     On {
         /// Moves at a time, at most
         #[arg(long, value_name = "COUNT", default_value_t = 15, value_parser = clap::value_parser!(u32).range(1..))]
         moves: u32,
+        /// Move nothing until nodes are about this far above and below the mean [default: 10]
+        #[arg(long, value_name = "PERCENT")]
+        threshold: Option<u32>,
+        /// How long a switch stays after a move [default: 5m]
+        #[arg(long, value_name = "TIME", value_parser = span)]
+        cooldown: Option<Duration>,
+        /// Times of the day, in UTC, at which nothing moves
+        #[arg(long, value_name = "HH:MM-HH:MM,…", value_delimiter = ',', value_parser = hours)]
+        quiet: Vec<QuietHours>,
         /// Why, for the audit trail
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
@@ -44,12 +63,41 @@ pub(in crate::cli) enum BalanceVerb {
     Status,
 }
 
-#[derive(Args, Clone, Copy, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct BalanceHow {
     /// Time over which packet-ins are counted
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
     pub(in crate::cli) over: Duration,
-    /// Moves at most
-    #[arg(long, value_name = "COUNT", default_value_t = 15)]
-    pub(in crate::cli) moves: u32,
+    /// Moves at most [default: as the balancer, or 15]
+    #[arg(long, value_name = "COUNT")]
+    pub(in crate::cli) moves: Option<usize>,
+    /// Write all that the plan is made from into this file
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) record: Option<PathBuf>,
+}
+
+fn hours(text: &str) -> Result<QuietHours, &'static str> {
+    let minute = |time: &str| {
+        let (hour, minute) = time.trim().split_once(':').unwrap_or((time.trim(), "0"));
+        let (hour, minute) = (hour.parse().ok()?, minute.parse().ok()?);
+        matches!((hour, minute), (0..24_u32, 0..60_u32) | (24, 0)).then(|| hour * 60 + minute)
+    };
+    let read = |(from, to)| Some(QuietHours { from_minute: minute(from)?, to_minute: minute(to)? });
+    text.split_once('-').and_then(read).ok_or("expected two times of the day, like 22:00-06:00")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_time_of_the_day_is_read_and_no_other() {
+        for (hour, minute) in (0..100).flat_map(|hour| (0..100).map(move |minute| (hour, minute))) {
+            let to_minute = hour * 60 + minute;
+            let expected = (minute < 60 && to_minute <= 1_440)
+                .then_some(QuietHours { from_minute: 480, to_minute });
+            assert_eq!(hours(&format!("8 - {hour:02}:{minute:02}")).ok(), expected);
+        }
+        assert!(["", "8", "-", "8-9-10", "4294967295-1"].iter().all(|text| hours(text).is_err()));
+    }
 }

@@ -11,8 +11,8 @@ use migration::ownership::{MAX_PARALLEL, Protocol, Rule};
 pub(in crate::cli) struct Migrate {
     /// Switches: names of bridges, like s1, or datapath ids in hexadecimal
     #[arg(value_name = "DPID", value_parser = switch)]
-    #[arg(required_unless_present_any = ["from", "tenant"])]
-    #[arg(conflicts_with_all = ["from", "tenant"])]
+    #[arg(required_unless_present_any = ["from", "tenant", "subtree", "undo"])]
+    #[arg(conflicts_with_all = ["from", "tenant", "subtree"])]
     pub(in crate::cli) switches: Vec<Switch>,
     /// Move all switches that this node owns
     #[arg(long, value_name = "NODE", value_parser = node)]
@@ -20,6 +20,16 @@ pub(in crate::cli) struct Migrate {
     /// Move all switches of this tenant; with --from, those that the node owns
     #[arg(long, value_name = "NAME")]
     pub(in crate::cli) tenant: Option<String>,
+    /// Move this switch and all behind it, as seen from the switch with the lowest number
+    #[arg(long, value_name = "DPID", value_parser = switch)]
+    pub(in crate::cli) subtree: Option<Switch>,
+    /// Move the switches as a group: if one cannot move, the others return
+    #[arg(long, conflicts_with_all = ["candidates", "auto"])]
+    pub(in crate::cli) atomic: bool,
+    /// Move the switches of a group back to where they were
+    #[arg(long, value_name = "GROUP")]
+    #[arg(conflicts_with_all = ["switches", "from", "tenant", "subtree", "to", "candidates", "auto"])]
+    pub(in crate::cli) undo: Option<u64>,
     /// Number of switches that move at the same time
     #[arg(long, default_value_t = 4, value_name = "SWITCHES")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PARALLEL)))]
@@ -28,12 +38,20 @@ pub(in crate::cli) struct Migrate {
     pub(in crate::cli) how: MigrateHow,
 }
 
+impl Migrate {
+    /// Returns whether the switches move as one operation.
+    pub(in crate::cli) fn is_group(&self) -> bool {
+        let belong_together = self.atomic || self.tenant.is_some() || self.subtree.is_some();
+        self.undo.is_some() || belong_together && self.how.to.is_some()
+    }
+}
+
 /// Where a switch goes, and how.
 #[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct MigrateHow {
     /// Node that receives the switch
     #[arg(long, value_name = "NODE", value_parser = node)]
-    #[arg(required_unless_present_any = ["candidates", "auto"])]
+    #[arg(required_unless_present_any = ["candidates", "auto", "undo"])]
     #[arg(conflicts_with_all = ["candidates", "auto"])]
     pub(in crate::cli) to: Option<NodeId>,
     /// Candidate nodes, up to 8; one of them receives the switch
@@ -42,10 +60,10 @@ pub(in crate::cli) struct MigrateHow {
     #[arg(long, value_name = "NODE,…", value_delimiter = ',', value_parser = node)]
     #[arg(conflicts_with = "auto")]
     pub(in crate::cli) candidates: Vec<NodeId>,
-    /// Use the least loaded suitable nodes as candidates; 3 if no number is given
+    /// Use the best suitable nodes as candidates; 3 if no number is given
     ///
-    /// The least loaded node is the one that owns the fewest switches, with those that are on their way to it. A protocol that
-    /// takes only one candidate uses that node. Each of several switches has its own candidates.
+    /// Nodes that are busy, were slow to answer, or receive other switches come last. Of the others, the one that owns the fewest
+    /// switches is first. A protocol that takes only one candidate uses that node. Each of several switches has its own candidates.
     #[arg(long, value_name = "NODES", num_args = 0..=1, default_missing_value = "3")]
     #[arg(require_equals = true, value_parser = clap::value_parser!(u32).range(1..=8))]
     pub(in crate::cli) auto: Option<u32>,

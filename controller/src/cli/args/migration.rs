@@ -7,6 +7,13 @@ use migration::ownership::MigrationId;
 
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum MigrationVerb {
+    /// Show a group of switches that move as one operation
+    #[command(after_help = "Examples:
+  baton migration group 1")]
+    Group {
+        /// Its number, as `baton migrate` has printed it
+        id: u64,
+    },
     /// List running migrations and the last finished ones
     #[command(after_help = "Examples:
   baton migration list --running

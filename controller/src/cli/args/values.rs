@@ -72,18 +72,21 @@ pub(super) fn number(text: &str) -> Result<u64, &'static str> {
 }
 
 pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
-    let units = [("ms", 1), ("s", 1_000), ("m", 60_000)];
+    let time = span(text).ok().filter(|time| (1..=MAX_TIMEOUT_MS).contains(&time.as_millis()));
+    time.ok_or("expected 1ms to 10m, like 500ms, 5s or 1m")
+}
+
+/// Reads a time that nobody waits for, and that may be long.
+pub(super) fn span(text: &str) -> Result<Duration, &'static str> {
+    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
     let ms = units.into_iter().find_map(|(unit, ms)| {
         let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
         number.checked_mul(ms)
     });
-    match ms {
-        Some(ms @ 1..=MAX_TIMEOUT_MS) => Ok(Duration::from_millis(ms)),
-        Some(_) | None => Err("expected 1ms to 10m, like 500ms, 5s or 1m"),
-    }
+    ms.map(Duration::from_millis).ok_or("expected a time, like 30s, 5m or 1h")
 }
 
-const MAX_TIMEOUT_MS: u64 = 600_000;
+const MAX_TIMEOUT_MS: u128 = 600_000;
 /// Port of `listen.admin`, unless a configuration says otherwise.
 pub(in crate::cli) const ADMIN_PORT: u16 = 6655;
 

@@ -2,11 +2,11 @@
 
 use super::{Answer, Course, judge};
 use crate::api::Client;
-use crate::cli::args::{Common, Migrate, MigrateHow, Switch, View};
+use crate::cli::args::{Common, Migrate, MigrateHow, Switch};
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::migration;
 use crate::cli::out::{self, Format, duration_us, or_dash};
-use crate::cli::{migration, not_read, request};
-use crate::proto::admin::{ListSwitchesRequest, Migration};
+use crate::proto::admin::Migration;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,15 +14,11 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 pub(super) async fn migrate(
-    mut client: Client,
+    client: Client,
     common: &Common,
     args: &Migrate,
+    switches: Vec<Switch>,
 ) -> Result<(), Failure> {
-    let switches = chosen(&mut client, common, args).await?;
-    if switches.is_empty() {
-        out::say("no switch is to be moved: nothing was to do");
-        return Ok(());
-    }
     let mut progress = Progress { how: &args.how, total: switches.len(), ended: Vec::new() };
     let mut running = JoinSet::new();
     let interrupted = until_interrupted();
@@ -46,39 +42,6 @@ pub(super) async fn migrate(
         progress.note(running.join_next().await);
     }
     progress.conclude(common)
-}
-
-/// Returns the switches that are to move, each once.
-async fn chosen(
-    client: &mut Client,
-    common: &Common,
-    args: &Migrate,
-) -> Result<Vec<Switch>, Failure> {
-    if !args.switches.is_empty() {
-        let mut switches: Vec<Switch> = Vec::new();
-        for switch in &args.switches {
-            if !switches.iter().any(|known| known.dpid == switch.dpid) {
-                switches.push(*switch);
-            }
-        }
-        return Ok(switches);
-    }
-    let what = "no switch was moved";
-    let wanted = ListSwitchesRequest { owner: args.from.map(|node| node.0), linearizable: true };
-    let failed = |status| not_read(what, View { stale: true }, &status).hint("nothing has changed");
-    let reply = client.list_switches(request(common, wanted)).await.map_err(failed)?.into_inner();
-    let is_wanted = |tenant: &str| args.tenant.as_ref().is_none_or(|wanted| wanted == tenant);
-    let found = reply.switches.iter().filter(|switch| is_wanted(&switch.tenant));
-    let switches: Vec<Switch> = found
-        .filter_map(|switch| Some(Switch { dpid: switch.dpid.parse().ok()?, in_decimal: None }))
-        .collect();
-    match (&args.tenant, args.from) {
-        (Some(tenant), None) if switches.is_empty() => {
-            Err(Failure::new(Exit::NotFound, what, format!("tenant {tenant} has none"))
-                .hint("see whose switches there are: baton switch list"))
-        }
-        _ => Ok(switches),
-    }
 }
 
 /// Returns a flag that is set once the user interrupts the command.

@@ -116,8 +116,20 @@ fn alarms() -> impl Strategy<Value = Op> {
         let raised = raised.into_iter().map(|(subject, kind)| (subject, kind, String::new()));
         Op::Alarms(AlarmChange { node, boot, raised: raised.collect(), cleared })
     });
-    let balance = (0..3_u32).prop_map(|moves| Op::Balance { moves, reason: String::new() });
-    prop_oneof![1 => Just(Op::Raise(Level::SECOND)), 3 => changes, 1 => balance]
+    let balance = any::<bool>()
+        .prop_map(|on| Op::Balance { settings: on.then(Default::default), reason: String::new() });
+    let pin = (dpid(), node()).prop_map(|(dpid, node)| balance::Rule::Pin { dpid, node });
+    let together = prop::collection::btree_set(dpid(), 1..3)
+        .prop_map(|switches| balance::Rule::Together { switches });
+    let room = (node(), 0..3_usize).prop_map(|(node, most)| balance::Rule::Room { node, most });
+    let constrain =
+        prop::collection::vec(prop_oneof![pin, together, room], 0..3).prop_map(|rules| {
+            Op::Constrain {
+                constraints: balance::Constraints { rules, ..Default::default() },
+                reason: String::new(),
+            }
+        });
+    prop_oneof![1 => Just(Op::Raise(Level::SECOND)), 3 => changes, 1 => balance, 1 => constrain]
 }
 
 /// Returns `op` with the numbers that the state would take: histories of these get somewhere.
@@ -174,6 +186,10 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Forget { .. }
         | Op::Declare { .. }
         | Op::Balance { .. }
+        | Op::Constrain { .. }
+        | Op::OpenEach(_)
+        | Op::BeginGroup { .. }
+        | Op::AdvanceGroup { .. }
         | Op::Connect { .. }
         | Op::Route { .. }
         | Op::Raise(_)) => op,

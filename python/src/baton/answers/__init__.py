@@ -6,7 +6,7 @@ from .declared import Declaration, Declared, DeclaredChange, DeclaredObjects, De
 from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
-from .status import Alarm, Balancer, Event, LinkCount, Status
+from .status import Alarm, Balancer, Event, LinkCount, QuietHours, Status
 from .switches import Change, Counted, Lack, Load, Seat, Session, Switch, SwitchDetails
 
 __all__ = [
@@ -44,6 +44,7 @@ __all__ = [
     "Path",
     "Phases",
     "PlannedMove",
+    "QuietHours",
     "Seat",
     "Session",
     "Status",

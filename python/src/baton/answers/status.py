@@ -9,7 +9,7 @@ from .declared import DeclaredChange
 from .migrations import Migration
 from .network import HostChange, Link
 from .nodes import Node
-from .switches import Switch
+from .switches import Load, Switch
 
 
 class Alarm(Answer):
@@ -26,6 +26,13 @@ class Alarm(Answer):
     """Since when; 0 if only the answering node knows of it."""
 
 
+class QuietHours(Answer):
+    """A time of the day at which the balancer moves nothing, in minutes from midnight UTC."""
+
+    from_minute: int
+    to_minute: int
+
+
 class Balancer(Answer):
     """The balancer, while it is on."""
 
@@ -34,6 +41,9 @@ class Balancer(Answer):
     actor: str
     reason: str
     at_ms: int
+    threshold_percent: int
+    cooldown_ms: int
+    quiet: list[QuietHours]
 
 
 class Status(Answer):
@@ -104,3 +114,5 @@ class Event(Answer):
     """Changes of declared objects, if they were asked for."""
     hosts: Optional[HostChange] = None
     """Changes of hosts, if they were asked for."""
+    loads: list[Load] = msgspec.field(default_factory=list)
+    """The load of every switch, once a second, if it was asked for."""

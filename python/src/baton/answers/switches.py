@@ -122,3 +122,9 @@ class Load(Answer):
     packet_ins: int
     shed: int
     """Packet-ins beyond the limit of the switch, which nobody answers."""
+    packet_ins_per_s: float
+    """Smoothed over about 5 seconds, as are the following."""
+    shed_per_s: float
+    messages_per_s: float
+    processor: float
+    """Share of one processor that its packet-ins take."""

@@ -15,8 +15,10 @@ use crate::proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::Ownership;
 use places::Places;
+use std::time::Duration;
 use teller::links_of;
 use tokio::sync::mpsc;
+use tokio::time::{MissedTickBehavior, interval};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
@@ -27,6 +29,8 @@ pub(in crate::api) type Happenings = ReceiverStream<Result<proto::WatchReply, St
 const MAX_WAITING: usize = 64;
 /// Declared objects in one reply.
 const MAX_IN_REPLY: usize = 1_000;
+/// Time between two replies about loads.
+const LOADS_EVERY: Duration = Duration::from_secs(1);
 
 /// A client that watches.
 struct Client {
@@ -83,7 +87,9 @@ impl Operations {
 
     async fn tell_all(self, mut client: Client) -> Result<(), Over> {
         let mut newest = self.node.chronicle.newest();
-        let wants_hosts = client.asked.hosts;
+        let (wants_hosts, wants_loads) = (client.asked.hosts, client.asked.loads);
+        let mut loads_due = interval(LOADS_EVERY);
+        loads_due.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut places = Places::new(self.node.registry.hosts.watch());
         if client.asked.since.is_none() {
             self.tell_present(&mut client).await?;
@@ -100,6 +106,11 @@ impl Operations {
                         ..Default::default()
                     };
                     client.tell(reply).await?;
+                }
+                _ = loads_due.tick(), if wants_loads => {
+                    let loads = self.list_loads(Default::default()).await.map_err(|_| Over)?.loads;
+                    let revision = client.told;
+                    client.tell(proto::WatchReply { revision, loads, ..Default::default() }).await?;
                 }
                 () = client.sender.closed() => return Err(Over),
             }

@@ -1,0 +1,66 @@
+//! Which switches a command line means.
+
+use crate::api::Client;
+use crate::cli::args::{Common, Migrate, Switch, View};
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::{not_read, request};
+use crate::proto::admin::{self as proto, ListLinksRequest, ListSwitchesRequest};
+use network::{Link, Topology};
+use openflow::{Dpid, PortNo};
+use std::collections::BTreeSet;
+
+/// Returns the switches that are to move, each once.
+pub(super) async fn chosen(
+    client: &mut Client,
+    common: &Common,
+    args: &Migrate,
+) -> Result<Vec<Switch>, Failure> {
+    if !args.switches.is_empty() {
+        let mut switches: Vec<Switch> = Vec::new();
+        for switch in &args.switches {
+            if !switches.iter().any(|known| known.dpid == switch.dpid) {
+                switches.push(*switch);
+            }
+        }
+        return Ok(switches);
+    }
+    let what = "no switch was moved";
+    let wanted = ListSwitchesRequest { owner: args.from.map(|node| node.0), linearizable: true };
+    let failed = |status| not_read(what, View { stale: true }, &status).hint("nothing has changed");
+    let reply = client.list_switches(request(common, wanted)).await.map_err(failed)?.into_inner();
+    let is_wanted = |tenant: &str| args.tenant.as_ref().is_none_or(|wanted| wanted == tenant);
+    let found = reply.switches.iter().filter(|switch| is_wanted(&switch.tenant));
+    let mut switches: Vec<Switch> = found
+        .filter_map(|switch| Some(Switch { dpid: switch.dpid.parse().ok()?, in_decimal: None }))
+        .collect();
+    if let Some(root) = args.subtree {
+        let behind = subtree(client, common, root.dpid).await.map_err(failed)?;
+        switches.retain(|switch| behind.contains(&switch.dpid));
+        if switches.is_empty() && args.from.is_none() && args.tenant.is_none() {
+            return Err(Failure::new(Exit::NotFound, what, format!("no switch {root}"))
+                .hint("see what there is: baton switch list"));
+        }
+    }
+    match (&args.tenant, args.from) {
+        (Some(tenant), None) if switches.is_empty() => {
+            Err(Failure::new(Exit::NotFound, what, format!("tenant {tenant} has none"))
+                .hint("see whose switches there are: baton switch list"))
+        }
+        _ => Ok(switches),
+    }
+}
+
+/// Returns a switch and all behind it.
+async fn subtree(
+    client: &mut Client,
+    common: &Common,
+    root: Dpid,
+) -> Result<BTreeSet<Dpid>, tonic::Status> {
+    let links = client.list_links(request(common, ListLinksRequest {})).await?.into_inner().links;
+    let read = |link: &proto::Link| {
+        let (from, to) = (link.from.parse().ok()?, link.to.parse().ok()?);
+        Some(Link { from, from_port: PortNo(link.from_port), to, to_port: PortNo(link.to_port) })
+    };
+    let those = |bridged| links.iter().filter(move |link| link.bridged == bridged).filter_map(read);
+    Ok(Topology::with_segments(those(false), those(true)).subtree(root))
+}

@@ -1,0 +1,28 @@
+//! `baton placement`: the rules that say which nodes may own which switches.
+
+use super::args::Common;
+use super::exit::Failure;
+use super::{out, request};
+use crate::api::Client;
+use crate::proto::admin::{ShowPlacementReply, ShowPlacementRequest};
+
+pub(super) async fn show(mut client: Client, common: &Common) -> Result<(), Failure> {
+    let reply = ask(&mut client, common, false).await?;
+    out::show(common.output, &reply, |ShowPlacementReply { rules, broken, .. }| {
+        let state = |rule| if broken.contains(rule) { "broken" } else { "holds" };
+        out::table(
+            ["STATE", "RULE"],
+            rules.iter().map(|rule| [state(rule).to_owned(), rule.clone()]),
+        )
+    })
+}
+
+pub(super) async fn ask(
+    client: &mut Client,
+    common: &Common,
+    outlook: bool,
+) -> Result<ShowPlacementReply, Failure> {
+    let failed = |status| Failure::from_status("the placement could not be read", &status);
+    let asked = request(common, ShowPlacementRequest { outlook });
+    Ok(client.show_placement(asked).await.map_err(failed)?.into_inner())
+}

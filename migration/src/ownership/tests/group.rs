@@ -1,0 +1,81 @@
+//! Switches that move as one operation.
+
+use super::*;
+
+fn begin(replica: &mut Replica, switches: &[u64], returns: bool) -> Result<Done, Refusal> {
+    let moves =
+        switches.iter().map(|&dpid| GroupMove { dpid: Dpid(dpid), to: T, reason: String::new() });
+    let order = GroupOrder { moves: moves.collect(), parallel: 2, returns };
+    replica.apply(Op::BeginGroup { order, reason: String::new() })
+}
+
+/// Does what the leader would, until the group is over; moves that `fail` are aborted.
+fn carry_out(replica: &mut Replica, fails: impl Fn(u64, NodeId) -> bool) -> Group {
+    loop {
+        let (&id, group) = replica.0.groups().last_key_value().unwrap();
+        if group.stage.is_final() {
+            return group.clone();
+        }
+        let moves = match replica.0.next_step(group) {
+            GroupStep::Open { moves, .. } => moves,
+            GroupStep::Enter(stage, trouble) => {
+                replica.apply(Op::AdvanceGroup { id, stage, trouble }).unwrap();
+                continue;
+            }
+        };
+        assert!((1..=2).contains(&moves.len()), "{moves:?}");
+        for GroupMove { dpid, to, .. } in moves {
+            if fails(dpid.0, to) {
+                let wish = Wish { dpid, candidates: vec![to], ..Wish::default() };
+                let Ok(Done::OpenedEach(ids)) =
+                    replica.apply(Op::OpenEach(vec![wish.clone(), wish]))
+                else {
+                    panic!()
+                };
+                assert_eq!(ids.len(), 1, "the second wish is left out");
+                replica.apply(Op::Abort { id: ids[0], reason: AbortReason::Deadline }).unwrap();
+            } else {
+                replica.hand_over(dpid, to, "", 1);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_group_has_one_result() {
+    for (returns, failing, stage, owners) in [
+        (true, vec![], GroupStage::Done, [T, T, T, S]),
+        (true, vec![(3, T)], GroupStage::Returned, [S, S, S, S]),
+        (true, vec![(3, T), (2, S)], GroupStage::Partly, [S, T, S, S]),
+        (false, vec![(3, T)], GroupStage::Partly, [T, T, S, S]),
+    ] {
+        let mut replica = Replica::with_four_at_one_node();
+        begin(&mut replica, &[1, 2, 3], returns).unwrap();
+        let group = carry_out(&mut replica, |dpid, to| failing.contains(&(dpid, to)));
+        assert_eq!((group.stage, replica.owners()), (stage, owners.to_vec()), "{failing:?}");
+        assert_eq!(group.trouble.contains(&Dpid(3).to_string()), !failing.is_empty());
+        assert_eq!(Ownership::from_bytes(&replica.0.to_bytes().unwrap()), Ok(replica.0));
+    }
+}
+
+#[test]
+fn nothing_begins_unless_every_switch_can_move() {
+    let mut replica = Replica::with_four_at_one_node();
+    replica.disconnect(T, Dpid(4));
+    assert_eq!(
+        begin(&mut replica, &[1, 4], true),
+        Err(Refusal::NotConnected { node: T, dpid: Dpid(4) })
+    );
+    assert_eq!(begin(&mut replica, &[1, 2], true), Ok(Done::Grouped(GroupId(1))));
+    assert_eq!(begin(&mut replica, &[3, 2], true), Err(Refusal::InGroup(Dpid(2))));
+}
+
+#[test]
+fn the_way_back_leaves_out_what_has_moved_on() {
+    let mut replica = Replica::with_four_at_one_node();
+    begin(&mut replica, &[1, 2, 3], true).unwrap();
+    let group = carry_out(&mut replica, |_, _| false);
+    replica.hand_over(Dpid(2), U, "", 1);
+    let back: Vec<_> = replica.0.way_back(&group).iter().map(|it| (it.dpid.0, it.to)).collect();
+    assert_eq!(back, [(3, S), (1, S)]);
+}

@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""Declared flows on real Open vSwitch: many of them, and through migrations, failovers and restarts.
+
+    sudo python3 testbed/mininet/declared.py many [--switches 10] [--flows 10000]
+    sudo python3 testbed/mininet/declared.py upsets [--migrations 1000] [--failovers 100] [--restarts 20]
+
+Ends with one JSON object; exits 0 only if all is well.
+"""
+
+import argparse
+import json
+import re
+import statistics
+import subprocess
+import time
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import sandbox
+from baton import wait_until
+
+from network import Line, Net, Ping, lost, sh
+
+DECLARED = "cookie=0xba01000000000000/0xffff000000000000"
+LONG_S = 300
+
+
+def main():
+    sandbox.enter()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("trial", choices=["many", "upsets"])
+    for name, default in {"switches": 10, "flows": 10_000, "migrations": 1_000, "failovers": 100, "restarts": 20}.items():
+        parser.add_argument(f"--{name}", type=int, default=default)
+    options = parser.parse_args()
+    print(json.dumps({"many": try_many, "upsets": try_upsets}[options.trial](options)), flush=True)
+
+
+def try_many(options):
+    """Declares many flows for all switches but the last, which is there to compare with."""
+    with Net(Line(options.switches + 1)) as net:
+        cluster, (*names, plain) = net.cluster, [switch.name for switch in net.switches]
+        flows = [f"priority=100,tcp,tp_dst={n + 1},actions=output:1" for n in range(options.flows)]
+        result = {"mib_before": memory_mib(cluster)}
+        for which, switches in (("one", names[:1]), ("others", names[1:])):
+            began = time.monotonic()
+            cluster.ask(*apply(cluster, dict.fromkeys(switches, flows)))
+            installed(cluster, switches)
+            result[f"{which}_installed_s"] = round(time.monotonic() - began, 1)
+        result["mib"] = memory_mib(cluster)
+        waited, confirmed, before = {names[0]: [], plain: []}, [], flow_mods(cluster)
+        for _ in range(20):
+            for name in (plain, names[0]):
+                waited[name].append(move(cluster, name)["waited_us"])
+            began = time.monotonic()
+            installed(cluster, names[:1])
+            confirmed.append(time.monotonic() - began)
+        assert flow_mods(cluster) - before < options.flows, "a new owner has sent the flows again"
+        result["confirmed_s"] = round(statistics.median(confirmed), 2)
+        result["migrate_ratio"] = round(statistics.median(waited[names[0]]) / statistics.median(waited[plain]), 2)
+        result["broken_off"] = die_during_apply(net, dict.fromkeys(names[:2], [it.replace("tcp", "udp") for it in flows]))
+        return result
+
+
+def die_during_apply(net, tables):
+    """Kills the node that a file is applied at, and applies it again; returns the exit code of the first attempt."""
+    cluster = net.cluster
+    command = [*apply(cluster, tables), "--prune"]
+    declared = lambda: cluster.log(1).read_text().count('action="declare"')
+    before = declared()
+    with ThreadPoolExecutor(1) as aside:
+        attempt = aside.submit(cluster.call, *command)
+        while declared() == before:
+            assert not attempt.done(), attempt.result()
+        cluster.processes[1].kill()
+    wait_until("a second attempt", lambda: cluster.call(*command)[0] == 0)
+    wait_until("the tables of the file", lambda: are_equal(tables), LONG_S)
+    return attempt.result()[0]
+
+
+def try_upsets(options):
+    """Pings along a line of three switches, at which a declared flow drops all that the other declared flows do not carry."""
+    with Net(Line()) as net:
+        cluster, first, last = net.cluster, net.hosts[0], net.hosts[-1]
+        net.staticArp()
+        wire = lambda *ends: [f"priority=100,icmp,in_port={a},actions=output:{b}" for a, b in (ends, ends[::-1])]
+        rest = ["priority=50,ip,actions=drop"]
+        tables = {"s1": wire(1, 2) + rest, "s2": wire(2, 3) + rest, "s3": wire(1, 2) + rest}
+        cluster.ask(*apply(cluster, tables))
+        installed(cluster, tables)
+        ping = Ping(first, last.IP())
+        for n in range(options.migrations):
+            move(cluster, f"s{n % 3 + 1}")
+        for n in range(options.failovers):
+            fail_over(cluster, net.switches[n % 3])
+        gone = ping.stop()
+        assert (gone, ping.twice) == (0, 0), f"{gone} of {ping.sent} pings were lost, {ping.twice} came twice"
+        back = [restart(tables) for _ in range(options.restarts)]
+        installed(cluster, tables)
+        assert are_equal(tables) and not lost(first, last.IP(), 3)
+        return {"pings": ping.sent, "lost": gone, "back_after_restart_s": round(max(back, default=0), 1)}
+
+
+def move(cluster, name):
+    owner = cluster.owners()[f"{int(name[1:]):016x}"]
+    return cluster.ask("migrate", name, "--to", str(owner % cluster.size + 1))
+
+
+def fail_over(cluster, switch):
+    """Kills the owner of a switch, and starts it again once another node has confirmed the flows."""
+    owner = cluster.owners()[switch.dpid]
+    cluster.processes[owner].kill()
+    cluster.processes[owner].wait()
+    wait_until("another owner", lambda: cluster.owners()[switch.dpid] != owner)
+    installed(cluster, [switch.name])
+    cluster.start_node(owner)
+    wait_until("its sessions", lambda: all(owner in it["connected"] for it in cluster.switches().values()))
+
+
+def restart(tables):
+    """Restarts Open vSwitch, which forgets all flows; returns how long they took to come back."""
+    sh("ovs-appctl exit")
+    wait_until("the end of Open vSwitch", lambda: not Path("/run/openvswitch/ovs-vswitchd.pid").exists())
+    sh("ovs-vswitchd --pidfile --detach -vconsole:off")
+    began = time.monotonic()
+    wait_until("the flows after a restart", lambda: are_equal(tables))
+    return time.monotonic() - began
+
+
+def apply(cluster, tables):
+    """Writes a file with the flows of these switches, and returns the command that applies it."""
+    file = cluster.place() / "network.json"
+    file.write_text(json.dumps({"switches": {name: {"flows": flows} for name, flows in tables.items()}}))
+    return ["apply", "-f", str(file)]
+
+
+def installed(cluster, names):
+    """Waits until the owners of these switches have confirmed each flow."""
+    for name in names:
+        states = lambda name=name: {it["state"] for it in cluster.ask("flow", "list", name)["switches"][0]["objects"]}
+        wait_until(f"the flows of {name}", lambda states=states: states() == {"installed"}, LONG_S)
+
+
+def are_equal(tables):
+    """Returns whether Open vSwitch itself shows these declared flows, and no others."""
+
+    def shown(name):
+        command = ["ovs-ofctl", "-O", "OpenFlow13", "--no-names", "dump-flows", name, DECLARED]
+        said = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+        return {flow.replace(" ", ",") for flow in re.findall(r"priority=.*", said)}
+
+    return all(shown(name) == set(flows) for name, flows in tables.items())
+
+
+def flow_mods(cluster):
+    """Returns how many changes of flows all nodes have sent."""
+    count = 0
+    for ports in cluster.ports:
+        with urllib.request.urlopen(f"http://127.0.0.1:{ports['http']}/metrics") as answer:
+            count += int(re.search(r'type="flow.mod",direction="out"} (\d+)', answer.read().decode(), re.IGNORECASE)[1])
+    return count
+
+
+def memory_mib(cluster):
+    statuses = [Path(f"/proc/{process.pid}/status").read_text() for process in cluster.processes.values()]
+    return [int(re.search(r"VmRSS:\s+(\d+)", status)[1]) >> 10 for status in statuses]
+
+
+if __name__ == "__main__":
+    main()

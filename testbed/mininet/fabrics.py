@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""A fat tree and a torus on real Open vSwitch, while links fail: all hosts are reached, and no frame comes twice.
+
+    sudo python3 testbed/mininet/fabrics.py [--seconds 600] [--seed 1] [fat-tree] [torus]
+
+Half of the hosts that ping each other are connected by `baton connect`. Ends with one JSON object; exits 0 only if all
+is well.
+"""
+
+import argparse
+import json
+import random
+import time
+
+import sandbox
+from baton import wait_until
+from mininet.topo import Topo
+from mininet.topolib import TorusTopo
+
+from network import Net, Ping, lost, sent, sh
+
+PING_MS = 10
+# Links that are down at the same time.
+MOST_DOWN = 3
+
+
+class FatTree(Topo):
+    """k = 4: four core switches, and four pods of two aggregation switches, two edge switches and four hosts."""
+
+    def build(self):
+        switches = [self.addSwitch(f"s{n}") for n in range(1, 21)]
+        cores, aggregations, edges = switches[:4], switches[4:12], switches[12:]
+        for n in range(8):
+            for side in range(2):
+                self.addLink(aggregations[n], cores[n % 2 * 2 + side])
+                self.addLink(edges[n], aggregations[n - n % 2 + side])
+                self.addLink(self.addHost(f"h{2 * n + side + 1}"), edges[n])
+
+
+FABRICS = {"fat-tree": FatTree, "torus": lambda: TorusTopo(4, 4)}
+
+
+def main():
+    sandbox.enter()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("fabrics", nargs="*", default=list(FABRICS))
+    parser.add_argument("--seconds", type=int, default=600, help="how long links fail at random")
+    parser.add_argument("--cuts", type=int, default=5, help="single cuts that are measured")
+    parser.add_argument("--seed", type=int, default=1)
+    options = parser.parse_args()
+    print(json.dumps({name: try_out(FABRICS[name](), options) for name in options.fabrics}), flush=True)
+
+
+def try_out(topo, options):
+    with Net(topo) as net:
+        whole(net)
+        learnt, connected = [(net.hosts[n], net.hosts[n + 10]) for n in (0, 4)]
+        net.cluster.ask("connect", *(host.IP() for host in connected))
+        result = {
+            "cut_ms": [cut(net, learnt) for _ in range(options.cuts)],
+            "cut_of_a_connection_ms": [cut(net, connected) for _ in range(options.cuts)],
+            **fail_at_random(net, [learnt, connected], options),
+        }
+        whole(net)
+        before = sum(map(sent, net.cables()))
+        net.assert_quiet()
+        frames = (sum(map(sent, net.cables())) - before) / len(net.cables())
+        assert frames < 40, f"{frames} frames on each link while nobody sends"
+        return result
+
+
+def settle(net):
+    """Waits until the cluster knows every link, and the switches have the flows of every connection."""
+    ask = net.cluster.ask
+    wait_until("every link", lambda: len(ask("link", "list")["links"]) == 2 * len(net.cables()))
+    wait_until("routes", lambda: all(it["state"] == "installed" for it in ask("connection", "list")["connections"]))
+
+
+def whole(net):
+    """Waits until each host has reached each other."""
+    settle(net)
+    left = [(one, other) for one in net.hosts for other in net.hosts if one is not other]
+
+    def all_reached():
+        left[:] = [(one, other) for one, other in left if lost(one, other.IP(), 1)]
+        return not left
+
+    wait_until("all pairs", all_reached)
+
+
+def cut(net, pair):
+    """Cuts a link that the pings of a pair take, and returns for how many milliseconds they are lost."""
+    settle(net)
+    link = net.busiest([pair])
+    gone = net.cost([pair], link, "down")
+    wait_until(f"a way around {link}", lambda: not lost(pair[0], pair[1].IP(), 1))
+    turn(link, "up")
+    return gone * PING_MS
+
+
+def fail_at_random(net, pairs, options):
+    """Cuts and mends links under unicast and broadcast pings."""
+    chance, down, changes = random.Random(options.seed), [], 0
+    # One host answers broadcasts, so that a second answer is a duplicate.
+    net.hosts[-1].cmd("sysctl net.ipv4.icmp_echo_ignore_broadcasts=0")
+    pings = [Ping(one, other.IP()) for one, other in pairs] + [Ping(net.hosts[1], "10.255.255.255", every_s=0.1)]
+    end = time.monotonic() + options.seconds
+    while time.monotonic() < end:
+        if len(down) > chance.randrange(MOST_DOWN):
+            turn(down.pop(chance.randrange(len(down))), "up")
+        else:
+            down.append(chance.choice([link for link in net.cables() if link not in down]))
+            turn(down[-1], "down")
+        changes += 1
+        # The time between two failures, which waits for nothing.
+        time.sleep(chance.uniform(0.05, 1))
+    for link in down:
+        turn(link, "up")
+    gone = [ping.stop() for ping in pings]
+    result = {"changes": changes, "pings": [it.sent for it in pings], "lost": gone, "twice": [it.twice for it in pings]}
+    assert not any(result["twice"]) and all(count < it.sent / 2 for count, it in zip(gone, pings)), result
+    return result
+
+
+def turn(link, state):
+    sh(*(f"ip link set {intf} {state}" for intf in (link.intf1, link.intf2)))
+
+
+if __name__ == "__main__":
+    main()

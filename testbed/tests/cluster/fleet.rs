@@ -1,0 +1,58 @@
+//! The experiments with many switches, each in a short form.
+
+use super::ALONE;
+use testbed::fleet::{Common, drain, idle, policy, ranking};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
+    let _alone = ALONE.lock().await;
+    let costs = idle::run(&idle::Options { switches: 0, seconds: 3, common: Common::default() })
+        .await
+        .unwrap();
+    assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drain_opens_several_moves_in_one_entry_and_loses_nothing() {
+    let _alone = ALONE.lock().await;
+    let options =
+        drain::Options { switches: vec![48], rate: 480, parallel: 16, common: Common::default() };
+    let drained = &drain::run(&options).await.unwrap()[0];
+    assert!(drained.report.is_exactly_once() && drained.entries < 3 * drained.moved, "{drained:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ranked_candidates_avoid_a_node_with_bursts() {
+    let _alone = ALONE.lock().await;
+    let options = ranking::Options {
+        nodes: 3,
+        candidates: 1,
+        migrations: 60,
+        seed: 1,
+        common: Common::default(),
+    };
+    let waited = ranking::run(&options).await.unwrap();
+    assert!(waited.ranked_us.mean < waited.random_us.mean, "{waited:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
+    let _alone = ALONE.lock().await;
+    let row =
+        |(dpid, rate)| serde_json::json!({ "dpid": format!("{dpid}"), "packet_ins_per_s": rate });
+    let rows: Vec<_> = [150, 50, 150, 50].into_iter().enumerate().map(row).collect();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, serde_json::json!({ "switches": rows }).to_string()).unwrap();
+    let options = policy::Options {
+        policies: vec!["none".to_owned(), "built-in".to_owned()],
+        nodes: 2,
+        switches: 0,
+        rate: 0,
+        recorded: Some(file.path().to_owned()),
+        seconds: 6,
+        common: Common::default(),
+    };
+    let tried = policy::run(&options).await.unwrap();
+    assert!(tried[0].moves == 0 && tried[1].distance < tried[0].distance, "{tried:?}");
+    assert!(tried.iter().all(|it| it.report.is_exactly_once()), "{tried:?}");
+}
