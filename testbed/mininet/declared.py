@@ -157,7 +157,7 @@ def flow_mods(cluster):
     count = 0
     for ports in cluster.ports:
         with urllib.request.urlopen(f"http://127.0.0.1:{ports['http']}/metrics") as answer:
-            count += int(re.search(r'type="flow.mod",direction="out"} (\d+)', answer.read().decode(), re.IGNORECASE)[1])
+            count += int(re.search(r'type="OFPT_FLOW_MOD",direction="out"} (\d+)', answer.read().decode())[1])
     return count
 
 

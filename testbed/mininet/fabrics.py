@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A fat tree and a torus on real Open vSwitch, while links fail: all hosts are reached, and no frame comes twice.
 
-    sudo python3 testbed/mininet/fabrics.py [--seconds 600] [--seed 1] [fat-tree] [torus]
+    sudo python3 testbed/mininet/fabrics.py [--seconds 600] [--seed 1] [fat-tree] [torus] [clos]
 
 Half of the hosts that ping each other are connected by `baton connect`. Ends with one JSON object; exits 0 only if all
 is well.
@@ -17,9 +17,8 @@ from baton import wait_until
 from mininet.topo import Topo
 from mininet.topolib import TorusTopo
 
-from network import Net, Ping, lost, sent, sh
+from network import Clos, Net, Ping, lost, sent, sh
 
-PING_MS = 10
 # Links that are down at the same time.
 MOST_DOWN = 3
 
@@ -37,13 +36,13 @@ class FatTree(Topo):
                 self.addLink(self.addHost(f"h{2 * n + side + 1}"), edges[n])
 
 
-FABRICS = {"fat-tree": FatTree, "torus": lambda: TorusTopo(4, 4)}
+FABRICS = {"fat-tree": FatTree, "torus": lambda: TorusTopo(4, 4), "clos": Clos}
 
 
 def main():
     sandbox.enter()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("fabrics", nargs="*", default=list(FABRICS))
+    parser.add_argument("fabrics", nargs="*", default=["fat-tree", "torus"])
     parser.add_argument("--seconds", type=int, default=600, help="how long links fail at random")
     parser.add_argument("--cuts", type=int, default=5, help="single cuts that are measured")
     parser.add_argument("--seed", type=int, default=1)
@@ -54,7 +53,7 @@ def main():
 def try_out(topo, options):
     with Net(topo) as net:
         whole(net)
-        learnt, connected = [(net.hosts[n], net.hosts[n + 10]) for n in (0, 4)]
+        learnt, connected = [[net.hosts[len(net.hosts) * eighth // 8] for eighth in ends] for ends in ((0, 5), (2, 7))]
         net.cluster.ask("connect", *(host.IP() for host in connected))
         result = {
             "cut_ms": [cut(net, learnt) for _ in range(options.cuts)],
@@ -92,10 +91,14 @@ def cut(net, pair):
     """Cuts a link that the pings of a pair take, and returns for how many milliseconds they are lost."""
     settle(net)
     link = net.busiest([pair])
-    gone = net.cost([pair], link, "down")
-    wait_until(f"a way around {link}", lambda: not lost(pair[0], pair[1].IP(), 1))
+    ping = Ping(pair[0], pair[1].IP())
+    is_reached = lambda: not lost(pair[0], pair[1].IP(), 10)
+    wait_until("pings", is_reached)
+    turn(link, "down")
+    wait_until(f"a way around {link}", is_reached)
+    gone = ping.stop()
     turn(link, "up")
-    return gone * PING_MS
+    return round(gone * ping.every_ms)
 
 
 def fail_at_random(net, pairs, options):

@@ -218,6 +218,8 @@ class Ping:
             self.output.seek(0)
             said = self.output.read()
         self.sent = int(re.search(r"(\d+) packets transmitted", said)[1])
+        # Ping rounds its pauses up to ticks of the kernel.
+        self.every_ms = int(re.search(r", time (\d+)ms", said)[1]) / max(self.sent - 1, 1)
         answers = [0]
         for number in map(int, re.findall(r"icmp_seq=(\d+) ttl", said)):
             # The numbers have 16 bits.

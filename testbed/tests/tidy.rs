@@ -84,6 +84,8 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
             "tonic",
             "tonic-prost",
             "tracing",
+            // So that no heartbeat waits for a slow reader of the log.
+            "tracing-appender",
             "tracing-subscriber",
             "x509-parser",
         ],

@@ -38,7 +38,7 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
     if !versions.is_empty() {
         config.versions = versions;
     }
-    logging::start(&config.log, io::stderr().is_terminal() && out::colours_wanted());
+    let _logging = logging::start(&config.log, io::stderr().is_terminal() && out::colours_wanted());
     raise_file_limit();
     let failed =
         |why: String| Failure::new(Exit::Failed, format!("node {} has stopped", config.node), why);

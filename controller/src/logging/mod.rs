@@ -8,6 +8,7 @@ use limit::Limit;
 use std::io;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload::Handle;
@@ -37,15 +38,21 @@ fn keep<S: 'static>(handle: Handle<EnvFilter, S>) {
     let _ = CHANGE.set(Box::new(change));
 }
 
-/// Starts the log of this process.
-pub(crate) fn start(log: &Log, colours: bool) {
+/// Lines that may wait for a slow reader; later ones are dropped.
+const MAX_WAITING: usize = 16_384;
+
+/// Starts the log of this process. A thread of its own writes it, so that a full pipe or a slow disk delays no heartbeat; dropping
+/// the guard writes the rest.
+pub(crate) fn start(log: &Log, colours: bool) -> WorkerGuard {
     // `Config` has checked the directives.
     let filter = EnvFilter::builder().parse_lossy(&log.level);
     let place = match log.format {
         LogFormat::Text => Place::Lines,
         LogFormat::Json => Place::Json,
     };
-    let lines = move || LogLines { log: io::stderr(), place };
+    let writer = NonBlockingBuilder::default().buffered_lines_limit(MAX_WAITING);
+    let (writer, guard) = writer.thread_name("baton-stderr").finish(io::stderr());
+    let lines = move || LogLines { log: writer.clone(), place };
     // A line that nobody can read any more is no reason to stop: to tell of it on standard error would end the thread.
     let events = tracing_subscriber::fmt().with_writer(lines).log_internal_errors(false);
     match log.format {
@@ -62,4 +69,5 @@ pub(crate) fn start(log: &Log, colours: bool) {
             events.finish().with(Limit::default()).init();
         }
     }
+    guard
 }

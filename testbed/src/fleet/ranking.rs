@@ -53,7 +53,8 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
 }
 
 async fn measure(options: &Options, is_ranked: bool) -> Result<Summary, Failure> {
-    let fleet = Fleet::start(options.common.baton.clone(), options.nodes, 1, String::new()).await?;
+    let fleet =
+        Fleet::start(options.common.baton.clone(), options.nodes, 1, PATIENT.to_owned()).await?;
     let (cluster, mut chance) = (&fleet.cluster, Seeded::new(options.seed));
     let leader = cluster.leader().await?;
     // The lowest number but the leader's: among equal nodes, the ranking prefers it.
@@ -93,6 +94,9 @@ async fn bursts(node: Process, mut chance: Seeded) -> Infallible {
     }
 }
 
+/// No node is to lose its lease when the machine stands still during a burst.
+const PATIENT: &str =
+    "[timing]\nlease_ms = 3000\ndetect_ms = 3600\nelection_min_ms = 700\nelection_max_ms = 1000\n";
 const BURST: Duration = Duration::from_millis(40);
 /// Mean time between two bursts.
 const CALM_MS: u64 = 60;
