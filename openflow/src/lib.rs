@@ -1,5 +1,5 @@
-//! OpenFlow 1.0, 1.3, 1.4 and 1.5 on the wire, and the controller's side of a switch connection as a pure
-//! state machine.
+//! OpenFlow 1.0, 1.3, 1.4 and 1.5 on the wire, and both sides of a switch connection as pure state
+//! machines.
 //!
 //! ```text
 //! socket bytes -> framing::take_frames -> channel::Channel::handle

@@ -34,12 +34,12 @@ impl Switch {
     pub(super) fn packet_out(
         &mut self,
         from: ConnectionId,
-        packet_out: PacketOut,
+        mut packet_out: PacketOut,
         now: Duration,
         out: &mut Vec<Output>,
     ) -> Result<(), ErrorCode> {
         if packet_out.buffer_id != BufferId::NO_BUFFER {
-            return Err(BUFFER_UNKNOWN);
+            (_, packet_out.data) = self.buffers.take(packet_out.buffer_id)?;
         }
         self.numbered.check(&packet_out.actions)?;
         let asks_for_packet_in =
@@ -61,7 +61,7 @@ impl Switch {
                 Action::Output { port: PortNo::TABLE, .. } => {
                     self.run_tables(packet.in_port, packet.data, now, out);
                 }
-                Action::Output { port, .. } => self.output(*port, &packet, out),
+                Action::Output { port, max_len } => self.output(*port, *max_len, &packet, out),
                 _ => {}
             }
         }
@@ -101,12 +101,12 @@ impl Switch {
         }
     }
 
-    fn apply(&self, actions: &[Action], packet: &Packet<'_>, out: &mut Vec<Output>) {
+    fn apply(&mut self, actions: &[Action], packet: &Packet<'_>, out: &mut Vec<Output>) {
         for action in actions {
             match action {
-                Action::Output { port, .. } => self.output(*port, packet, out),
+                Action::Output { port, max_len } => self.output(*port, *max_len, packet, out),
                 Action::Group(group) => {
-                    let Some(group) = self.numbered.groups.get(group) else { continue };
+                    let Some(group) = self.numbered.groups.get(group).cloned() else { continue };
                     // The first bucket is a switch's own choice as well as any.
                     let copies = if group.kind == GroupType::All { group.buckets.len() } else { 1 };
                     for bucket in group.buckets.iter().take(copies) {
@@ -118,9 +118,9 @@ impl Switch {
         }
     }
 
-    fn output(&self, port: PortNo, packet: &Packet<'_>, out: &mut Vec<Output>) {
+    fn output(&mut self, port: PortNo, max_len: u16, packet: &Packet<'_>, out: &mut Vec<Output>) {
         match port {
-            PortNo::CONTROLLER => self.packet_in(packet, out),
+            PortNo::CONTROLLER => self.packet_in(packet, max_len, out),
             PortNo::IN_PORT => self.emit(packet.in_port, packet.data, out),
             PortNo::ALL | PortNo::FLOOD => {
                 for &port in self.ports.keys().filter(|&&port| port != packet.in_port) {
@@ -139,22 +139,24 @@ impl Switch {
         }
     }
 
-    fn packet_in(&self, packet: &Packet<'_>, out: &mut Vec<Output>) {
+    fn packet_in(&mut self, packet: &Packet<'_>, max_len: u16, out: &mut Vec<Output>) {
+        let (mut buffer_id, mut data) = (BufferId::NO_BUFFER, packet.data.clone());
+        if self.habits.buffers > 0 && max_len != Action::WHOLE_PACKET {
+            buffer_id = self.buffers.keep(packet.in_port, data.clone(), self.habits.buffers);
+            data.truncate(max_len.into());
+        }
         for (&to, connection) in &self.connections {
-            let Some(version) = connection.version else { continue };
-            let reason = reason_in(version, packet.reason);
-            if connection.masks.packet_in(connection.role, reason) {
-                let message = Message::PacketIn(PacketIn {
-                    buffer_id: BufferId::NO_BUFFER,
-                    total_len: u16::try_from(packet.data.len()).unwrap_or(u16::MAX),
-                    reason,
-                    table_id: packet.table_id,
-                    cookie: packet.cookie,
-                    fields: Match::any().with(key::IN_PORT, packet.in_port),
-                    data: packet.data.clone(),
-                });
-                out.extend(connection.send(to, message));
-            }
+            let Some(version) = connection.end.version() else { continue };
+            let message = Message::PacketIn(PacketIn {
+                buffer_id,
+                total_len: u16::try_from(packet.data.len()).unwrap_or(u16::MAX),
+                reason: reason_in(version, packet.reason),
+                table_id: packet.table_id,
+                cookie: packet.cookie,
+                fields: Match::any().with(key::IN_PORT, packet.in_port),
+                data: data.clone(),
+            });
+            out.extend(connection.send(to, message));
         }
     }
 }
@@ -185,8 +187,6 @@ pub(super) fn check(instructions: &[Instruction], numbered: &Numbered) -> Result
     Ok(())
 }
 
-/// `OFPBRC_BUFFER_UNKNOWN`: this switch buffers nothing.
-const BUFFER_UNKNOWN: ErrorCode = ErrorCode { kind: 1, code: 8 };
 /// `OFPBAC_BAD_OUT_PORT`.
 const BAD_OUT_PORT: ErrorCode = ErrorCode { kind: 2, code: 4 };
 /// `OFPBIC_UNSUP_INST`.

@@ -15,6 +15,8 @@ pub struct Habits {
     pub refuses_markers: bool,
     /// Whether its tables have no room for a further flow; one that is there can be replaced.
     pub is_full: bool,
+    /// How many packets it keeps for controllers that ask for their first bytes only.
+    pub buffers: u16,
 }
 
 /// What a switch makes of roles.

@@ -9,9 +9,9 @@
 //! It speaks OpenFlow 1.3, 1.4 and 1.5, and has the role semantics of Open vSwitch 3.1: whoever connects is
 //! `EQUAL`; only `MASTER` and `SLAVE` requests carry a generation id, and an equal one is accepted; a new
 //! master demotes the other master and nobody else; the demoted one is told whatever its masks say; a
-//! restart forgets the generation. Packets are never buffered.
+//! restart forgets the generation. Packets are not buffered.
 //!
-//! With [`Switch::with_habits`] it does as other switches do: it has no roles, or no rules in table 0.
+//! With [`Switch::with_habits`] it does as other switches do: it has buffers, no roles, or no rules in table 0.
 //!
 //! Unlike there, a flow-removed is sent at once, so it is in order with barriers and packet-ins; and of all
 //! actions there are only `OUTPUT` and `GROUP`. With [`Switch::with_controller_status`] it tells controllers of each other,
@@ -19,12 +19,12 @@
 //! place among them.
 
 mod actions;
+mod buffers;
 mod connection;
 mod counters;
 mod flow_table;
 mod habits;
 mod header;
-mod masks;
 mod numbered;
 mod replies;
 #[cfg(test)]
@@ -36,16 +36,19 @@ pub use flow_table::Flow;
 pub use habits::{Habits, Roles};
 pub use usurper::USURPER;
 
+use buffers::Buffers;
 use bytes::Bytes;
 use connection::Connection;
 use counters::Counters;
 use flow_table::{FlowTable, Removed};
 use numbered::Numbered;
+use openflow::channel::Received;
 use openflow::{
-    ChannelStatus, ControllerReason, ControllerStatus, Dpid, ErrorCode, ErrorMessage, FlowMod,
-    FlowModCommand, FlowRemoved, FlowRemovedReason, Frame, GenerationId, GroupDesc, GroupId,
-    MacAddr, Message, MeterConfig, MeterId, Port, PortConfig, PortNo, PortReason, PortState,
-    PortStatus, Role, RoleReason, RoleRequest, RoleStatus, SwitchConfig, Version, Xid,
+    Action, BufferId, ChannelStatus, ControllerReason, ControllerStatus, Dpid, ErrorCode,
+    ErrorMessage, FlowMod, FlowModCommand, FlowRemoved, FlowRemovedReason, Frame, GenerationId,
+    GroupDesc, GroupId, MacAddr, Message, MeterConfig, MeterId, PacketOut, Port, PortConfig,
+    PortNo, PortReason, PortState, PortStatus, Role, RoleReason, RoleRequest, RoleStatus,
+    SwitchConfig, Version, Xid,
 };
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,6 +65,7 @@ pub struct Switch {
     flows: FlowTable,
     numbered: Numbered,
     counters: Counters,
+    buffers: Buffers,
     config: SwitchConfig,
     /// Whether it tells controllers of each other.
     tells_controllers: bool,
@@ -119,6 +123,7 @@ impl Switch {
             flows: FlowTable::default(),
             numbered: Numbered::default(),
             counters: Counters::default(),
+            buffers: Buffers::default(),
             config: SwitchConfig { flags: 0, miss_send_len: DEFAULT_MISS_SEND_LEN },
             tells_controllers: false,
             habits: Habits::default(),
@@ -182,18 +187,18 @@ impl Switch {
     /// Returns the role of a controller; nothing before it has said hello.
     pub fn role(&self, of: ConnectionId) -> Option<Role> {
         let connection = self.connections.get(&of)?;
-        connection.version.map(|_| connection.role)
+        connection.end.version().map(|_| connection.end.role)
     }
 
     /// Returns the version agreed on with a controller.
     pub fn version(&self, with: ConnectionId) -> Option<Version> {
-        self.connections.get(&with)?.version
+        self.connections.get(&with)?.end.version()
     }
 
     /// Returns the connection that is master.
     pub fn master(&self) -> Option<ConnectionId> {
         let mut roles = self.connections.iter();
-        roles.find(|(_, connection)| connection.role == Role::Master).map(|(&id, _)| id)
+        roles.find(|(_, connection)| connection.end.role == Role::Master).map(|(&id, _)| id)
     }
 
     /// Returns the flows of all tables, each table's in the order in which they are tried.
@@ -235,6 +240,7 @@ impl Switch {
         self.flows = FlowTable::default();
         self.numbered = Numbered::default();
         self.counters = Counters::default();
+        self.buffers = Buffers::default();
         self.config.miss_send_len = DEFAULT_MISS_SEND_LEN;
     }
 
@@ -247,21 +253,14 @@ impl Switch {
         out: &mut Vec<Output>,
     ) {
         let Some(connection) = self.connections.get_mut(&from) else { return };
-        let Some(version) = connection.version else {
-            connection.handle_hello(from, bytes, &self.versions, out);
-            self.tell_of(from, ControllerReason::CHANNEL_STATUS, out);
-            return;
-        };
-        let request = match Frame::decode(bytes) {
-            Ok(frame) if frame.version == version => frame,
-            Ok(Frame { xid, .. }) => {
-                self.refuse(from, xid, ErrorCode::BAD_REQUEST_VERSION, bytes, out);
-                return;
+        let request = match connection.end.handle(bytes, &self.versions) {
+            Received::Request(request) => request,
+            Received::Greeted => return self.tell_of(from, ControllerReason::CHANNEL_STATUS, out),
+            Received::Incompatible(frame) => {
+                return out.extend([Output::Send { to: from, frame }, Output::Close(from)]);
             }
-            Err(refusal) => {
-                self.reply(from, refusal.xid, Message::Error(refusal.reply()), out);
-                return;
-            }
+            Received::Answered(frame) => return out.push(Output::Send { to: from, frame }),
+            Received::Taken => return,
         };
         let xid = request.xid;
         if let Err(code) = self.answer(from, request, now, out) {
@@ -278,8 +277,12 @@ impl Switch {
     ) -> Result<(), ErrorCode> {
         let xid = request.xid;
         let reply = match request.message {
-            Message::Hello(_) | Message::Error(_) | Message::EchoReply(_) => return Ok(()),
-            Message::EchoRequest(data) => Message::EchoReply(data),
+            Message::Error(_) | Message::EchoReply(_) => return Ok(()),
+            // The connection deals with these.
+            Message::Hello(_)
+            | Message::EchoRequest(_)
+            | Message::GetAsyncRequest
+            | Message::SetAsync(_) => return Ok(()),
             Message::FeaturesRequest => replies::features(self),
             Message::GetConfigRequest => Message::GetConfigReply(self.config),
             Message::SetConfig(config) => {
@@ -319,16 +322,6 @@ impl Switch {
             }
             Message::BarrierRequest => Message::BarrierReply,
             Message::RoleRequest(request) => self.change_role(from, request, out)?,
-            Message::GetAsyncRequest => match self.connections.get(&from) {
-                Some(connection) => Message::GetAsyncReply(connection.masks.to_config()),
-                None => return Ok(()),
-            },
-            Message::SetAsync(config) => {
-                if let Some(connection) = self.connections.get_mut(&from) {
-                    connection.masks.set(&config);
-                }
-                return Ok(());
-            }
             Message::ShortId(id) if self.tells_controllers => {
                 if let Some(connection) = self.connections.get_mut(&from) {
                     connection.short_id = id;
@@ -371,7 +364,7 @@ impl Switch {
         RoleRequest { role, generation_id, .. }: RoleRequest,
         out: &mut Vec<Output>,
     ) -> Result<Message, ErrorCode> {
-        let version = self.connections.get(&from).and_then(|connection| connection.version);
+        let version = self.connections.get(&from).and_then(|connection| connection.end.version());
         if let Some(answer) = self.habits.roles.answer(role, version.unwrap_or(Version::V1_3)) {
             return answer;
         }
@@ -389,12 +382,12 @@ impl Switch {
         let generation_id = self.generation.unwrap_or(GenerationId::UNDEFINED);
         let connection = self.connections.get_mut(&from).ok_or(ErrorCode::ROLE_UNSUPPORTED)?;
         if role != Role::NoChange {
-            if std::mem::replace(&mut connection.role, role) != role {
+            if std::mem::replace(&mut connection.end.role, role) != role {
                 changed.push(from);
             }
             out.push(Output::Changed { by: from, what: Change::Role(role, generation_id) });
         }
-        let role = connection.role;
+        let role = connection.end.role;
         for id in changed {
             self.tell_of(id, ControllerReason::ROLE, out);
         }
@@ -403,17 +396,17 @@ impl Switch {
 
     /// Tells who a controller is now: itself, and the others that hear packet-ins; all of them if it is new.
     fn tell_of(&self, id: ConnectionId, reason: ControllerReason, out: &mut Vec<Output>) {
-        let subject = self.connections.get(&id).filter(|subject| subject.version.is_some());
+        let subject = self.connections.get(&id).filter(|subject| subject.end.version().is_some());
         let Some(subject) = subject.filter(|_| self.tells_controllers) else { return };
         let status = ControllerStatus {
             short_id: subject.short_id,
-            role: subject.role,
+            role: subject.end.role,
             reason,
             channel_status: ChannelStatus::UP,
             properties: vec![],
         };
         for (&to, connection) in &self.connections {
-            let hears = connection.role != Role::Slave || to == id;
+            let hears = connection.end.role != Role::Slave || to == id;
             if hears || reason == ControllerReason::CHANNEL_STATUS {
                 out.extend(connection.send(to, Message::ControllerStatus(status.clone())));
             }
@@ -429,7 +422,7 @@ impl Switch {
         let master = self.master().filter(|&id| id != elected)?;
         let generation_id = self.generation.unwrap_or(GenerationId::UNDEFINED);
         let connection = self.connections.get_mut(&master)?;
-        connection.role = Role::Slave;
+        connection.end.role = Role::Slave;
         let status = RoleStatus {
             role: Role::Slave,
             reason: RoleReason::MASTER_REQUEST,
@@ -437,7 +430,7 @@ impl Switch {
             properties: vec![],
         };
         // OpenFlow 1.0 has no way to say so.
-        if connection.version != Some(Version::V1_0) && !self.habits.demotes_silently {
+        if connection.end.version() != Some(Version::V1_0) && !self.habits.demotes_silently {
             out.extend(connection.send(master, Message::RoleStatus(status)));
         }
         Some(master)
@@ -468,8 +461,17 @@ impl Switch {
             }
         }
         let removed = self.flows.apply(&flow_mod, now)?;
+        let deletes =
+            matches!(flow_mod.command, FlowModCommand::Delete | FlowModCommand::DeleteStrict);
+        let buffer_id = flow_mod.buffer_id;
         out.push(Output::Changed { by: from, what: Change::FlowMod(Box::new(flow_mod)) });
         self.report_removed(removed, now, out);
+        if buffer_id != BufferId::NO_BUFFER && !deletes {
+            // The flow-mod implies a packet-out to the table (OpenFlow 1.3.5 §7.3.4.1).
+            let (in_port, data) = self.buffers.take(buffer_id)?;
+            let to_table = PacketOut::new([Action::output(PortNo::TABLE)], data);
+            self.packet_out(from, PacketOut { in_port, ..to_table }, now, out)?;
+        }
         Ok(())
     }
 
@@ -510,9 +512,7 @@ impl Switch {
                 other_stats: vec![],
             });
             for (&to, connection) in &self.connections {
-                if connection.masks.flow_removed(connection.role, reason) {
-                    out.extend(connection.send(to, message.clone()));
-                }
+                out.extend(connection.send(to, message.clone()));
             }
         }
     }
@@ -527,9 +527,7 @@ impl Switch {
         port.state.set(PortState::LIVE, up);
         let status = PortStatus { reason: PortReason::MODIFY, port: port.clone() };
         for (&to, connection) in &self.connections {
-            if connection.masks.port_status(connection.role, status.reason) {
-                out.extend(connection.send(to, Message::PortStatus(status.clone())));
-            }
+            out.extend(connection.send(to, Message::PortStatus(status.clone())));
         }
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 pub(super) fn features(switch: &Switch) -> Message {
     Message::FeaturesReply(Features {
         dpid: switch.dpid,
-        n_buffers: 0,
+        n_buffers: switch.habits.buffers.into(),
         n_tables: TABLES,
         auxiliary_id: 0,
         capabilities: Capabilities::FLOW_STATS

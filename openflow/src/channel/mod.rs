@@ -1,4 +1,4 @@
-//! The controller's side of a switch connection, from the open socket on.
+//! The controller's side of a switch connection, from the open socket on. [`SwitchEnd`] is the other side.
 //!
 //! ```text
 //!         switch                         controller
@@ -32,10 +32,13 @@
 //! Before `Up` what a switch sends unasked is dropped and counted: a controller that does not know
 //! its role yet owes it nothing, and the state that the messages tell of is asked for later.
 
+mod masks;
+mod switch_end;
 #[cfg(test)]
 mod tests;
 mod vocabulary;
 
+pub use switch_end::{Received, SwitchEnd};
 pub use vocabulary::{Action, CloseReason, Event, MAX_PORTS, MAX_REFUSED, SwitchInfo, Timer};
 
 use bytes::Bytes;

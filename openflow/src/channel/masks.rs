@@ -1,6 +1,6 @@
 //! Which messages a controller gets unasked, by its role (OpenFlow 1.3.5 §6.3.4, §7.3.10).
 
-use openflow::{
+use crate::{
     AsyncConfig, AsyncKind, AsyncProperty, FlowRemovedReason, PacketInReason, PortReason, Role,
     Version,
 };
