@@ -6,6 +6,7 @@
 //! | [`cluster`] | this node among the others: the log, membership, messages between nodes |
 //! | [`entrance`] | doors, TLS, certificates |
 //! | [`session`] | speaks OpenFlow with switches; `migration::seat` decides what this node does there |
+//! | `guest` | connections to another controller, which answers packet-ins in place of built-in forwarding |
 //! | `intake` | decides whose packet-ins wait, and whose are shed, when there are too many |
 //! | `rounds` | what a node does again and again by itself: failure detection, drains, links |
 //! | [`api`] | what people and programs can ask: the admin service, health and metrics over HTTP |
@@ -29,6 +30,7 @@ pub mod decode;
 pub mod disk;
 pub mod entrance;
 mod fetch;
+mod guest;
 pub mod health;
 mod intake;
 mod lab;

@@ -122,6 +122,16 @@ impl<P> Gate<P> {
         self.taken.iter().chain(self.held.iter().skip(self.early).map(|(packet, _)| packet))
     }
 
+    /// Returns the packet-ins that `order` would forget, in the switch's order.
+    pub fn dropped_by(&self, order: Order) -> impl Iterator<Item = &P> {
+        let count = match order {
+            Order::Release => self.early,
+            Order::Drop => self.held.len(),
+            _ => 0,
+        };
+        self.held.iter().take(count).map(|(packet, _)| packet)
+    }
+
     /// Takes in what another party kept: it came before all that is held back here since the cut, wherever
     /// that will be.
     ///

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
-const DEPENDENCIES: [(&str, &[&str]); 9] = [
+const DEPENDENCIES: [(&str, &[&str]); 10] = [
     // `serde` is optional there: it prints messages for `baton decode` and is no part of the codec.
     ("openflow", &["bitflags", "bytes", "serde", "smallvec", "thiserror"]),
     ("vswitch", &["openflow", "bytes"]),
@@ -21,6 +21,7 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
     // `postcard` is pure too: the state knows how its releases wrote it down.
     ("balance", &["openflow", "good_lp", "microlp", "serde", "thiserror"]),
     ("migration", &["openflow", "network", "bytes", "postcard", "serde", "sha2", "thiserror"]),
+    ("guest", &["openflow", "network", "migration", "bytes", "siphasher", "thiserror"]),
     (
         "consensus",
         &[
@@ -46,6 +47,7 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
             "openflow",
             "network",
             "migration",
+            "guest",
             "balance",
             "consensus",
             "vswitch",
@@ -118,7 +120,8 @@ const DEPENDENCIES: [(&str, &[&str]); 9] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 20] = [
+const PURE: [&str; 21] = [
+    "guest/src",
     "balance/src",
     "openflow/src",
     "vswitch/src",
@@ -331,6 +334,7 @@ fn every_library_file_says_what_it_is_for() {
         "openflow/src",
         "network/src",
         "migration/src",
+        "guest/src",
         "consensus/src",
         "controller/src",
         "testbed/src",

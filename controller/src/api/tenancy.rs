@@ -74,6 +74,7 @@ impl Tells for proto::StatusReply {
         self.problems.clear();
         self.notes.clear();
         self.alarms.clear();
+        self.guests.clear();
         self.orphans.retain(|dpid| sees(dpid));
         self.unreachable.retain(|dpid| sees(dpid));
         self.migrations.retain(|it| sees(&it.dpid));

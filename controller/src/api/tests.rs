@@ -388,6 +388,7 @@ async fn watching_all_tells_what_runs_and_then_what_changes() {
 async fn a_switch_shows_the_seat_of_every_connected_node() {
     let bench = Bench::with_switch().await;
     let card = Card {
+        guest: None,
         peer_addr: "127.0.0.1:9".to_owned(),
         version: Version::V1_3,
         since: Instant::now(),

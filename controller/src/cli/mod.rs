@@ -19,6 +19,7 @@ mod drain;
 mod events;
 mod exit;
 mod foreign;
+mod guests;
 mod hosts;
 mod lab;
 mod manual;

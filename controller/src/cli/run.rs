@@ -16,7 +16,7 @@ use tokio::runtime::{Builder, Handle};
 
 /// Runs a node until it stops. With `join` it first joins that cluster, unless it is a member already.
 pub(super) fn run(args: Run) -> Result<(), Failure> {
-    let Run { config: path, join: members, replace: replaces, protocols: versions } = args;
+    let Run { config: path, join: members, replace: replaces, protocols: versions, guest } = args;
     if let Some(wrong) = members.iter().find(|address| !is_host_port(address)) {
         let why = format!("expected HOST:PORT, like 10.0.0.1:6654, not {wrong:?}");
         return Err(Failure::new(Exit::Usage, "--join", why));
@@ -28,6 +28,10 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
         None => Config::alone().map(|config| (config, None)),
     };
     let (mut config, source) = read.map_err(|error| super::config::wrong(&error))?;
+    if let Some(address) = guest {
+        let wrong = |why| Failure::new(Exit::Usage, "--guest", why).hint("nothing was started");
+        config.guest = config.guest.at(&address, &config.listen).map_err(wrong)?;
+    }
     if source.is_none() {
         welcome(&config);
     }

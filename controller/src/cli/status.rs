@@ -4,7 +4,7 @@ use super::args::Common;
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
-use super::{migration, node, request};
+use super::{guests, migration, node, request};
 use crate::api::Client;
 use crate::health::Verdict;
 use crate::proto::admin::{StatusReply, StatusRequest};
@@ -76,6 +76,7 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     }
     text += "\n";
     text += &node::table(&reply.nodes, common.output);
+    text += &guests::table(&reply.guests);
     text += &format!(
         "\nswitches {}   without an owner {}   unreachable {}   migrations under way {}\n",
         reply.switches,

@@ -177,6 +177,8 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         "FROM",
     ];
     text += &out::table(header, reply.seats.iter().map(seat));
+    let sessions = reply.seats.iter().filter_map(|seat| seat.session.as_ref());
+    text += &super::guests::table(sessions.filter_map(|session| session.guest.as_ref()));
     text + &seen(reply.answered_by, reply.applied, common)
 }
 

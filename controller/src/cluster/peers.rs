@@ -19,8 +19,9 @@ use crate::proto::admin::Session;
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::peer_server::{Peer, PeerServer};
 use crate::proto::peer::{
-    Ack, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, JoinReply, JoinRequest, Loads,
-    LoadsRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer, SwitchQuestion,
+    Ack, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply, GuestRequest, JoinReply,
+    JoinRequest, Loads, LoadsRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer,
+    SwitchQuestion,
 };
 use crate::registry::{self, HostNews, Letter, Registry, own_loads, own_session, own_states};
 use consensus::{Admitted, Consensus, Newcomer};
@@ -456,6 +457,10 @@ impl Peer for Inbound {
 
     async fn show_loads(&self, _: Request<LoadsRequest>) -> Result<Response<Loads>, Status> {
         Ok(Response::new(own_loads(self.0.me, &self.0.registry)))
+    }
+
+    async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
+        Ok(Response::new(GuestReply { guest: self.0.registry.own_guest(self.0.me) }))
     }
 
     async fn standing(

@@ -1,6 +1,7 @@
 //! The configuration file as it is written, with the default of every key.
 
 use super::ConfigError;
+use super::guest::GuestSection;
 use super::home::expand;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -33,6 +34,9 @@ pub struct File {
     /// `[openflow]`
     #[serde(default)]
     pub openflow: OpenflowSection,
+    /// `[guest]`
+    #[serde(default)]
+    pub guest: GuestSection,
     /// `[lab]`
     #[serde(default)]
     pub lab: LabSection,

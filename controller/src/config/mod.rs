@@ -5,6 +5,7 @@
 mod env;
 mod error;
 mod file;
+mod guest;
 mod home;
 mod level;
 mod mistakes;
@@ -16,6 +17,7 @@ mod text;
 
 pub use error::ConfigError;
 pub use file::{File, LogFormat, Port};
+pub use guest::Guest;
 pub(crate) use home::{expand, folder};
 pub(crate) use level::directives;
 pub(crate) use names::{Named, bridge, in_decimal, switch};
@@ -59,6 +61,8 @@ pub struct Config {
     pub flow_tables: FlowTables,
     /// Whether ARP and neighbour solicitations for known hosts are answered in their name.
     pub answer_arp: bool,
+    /// The controller that answers packet-ins in place of built-in forwarding.
+    pub guest: Guest,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
     /// What is logged, and how it looks.
@@ -269,6 +273,7 @@ impl TryFrom<File> for Config {
             versions: versions(&file.openflow.versions)?,
             flow_tables: FlowTables::try_from(&file.openflow)?,
             answer_arp: file.openflow.answer_arp,
+            guest: Guest::of(&file.guest, &listen)?,
             unsafe_protocols: file.lab.unsafe_protocols,
             log: Log::try_from(file.log)?,
         })

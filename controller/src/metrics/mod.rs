@@ -6,6 +6,7 @@ mod alarms;
 mod cluster;
 mod folder;
 mod format;
+mod guests;
 mod histogram;
 mod process;
 mod raft;
@@ -55,6 +56,7 @@ struct Inner {
     disk: Disk,
     doors: Doors,
     alarms: alarms::Alarms,
+    guests: guests::Guests,
     cluster: Cluster,
     traffic: Traffic,
 }
@@ -89,6 +91,7 @@ impl Metrics {
             disk: Disk::register(registry),
             doors: Doors::register(registry),
             alarms: alarms::Alarms::register(registry),
+            guests: guests::Guests::register(registry),
             cluster: Cluster::register(registry),
             traffic: Traffic::register(registry),
             registry: all,
@@ -235,6 +238,11 @@ impl Metrics {
     /// Notes the kind of each alarm that this node has raised.
     pub fn alarms(&self, raised: impl Iterator<Item = AlarmKind>) {
         self.0.alarms.set(raised);
+    }
+
+    /// Returns the metrics of the node's guest.
+    pub(crate) fn guests(&self) -> &guests::Guests {
+        &self.0.guests
     }
 
     /// Counts a connection that was taken in at a port of this node.

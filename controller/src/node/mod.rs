@@ -26,6 +26,7 @@ use crate::entrance::door::{self, Bounds, Door};
 use crate::entrance::grpc;
 use crate::entrance::security::Security;
 use crate::entrance::tls::MaterialError;
+use crate::guest::{self, Versions};
 use crate::intake;
 use crate::intake::Keeper;
 use crate::logging;
@@ -140,7 +141,7 @@ pub async fn run(
     let metrics = Metrics::of(config.node, &config.data_dir);
     let audit = Audit::new(config.node, metrics.clone());
     let alarms = Alarms::new(metrics.clone());
-    let registry = Arc::new(Registry::default());
+    let registry = Arc::new(Registry::with_guest(config.guest.address));
     let (observer, feed, chronicle) = observer(Arc::clone(&registry), metrics.clone());
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
@@ -230,6 +231,10 @@ pub async fn run(
     };
     tokio::spawn(intake::keep(keeper, threads.sessions.clone()));
     tokio::spawn(alarms::keep(log.clone(), alarms.clone()));
+    if let Some(address) = config.guest.address {
+        let registry = Arc::clone(&registry);
+        tokio::spawn(guest::keep(id, address, registry, metrics.clone(), alarms.clone()));
+    }
     tokio::spawn(expiry::keep(security.clone(), alarms.clone()));
     tokio::spawn(releases::keep(log.clone(), releases));
     tokio::spawn(reach::keep(log.clone(), alarms.clone()));
@@ -249,6 +254,7 @@ pub async fn run(
         links,
         discovery,
         places: Places::new(config.limits.inbound_migrations),
+        guest_versions: Versions::default(),
         load,
         topology,
     };

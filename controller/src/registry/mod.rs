@@ -2,6 +2,7 @@
 
 mod asked;
 mod ceiling;
+mod guest;
 mod hosts;
 mod mailbox;
 mod told;
@@ -11,6 +12,7 @@ pub(crate) use asked::{
     Answer, Question, Removal, answer, ask_own, deletions, parts, question, remove,
 };
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
+pub use guest::GuestView;
 pub(crate) use hosts::HostNews;
 use hosts::Hosts;
 pub(crate) use mailbox::{Mailbox, Word};
@@ -23,6 +25,7 @@ use migration::seat::{Face, Guarantees, HandOver};
 use network::declared::Status;
 use openflow::{Dpid, GenerationId, Port, Role, Version};
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -36,6 +39,8 @@ pub struct Registry {
     /// What every session is to hear of.
     pub(crate) unplugged: Unplugged,
     pub(crate) hosts: Hosts,
+    /// Where the node's guest listens.
+    guest: Option<SocketAddr>,
 }
 
 /// What an operator can see of one session.
@@ -67,6 +72,8 @@ pub struct SessionView {
     pub n_ports: usize,
     /// What the switch has shown to keep.
     pub guarantees: Guarantees,
+    /// How the node's guest serves the switch.
+    pub guest: Option<GuestView>,
 }
 
 /// Something for a session's task to deal with.
@@ -101,6 +108,7 @@ pub(crate) struct Card {
     pub(crate) face: Mutex<Face>,
     /// By what the switch is told from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
+    pub(crate) guest: Option<Mutex<GuestView>>,
 }
 
 #[derive(Clone, Debug)]
@@ -148,9 +156,11 @@ impl Registry {
         ceilings.iter().filter(|(_, ceiling)| *ceiling != Ceiling::NONE).count()
     }
 
-    /// Returns what is seen of every session's switch.
+    /// Returns what is seen of every switch that this node can serve.
     pub(crate) fn present(&self) -> BTreeMap<Dpid, Sighting> {
-        self.lock().iter().map(|(&dpid, session)| (dpid, session.card.sighting(dpid))).collect()
+        let sessions = self.lock();
+        let able = sessions.iter().filter(|(_, session)| session.card.can_serve());
+        able.map(|(&dpid, session)| (dpid, session.card.sighting(dpid))).collect()
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
@@ -246,6 +256,7 @@ impl Card {
             fenced: self.fenced.load(Ordering::Relaxed),
             n_ports: face.n_ports,
             guarantees: face.guarantees,
+            guest: self.guest(),
         }
     }
 }

@@ -1,8 +1,9 @@
 //! A session, as other nodes and people are told of it.
 
+use super::guest::sum;
 use super::{Letter, Registry, SessionView};
 use crate::clock::millis;
-use crate::proto::admin::{Load, Session};
+use crate::proto::admin::{Guest, Load, Session};
 use crate::proto::peer::{DeclaredState, DeclaredStates, Loads};
 use migration::NodeId;
 use migration::gate::Mode;
@@ -20,7 +21,9 @@ pub(crate) fn own_session(
     dpid: Dpid,
 ) -> Result<Session, Status> {
     let none = || Status::not_found(format!("node {node} has no session with it"));
-    registry.session(dpid).as_ref().map(session_of).ok_or_else(none)
+    let session = registry.session(dpid).ok_or_else(none)?;
+    let guest = registry.guest.map(|address| sum(node, address, session.guest.as_slice()));
+    Ok(session_of(&session, guest))
 }
 
 /// Returns what has become of each object that is declared for a switch, as this node's session with it knows.
@@ -69,7 +72,7 @@ pub(crate) fn own_loads(node: NodeId, registry: &Registry) -> Loads {
     Loads { loads: served.map(load).collect() }
 }
 
-fn session_of(session: &SessionView) -> Session {
+fn session_of(session: &SessionView, guest: Option<Guest>) -> Session {
     let role = match session.role {
         Role::NoChange => "nochange",
         Role::Equal => "equal",
@@ -96,5 +99,6 @@ fn session_of(session: &SessionView) -> Session {
         shed: session.shed,
         ceiling: session.ceiling,
         lacks: session.guarantees.lacking().map(|lack| lack.name().to_owned()).collect(),
+        guest,
     }
 }

@@ -181,7 +181,9 @@ async fn announce(reporter: &Reporter, absent_since: &mut BTreeMap<Dpid, Instant
     let grace = reporter.grace;
     let down: Vec<Dpid> = gone
         .into_iter()
-        .filter(|&dpid| now - *absent_since.entry(dpid).or_insert(now) >= grace)
+        .filter(|&dpid| {
+            registry.has_lost_guest(dpid) || now - *absent_since.entry(dpid).or_insert(now) >= grace
+        })
         .take(MAX_BATCH)
         .collect();
     if up.is_empty() && down.is_empty() {

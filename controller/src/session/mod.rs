@@ -11,6 +11,8 @@
 
 mod declared;
 mod desk;
+mod guest_desk;
+mod hosting;
 mod listener;
 mod needs;
 mod network;

@@ -9,6 +9,7 @@ use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
 use crate::config::Config;
 use crate::entrance::security::Security;
+use crate::guest::Versions;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use crate::rounds::links::Links;
@@ -33,6 +34,7 @@ pub(crate) struct Needs {
     pub(crate) links: Arc<Links>,
     pub(crate) discovery: Arc<Discovery>,
     pub(crate) places: Places,
+    pub(crate) guest_versions: Versions,
     pub(crate) load: Arc<Load>,
     /// The links between switches, as the log has them.
     pub(crate) topology: watch::Receiver<Arc<Topology>>,

@@ -1,11 +1,14 @@
 //! A switch that has greeted: this node's [`Seat`] there, and what that needs of the node.
 
 use super::desk::{Desk, Post};
+use super::guest_desk::Seated;
+use super::hosting::Hosting;
 use super::questions::Questions;
 use super::task::Io;
+use crate::guest::Link;
 use crate::registry::Card;
 use crate::registry::{Ceiling, Question};
-use migration::seat::{HandOver, Seat, Settings, Timer};
+use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::Forwarding;
 use network::declared::Status;
 use openflow::channel::SwitchInfo;
@@ -19,6 +22,7 @@ pub(crate) struct Switch {
     seat: Seat<Forwarding>,
     post: Post,
     questions: Questions,
+    guest: Option<Box<Hosting>>,
     /// The last change of what has become of declared objects that was looked at.
     judged: u64,
 }
@@ -27,16 +31,18 @@ impl Switch {
     /// Takes over a connection once its switch is known.
     pub(crate) fn new(io: &mut Io, info: SwitchInfo, card: Arc<Card>) -> Self {
         let config = &io.node.config;
+        let guest = config.guest.address.map(|address| Box::new(Hosting::new(address)));
         let settings = Settings {
             held: config.limits.held,
             table: config.flow_tables.of(info.dpid),
             may_meter: config.admission.meters,
+            has_guest: guest.is_some(),
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid));
         let app = if config.answer_arp { app } else { app.without_answers() };
         let mut post = Post::new(info.dpid, card, &io.node);
         let seat = Seat::new(&mut Desk { io, post: &mut post }, info, app, settings);
-        Self { seat, post, questions: Questions::default(), judged: 0 }
+        Self { seat, post, questions: Questions::default(), guest, judged: 0 }
     }
 
     pub(crate) fn dpid(&self) -> Dpid {
@@ -46,6 +52,8 @@ impl Switch {
     /// Looks at what the log says now, and follows.
     pub(crate) fn follow_log(&mut self, io: &mut Io) {
         self.seat.follow_log(&mut Desk { io, post: &mut self.post });
+        self.with_guest(io, Hosting::follow_log);
+        self.with_guest(io, Hosting::follow_seat);
     }
 
     /// Takes in one message from the switch.
@@ -57,7 +65,11 @@ impl Switch {
         if self.questions.hear(frame) {
             return;
         }
+        if self.with_guest(io, |guest, at| guest.handle_frame(at, frame)) == Some(true) {
+            return;
+        }
         self.seat.handle_frame(&mut Desk { io, post: &mut self.post }, frame);
+        self.with_guest(io, Hosting::follow_seat);
         self.show_packet_ins();
     }
 
@@ -67,6 +79,7 @@ impl Switch {
             self.post.tell_suspicions(self.seat.app().stats(), &io.node);
         }
         self.seat.handle_timer(&mut Desk { io, post: &mut self.post }, timer);
+        self.with_guest(io, Hosting::follow_seat);
         if timer == Timer::Tick {
             self.judge_declared(io);
         }
@@ -84,7 +97,27 @@ impl Switch {
 
     /// Takes in what another party of a migration says.
     pub(crate) fn handle_peer(&mut self, io: &mut Io, message: HandOver) {
+        if let Body::Late(bytes) = message.body {
+            self.with_guest(io, |guest, at| guest.handle_late(at, bytes));
+            return;
+        }
         self.seat.handle_peer(&mut Desk { io, post: &mut self.post }, message);
+        self.with_guest(io, Hosting::follow_seat);
+    }
+
+    /// Acts for the node's guest, if there is one.
+    pub(super) fn with_guest<T>(
+        &mut self,
+        io: &mut Io,
+        act: impl FnOnce(&mut Hosting, &mut Seated<'_>) -> T,
+    ) -> Option<T> {
+        let guest = self.guest.as_mut()?;
+        let desk = Desk { io, post: &mut self.post };
+        Some(act(guest, &mut Seated { seat: &mut self.seat, desk }))
+    }
+
+    pub(super) fn guest_link(&mut self) -> Option<&mut Link> {
+        Some(&mut self.guest.as_mut()?.link)
     }
 
     /// Asks the switch something for somebody.

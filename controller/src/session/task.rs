@@ -1,7 +1,9 @@
 //! The task of one connection: moves bytes, keeps timers, and asks the pure parts what they mean.
 
+mod hosting;
 mod sorting;
 
+use super::hosting::Hosting;
 use super::needs::Needs;
 use super::outbox::{HIGH_WATER, Outbox};
 use super::outflow::Outflow;
@@ -10,6 +12,7 @@ use super::timers::{Timer, Timers};
 use crate::audit::Who;
 use crate::entrance::door::{Entrance, Guest, Refused, Summons};
 use crate::entrance::tls;
+use crate::guest::LinkEvent;
 use crate::intake::Queue;
 use crate::metrics::Tally;
 use crate::registry::SharedCeiling;
@@ -54,7 +57,8 @@ async fn converse<S>(
 ) where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    let mut session = Session::new(guest, holder, Arc::clone(&node));
+    let offered = hosting::offer(&node).await;
+    let mut session = Session::new(guest, holder, offered, Arc::clone(&node));
     let end = tokio::select! {
         biased;
         why = summons => End::Refused(why),
@@ -70,7 +74,19 @@ async fn converse<S>(
         End::Refused(why) => session.guest.refuse(&why),
         // They were told when it was said.
         End::Duplicate(_) | End::Stranger(_) | End::Theft(..) | End::Pinned { .. } => {}
-        End::Closed | End::Broken(_) | End::Channel(_) | End::Framing(_) | End::Stalled => {
+        End::Channel(
+            CloseReason::Incompatible { .. }
+            | CloseReason::Rejected { code: ErrorCode::HELLO_INCOMPATIBLE, .. },
+        ) => {
+            let why = session.blame_guest().unwrap_or_else(|| end.to_string());
+            session.guest.refuse(&Refused::Greeting(why));
+        }
+        End::Closed
+        | End::Broken(_)
+        | End::GuestVersion(_)
+        | End::Channel(_)
+        | End::Framing(_)
+        | End::Stalled => {
             session.guest.refuse(&Refused::Greeting(end.to_string()));
         }
     }
@@ -101,6 +117,10 @@ enum End {
     Pinned { dpid: Dpid, pinned: String },
     #[error("the switch has read nothing for {} s", STALL.as_secs())]
     Stalled,
+    #[error(
+        "the guest does not speak OpenFlow {0}: the switch is offered the guest's versions when it connects again"
+    )]
+    GuestVersion(Version),
 }
 
 /// What every part of a session may use: a place for messages, timers, and the node.
@@ -136,6 +156,12 @@ impl Io {
         self.tally.sent(&self.node.metrics, message.type_name());
         self.out.send_command(message)
     }
+
+    /// Sends a message that has its transaction id already.
+    pub(crate) fn send_frame(&mut self, frame: &Frame) {
+        self.tally.sent(&self.node.metrics, frame.message.type_name());
+        self.out.send_frame(frame);
+    }
 }
 
 struct Session {
@@ -144,6 +170,8 @@ struct Session {
     holder: Option<tls::Identity>,
     io: Io,
     channel: Channel,
+    /// The versions that the switch was offered.
+    offered: Vec<Version>,
     /// What the channel wants; empty between events.
     actions: Vec<Action>,
     switch: Option<Switch>,
@@ -166,8 +194,13 @@ const STALL: Duration = Duration::from_secs(10);
 const FAREWELL: Duration = Duration::from_secs(1);
 
 impl Session {
-    fn new(guest: Guest, holder: Option<tls::Identity>, node: Arc<Needs>) -> Self {
-        let channel = Channel::new(&node.config.versions);
+    fn new(
+        guest: Guest,
+        holder: Option<tls::Identity>,
+        offered: Vec<Version>,
+        node: Arc<Needs>,
+    ) -> Self {
+        let channel = Channel::new(&offered);
         let queue = Queue::new(&node.config.admission);
         let now = std::time::Instant::now();
         let io = Io {
@@ -184,6 +217,7 @@ impl Session {
             holder,
             io,
             channel,
+            offered,
             actions: Vec::new(),
             switch: None,
             registration: None,
@@ -199,6 +233,7 @@ impl Session {
         let mut alarm = pin!(sleep_until(Instant::now()));
         let mut last_read = 0;
         let mut had_enough = false;
+        let mut guest_was_last = false;
         let mut end = self.drive(Event::Opened).err();
         loop {
             let now = Instant::now();
@@ -244,6 +279,10 @@ impl Session {
                 {
                     return Poll::Ready(Turn::Word(word));
                 }
+                // The guest and the switch take turns.
+                if !guest_was_last && let Poll::Ready(event) = self.poll_guest(cx) {
+                    return Poll::Ready(Turn::Guest(event));
+                }
                 if may_read && let Poll::Ready(read) = pin!(stream.read_buf(&mut inbox)).poll(cx) {
                     return Poll::Ready(Turn::Read(read));
                 }
@@ -254,12 +293,18 @@ impl Session {
                 if has_turn {
                     return Poll::Ready(Turn::Mine);
                 }
+                if guest_was_last && let Poll::Ready(event) = self.poll_guest(cx) {
+                    return Poll::Ready(Turn::Guest(event));
+                }
                 match next {
                     Some(_) => alarm.as_mut().poll(cx).map(|()| Turn::Alarm),
                     None => Poll::Pending,
                 }
             });
-            let result = match turn.await {
+            let turn = turn.await;
+            guest_was_last = matches!(turn, Turn::Guest(_));
+            let result = match turn {
+                Turn::Guest(event) => self.hear_guest(event),
                 Turn::Word(Word::Letter(letter)) => self.read_letter(letter),
                 Turn::Word(Word::Nudge) => self.follow_log(),
                 Turn::Read(Ok(0)) => Err(End::Closed),
@@ -338,6 +383,9 @@ impl Session {
                 Timer::Channel(timer) => self.drive(Event::Timeout(timer))?,
                 // What waits is looked at in every turn.
                 Timer::Intake => {}
+                Timer::Guest => self.with_switch(|switch, io| {
+                    switch.with_guest(io, Hosting::tick);
+                })?,
                 Timer::Seat(timer) => {
                     self.with_switch(|switch, io| switch.handle_timer(io, timer))?
                 }
@@ -382,10 +430,7 @@ impl Session {
     fn carry_out(&mut self, action: Action) -> Result<(), End> {
         match action {
             Action::Deliver(frame) => self.deliver(&frame)?,
-            Action::Send(frame) => {
-                self.io.tally.sent(&self.io.node.metrics, frame.message.type_name());
-                self.io.out.send_frame(&frame);
-            }
+            Action::Send(frame) => self.io.send_frame(&frame),
             Action::SetTimer(timer) => {
                 self.io.timers.set(Timer::Channel(timer), channel_time(timer));
             }
@@ -449,6 +494,7 @@ impl Session {
             fenced: AtomicU64::new(0),
             face: Mutex::new(Face::of(&info)),
             identity: Mutex::new(Identity::of(&info.ports)),
+            guest: self.io.node.registry.has_guest().then(Mutex::default),
         });
         self.io.out.set_version(info.version);
         let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&card)) else {
@@ -499,6 +545,8 @@ fn channel_time(timer: openflow::channel::Timer) -> Duration {
 enum Turn {
     /// The rest of the node has something to say.
     Word(Word),
+    /// Something has happened to the link to the node's guest.
+    Guest(LinkEvent),
     /// So many bytes were read.
     Read(io::Result<usize>),
     /// Something was written.

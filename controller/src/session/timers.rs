@@ -13,6 +13,8 @@ pub(crate) enum Timer {
     Seat(migration::seat::Timer),
     /// Time to see whether packet-ins that wait may go on.
     Intake,
+    /// Time to see whether the guest keeps up.
+    Guest,
 }
 
 /// Deadlines by timer; setting one anew moves it.

@@ -60,11 +60,13 @@ pub enum AlarmKind {
     AddressTheft,
     /// A switch does not take what is declared for it.
     DeclaredMissing,
+    /// A node's guest is down, or does not keep up.
+    GuestAway,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -72,6 +74,7 @@ impl AlarmKind {
         Self::CertificateEnds,
         Self::AddressTheft,
         Self::DeclaredMissing,
+        Self::GuestAway,
     ];
 
     /// Returns the name that commands and metrics use.
@@ -84,6 +87,7 @@ impl AlarmKind {
             Self::CertificateEnds => "certificate-ends",
             Self::AddressTheft => "address-theft",
             Self::DeclaredMissing => "declared-missing",
+            Self::GuestAway => "guest-away",
         }
     }
 }

@@ -14,6 +14,8 @@ pub(super) struct Exit {
     pub(super) miss: FlowMod,
     /// Whether a declared flow has its place.
     pub(super) yields_miss: bool,
+    /// Whether a guest decides about flows and their tables.
+    pub(super) has_guest: bool,
     pub(super) upkeep: Upkeep,
     /// Messages that the fence has stopped.
     pub(super) fenced: u64,
@@ -29,9 +31,9 @@ pub(super) struct Sending<'a, O> {
 
 impl Exit {
     /// Returns the exit to a switch that has just greeted.
-    pub(super) fn new(version: Version, table: TableId) -> Self {
+    pub(super) fn new(version: Version, table: TableId, has_guest: bool) -> Self {
         let miss = network::miss().with_table(table);
-        Self { version, miss, yields_miss: false, upkeep: Upkeep::default(), fenced: 0 }
+        Self { version, miss, yields_miss: false, has_guest, upkeep: Upkeep::default(), fenced: 0 }
     }
 
     /// Returns whether `message` would put Baton's own flow into the place of a declared one.
@@ -78,6 +80,7 @@ impl<O: Outside> Sending<'_, O> {
             Message::FlowMod(flow)
                 if flow.command == FlowModCommand::Add
                     && flow.table_id != table_id
+                    && !self.exit.has_guest
                     && self.exit.version > Version::V1_0 =>
             {
                 Some(Message::FlowMod(FlowMod { table_id, ..flow.clone() }))

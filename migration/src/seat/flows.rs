@@ -16,7 +16,7 @@ impl<A: App> Seat<A> {
     /// Puts the flow back if it is missing, and asks for it now and then; called with every tick while this node answers,
     /// under its lease.
     pub(super) fn look_after_flows(&mut self, out: &mut impl Outside) {
-        if self.exit.yields_miss {
+        if self.exit.yields_miss || self.exit.has_guest {
             return;
         }
         let now = out.now();

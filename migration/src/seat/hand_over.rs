@@ -311,8 +311,8 @@ impl<A: App> Seat<A> {
     ) -> Option<PeerMessage> {
         let party = self.party.as_mut().filter(|party| party.id() == id)?;
         match body {
-            // The latter is for every session, and does not come here.
-            Body::Start { .. } | Body::Unplugged(_) => None,
+            // These are dealt with before they get here.
+            Body::Start { .. } | Body::Unplugged(_) | Body::Late(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
                 let probe_us = party.probe_us(from, out.unix_us());

@@ -73,6 +73,12 @@ impl Marker {
         Message::FlowMod(flow)
     }
 
+    /// Returns whether a flow looks like that one; only the parties know its cookie.
+    pub fn is_flow(fields: &Match, hard_timeout: u16) -> bool {
+        hard_timeout == FLOW_SECONDS
+            && *fields == Match::any().with(key::IN_PORT, PortNo::CONTROLLER)
+    }
+
     /// Returns the command that deletes that flow.
     pub fn cut(self) -> Message {
         Message::FlowMod(FlowMod::delete().with_cookie_filter(self.nonce, u64::MAX))

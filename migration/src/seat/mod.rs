@@ -9,6 +9,7 @@
 //!                  │ roles      has the switch agree with the log          │
 //!                  │ flows      the flow and the meter that Baton needs    │
 //!                  │ declared   flows, groups and meters that users want   │
+//!                  │ guest      another controller answers packet-ins      │
 //!                  └───────────────────────────────────────────────────────┘
 //! ```
 //!
@@ -24,6 +25,7 @@ mod exit;
 mod fence;
 mod flows;
 mod guarantees;
+mod guest;
 mod hand_over;
 mod marker;
 mod masks;
@@ -42,6 +44,7 @@ mod wire;
 pub use essence::Essence;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
+pub use guest::{Heard, Say};
 pub use marker::{Marker, Reading};
 pub use meter::Deed;
 pub use outside::{Excess, Face, Fate, Forger, News, Outside, Refused, Timer};
@@ -105,6 +108,8 @@ pub struct Seat<A> {
     /// The last messages that were to make the switch send a marker.
     markers: [Option<Xid>; 2],
     app: A,
+    /// Packet-ins for the guest, which the driver takes after every call.
+    heard: Vec<Heard>,
     ports: PortTable,
     topology: Arc<Topology>,
     /// Where hosts are, if nodes tell each other.
@@ -133,6 +138,8 @@ pub struct Settings {
     pub table: TableId,
     /// Whether a meter may be set at a switch that goes on flooding.
     pub may_meter: bool,
+    /// Whether a guest answers packet-ins in place of the application.
+    pub has_guest: bool,
 }
 
 /// What is held back, in the switch's order.
@@ -163,7 +170,7 @@ impl<A: App> Seat<A> {
         out.look_at_clock();
         let mut seat = Self {
             dpid: info.dpid,
-            may_meter: settings.may_meter && info.version >= Version::V1_3,
+            may_meter: settings.may_meter && !settings.has_guest && info.version >= Version::V1_3,
             face,
             gate: Gate::new(settings.held),
             suspended: None,
@@ -182,6 +189,7 @@ impl<A: App> Seat<A> {
             party_role: None,
             markers: [None; 2],
             app,
+            heard: Vec::new(),
             ports: PortTable::new(info.ports, out.now()),
             topology: out.topology(),
             directory: None,
@@ -189,13 +197,13 @@ impl<A: App> Seat<A> {
             packet_ins: 0,
             log: LogView::default(),
             claimed_at: None,
-            exit: Exit::new(info.version, settings.table),
+            exit: Exit::new(info.version, settings.table, settings.has_guest),
             keeper: Keeper::new(info.version),
             meter: Meter::default(),
             metered_since: None,
         };
         // A standby hears what a later owner must know: ports, and flows that are gone.
-        out.send(&Message::SetAsync(masks(info.version)));
+        out.send(&Message::SetAsync(masks(info.version, settings.has_guest)));
         seat.ask_description(out);
         seat.follow_log(out);
         out.set_timer(Timer::Look, LOOK_EVERY);

@@ -2,7 +2,8 @@
 
 use super::exit::Sending;
 use super::{
-    Fate, Forger, Held, Marker, News, Outside, Party, Reading, Right, Seat, TICK_EVERY, Timer,
+    Fate, Forger, Heard, Held, Marker, News, Outside, Party, Reading, Right, Seat, TICK_EVERY,
+    Timer,
 };
 use crate::engine::{self, Side};
 use crate::gate::{Mode, Order, Verdict};
@@ -19,6 +20,9 @@ const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
 
 impl<A: App> Seat<A> {
     pub(super) fn handle_packet_in(&mut self, out: &mut impl Outside, packet: &PacketIn) {
+        if self.exit.has_guest && self.overhear(packet) {
+            return;
+        }
         let reading = Marker::read(packet);
         if self.gate.mode() == Mode::Process && !out.had_lease() {
             self.suspend(out);
@@ -58,7 +62,11 @@ impl<A: App> Seat<A> {
     /// Has the application answer a packet-in; returns whether the fence let all of the answer through.
     fn process(&mut self, out: &mut impl Outside, packet: &PacketIn) -> bool {
         let fenced = self.exit.fenced;
-        self.with_app_now(out, |app, cx, commands| app.packet_in(cx, packet, commands));
+        if self.exit.has_guest {
+            self.heard.push(Heard::Own(packet.clone()));
+        } else {
+            self.with_app_now(out, |app, cx, commands| app.packet_in(cx, packet, commands));
+        }
         out.report(News::Processed);
         self.exit.fenced == fenced
     }
@@ -151,6 +159,9 @@ impl<A: App> Seat<A> {
         }
         self.suspended = None;
         let held = self.gate.held();
+        if self.exit.has_guest {
+            self.copy_dropped(order);
+        }
         let released = self.gate.order(order);
         let mode = self.gate.mode();
         self.show(out, |face| face.gate = mode);
@@ -243,7 +254,9 @@ impl<A: App> Seat<A> {
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
         out.look_at_clock();
-        self.with_app_now(out, see);
+        if !self.exit.has_guest {
+            self.with_app_now(out, see);
+        }
     }
 
     /// As [`Self::with_app`], by the clock as it was last looked at.
@@ -265,7 +278,11 @@ impl<A: App> Seat<A> {
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
     }
 
-    fn sending<'a, O: Outside>(&'a mut self, out: &'a mut O, right: Right) -> Sending<'a, O> {
+    pub(super) fn sending<'a, O: Outside>(
+        &'a mut self,
+        out: &'a mut O,
+        right: Right,
+    ) -> Sending<'a, O> {
         Sending { exit: &mut self.exit, out, right, gate: self.gate.mode() }
     }
 

@@ -121,7 +121,7 @@ impl<A: App> Seat<A> {
                 }
                 reconcile::Action::Restarted => {
                     out.report(News::SwitchRestarted);
-                    out.send(&Message::SetAsync(masks(self.exit.version)));
+                    out.send(&Message::SetAsync(masks(self.exit.version, self.exit.has_guest)));
                     self.forget_meter(out);
                     if self.gate.mode() == Mode::Process {
                         self.furnish(out);

@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogView {
     pub(super) owner: Option<NodeId>,
+    /// Whether the owner is up and connected.
+    pub(super) is_served: bool,
     pub(super) token: Token,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
@@ -25,10 +27,12 @@ pub(super) struct LogView {
 impl LogView {
     pub(super) fn of(state: &Ownership, dpid: Dpid, ours: Option<MigrationId>) -> Self {
         let switch = state.switches().get(&dpid);
+        let owner = switch.and_then(|switch| switch.owner);
         let running = switch.and_then(|switch| switch.migration);
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         Self {
-            owner: switch.and_then(|switch| switch.owner),
+            owner,
+            is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
             probed: switch.is_some_and(|switch| switch.probed),

@@ -60,6 +60,9 @@ pub enum Body {
     /// Owner to every node, outside of migrations: these were behind a port of the switch that went down. From the second
     /// level of the cluster on.
     Unplugged(Vec<Station>),
+    /// Former owner to owner, outside of migrations: late answers of its guest, as a stream of OpenFlow messages. From the
+    /// second level of the cluster on.
+    Late(Vec<u8>),
 }
 
 /// The source's part of a migration's report.

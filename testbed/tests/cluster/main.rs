@@ -18,6 +18,7 @@ mod floods;
 mod forgery;
 mod forgotten;
 mod guards;
+mod guests;
 mod interrupted;
 mod isolation;
 mod lab;

@@ -86,6 +86,7 @@ impl Operations {
         if let Some(record) = self.unchanged(&wish, &asker.actor).await? {
             return Ok(only(record));
         }
+        self.check_guests(wish.dpid, &wish.candidates).await?;
         if vouched.request.dry_run {
             return self.plan(wish, asker.actor).await;
         }

@@ -23,6 +23,7 @@ mod dump;
 mod everyone;
 mod follow;
 mod foreign;
+mod guests;
 mod hosts;
 mod loads;
 mod migrations;

@@ -49,7 +49,10 @@ impl Operations {
             })
             .await?;
         let (answered_by, applied) = self.seen();
-        let seats = seats(&self.node, dpid, addresses).await;
+        let mut seats = seats(&self.node, dpid, addresses).await;
+        seats.extend(self.unready_seats(dpid).await);
+        seats.sort_by_key(|seat| seat.node);
+        seats.dedup_by_key(|seat| seat.node);
         let (switch, lacks) = (Some(switch), lacks_of(&seats));
         Ok(proto::ShowSwitchReply { answered_by, applied, switch, seats, lacks })
     }

@@ -29,6 +29,11 @@ pub(in crate::cli) struct Run {
     /// Each session uses the highest version that both sides support.
     #[arg(long, value_name = "VERSION[,…]", value_delimiter = ',', value_parser = version)]
     pub(in crate::cli) protocols: Vec<Version>,
+    /// Let the OpenFlow controller at this address answer packet-ins, instead of `guest.address` in the configuration
+    ///
+    /// The node connects to it once for each switch, and built-in forwarding is off. Every node needs a guest of its own.
+    #[arg(long, value_name = "IP:PORT")]
+    pub(in crate::cli) guest: Option<String>,
 }
 
 fn version(text: &str) -> Result<Version, String> {

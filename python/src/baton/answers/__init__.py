@@ -7,7 +7,7 @@ from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
 from .status import Alarm, Balancer, Event, LinkCount, Status
-from .switches import Change, Counted, Lack, Load, Seat, Session, Switch, SwitchDetails
+from .switches import Change, Counted, Guest, Lack, Load, Seat, Session, Switch, SwitchDetails
 
 __all__ = [
     "Alarm",
@@ -31,6 +31,7 @@ __all__ = [
     "Event",
     "Explanation",
     "FailedMove",
+    "Guest",
     "Host",
     "HostChange",
     "Lack",

@@ -9,7 +9,7 @@ from .declared import DeclaredChange
 from .migrations import Migration
 from .network import HostChange, Link
 from .nodes import Node
-from .switches import Switch
+from .switches import Guest, Switch
 
 
 class Alarm(Answer):
@@ -70,6 +70,8 @@ class Status(Answer):
     """Settings that somebody may have forgotten; nothing is wrong."""
     balancer: Optional[Balancer] = None
     """Nothing while the cluster does not balance itself."""
+    guests: list[Guest] = msgspec.field(default_factory=list)
+    """The guests of the nodes that answer."""
 
 
 class LinkCount(Answer):

@@ -31,6 +31,32 @@ class Switch(Answer):
     """Name like s16, unless the datapath id is made from a MAC address."""
 
 
+class Guest(Answer):
+    """Another controller that answers packet-ins for a node."""
+
+    node: int
+    address: str
+    """Where it listens, IP:PORT."""
+    state: str
+    """The worst of connected, starting, behind and down; idle while the node has no switch."""
+    why: str
+    """Why it is behind or down."""
+    switches: int
+    """Switches that the node has a session with."""
+    connected: int
+    """Those that the guest keeps up with. The node is given only these."""
+    behind_ms: int
+    """Longest time for which it has left an echo request unanswered."""
+    suppressed: int
+    """Writes that were kept from the switch, since the sessions began."""
+    replayed: int
+    """Writes that brought the switch in line with the guest at a take-over."""
+    forwarded: int
+    """Late writes that went through the new owner."""
+    dropped: int
+    """Packet-ins that it was too far behind to get."""
+
+
 class Session(Answer):
     """The connection of a node with a switch."""
 
@@ -55,6 +81,8 @@ class Session(Answer):
     """Packet-ins a second that are answered at most; absent without a limit."""
     lacks: list[str]
     """Guarantees that the switch has not given: roles, generation-ids or role-status."""
+    guest: Optional[Guest] = None
+    """How the node's guest serves this switch."""
 
 
 class Seat(Answer):

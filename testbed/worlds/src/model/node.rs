@@ -316,7 +316,8 @@ impl Node {
             generation_id: Some(generation.map_or(GenerationId::UNDEFINED, Into::into)),
             ports: Vec::new(),
         };
-        let settings = Settings { held: HELD, table: TableId(0), may_meter: false };
+        let settings =
+            Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
         let mut desk = Desk::new(&mut self.kept, setting);
         self.seat = Some(Seat::new(&mut desk, info, Answering, settings));
         let mut doings = desk.doings;

@@ -164,7 +164,8 @@ impl Session {
     }
 
     fn up(&mut self, io: &mut Io<'_>, info: SwitchInfo) {
-        let settings = Settings { held: self.limit, table: TableId(0), may_meter: false };
+        let settings =
+            Settings { held: self.limit, table: TableId(0), may_meter: false, has_guest: false };
         io.out.push(Effect::Touch);
         let mut desk = Desk { io, kept: &mut self.kept };
         self.seat = Some(Seat::new(&mut desk, info, Answering, settings));

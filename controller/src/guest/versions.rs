@@ -1,0 +1,72 @@
+//! The versions of OpenFlow that the guest speaks. Nothing is translated, so switches are offered only these.
+
+use super::{Link, LinkEvent};
+use bytes::Bytes;
+use openflow::{Frame, Hello, Message, Version};
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// The guest's last hello.
+#[derive(Debug, Default)]
+pub(crate) struct Versions {
+    hello: Mutex<Option<Hello>>,
+    /// Switches that connect together share one question to the guest.
+    asking: tokio::sync::Mutex<()>,
+}
+
+/// Time for which a switch waits for the guest's hello.
+const HELLO_WITHIN: Duration = Duration::from_millis(500);
+
+impl Versions {
+    /// Connects to the guest to read its hello, unless that is known.
+    pub(crate) async fn ask(&self, address: SocketAddr) {
+        let ask = async {
+            let _turn = self.asking.lock().await;
+            let is_known = self.hello().is_some();
+            if !is_known && let Some(message) = first_message(address).await {
+                self.learn(&message);
+            }
+        };
+        // A session that guesses wrongly begins again.
+        let _ = timeout(HELLO_WITHIN, ask).await;
+    }
+
+    /// Takes in the first message of a connection.
+    pub(crate) fn learn(&self, message: &Bytes) {
+        if let Ok(Frame { message: Message::Hello(hello), .. }) = Frame::decode(message) {
+            *self.hello() = Some(hello);
+        }
+    }
+
+    /// Forgets the hello: an operator may replace a guest that does not suit the switches.
+    pub(crate) fn forget(&self) {
+        *self.hello() = None;
+    }
+
+    /// Returns the `allowed` versions that the guest speaks; all of them if none is known.
+    pub(crate) fn offer(&self, allowed: &[Version]) -> Vec<Version> {
+        let hello = self.hello();
+        let speaks = |version: &Version| hello.iter().any(|it| it.negotiate(&[*version]).is_some());
+        let common: Vec<_> = allowed.iter().copied().filter(speaks).collect();
+        if common.is_empty() { allowed.to_vec() } else { common }
+    }
+
+    fn hello(&self) -> MutexGuard<'_, Option<Hello>> {
+        self.hello.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+async fn first_message(address: SocketAddr) -> Option<Bytes> {
+    let mut link = Link::dial(address, Duration::ZERO);
+    loop {
+        if let LinkEvent::Failed(_) = poll_fn(|cx| link.poll(cx)).await {
+            return None;
+        }
+        if let Some(message) = link.next_message().ok()? {
+            return Some(message);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! What a relay needs of its node.
+
+use migration::NodeId;
+use migration::seat::Say;
+use network::declared::Target;
+use openflow::{Frame, Message, Xid};
+use std::time::Duration;
+
+/// The node around a relay.
+pub trait Host {
+    /// Returns the time since the node started.
+    fn now(&self) -> Duration;
+
+    /// Returns whose guest may change the switch.
+    fn say(&self) -> Say;
+
+    /// Returns what users have declared for the switch.
+    fn declared(&self) -> &Target;
+
+    /// Sends a message to the switch, under `xid` or a new transaction id. Returns that id, or nothing if the fence stops it.
+    fn send_to_switch(&mut self, message: &Message, xid: Option<Xid>) -> Option<Xid>;
+
+    /// Sends a message to the guest.
+    fn send_to_guest(&mut self, frame: &Frame);
+
+    /// Sends a late answer to the switch's owner; it may be lost.
+    fn send_to_owner(&mut self, owner: NodeId, message: &Message);
+
+    /// Returns whether the guest has read enough to be sent another packet-in.
+    fn guest_has_room(&self) -> bool;
+
+    /// Counts one message.
+    fn count(&mut self, count: Count);
+}
+
+/// What has become of a message.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Count {
+    /// The guest got a packet-in to answer.
+    Given,
+    /// The guest got a packet-in that another guest answers.
+    Copied,
+    /// The guest was too far behind to get a packet-in.
+    Dropped,
+    /// A write went to the switch.
+    Sent,
+    /// A write was kept from the switch.
+    Suppressed,
+    /// A write brought the switch in line with what the guest wants.
+    Replayed,
+    /// A late write went to the new owner.
+    Forwarded,
+    /// The relay answered a request with an error.
+    Refused,
+    /// There was no room to remember a write.
+    Forgotten,
+}
+
+impl Count {
+    /// Every kind, in the order of their numbers.
+    pub const ALL: [Self; 9] = [
+        Self::Given,
+        Self::Copied,
+        Self::Dropped,
+        Self::Sent,
+        Self::Suppressed,
+        Self::Replayed,
+        Self::Forwarded,
+        Self::Refused,
+        Self::Forgotten,
+    ];
+
+    /// Returns the name that metrics use.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Given => "given",
+            Self::Copied => "copied",
+            Self::Dropped => "dropped",
+            Self::Sent => "sent",
+            Self::Suppressed => "suppressed",
+            Self::Replayed => "replayed",
+            Self::Forwarded => "forwarded",
+            Self::Refused => "refused",
+            Self::Forgotten => "forgotten",
+        }
+    }
+}

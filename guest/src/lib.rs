@@ -1,0 +1,27 @@
+//! Plays a switch to a *guest*: an ordinary OpenFlow controller that runs beside a node.
+//!
+//! ```text
+//!              ┌── owner ──── Relay ── guest     answers packet-ins; its writes pass the fence
+//!   switch ────┤                ^ late answers
+//!              └── standby ── Relay ── guest     gets copies; its writes are remembered, and replayed at take-over
+//! ```
+//!
+//! Each guest believes that it is the only controller of the switch. Its reads and barriers reach the switch through its own
+//! node, whoever the owner is, so a move does not interrupt them.
+//!
+//! The crate is pure. A [`Relay`] acts through a [`Host`].
+
+mod bundles;
+mod copies;
+mod host;
+mod place;
+mod pulse;
+mod relay;
+mod reserved;
+mod survey;
+mod wanted;
+mod xids;
+
+pub use host::{Count, Host};
+pub use pulse::{State, TICK_EVERY};
+pub use relay::{Breach, Relay};

@@ -1,0 +1,123 @@
+//! Which flows a flow-mod is about (OpenFlow 1.3.5 §6.4).
+
+use openflow::{
+    Action, Field, FlowMod, FlowModCommand, GroupId, Instruction, Match, MeterId, PortNo, TableId,
+};
+
+/// What tells a flow from all others at a switch.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) struct Place {
+    pub(crate) table_id: TableId,
+    pub(crate) priority: u16,
+    /// In the form in which switches report a match: sorted, and without needless masks.
+    fields: Match,
+}
+
+impl Place {
+    pub(crate) fn new(table_id: TableId, priority: u16, fields: &Match) -> Self {
+        let fields = fields.fields().iter().filter_map(plain).collect::<Match>().sorted();
+        Self { table_id, priority, fields }
+    }
+
+    pub(crate) fn of(flow: &FlowMod) -> Self {
+        Self::new(flow.table_id, flow.priority, &flow.fields)
+    }
+}
+
+/// The flows that a modification or a deletion selects.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Filter {
+    place: Place,
+    is_strict: bool,
+    cookie: u64,
+    cookie_mask: u64,
+    out_port: PortNo,
+    out_group: GroupId,
+}
+
+impl Filter {
+    /// Returns the flows that `change` selects. An addition selects the flow that it replaces.
+    pub(crate) fn of(change: &FlowMod) -> Self {
+        let (out_port, out_group) = if deletes(change) {
+            (change.out_port, change.out_group)
+        } else {
+            (PortNo::ANY, GroupId::ANY)
+        };
+        Self {
+            place: Place::of(change),
+            is_strict: !matches!(change.command, FlowModCommand::Modify | FlowModCommand::Delete),
+            cookie: change.cookie,
+            cookie_mask: if change.command == FlowModCommand::Add { 0 } else { change.cookie_mask },
+            out_port,
+            out_group,
+        }
+    }
+
+    /// Returns the only place that the filter can select, if there is just one.
+    pub(crate) fn only_place(&self) -> Option<&Place> {
+        (self.is_strict && self.place.table_id != TableId::ALL).then_some(&self.place)
+    }
+
+    pub(crate) fn selects_all(&self) -> bool {
+        !self.is_strict
+            && self.place.fields.fields().is_empty()
+            && (self.place.table_id, self.cookie_mask) == (TableId::ALL, 0)
+            && !self.looks_at_actions()
+    }
+
+    pub(crate) fn looks_at_actions(&self) -> bool {
+        (self.out_port, self.out_group) != (PortNo::ANY, GroupId::ANY)
+    }
+
+    pub(crate) fn selects(&self, flow: &FlowMod) -> bool {
+        self.may_select_cookie(flow.cookie, u64::MAX) && self.selects_but_for_cookie(flow)
+    }
+
+    /// Returns whether the filter can select a cookie of which only the bits in `known` are given.
+    pub(crate) fn may_select_cookie(&self, cookie: u64, known: u64) -> bool {
+        (cookie ^ self.cookie) & self.cookie_mask & known == 0
+    }
+
+    pub(crate) fn selects_but_for_cookie(&self, flow: &FlowMod) -> bool {
+        let Place { table_id, priority, fields } = &self.place;
+        let sends = |action: &Action| matches!(action, Action::Output { port, .. } if *port == self.out_port);
+        [TableId::ALL, flow.table_id].contains(table_id)
+            && (!self.is_strict || *priority == flow.priority)
+            && fields.includes(&flow.fields)
+            && (!self.is_strict || *fields == Place::of(flow).fields)
+            && (self.out_port == PortNo::ANY || actions(flow).any(sends))
+            && (self.out_group == GroupId::ANY || uses_group(flow, self.out_group))
+    }
+}
+
+pub(crate) fn deletes(change: &FlowMod) -> bool {
+    matches!(change.command, FlowModCommand::Delete | FlowModCommand::DeleteStrict)
+}
+
+pub(crate) fn uses_group(flow: &FlowMod, id: GroupId) -> bool {
+    actions(flow).any(|it| matches!(it, Action::Group(used) if [*used, GroupId::ALL].contains(&id)))
+}
+
+pub(crate) fn uses_meter(flow: &FlowMod, id: MeterId) -> bool {
+    let is_it = |used: &MeterId| [*used, MeterId::ALL].contains(&id);
+    flow.instructions.iter().any(|it| matches!(it, Instruction::Meter(used) if is_it(used)))
+        || actions(flow).any(|it| matches!(it, Action::Meter(used) if is_it(used)))
+}
+
+fn actions(flow: &FlowMod) -> impl Iterator<Item = &Action> {
+    flow.instructions.iter().flat_map(|instruction| match instruction {
+        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => &actions[..],
+        _ => &[],
+    })
+}
+
+/// Returns a field without the bits that its mask excludes; nothing if the mask excludes all.
+fn plain(field: &Field) -> Option<Field> {
+    let Some(mask) = field.mask() else { return Some(field.clone()) };
+    if mask.iter().all(|bits| *bits == 0) {
+        return None;
+    }
+    let value: Vec<u8> = field.value().iter().zip(mask).map(|(value, mask)| value & mask).collect();
+    let mask = mask.iter().any(|bits| *bits != u8::MAX).then_some(mask);
+    Some(Field::raw(field.id(), &value, mask).unwrap_or_else(|| field.clone()))
+}

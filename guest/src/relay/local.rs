@@ -1,0 +1,75 @@
+//! Requests about the guest's own connection. At the switch they would change the node's role, or silence the marker of a
+//! hand-over, so the relay answers them.
+//!
+//! A guest gets the role that it asks for, and hears of no move: Floodlight would clear the tables each time it became master.
+
+use super::Relay;
+use crate::Host;
+use openflow::nicira::PacketInFormat;
+use openflow::{ErrorCode, GenerationId, Message, NiciraMessage, Role, RoleRequest, Version, Xid};
+
+impl Relay {
+    /// Deals with a request if it is about the connection; returns whether nothing is left to do.
+    pub(super) fn answer_locally(
+        &mut self,
+        host: &mut impl Host,
+        xid: Xid,
+        request: &Message,
+    ) -> Result<bool, ErrorCode> {
+        match request {
+            Message::EchoReply(_) => self.pulse.iter_mut().for_each(|pulse| pulse.answered()),
+            Message::RoleRequest(request) => {
+                let reply = self.change_role(request)?;
+                self.tell(host, xid, Message::RoleReply(reply));
+            }
+            Message::SetConfig(config) => {
+                self.config = Some(*config);
+                return Ok(false);
+            }
+            Message::ShortId(_) => {}
+            _ if self.end.role == Role::Slave && request.changes_switch() => {
+                return Err(ErrorCode::BAD_REQUEST_IS_SLAVE);
+            }
+            Message::Nicira(request) => return self.answer_nicira(host, xid, request),
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    fn answer_nicira(
+        &mut self,
+        host: &mut impl Host,
+        xid: Xid,
+        request: &NiciraMessage,
+    ) -> Result<bool, ErrorCode> {
+        match request {
+            NiciraMessage::RoleRequest(role) => {
+                self.end.role = (*role).into();
+                self.tell(host, xid, Message::Nicira(Box::new(NiciraMessage::RoleReply(*role))));
+            }
+            NiciraMessage::SetAsyncConfig(config) | NiciraMessage::SetAsyncConfig2(config) => {
+                self.end.set_async(config)
+            }
+            NiciraMessage::SetPacketInFormat(PacketInFormat::STANDARD) => {}
+            NiciraMessage::SetPacketInFormat(_) | NiciraMessage::SetControllerId(_) => {
+                return Err(ErrorCode::BAD_REQUEST_PERMISSIONS);
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Changes the role as a switch with one controller does (OpenFlow 1.3.5 §6.3.5).
+    fn change_role(&mut self, request: &RoleRequest) -> Result<RoleRequest, ErrorCode> {
+        if matches!(request.role, Role::Master | Role::Slave) && self.version > Version::V1_0 {
+            if self.generation.is_some_and(|newest| request.generation_id.is_older_than(newest)) {
+                return Err(ErrorCode::ROLE_STALE);
+            }
+            self.generation = Some(request.generation_id);
+        }
+        if request.role != Role::NoChange {
+            self.end.role = request.role;
+        }
+        Ok(RoleRequest::new(self.end.role, self.generation.unwrap_or(GenerationId::UNDEFINED)))
+    }
+}

@@ -1,0 +1,212 @@
+//! One connection between a guest and a switch.
+//!
+//! ```text
+//!   guest ──> local ──> requests ──> switch, new owner, or what is wanted ──> take_over ──> switch
+//!   guest <── reports <── switch
+//! ```
+
+mod local;
+mod reports;
+mod requests;
+mod take_over;
+
+use crate::bundles::Bundles;
+use crate::copies::Copies;
+use crate::pulse::Pulse;
+use crate::wanted::{Request, Wanted};
+use crate::xids::Xids;
+use crate::{Count, Host, State};
+use bytes::Bytes;
+use migration::seat::Say;
+use openflow::channel::{Received, SwitchEnd};
+use openflow::{
+    ErrorCode, ErrorMessage, Frame, GenerationId, Message, PacketIn, SwitchConfig, Version, Xid,
+};
+use std::collections::VecDeque;
+use std::time::Duration;
+use take_over::Tables;
+
+/// Everything that a node decides between its guest and one switch, for as long as their connection lasts.
+#[derive(Debug)]
+pub struct Relay {
+    version: Version,
+    end: SwitchEnd,
+    opened_at: Duration,
+    timeout: Duration,
+    /// It begins when the guest has the switch's features.
+    pulse: Option<Pulse>,
+    /// What the guest has set for its connection.
+    generation: Option<GenerationId>,
+    config: Option<SwitchConfig>,
+    xids: Xids,
+    bundles: Bundles,
+    /// Requests that wait behind a write, each with the time when it came.
+    waiting: VecDeque<(Request, Duration)>,
+    wanted: Wanted,
+    tables: Tables,
+    duty: Duty,
+    copies: Copies,
+    /// Copies that wait until the guest has answered its own packet-ins.
+    delayed: Vec<PacketIn>,
+}
+
+/// Whether the switch may be waiting for answers of this guest.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Duty {
+    /// The guest has only had copies lately.
+    Off,
+    /// It decided at this time, and no other guest is known to decide since.
+    On(Duration),
+    /// Another guest decides since this time, and this one's writes are forwarded.
+    Relieved(Duration),
+}
+
+/// Why the connection to a guest must end.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum Breach {
+    /// The guest does not speak the version of the session with the switch.
+    #[error("it does not speak OpenFlow {0}, as the switch does")]
+    Incompatible(Version),
+    /// The guest has not asked which switch this is.
+    #[error("it did not finish the OpenFlow handshake within {} s", HANDSHAKE.as_secs())]
+    HandshakeTimeout,
+}
+
+/// Time that a guest has to ask for the switch's features.
+const HANDSHAKE: Duration = Duration::from_secs(5);
+/// Least time for which a former owner's answers are forwarded. An echo cannot tell when they end: Ryu answers it out of turn.
+const LINGER: Duration = Duration::from_millis(300);
+/// Time after which an answer is too old to be worth waiting or forwarding.
+const STALE_AFTER: Duration = Duration::from_secs(3);
+
+impl Relay {
+    /// Greets a guest in the `version` of the session with the switch. The guest has `timeout` to answer an echo request.
+    pub fn open(host: &mut impl Host, version: Version, timeout: Duration) -> Self {
+        let (end, hello) = SwitchEnd::open(&[version]);
+        host.send_to_guest(&hello);
+        Self {
+            version,
+            end,
+            opened_at: host.now(),
+            timeout,
+            pulse: None,
+            generation: None,
+            config: None,
+            xids: Xids::default(),
+            bundles: Bundles::default(),
+            waiting: VecDeque::new(),
+            wanted: Wanted::new(version, host.now()),
+            tables: Tables::Unknown,
+            duty: Duty::Off,
+            copies: Copies::default(),
+            delayed: Vec::new(),
+        }
+    }
+
+    /// Returns how the guest serves the switch.
+    pub fn state(&self) -> State {
+        self.pulse.as_ref().map_or(State::Starting, Pulse::state)
+    }
+
+    /// Returns for how long the guest has left an echo request unanswered.
+    pub fn behind(&self) -> Duration {
+        self.pulse.as_ref().map_or(Duration::ZERO, Pulse::behind)
+    }
+
+    /// Takes in one whole message of the guest.
+    pub fn handle_guest(&mut self, host: &mut impl Host, bytes: &Bytes) -> Result<(), Breach> {
+        match self.end.handle(bytes, &[self.version]) {
+            Received::Greeted | Received::Taken => {}
+            Received::Answered(answer) => host.send_to_guest(&answer),
+            Received::Incompatible(error) => {
+                host.send_to_guest(&error);
+                return Err(Breach::Incompatible(self.version));
+            }
+            Received::Request(Frame { message: Message::Error(error), .. }) => {
+                if error.code == ErrorCode::HELLO_INCOMPATIBLE {
+                    return Err(Breach::Incompatible(self.version));
+                }
+            }
+            Received::Request(Frame { xid, message, .. }) => {
+                match self.answer_locally(host, xid, &message) {
+                    Ok(true) => {}
+                    Ok(false) => self.submit(host, Request { xid: Some(xid), message }),
+                    Err(code) => self.refuse(host, &Request { xid: Some(xid), message }, code),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes in a late answer of a former owner's guest.
+    pub fn handle_late(&mut self, host: &mut impl Host, message: Message) {
+        if requests::is_answer(&message) {
+            self.submit(host, Request { xid: None, message });
+        }
+    }
+
+    /// Does what [`Host::say`] calls for; to be called whenever that may have changed.
+    pub fn follow(&mut self, host: &mut impl Host) {
+        let now = host.now();
+        match (host.say(), self.duty) {
+            (Say::Ours, _) => self.set_duty(host, Duty::On(now)),
+            (_, Duty::On(at) | Duty::Relieved(at)) if now >= at + STALE_AFTER => {
+                self.set_duty(host, Duty::Off)
+            }
+            (Say::Theirs(_), Duty::On(_)) => self.duty = Duty::Relieved(now),
+            _ => {}
+        }
+        self.take_over(host);
+        self.work_off(host);
+    }
+
+    /// Does what is due; to be called every [`TICK_EVERY`](crate::TICK_EVERY) while the guest's messages are read.
+    pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Breach> {
+        let now = host.now();
+        let Some(pulse) = &mut self.pulse else {
+            return if now < self.opened_at + HANDSHAKE {
+                Ok(())
+            } else {
+                Err(Breach::HandshakeTimeout)
+            };
+        };
+        let has_caught_up = pulse.tick(host.say() == Say::Vacant);
+        if has_caught_up {
+            self.ask_for_echo(host);
+            if matches!(self.duty, Duty::Relieved(at) if now >= at + LINGER)
+                && self.waiting.is_empty()
+            {
+                self.set_duty(host, Duty::Off);
+            }
+        }
+        self.copies.expire(now);
+        self.wanted.expire(now);
+        self.follow(host);
+        Ok(())
+    }
+
+    fn set_duty(&mut self, host: &mut impl Host, duty: Duty) {
+        self.duty = duty;
+        for packet in std::mem::take(&mut self.delayed) {
+            self.give_copy(host, packet);
+        }
+    }
+
+    fn ask_for_echo(&self, host: &mut impl Host) {
+        self.tell(host, Xid(0), Message::EchoRequest(Bytes::new()));
+    }
+
+    fn tell(&self, host: &mut impl Host, xid: Xid, message: Message) {
+        host.send_to_guest(&Frame { version: self.version, xid, message });
+    }
+
+    fn refuse(&self, host: &mut impl Host, request: &Request, code: ErrorCode) {
+        host.count(Count::Refused);
+        let Some(xid) = request.xid else { return };
+        let mut quote = Vec::new();
+        // The request was read in this version, so it can be written in it.
+        let _ = openflow::encode(self.version, xid, &request.message, &mut quote);
+        quote.truncate(ErrorMessage::MAX_QUOTE);
+        self.tell(host, xid, Message::Error(ErrorMessage { code, data: quote.into() }));
+    }
+}

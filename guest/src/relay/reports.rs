@@ -1,0 +1,116 @@
+//! The way from the switch to the guest.
+
+use super::{Duty, Relay, Tables};
+use crate::pulse::Pulse;
+use crate::{Count, Host, reserved};
+use migration::seat::{Heard, Say};
+use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
+use std::ops::Range;
+
+/// Copies that may wait for a former owner's guest.
+const MAX_DELAYED: usize = 16_384;
+/// Where a message has its transaction id.
+const XID: Range<usize> = 4..8;
+
+impl Relay {
+    /// Takes in a packet-in that the seat has decided about.
+    pub fn handle_heard(&mut self, host: &mut impl Host, heard: Heard) {
+        match heard {
+            Heard::Own(packet) => {
+                self.set_duty(host, Duty::On(host.now()));
+                self.copies.remove(&packet);
+                self.give(host, packet, Count::Given);
+            }
+            Heard::Copy(packet) if self.duty == Duty::Off => self.give_copy(host, packet),
+            // Answers to it would be taken for late ones.
+            Heard::Copy(packet) if self.delayed.len() < MAX_DELAYED => self.delayed.push(packet),
+            Heard::Copy(_) => host.count(Count::Dropped),
+        }
+    }
+
+    /// Takes in a message of the switch; returns whether it concerns the guest alone.
+    pub fn handle_switch(&mut self, host: &mut impl Host, frame: &Frame) -> bool {
+        match &frame.message {
+            Message::PacketIn(_) | Message::RoleStatus(_) | Message::ControllerStatus(_) => {}
+            Message::PortStatus(status) => {
+                if status.reason == PortReason::DELETE {
+                    self.wanted.port_removed(status.port.port_no);
+                }
+                self.report(host, frame.message.clone());
+            }
+            Message::FlowRemoved(removed) => self.report_removed(host, removed, frame),
+            Message::Nicira(message) => match &**message {
+                NiciraMessage::FlowRemoved(removed) => self.report_removed(host, removed, frame),
+                _ => return self.handle_answer(host, frame),
+            },
+            // The switch has changed hands under a write. The seat has the new owner send it again.
+            Message::Error(error) if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE => {
+                self.tables = Tables::Unknown
+            }
+            _ => return self.handle_answer(host, frame),
+        }
+        false
+    }
+
+    pub(super) fn give_copy(&mut self, host: &mut impl Host, packet: PacketIn) {
+        self.copies.insert(&packet);
+        self.give(host, packet, Count::Copied);
+    }
+
+    fn give(&self, host: &mut impl Host, mut packet: PacketIn, count: Count) {
+        if !host.guest_has_room() {
+            return host.count(Count::Dropped);
+        }
+        if reserved::is_cookie(packet.cookie) {
+            packet.cookie = PacketIn::NO_COOKIE;
+        }
+        if self.report(host, Message::PacketIn(packet)) {
+            host.count(count);
+        }
+    }
+
+    fn report_removed(&mut self, host: &mut impl Host, removed: &FlowRemoved, frame: &Frame) {
+        if !reserved::is_flow(removed.cookie, &removed.fields, removed.hard_timeout) {
+            self.wanted.flow_removed(removed);
+            self.report(host, frame.message.clone());
+        }
+    }
+
+    /// Sends a message unasked, if the guest knows the switch and wants the message; returns whether it does.
+    fn report(&self, host: &mut impl Host, message: Message) -> bool {
+        let is_wanted = self.pulse.is_some() && self.end.wants(&message);
+        if is_wanted {
+            self.tell(host, Xid(0), message);
+        }
+        is_wanted
+    }
+
+    fn handle_answer(&mut self, host: &mut impl Host, frame: &Frame) -> bool {
+        if let Tables::Surveying(survey) = &mut self.tables
+            && survey.hear(frame)
+        {
+            self.follow(host);
+            return true;
+        }
+        let Some(xid) = self.xids.resolve(frame) else { return false };
+        let mut answer = frame.message.clone();
+        match &mut answer {
+            Message::MultipartReply(reply) => reserved::hide(&mut reply.body, host.declared()),
+            Message::GetConfigReply(config) if host.say() != Say::Ours => {
+                *config = self.config.unwrap_or(*config)
+            }
+            Message::Error(error) if error.data.get(XID) == Some(&frame.xid.0.to_be_bytes()) => {
+                let mut quote = error.data.to_vec();
+                quote[XID].copy_from_slice(&xid.0.to_be_bytes());
+                error.data = quote.into();
+            }
+            _ => {}
+        }
+        self.tell(host, xid, answer);
+        if matches!(frame.message, Message::FeaturesReply(_)) && self.pulse.is_none() {
+            self.pulse = Some(Pulse::new(self.timeout));
+            self.ask_for_echo(host);
+        }
+        true
+    }
+}

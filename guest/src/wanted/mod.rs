@@ -1,0 +1,164 @@
+//! What a guest wants at a switch, and the writes that bring the switch in line with it.
+//!
+//! Other guests have written to the switch meanwhile, and not all of that is wrong: a user may have added a flow through one
+//! guest's REST interface. So a take-over carries out the writes that were suppressed, and leaves the rest.
+//!
+//! A guest that begins by deleting all flows counts on knowing every flow. It *claims* the switch: its permanent flows, groups
+//! and meters are remembered after they were sent, and each take-over restores them and deletes other permanent flows.
+
+mod flows;
+mod numbered;
+mod settings;
+
+use crate::place::{Filter, deletes, uses_group, uses_meter};
+use crate::survey::Survey;
+use flows::{Flows, is_permanent};
+use numbered::Numbered;
+use openflow::{
+    BufferId, FlowRemoved, FlowStatsRequest, GroupId, GroupMod, GroupModCommand, Message, MeterId,
+    MeterMod, MeterModCommand, MultipartRequestBody, PortNo, Version, Xid,
+};
+use settings::Settings;
+use std::time::Duration;
+
+/// What one guest wants at one switch.
+#[derive(Debug)]
+pub(crate) struct Wanted {
+    flows: Flows,
+    groups: Numbered<GroupMod>,
+    meters: Numbered<MeterMod>,
+    settings: Settings,
+    claims: bool,
+    may_claim_until: Duration,
+}
+
+/// A message for the switch.
+#[derive(Clone, Debug)]
+pub(crate) struct Request {
+    /// The id under which this node's guest expects the answer, if the message is its own.
+    pub(crate) xid: Option<Xid>,
+    pub(crate) message: Message,
+}
+
+/// Something was forgotten for lack of room.
+#[derive(Debug)]
+pub(crate) struct Full;
+
+/// Time from its greeting in which a guest claims the switch by deleting all flows.
+const CLAIM_WITHIN: Duration = Duration::from_secs(5);
+
+impl Wanted {
+    pub(crate) fn new(version: Version, now: Duration) -> Self {
+        Self {
+            flows: Flows::new(version),
+            groups: Numbered::default(),
+            meters: Numbered::default(),
+            settings: Settings::default(),
+            claims: false,
+            may_claim_until: now + CLAIM_WITHIN,
+        }
+    }
+
+    /// Takes in a write that the guest made at the time `at`. If it `is_sent`, no take-over needs to repeat it.
+    pub(crate) fn note(
+        &mut self,
+        write: &Request,
+        at: Duration,
+        is_sent: bool,
+    ) -> Result<(), Full> {
+        if let (Some(_), Message::FlowMod(change)) = (write.xid, &write.message) {
+            self.claims |=
+                at < self.may_claim_until && deletes(change) && Filter::of(change).selects_all();
+        }
+        match &write.message {
+            Message::FlowMod(_) | Message::GroupMod(_) | Message::MeterMod(_)
+                if is_sent && !self.claims =>
+            {
+                Ok(())
+            }
+            Message::FlowMod(change) => self.flows.note(write.xid, change, at, is_sent),
+            Message::GroupMod(change) => match change.command {
+                GroupModCommand::Add | GroupModCommand::Modify => {
+                    self.groups.put(write.xid, change)
+                }
+                GroupModCommand::Delete => {
+                    self.flows.forget(|flow| uses_group(flow, change.group_id));
+                    self.groups.delete(change.group_id.0, is_sent)
+                }
+                // Only the switch knows the resulting buckets.
+                GroupModCommand::InsertBucket | GroupModCommand::RemoveBucket => {
+                    self.groups.forget(change.group_id.0);
+                    self.settings.note(write, is_sent)
+                }
+            },
+            Message::MeterMod(change) if change.command == MeterModCommand::Delete => {
+                self.flows.forget(|flow| uses_meter(flow, change.meter_id));
+                self.meters.delete(change.meter_id.0, is_sent)
+            }
+            Message::MeterMod(change) => self.meters.put(write.xid, change),
+            _ => self.settings.note(write, is_sent),
+        }
+    }
+
+    /// Returns whether a write changes what the guest claims. The next owner's guest claims the same, and must not be left
+    /// with half of this one's reconfiguration.
+    pub(crate) fn is_claimed(&self, write: &Message) -> bool {
+        self.claims
+            && match write {
+                Message::PacketOut(_) => false,
+                Message::FlowMod(flow) => {
+                    deletes(flow) || (is_permanent(flow) && flow.buffer_id == BufferId::NO_BUFFER)
+                }
+                _ => true,
+            }
+    }
+
+    pub(crate) fn flow_removed(&mut self, removed: &FlowRemoved) {
+        self.flows.removed(removed);
+    }
+
+    pub(crate) fn port_removed(&mut self, port: PortNo) {
+        self.settings.forget_port(port);
+    }
+
+    pub(crate) fn expire(&mut self, now: Duration) {
+        self.flows.expire(now);
+    }
+
+    /// Returns the writes that come before the survey, because they may change the tables themselves.
+    pub(crate) fn preparation(&self) -> Vec<Request> {
+        self.settings.replay()
+    }
+
+    /// Records that the preparation was sent.
+    pub(crate) fn prepared(&mut self) {
+        self.settings.settle();
+    }
+
+    /// Returns what the survey must ask.
+    pub(crate) fn questions(&self) -> Vec<MultipartRequestBody> {
+        let mut questions = vec![MultipartRequestBody::Flow(FlowStatsRequest::all())];
+        questions
+            .extend(self.groups.matters().then_some(MultipartRequestBody::GroupDesc(GroupId::ALL)));
+        questions.extend(
+            self.meters.matters().then_some(MultipartRequestBody::MeterConfig(MeterId::ALL)),
+        );
+        questions
+    }
+
+    /// Returns the writes that bring the switch in line, in stages. Each stage must take effect before the next.
+    pub(crate) fn difference(&self, survey: &Survey) -> [Vec<Request>; 6] {
+        let (put_meters, drop_meters) = self.meters.difference(&survey.meters);
+        let (put_groups, drop_groups) = self.groups.difference(&survey.groups);
+        let (put_flows, drop_flows) = self.flows.difference(survey, self.claims);
+        // A switch may report a match in a form of its own. Such a flow looks both unwanted and missing, so it goes first.
+        [put_meters, put_groups, drop_flows, put_flows, drop_groups, drop_meters]
+    }
+
+    /// Records that the difference was sent.
+    pub(crate) fn settle(&mut self) {
+        self.flows.settle(self.claims);
+        self.groups.settle(self.claims);
+        self.meters.settle(self.claims);
+    }
+}

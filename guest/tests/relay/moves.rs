@@ -1,0 +1,112 @@
+//! Messages that are under way when the switch changes hands.
+
+use super::*;
+use migration::seat::Heard;
+use openflow::{
+    BufferId, Match, MultipartReply, MultipartReplyBody, PacketIn, PacketInReason, PacketOut,
+    TableId,
+};
+
+impl Rig {
+    /// Passes on a packet-in of one byte; returns what the guest is sent.
+    pub(super) fn hear(&mut self, heard: fn(PacketIn) -> Heard, byte: u8) -> Vec<Message> {
+        self.relay.handle_heard(&mut self.node, heard(packet(byte)));
+        self.deliver()
+    }
+}
+
+fn packet(byte: u8) -> PacketIn {
+    PacketIn {
+        buffer_id: BufferId::NO_BUFFER,
+        total_len: 1,
+        reason: PacketInReason::TABLE_MISS,
+        table_id: TableId(0),
+        cookie: 0,
+        fields: Match::any(),
+        data: vec![byte].into(),
+    }
+}
+
+fn answer(byte: u8) -> Message {
+    Message::PacketOut(PacketOut::new([], vec![byte].into()))
+}
+
+#[test]
+fn late_answers_go_to_the_new_owner_while_copies_wait() {
+    let mut rig = Rig::new(Say::Ours);
+    rig.turn(Say::Undecided);
+    rig.send(answer(1));
+    rig.turn(STANDBY);
+    assert_eq!(rig.hear(Heard::Copy, 3), []);
+    rig.send(answer(2));
+    assert_eq!(rig.pass(1), [Message::PacketIn(packet(3))]);
+    rig.write(flow(3));
+    assert_eq!((rig.writes(), rig.node.to_owner), (vec![], vec![answer(1), answer(2)]));
+}
+
+#[test]
+fn a_former_owner_that_claims_the_switch_forwards_answers_only() {
+    let mut rig = Rig::new(Say::Ours);
+    rig.write(FlowMod::delete());
+    rig.turn(STANDBY);
+    let learnt = flow(2).with_idle_timeout(10);
+    for change in [FlowMod::delete(), flow(1), learnt.clone()] {
+        rig.write(change);
+    }
+    assert_eq!(rig.node.to_owner, [Message::FlowMod(learnt)]);
+}
+
+#[test]
+fn a_new_owner_sends_late_answers_but_not_its_own_to_copies() {
+    let mut rig = Rig::new(STANDBY);
+    rig.hear(Heard::Copy, 1);
+    rig.hear(Heard::Copy, 2);
+    rig.turn(Say::Ours);
+    rig.relay.handle_late(&mut rig.node, answer(1));
+    rig.send(answer(1));
+    // A host repeats a frame.
+    rig.hear(Heard::Own, 2);
+    rig.send(answer(2));
+    assert_eq!(rig.writes(), [answer(1), answer(2)]);
+}
+
+#[test]
+fn a_write_that_the_fence_stops_waits_with_its_barrier() {
+    let mut rig = Rig::new(Say::Ours);
+    rig.node.writes_left = 0;
+    rig.write(flow(1));
+    assert_eq!((rig.send(Message::BarrierRequest), rig.flows()), (vec![], vec![]));
+    assert_eq!((rig.turn(Say::Ours), rig.flows()), (vec![Message::BarrierReply], vec![1]));
+}
+
+#[test]
+fn after_a_long_wait_flows_are_sent_and_packets_are_not() {
+    let mut rig = Rig::new(Say::Ours);
+    rig.turn(Say::Undecided);
+    for message in [answer(1), Message::FlowMod(flow(1)), Message::BarrierRequest] {
+        rig.send(message);
+    }
+    assert_eq!(rig.pass(4), [Message::BarrierReply]);
+    rig.turn(Say::Ours);
+    assert_eq!(rig.writes(), [Message::FlowMod(flow(1))]);
+}
+
+#[test]
+fn a_multipart_reply_is_whole_though_the_switch_moves_between_its_parts() {
+    let mut rig = Rig::new(Say::Ours);
+    (0..350).for_each(|priority| rig.other_writes(flow(priority)));
+    rig.relay.handle_guest(&mut rig.node, &encoded(XID, &ask_flows())).unwrap();
+    for say in [Say::Undecided, STANDBY, Say::Ours] {
+        let part = rig.node.from_switch.pop_front().unwrap();
+        rig.relay.handle_switch(&mut rig.node, &part);
+        rig.node.say = say;
+        rig.relay.follow(&mut rig.node);
+    }
+    let sizes = rig.deliver().into_iter().map(|part| match part {
+        Message::MultipartReply(MultipartReply {
+            body: MultipartReplyBody::Flow(flows), ..
+        }) => flows.len(),
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(sizes.collect::<Vec<_>>(), [100, 100, 100, 50]);
+}
