@@ -19,7 +19,7 @@ pub enum State {
     Starting,
     /// It hangs or is overwhelmed.
     Behind,
-    /// There is no connection.
+    /// There is no connection, or its handshake is not finished.
     Down,
 }
 

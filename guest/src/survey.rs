@@ -3,7 +3,7 @@
 use crate::Host;
 use openflow::{
     FlowMod, FlowStats, Frame, GroupMod, Message, MeterMod, MultipartReplyBody, MultipartRequest,
-    MultipartRequestBody, Xid,
+    MultipartRequestBody, TableId, Version, Xid,
 };
 use std::time::Duration;
 
@@ -48,7 +48,7 @@ impl Survey {
             return false;
         }
         if let Message::MultipartReply(reply) = &frame.message {
-            self.learn(&reply.body);
+            self.learn(&reply.body, frame.version);
             if reply.has_more() {
                 return true;
             }
@@ -57,12 +57,14 @@ impl Survey {
         true
     }
 
-    fn learn(&mut self, body: &MultipartReplyBody) {
+    fn learn(&mut self, body: &MultipartReplyBody, version: Version) {
         if self.flows.len() + self.groups.len() + self.meters.len() >= MAX_OBJECTS {
             return;
         }
         match body {
-            MultipartReplyBody::Flow(flows) => self.flows.extend(flows.iter().map(with_age)),
+            MultipartReplyBody::Flow(flows) => {
+                self.flows.extend(flows.iter().map(|flow| with_age(flow, version)))
+            }
             MultipartReplyBody::GroupDesc(groups) => {
                 let groups = groups.iter().cloned();
                 self.groups
@@ -77,9 +79,11 @@ impl Survey {
     }
 }
 
-fn with_age(flow: &FlowStats) -> (FlowMod, Duration) {
+fn with_age(flow: &FlowStats, version: Version) -> (FlowMod, Duration) {
     let age = Duration::new(flow.duration_sec.into(), flow.duration_nsec);
     let FlowStats { table_id, priority, cookie, idle_timeout, hard_timeout, .. } = *flow;
+    // In OpenFlow 1.0 the switch chooses the table, and no flow-mod names it.
+    let table_id = if version == Version::V1_0 { TableId(0) } else { table_id };
     let add =
         FlowMod::add().with_match(flow.fields.clone()).with_instructions(flow.instructions.clone());
     (FlowMod { table_id, priority, cookie, idle_timeout, hard_timeout, ..add }, age)

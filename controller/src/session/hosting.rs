@@ -127,8 +127,8 @@ impl Hosting {
                     format!("it took more than {timeout_ms} ms to answer"),
                 );
             }
-            // A guest that has failed stays down until it speaks: the kernel accepts connections for a hung process too.
-            Some(Ok(_)) if self.awaits_hello => {}
+            // An open connection proves nothing: the kernel accepts them for a hung process too.
+            Some(Ok(State::Down)) => {}
             Some(Ok(state)) => self.show(at, state, String::new()),
             Some(Err(breach)) => self.lose(at, &breach.into()),
             None => at.desk.io.timers.clear(Timer::Guest),

@@ -103,9 +103,9 @@ impl Relay {
         }
     }
 
-    /// Returns how the guest serves the switch.
+    /// Returns how the guest serves the switch. It is down until it has the switch's features.
     pub fn state(&self) -> State {
-        self.pulse.as_ref().map_or(State::Starting, Pulse::state)
+        self.pulse.as_ref().map_or(State::Down, Pulse::state)
     }
 
     /// Returns for how long the guest has left an echo request unanswered.
@@ -170,7 +170,7 @@ impl Relay {
                 Err(Breach::HandshakeTimeout)
             };
         };
-        let has_caught_up = pulse.tick(host.say() == Say::Vacant);
+        let has_caught_up = pulse.tick(matches!(host.say(), Say::Ours | Say::Vacant));
         if has_caught_up {
             self.ask_for_echo(host);
             if matches!(self.duty, Duty::Relieved(at) if now >= at + LINGER)

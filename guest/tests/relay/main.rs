@@ -14,8 +14,8 @@ use migration::NodeId;
 use migration::seat::Say;
 use network::declared::{Declared, Target, cookie};
 use openflow::{
-    Dpid, ErrorCode, FlowMod, FlowStatsRequest, Frame, Hello, Message, MultipartRequest,
-    MultipartRequestBody, Version, Xid, ofctl,
+    Action, Dpid, ErrorCode, FlowMod, FlowStatsRequest, Frame, Hello, Match, Message,
+    MultipartRequest, MultipartRequestBody, PortNo, Version, Xid, key,
 };
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -219,7 +219,8 @@ fn hello(version: Version) -> Message {
 }
 
 fn flow(priority: u16) -> FlowMod {
-    ofctl::parse_flow(&format!("priority={priority},in_port=1,actions=output:2")).unwrap()
+    let flow = FlowMod::add().with_match(Match::any().with(key::IN_PORT, PortNo(1)));
+    flow.with_priority(priority).with_actions([Action::output(PortNo(2))])
 }
 
 fn ask_flows() -> Message {

@@ -5,11 +5,11 @@ mod hub;
 use super::{ALONE, LONG, Lab, answers, master_but, patient};
 use hub::{FLOWS, Hub, Mood};
 use openflow::Version;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
-use testbed::cluster::{Cluster, Options};
-use testbed::switches::{self, VirtualSwitch};
+use testbed::cluster::{Cluster, Options, Seen};
+use testbed::switches::{self, Barriers, VirtualSwitch};
 use testbed::wait::wait_until;
 use vswitch::Habits;
 
@@ -154,6 +154,37 @@ async fn a_node_whose_guest_fails_hands_over_and_takes_nothing_until_it_is_back(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_move_ends_at_the_other_party_if_a_guest_dies_in_the_midst_of_it() {
+    let hubs = hubs(2, Version::V1_3, Mood::Prompt).await;
+    let lab = Lab::hosting(&hubs, patient(), PATIENT_MS).await;
+    let switch = &lab.switches[0];
+    for (is_committed, source_dies) in [(false, false), (false, true), (true, false), (true, true)]
+    {
+        lab.settled().await;
+        switch.set_rate(100);
+        let source = lab.owner(switch).await;
+        let target = lab.another(source);
+        let (victim, survivor) = if source_dies { (source, target) } else { (target, source) };
+        // The source commits at the marker, and ends at the reply to its barrier.
+        switch.mute(source, !is_committed);
+        switch.set_barriers(Barriers::Late);
+        let open = ["migrate", "s1", "--to", &target.to_string(), "--no-wait"];
+        lab.cluster.baton(&open).await.unwrap().done().unwrap();
+        let state = if is_committed { "committed" } else { "open" };
+        lab.shows("the move", |status| status["migrations"][0]["state"] == state).await;
+        hubs[&victim].set(Mood::Dead);
+        let is_known = |seen: &Seen| seen.connected == [survivor];
+        lab.cluster.wait_for_switch(switch.dpid(), "the loss", LONG, is_known).await.unwrap();
+        switch.mute(source, false);
+        switch.set_barriers(Barriers::Answered);
+        lab.shows("the end of the move", |status| status["migrations"] == json!([])).await;
+        assert_eq!(master_but(switch, victim).await, survivor);
+        answers(switch, 20).await;
+        hubs[&victim].set(Mood::Prompt);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_guest_of_an_isolated_owner_writes_nothing() {
     let hubs = hubs(3, Version::V1_3, Mood::Prompt).await;
     let lab =
@@ -195,6 +226,6 @@ async fn the_session_changes_to_the_version_of_a_guest_that_starts_late() {
     lab.shows("a guest that is down", |status| guest(status, 1)["state"] == "down").await;
     assert_eq!(version(), Some(Version::V1_5));
     hubs[&1].set(Mood::Prompt);
-    lab.settled().await;
+    lab.cluster.settled(&lab.switches[0]).await.unwrap();
     assert_eq!(version(), Some(Version::V1_0));
 }

@@ -11,13 +11,20 @@ use std::future::ready;
 use tonic::Status;
 
 impl Operations {
-    /// Returns the guest of every node that is up and answers.
-    pub(super) async fn guests(&self) -> Vec<Guest> {
+    /// Returns the guest of every node that is up and answers, and a note on each that has none.
+    pub(super) async fn guests(&self) -> (Vec<Guest>, Vec<String>) {
         let node = &self.node;
         let own = || ready(Ok(GuestReply { guest: node.registry.own_guest(node.id) }));
         let ask = |mut peer: Peer| async move { peer.show_guest(GuestRequest {}).await };
-        let answers = ask_each(node, self.possible_hosts(), own, ask).await;
-        answers.into_iter().filter_map(|(_, answer)| answer.ok()?.guest).collect()
+        let (mut guests, mut notes) = (Vec::new(), Vec::new());
+        for (other, answer) in ask_each(node, self.possible_hosts(), own, ask).await {
+            match answer.map(|reply| reply.guest) {
+Ok(Some(guest)) => guests.push(guest),
+Ok(None) => notes.push(format!("node {other} has no guest, so built-in forwarding serves its switches; give every node a guest")),
+Err(_) => {}
+}
+        }
+        (guests, notes)
     }
 
     /// Returns the sessions with a switch that the log does not know of, because their guests are not ready.

@@ -19,7 +19,7 @@ impl Operations {
     /// Returns how the cluster is, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
         let StatusRequest { digest, ask_down } = request;
-        let guests = self.guests().await;
+        let (guests, guest_notes) = self.guests().await;
         let health = Health::of(&self.node.consensus);
         let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
         let reply = self.node.consensus.read_applied(|state, applied| {
@@ -48,7 +48,7 @@ impl Operations {
                 alarms: alarms.iter().map(alarm_of).collect(),
                 at_ms: unix_ms(),
                 disk_free_bytes: Some(self.node.consensus.free_bytes()),
-                notes: self.notes(state),
+                notes: [self.notes(state), guest_notes].concat(),
                 balancer: balancer_of(state),
                 guests,
             }
