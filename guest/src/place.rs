@@ -65,6 +65,10 @@ impl Filter {
             && !self.looks_at_actions()
     }
 
+    pub(crate) fn goes_by_place(&self) -> bool {
+        self.cookie_mask == 0 && !self.looks_at_actions()
+    }
+
     pub(crate) fn looks_at_actions(&self) -> bool {
         (self.out_port, self.out_group) != (PortNo::ANY, GroupId::ANY)
     }

@@ -73,6 +73,10 @@ impl Pulse {
         self.unanswered.unwrap_or_default()
     }
 
+    pub(crate) fn is_answered(&self) -> bool {
+        self.unanswered.is_none()
+    }
+
     pub(crate) fn answered(&mut self) {
         self.unanswered = None;
     }

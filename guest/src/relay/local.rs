@@ -4,6 +4,7 @@
 //! A guest gets the role that it asks for, and hears of no move: Floodlight would clear the tables each time it became master.
 
 use super::Relay;
+use super::duty::DRAIN_XID;
 use crate::Host;
 use openflow::nicira::PacketInFormat;
 use openflow::{ErrorCode, GenerationId, Message, NiciraMessage, Role, RoleRequest, Version, Xid};
@@ -17,6 +18,7 @@ impl Relay {
         request: &Message,
     ) -> Result<bool, ErrorCode> {
         match request {
+            Message::EchoReply(_) if xid == DRAIN_XID => self.handle_drain_echo(host),
             Message::EchoReply(_) => self.pulse.iter_mut().for_each(|pulse| pulse.answered()),
             Message::RoleRequest(request) => {
                 let reply = self.change_role(request)?;

@@ -2,9 +2,10 @@
 //!
 //! ```text
 //!   guest ──> local ──> requests ──> switch, new owner, or what is wanted ──> take_over ──> switch
-//!   guest <── reports <── switch
+//!   guest <── duty, reports <── switch
 //! ```
 
+mod duty;
 mod local;
 mod reports;
 mod requests;
@@ -17,11 +18,10 @@ use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
 use crate::{Count, Host, State};
 use bytes::Bytes;
-use migration::seat::Say;
+use duty::Duty;
+use migration::seat::{Heard, Say};
 use openflow::channel::{Received, SwitchEnd};
-use openflow::{
-    ErrorCode, ErrorMessage, Frame, GenerationId, Message, PacketIn, SwitchConfig, Version, Xid,
-};
+use openflow::{ErrorCode, ErrorMessage, Frame, GenerationId, Message, SwitchConfig, Version, Xid};
 use std::collections::VecDeque;
 use std::time::Duration;
 use take_over::Tables;
@@ -46,19 +46,8 @@ pub struct Relay {
     tables: Tables,
     duty: Duty,
     copies: Copies,
-    /// Copies that wait until the guest has answered its own packet-ins.
-    delayed: Vec<PacketIn>,
-}
-
-/// Whether the switch may be waiting for answers of this guest.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Duty {
-    /// The guest has only had copies lately.
-    Off,
-    /// It decided at this time, and no other guest is known to decide since.
-    On(Duration),
-    /// Another guest decides since this time, and this one's writes are forwarded.
-    Relieved(Duration),
+    /// Packet-ins that wait until the guest has answered those of the other kind.
+    delayed: Vec<Heard>,
 }
 
 /// Why the connection to a guest must end.
@@ -74,8 +63,6 @@ pub enum Breach {
 
 /// Time that a guest has to ask for the switch's features.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-/// Least time for which a former owner's answers are forwarded. An echo cannot tell when they end: Ryu answers it out of turn.
-const LINGER: Duration = Duration::from_millis(300);
 /// Time after which an answer is too old to be worth waiting or forwarding.
 const STALE_AFTER: Duration = Duration::from_secs(3);
 
@@ -147,21 +134,14 @@ impl Relay {
 
     /// Does what [`Host::say`] calls for; to be called whenever that may have changed.
     pub fn follow(&mut self, host: &mut impl Host) {
-        let now = host.now();
-        match (host.say(), self.duty) {
-            (Say::Ours, _) => self.set_duty(host, Duty::On(now)),
-            (_, Duty::On(at) | Duty::Relieved(at)) if now >= at + STALE_AFTER => {
-                self.set_duty(host, Duty::Off)
-            }
-            (Say::Theirs(_), Duty::On(_)) => self.duty = Duty::Relieved(now),
-            _ => {}
-        }
+        self.follow_duty(host);
         self.take_over(host);
         self.work_off(host);
     }
 
     /// Does what is due; to be called every [`TICK_EVERY`](crate::TICK_EVERY) while the guest's messages are read.
     pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Breach> {
+        self.follow(host);
         let now = host.now();
         let Some(pulse) = &mut self.pulse else {
             return if now < self.opened_at + HANDSHAKE {
@@ -170,26 +150,12 @@ impl Relay {
                 Err(Breach::HandshakeTimeout)
             };
         };
-        let has_caught_up = pulse.tick(matches!(host.say(), Say::Ours | Say::Vacant));
-        if has_caught_up {
+        if pulse.tick(matches!(host.say(), Say::Ours | Say::Vacant)) {
             self.ask_for_echo(host);
-            if matches!(self.duty, Duty::Relieved(at) if now >= at + LINGER)
-                && self.waiting.is_empty()
-            {
-                self.set_duty(host, Duty::Off);
-            }
         }
         self.copies.expire(now);
         self.wanted.expire(now);
-        self.follow(host);
         Ok(())
-    }
-
-    fn set_duty(&mut self, host: &mut impl Host, duty: Duty) {
-        self.duty = duty;
-        for packet in std::mem::take(&mut self.delayed) {
-            self.give_copy(host, packet);
-        }
     }
 
     fn ask_for_echo(&self, host: &mut impl Host) {

@@ -1,33 +1,16 @@
 //! The way from the switch to the guest.
 
-use super::{Duty, Relay, Tables};
+use super::{Relay, Tables};
 use crate::pulse::Pulse;
 use crate::{Count, Host, reserved};
-use migration::seat::{Heard, Say};
+use migration::seat::Say;
 use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
 use std::ops::Range;
 
-/// Copies that may wait for a former owner's guest.
-const MAX_DELAYED: usize = 16_384;
 /// Where a message has its transaction id.
 const XID: Range<usize> = 4..8;
 
 impl Relay {
-    /// Takes in a packet-in that the seat has decided about.
-    pub fn handle_heard(&mut self, host: &mut impl Host, heard: Heard) {
-        match heard {
-            Heard::Own(packet) => {
-                self.set_duty(host, Duty::On(host.now()));
-                self.copies.remove(&packet);
-                self.give(host, packet, Count::Given);
-            }
-            Heard::Copy(packet) if self.duty == Duty::Off => self.give_copy(host, packet),
-            // Answers to it would be taken for late ones.
-            Heard::Copy(packet) if self.delayed.len() < MAX_DELAYED => self.delayed.push(packet),
-            Heard::Copy(_) => host.count(Count::Dropped),
-        }
-    }
-
     /// Takes in a message of the switch; returns whether it concerns the guest alone.
     pub fn handle_switch(&mut self, host: &mut impl Host, frame: &Frame) -> bool {
         match &frame.message {
@@ -52,12 +35,7 @@ impl Relay {
         false
     }
 
-    pub(super) fn give_copy(&mut self, host: &mut impl Host, packet: PacketIn) {
-        self.copies.insert(&packet);
-        self.give(host, packet, Count::Copied);
-    }
-
-    fn give(&self, host: &mut impl Host, mut packet: PacketIn, count: Count) {
+    pub(super) fn give(&self, host: &mut impl Host, mut packet: PacketIn, count: Count) {
         if !host.guest_has_room() {
             return host.count(Count::Dropped);
         }

@@ -27,9 +27,7 @@ const MAX_WAITING: usize = 16_384;
 impl Relay {
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
         match (&mut request.message, request.xid) {
-            (Message::PacketOut(out), Some(_))
-                if self.copies.contains(out.buffer_id, &out.data) =>
-            {
+            (Message::PacketOut(out), Some(_)) if self.answers_copy(out) => {
                 return host.count(Count::Suppressed);
             }
             (Message::FlowMod(flow), Some(_)) if self.copies.contains(flow.buffer_id, &[]) => {
@@ -42,6 +40,7 @@ impl Relay {
             }
             _ => {}
         }
+        self.wanted.look_for_claim(&request, host.now());
         self.waiting.push_back((request, host.now()));
         self.follow(host);
     }
@@ -50,7 +49,7 @@ impl Relay {
     pub(super) fn work_off(&mut self, host: &mut impl Host) {
         while let Some((request, at)) = self.waiting.pop_front() {
             let is_done = match (request.message.changes_switch(), self.route(host, at)) {
-                (true, Some(route)) => self.write(host, &request, at, route),
+                (true, Some(route)) => self.write(host, &request, route),
                 (true, None) => false,
                 // The owner's guest must see the effect of its suppressed writes.
                 (false, None) if host.say() == Say::Ours => false,
@@ -85,14 +84,14 @@ impl Relay {
     }
 
     /// Carries a write out; returns `false` if the fence stops it.
-    fn write(&mut self, host: &mut impl Host, write: &Request, at: Duration, route: Route) -> bool {
+    fn write(&mut self, host: &mut impl Host, write: &Request, route: Route) -> bool {
         let outcome = match (&write.message, write.xid) {
             (Message::BundleAdd(add), Some(xid)) => match reach(&add.message, host.declared()) {
                 Reach::Forbidden(code) => Err(code),
                 Reach::Clear | Reach::Wide => self.bundles.add(xid, add),
             },
             (Message::BundleControl(control), Some(xid)) => {
-                self.control_bundle(host, xid, control, at, route)
+                self.control_bundle(host, xid, control, route)
             }
             (message, _) => match (reach(message, host.declared()), route) {
                 (Reach::Forbidden(code), _) => Err(code),
@@ -100,11 +99,11 @@ impl Relay {
                     if !self.send(host, write) {
                         return false;
                     }
-                    self.note(host, write, at, Count::Sent);
+                    self.note(host, write, Count::Sent);
                     Ok(())
                 }
                 (_, route) => {
-                    self.divert(host, write, at, route);
+                    self.divert(host, write, route);
                     Ok(())
                 }
             },
@@ -116,20 +115,20 @@ impl Relay {
     }
 
     /// Deals with a write that does not go to the switch as it is.
-    fn divert(&mut self, host: &mut impl Host, write: &Request, at: Duration, route: Route) {
+    fn divert(&mut self, host: &mut impl Host, write: &Request, route: Route) {
         match route {
             Route::Owner(owner)
                 if is_answer(&write.message) && !self.wanted.is_claimed(&write.message) =>
             {
                 host.send_to_owner(owner, &write.message);
-                self.note(host, write, at, Count::Forwarded);
+                self.note(host, write, Count::Forwarded);
             }
             Route::Switch => {
-                self.note(host, write, host.now(), Count::Suppressed);
+                self.note(host, write, Count::Suppressed);
                 self.tables = Tables::Unknown;
             }
             Route::Owner(_) | Route::Nowhere => {
-                self.note(host, write, at, Count::Suppressed);
+                self.note(host, write, Count::Suppressed);
                 self.answer_suppressed(host, write);
                 // A survey that is under way goes on, or a flood would keep it from ending. Its difference includes flow-mods.
                 let is_routine =
@@ -141,10 +140,10 @@ impl Relay {
         }
     }
 
-    fn note(&mut self, host: &mut impl Host, write: &Request, at: Duration, count: Count) {
+    fn note(&mut self, host: &mut impl Host, write: &Request, count: Count) {
         host.count(count);
         // A forwarded write may be lost, so it is remembered like a suppressed one.
-        if self.wanted.note(write, at, count == Count::Sent).is_err() {
+        if self.wanted.note(write, host.now(), count == Count::Sent).is_err() {
             host.count(Count::Forgotten);
         }
     }
@@ -170,7 +169,6 @@ impl Relay {
         host: &mut impl Host,
         xid: Xid,
         control: &BundleControl,
-        at: Duration,
         route: Route,
     ) -> Result<(), ErrorCode> {
         let of_kind = |kind| Message::BundleControl(BundleControl { kind, ..control.clone() });
@@ -184,9 +182,9 @@ impl Relay {
             messages.map(|(xid, message)| Request { xid: Some(xid), message }).collect();
         let is_clear = writes.iter().all(|it| reach(&it.message, host.declared()) == Reach::Clear);
         if route == Route::Switch && is_clear && self.send_bundle(host, xid, control, &writes) {
-            writes.iter().for_each(|write| self.note(host, write, at, Count::Sent));
+            writes.iter().for_each(|write| self.note(host, write, Count::Sent));
         } else {
-            writes.iter().for_each(|write| self.divert(host, write, at, route));
+            writes.iter().for_each(|write| self.divert(host, write, route));
             self.tell(host, xid, of_kind(BundleControlType::CommitReply));
         }
         Ok(())

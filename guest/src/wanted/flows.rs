@@ -18,6 +18,9 @@ pub(super) struct Flows {
     version: Version,
     entries: BTreeMap<Place, Entry>,
     sweeps: VecDeque<Sweep>,
+    /// Places of entries that a sweep deleted by their cookies or actions, and when. The switch may have an older flow there,
+    /// which the entry would have replaced and the sweep does not select.
+    emptied: BTreeMap<Place, Duration>,
     /// Whether a flow found no room. An unknown flow may be wanted then, so none is deleted.
     is_partial: bool,
     expired_at: Duration,
@@ -51,7 +54,14 @@ const RECENT: Duration = Duration::from_secs(2);
 impl Flows {
     pub(super) fn new(version: Version) -> Self {
         let (entries, sweeps) = (BTreeMap::new(), VecDeque::new());
-        Self { version, entries, sweeps, is_partial: false, expired_at: Duration::ZERO }
+        Self {
+            version,
+            entries,
+            sweeps,
+            emptied: BTreeMap::new(),
+            is_partial: false,
+            expired_at: Duration::ZERO,
+        }
     }
 
     pub(super) fn note(
@@ -66,7 +76,7 @@ impl Flows {
         }
         let instructions = (!deletes(change)).then(|| change.instructions.clone());
         let sweep = Sweep { filter: Filter::of(change), instructions, at };
-        let has_changed = self.apply(&sweep);
+        let has_changed = self.apply(&sweep, is_sent);
         // A modification that selects nothing is an addition (OpenFlow 1.0.0 §4.6).
         if self.version == Version::V1_0 && !has_changed && !deletes(change) {
             self.add(xid, change, at, is_sent)?;
@@ -83,7 +93,10 @@ impl Flows {
         use FlowRemovedReason as Reason;
         if matches!(removed.reason, Reason::IDLE_TIMEOUT | Reason::HARD_TIMEOUT | Reason::EVICTION)
         {
-            self.entries.remove(&Place::new(removed.table_id, removed.priority, &removed.fields));
+            let place = Place::new(removed.table_id, removed.priority, &removed.fields);
+            if self.entries.get(&place).is_some_and(|entry| !is_permanent(&entry.flow)) {
+                self.entries.remove(&place);
+            }
         }
     }
 
@@ -113,6 +126,7 @@ impl Flows {
 
     pub(super) fn settle(&mut self, claims: bool) {
         self.sweeps.clear();
+        self.emptied.clear();
         self.is_partial &= claims;
         self.forget(|flow| !claims || !is_permanent(flow));
     }
@@ -138,7 +152,7 @@ impl Flows {
     }
 
     /// Changes the entries that `sweep` selects; returns whether there are any.
-    fn apply(&mut self, sweep: &Sweep) -> bool {
+    fn apply(&mut self, sweep: &Sweep, is_sent: bool) -> bool {
         let candidates = match sweep.filter.only_place() {
             Some(place) => self.entries.range_mut(place..=place),
             None => self.entries.range_mut::<Place, _>(..),
@@ -153,6 +167,9 @@ impl Flows {
         }
         for place in deleted {
             self.entries.remove(&place);
+            if !is_sent && !sweep.filter.goes_by_place() && self.emptied.len() < MAX_FLOWS {
+                self.emptied.insert(place, sweep.at);
+            }
         }
         self.is_partial &= !(sweep.instructions.is_none() && sweep.filter.selects_all());
         has_changed
@@ -191,7 +208,8 @@ impl Flows {
         if self.is_partial || reserved::is_flow(found.cookie, &found.fields, found.hard_timeout) {
             return None;
         }
-        if claims && is_permanent(found) && age >= RECENT {
+        let is_emptied = self.emptied.get(&Place::of(found)).is_some_and(|at| *at + age >= now);
+        if is_emptied || (claims && is_permanent(found) && age >= RECENT) {
             return deletion();
         }
         let mut flow = found.clone();

@@ -59,17 +59,25 @@ impl Wanted {
         }
     }
 
-    /// Takes in a write that the guest made at the time `at`. If it `is_sent`, no take-over needs to repeat it.
+    /// Sees whether the guest claims the switch with a request that has just come.
+    pub(crate) fn look_for_claim(&mut self, request: &Request, now: Duration) {
+        let message = match &request.message {
+            Message::BundleAdd(add) => &add.message,
+            message => message,
+        };
+        if let (Some(_), Message::FlowMod(change)) = (request.xid, message) {
+            self.claims |=
+                now < self.may_claim_until && deletes(change) && Filter::of(change).selects_all();
+        }
+    }
+
+    /// Takes in a write whose turn has come at the time `at`. If it `is_sent`, no take-over needs to repeat it.
     pub(crate) fn note(
         &mut self,
         write: &Request,
         at: Duration,
         is_sent: bool,
     ) -> Result<(), Full> {
-        if let (Some(_), Message::FlowMod(change)) = (write.xid, &write.message) {
-            self.claims |=
-                at < self.may_claim_until && deletes(change) && Filter::of(change).selects_all();
-        }
         match &write.message {
             Message::FlowMod(_) | Message::GroupMod(_) | Message::MeterMod(_)
                 if is_sent && !self.claims =>

@@ -62,12 +62,31 @@ fn a_new_owner_sends_late_answers_but_not_its_own_to_copies() {
     rig.hear(Heard::Copy, 1);
     rig.hear(Heard::Copy, 2);
     rig.turn(Say::Ours);
+    rig.tick();
     rig.relay.handle_late(&mut rig.node, answer(1));
     rig.send(answer(1));
     // A host repeats a frame.
     rig.hear(Heard::Own, 2);
     rig.send(answer(2));
     assert_eq!(rig.writes(), [answer(1), answer(2)]);
+}
+
+#[test]
+fn a_new_owners_packet_ins_wait_until_its_guest_has_answered_the_copies() {
+    let mut rig = Rig::new(STANDBY);
+    rig.hear(Heard::Copy, 1);
+    rig.node.say = Say::Ours;
+    rig.relay.follow(&mut rig.node);
+    let echo = encoded(rig.node.to_guest[0].xid, &Message::EchoReply(Bytes::new()));
+    assert_eq!(rig.hear(Heard::Own, 2), []);
+    // The guest answers the echo out of turn, and the copy with a packet of its own making.
+    for message in [&echo, &encoded(XID, &answer(101)), &echo, &echo] {
+        assert_eq!(rig.deliver(), []);
+        rig.relay.handle_guest(&mut rig.node, message).unwrap();
+    }
+    assert_eq!(rig.deliver(), [Message::PacketIn(packet(2))]);
+    rig.send(answer(102));
+    assert_eq!(rig.writes(), [answer(102)]);
 }
 
 #[test]
