@@ -48,7 +48,7 @@ pub enum Count {
     Suppressed,
     /// A write brought the switch in line with what the guest wants.
     Replayed,
-    /// A late write went to the new owner.
+    /// A late write or an LLDP frame went through the owner.
     Forwarded,
     /// The relay answered a request with an error.
     Refused,

@@ -12,10 +12,10 @@
 //! The crate is pure. A [`Relay`] acts through a [`Host`].
 
 mod bundles;
-mod copies;
 mod host;
 mod place;
 mod pulse;
+mod recent;
 mod relay;
 mod reserved;
 mod survey;

@@ -179,7 +179,8 @@ impl Hosting {
         self.view.behind = self.relay.as_ref().map(Relay::behind).unwrap_or_default();
         at.desk.post.card.show_guest(&self.view);
         if state != before {
-            tracing::info!(%dpid, guest = %self.address, why = self.view.why, "the guest is {}", state.name());
+            let why = Some(self.view.why.as_str()).filter(|why| !why.is_empty());
+            tracing::info!(%dpid, guest = %self.address, why, "the guest is {}", state.name());
             node.registry.touch();
         }
     }

@@ -4,8 +4,9 @@
 //!   Off ──this node decides──> Draining ──an echo without packet-outs──> On ──another decides──> Relieved ──LINGER──> Off
 //! ```
 //!
-//! An answer does not name its packet-in, so a pause separates the two kinds. The pause before copies is long, because a mistake
-//! there loses an answer. The pause before the guest's own packet-ins is short: hosts wait, and a mistake only repeats an answer.
+//! A packet-out that carries a known packet is judged by that packet, however late it comes. Other answers do not name their
+//! packet-in, so a pause separates the two kinds. The pause before copies is long, because a mistake there loses an answer. The
+//! pause before the guest's own packet-ins is short: hosts wait, and a mistake only repeats an answer.
 
 use super::{Relay, STALE_AFTER};
 use crate::pulse::Pulse;
@@ -26,6 +27,17 @@ pub(super) enum Duty {
     On(Duration),
     /// The last of its own; copies wait. Another guest decides since this time.
     Relieved(Duration),
+}
+
+/// Whether the network needs a packet-out of the guest.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Need {
+    /// No other guest sends it.
+    Needed,
+    /// It answers a copy.
+    Needless,
+    /// It counts as any other write.
+    Unknown,
 }
 
 /// The transaction id of the echo requests that end a drain.
@@ -81,15 +93,20 @@ impl Relay {
         }
     }
 
-    /// Takes note of a packet-out of the guest; returns whether it answers a copy.
-    pub(super) fn answers_copy(&mut self, out: &PacketOut) -> bool {
-        match &mut self.duty {
-            Duty::Off => !self.copies.is_empty(),
-            Duty::Draining { is_quiet, .. } => {
-                *is_quiet = false;
-                true
-            }
-            Duty::On(_) | Duty::Relieved(_) => self.copies.contains(out.buffer_id, &out.data),
+    /// Takes note of a packet-out of the guest, and judges it.
+    pub(super) fn judge(&mut self, out: &PacketOut) -> Need {
+        if let Duty::Draining { is_quiet, .. } = &mut self.duty {
+            *is_quiet = false;
+        }
+        let has_only_copies =
+            matches!(self.duty, Duty::Off | Duty::Draining { .. }) && !self.copies.is_empty();
+        let is_copy = self.copies.contains(out.buffer_id, &out.data);
+        if self.owed.remove(out.buffer_id, &out.data) || (is_probe(out) && !is_copy) {
+            Need::Needed
+        } else if has_only_copies || is_copy {
+            Need::Needless
+        } else {
+            Need::Unknown
         }
     }
 
@@ -115,7 +132,9 @@ impl Relay {
     }
 
     fn give_own(&mut self, host: &mut impl Host, packet: PacketIn) {
-        self.copies.remove(&packet);
+        // A host may repeat a frame, and a second answer is better than none.
+        self.copies.remove(packet.buffer_id, &packet.data);
+        self.owed.insert(&packet);
         self.give(host, packet, Count::Given);
     }
 
@@ -125,4 +144,10 @@ impl Relay {
             self.give(host, packet, Count::Copied);
         }
     }
+}
+
+/// Returns whether a packet-out is the guest's own LLDP frame. Floodlight finds links only by the frames of its own process.
+fn is_probe(out: &PacketOut) -> bool {
+    const LLDP: [u8; 2] = [0x88, 0xcc];
+    !out.in_port.is_ordinary() && out.data.get(12..14) == Some(&LLDP)
 }

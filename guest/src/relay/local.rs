@@ -22,6 +22,7 @@ impl Relay {
             Message::EchoReply(_) => self.pulse.iter_mut().for_each(|pulse| pulse.answered()),
             Message::RoleRequest(request) => {
                 let reply = self.change_role(request)?;
+                self.wanted.role_requested(host.now());
                 self.tell(host, xid, Message::RoleReply(reply));
             }
             Message::SetConfig(config) => {

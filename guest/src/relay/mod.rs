@@ -12,8 +12,8 @@ mod requests;
 mod take_over;
 
 use crate::bundles::Bundles;
-use crate::copies::Copies;
 use crate::pulse::Pulse;
+use crate::recent::Recent;
 use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
 use crate::{Count, Host, State};
@@ -45,7 +45,10 @@ pub struct Relay {
     wanted: Wanted,
     tables: Tables,
     duty: Duty,
-    copies: Copies,
+    /// The packet-ins that other guests answer.
+    copies: Recent,
+    /// The guest's own packet-ins that no packet-out has answered.
+    owed: Recent,
     /// Packet-ins that wait until the guest has answered those of the other kind.
     delayed: Vec<Heard>,
 }
@@ -85,7 +88,8 @@ impl Relay {
             wanted: Wanted::new(version, host.now()),
             tables: Tables::Unknown,
             duty: Duty::Off,
-            copies: Copies::default(),
+            copies: Recent::default(),
+            owed: Recent::default(),
             delayed: Vec::new(),
         }
     }
@@ -154,6 +158,7 @@ impl Relay {
             self.ask_for_echo(host);
         }
         self.copies.expire(now);
+        self.owed.expire(now);
         self.wanted.expire(now);
         Ok(())
     }

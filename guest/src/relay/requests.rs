@@ -1,5 +1,6 @@
 //! The way from the guest to the switch. Requests keep their order, so a barrier waits behind a write that waits.
 
+use super::duty::Need;
 use super::{Duty, Relay, STALE_AFTER, Tables};
 use crate::reserved::{Reach, reach};
 use crate::wanted::Request;
@@ -27,9 +28,14 @@ const MAX_WAITING: usize = 16_384;
 impl Relay {
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
         match (&mut request.message, request.xid) {
-            (Message::PacketOut(out), Some(_)) if self.answers_copy(out) => {
-                return host.count(Count::Suppressed);
-            }
+            (Message::PacketOut(out), Some(_)) => match (self.judge(out), host.say()) {
+                (Need::Needless, _) => return host.count(Count::Suppressed),
+                (Need::Needed, Say::Theirs(owner)) => {
+                    host.send_to_owner(owner, &request.message);
+                    return host.count(Count::Forwarded);
+                }
+                (Need::Needed | Need::Unknown, _) => {}
+            },
             (Message::FlowMod(flow), Some(_)) if self.copies.contains(flow.buffer_id, &[]) => {
                 flow.buffer_id = BufferId::NO_BUFFER
             }

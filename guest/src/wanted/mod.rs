@@ -29,7 +29,8 @@ pub(crate) struct Wanted {
     meters: Numbered<MeterMod>,
     settings: Settings,
     claims: bool,
-    may_claim_until: Duration,
+    /// Nothing once the guest has added a flow.
+    may_claim_until: Option<Duration>,
 }
 
 /// A message for the switch.
@@ -44,7 +45,7 @@ pub(crate) struct Request {
 #[derive(Debug)]
 pub(crate) struct Full;
 
-/// Time from its greeting in which a guest claims the switch by deleting all flows.
+/// Time from its handshake in which a guest claims the switch by deleting all flows.
 const CLAIM_WITHIN: Duration = Duration::from_secs(5);
 
 impl Wanted {
@@ -55,7 +56,7 @@ impl Wanted {
             meters: Numbered::default(),
             settings: Settings::default(),
             claims: false,
-            may_claim_until: now + CLAIM_WITHIN,
+            may_claim_until: Some(now + CLAIM_WITHIN),
         }
     }
 
@@ -65,10 +66,14 @@ impl Wanted {
             Message::BundleAdd(add) => &add.message,
             message => message,
         };
-        if let (Some(_), Message::FlowMod(change)) = (request.xid, message) {
-            self.claims |=
-                now < self.may_claim_until && deletes(change) && Filter::of(change).selects_all();
-        }
+        let (Some(_), Message::FlowMod(change)) = (request.xid, message) else { return };
+        self.may_claim_until.take_if(|until| now >= *until || !deletes(change));
+        self.claims |= self.may_claim_until.is_some() && Filter::of(change).selects_all();
+    }
+
+    /// Records that the guest has asked for a role, which ends Floodlight's long handshake.
+    pub(crate) fn role_requested(&mut self, now: Duration) {
+        self.may_claim_until = self.may_claim_until.map(|_| now + CLAIM_WITHIN);
     }
 
     /// Takes in a write whose turn has come at the time `at`. If it `is_sent`, no take-over needs to repeat it.

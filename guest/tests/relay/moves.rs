@@ -45,6 +45,22 @@ fn late_answers_go_to_the_new_owner_while_copies_wait() {
 }
 
 #[test]
+fn a_standby_forwards_only_what_no_other_guest_sends() {
+    let mut rig = Rig::new(Say::Ours);
+    rig.hear(Heard::Own, 1);
+    rig.turn(STANDBY);
+    rig.pass(2);
+    rig.hear(Heard::Copy, 2);
+    let lldp = PacketOut::new([], [&[0; 12][..], &[0x88, 0xcc]].concat().into());
+    let flooded = Message::PacketOut(PacketOut { in_port: PortNo(1), ..lldp.clone() });
+    let probe = Message::PacketOut(lldp);
+    for message in [answer(1), answer(2), answer(3), probe.clone(), flooded] {
+        rig.send(message);
+    }
+    assert_eq!(rig.node.to_owner, [answer(1), probe]);
+}
+
+#[test]
 fn a_former_owner_that_claims_the_switch_forwards_answers_only() {
     let mut rig = Rig::new(Say::Ours);
     rig.write(FlowMod::delete());

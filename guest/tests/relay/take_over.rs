@@ -2,8 +2,8 @@
 
 use super::*;
 use openflow::{
-    Action, GroupId, GroupMod, GroupType, Instruction, MacAddr, MeterFlags, MeterId, MeterMod,
-    PortConfig, PortMod, PortNo,
+    Action, GenerationId, GroupId, GroupMod, GroupType, Instruction, MacAddr, MeterFlags, MeterId,
+    MeterMod, PortConfig, PortMod, PortNo, Role, RoleRequest,
 };
 
 #[test]
@@ -32,6 +32,23 @@ fn changes_through_another_guest_stay_unless_this_one_claims_the_switch() {
         rig.pass(5);
         rig.turn(Say::Ours);
         assert_eq!(rig.flows(), expected, "claims: {claims}");
+    }
+}
+
+#[test]
+fn a_guest_claims_the_switch_after_its_role_request_and_before_its_first_flow() {
+    let role = Message::RoleRequest(RoleRequest::new(Role::Master, GenerationId(0)));
+    for (seconds, first, expected) in [(10, role, vec![]), (0, Message::FlowMod(flow(1)), vec![2])]
+    {
+        let mut rig = Rig::new(Say::Ours);
+        rig.pass(seconds);
+        rig.send(first);
+        rig.write(FlowMod::delete());
+        rig.turn(STANDBY);
+        rig.other_writes(flow(2));
+        rig.pass(5);
+        rig.turn(Say::Ours);
+        assert_eq!(rig.flows(), expected);
     }
 }
 

@@ -1,7 +1,4 @@
-//! The packets that a guest got as copies lately.
-//!
-//! A guest may answer a copy after its node has taken the switch over. The former owner has answered that packet already, so
-//! the answer is recognised by its buffer id or its bytes, and suppressed.
+//! Packets that a guest got lately. Most packet-outs carry the buffer id or the bytes of the packet-in that they answer.
 
 use openflow::{BufferId, PacketIn};
 use siphasher::sip::SipHasher13;
@@ -10,18 +7,18 @@ use std::time::Duration;
 
 /// Digests of packets, in two generations.
 #[derive(Debug, Default)]
-pub(crate) struct Copies {
+pub(crate) struct Recent {
     young: BTreeSet<u64>,
     old: BTreeSet<u64>,
     turned_at: Duration,
 }
 
 /// Time that one generation lasts.
-const TURN_EVERY: Duration = Duration::from_secs(1);
+const TURN_EVERY: Duration = Duration::from_secs(3);
 /// Packets of one generation.
 const MAX_YOUNG: usize = 32_768;
 
-impl Copies {
+impl Recent {
     pub(crate) fn insert(&mut self, packet: &PacketIn) {
         if self.young.len() == MAX_YOUNG {
             self.old = std::mem::take(&mut self.young);
@@ -29,13 +26,13 @@ impl Copies {
         self.young.insert(digest(packet.buffer_id, &packet.data));
     }
 
-    /// Forgets copies that look like a packet which the guest must answer: a second answer is better than none.
-    pub(crate) fn remove(&mut self, packet: &PacketIn) {
-        if !self.is_empty() {
-            let digest = digest(packet.buffer_id, &packet.data);
-            self.young.remove(&digest);
-            self.old.remove(&digest);
+    /// Forgets a packet; returns whether it was known.
+    pub(crate) fn remove(&mut self, buffer_id: BufferId, data: &[u8]) -> bool {
+        if self.is_empty() {
+            return false;
         }
+        let digest = digest(buffer_id, data);
+        self.young.remove(&digest) | self.old.remove(&digest)
     }
 
     pub(crate) fn contains(&self, buffer_id: BufferId, data: &[u8]) -> bool {
