@@ -21,6 +21,7 @@ mod events;
 mod exit;
 mod foreign;
 mod group;
+mod guests;
 mod hosts;
 mod lab;
 mod manual;

@@ -3,6 +3,7 @@
 mod asked;
 mod busy;
 mod ceiling;
+mod guest;
 mod hosts;
 mod mailbox;
 mod told;
@@ -13,6 +14,7 @@ pub(crate) use asked::{
     Answer, Question, Removal, answer, ask_own, deletions, parts, question, remove,
 };
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
+pub use guest::GuestView;
 pub(crate) use hosts::HostNews;
 use hosts::Hosts;
 pub(crate) use mailbox::{Mailbox, Word};
@@ -27,6 +29,7 @@ use migration::seat::{Face, Guarantees, HandOver};
 use network::declared::Status;
 use openflow::{Dpid, GenerationId, Port, Role, Version};
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -43,6 +46,8 @@ pub struct Registry {
     pub(crate) unplugged: Unplugged,
     pub(crate) hosts: Hosts,
     pub(crate) busy: busy::Busy,
+    /// Where the node's guest listens.
+    guest: Option<SocketAddr>,
 }
 
 /// What an operator can see of one session.
@@ -76,6 +81,8 @@ pub struct SessionView {
     pub n_ports: usize,
     /// What the switch has shown to keep.
     pub guarantees: Guarantees,
+    /// How the node's guest serves the switch.
+    pub guest: Option<GuestView>,
 }
 
 /// Something for a session's task to deal with.
@@ -111,6 +118,7 @@ pub(crate) struct Card {
     pub(crate) face: Mutex<Face>,
     /// By what the switch is told from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
+    pub(crate) guest: Option<Mutex<GuestView>>,
 }
 
 #[derive(Clone, Debug)]
@@ -163,9 +171,9 @@ impl Registry {
         self.lock().keys().copied().collect()
     }
 
-    /// Returns what is seen of a switch, if this node has a session with it.
+    /// Returns what is seen of a switch, if this node can serve it.
     pub(crate) fn sighting(&self, dpid: Dpid) -> Option<Sighting> {
-        self.lock().get(&dpid).map(|session| session.card.sighting(dpid))
+        self.lock().get(&dpid).filter(|it| it.card.can_serve()).map(|it| it.card.sighting(dpid))
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
@@ -272,6 +280,7 @@ impl Card {
             fenced: self.fenced.load(Ordering::Relaxed),
             n_ports: face.n_ports,
             guarantees: face.guarantees,
+            guest: self.guest(),
         }
     }
 }

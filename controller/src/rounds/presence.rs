@@ -242,8 +242,9 @@ impl Doubts {
                     *absent_since = None;
                     up.push(seen);
                 }
-                None if differs && now - *absent_since.get_or_insert(now) >= grace => {
-                    down.push(dpid)
+                None if differs => {
+                    let is_late = now - *absent_since.get_or_insert(now) >= grace;
+                    down.extend((is_late || registry.has_lost_guest(dpid)).then_some(dpid));
                 }
                 Some(_) | None => {}
             }

@@ -60,13 +60,15 @@ pub enum AlarmKind {
     AddressTheft,
     /// A switch does not take what is declared for it.
     DeclaredMissing,
+    /// A node's guest is down, or does not keep up.
+    GuestAway,
     /// A switch has more load than a node's share, while the balancer is on.
     Oversized,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -74,6 +76,7 @@ impl AlarmKind {
         Self::CertificateEnds,
         Self::AddressTheft,
         Self::DeclaredMissing,
+        Self::GuestAway,
         Self::Oversized,
     ];
 
@@ -87,6 +90,7 @@ impl AlarmKind {
             Self::CertificateEnds => "certificate-ends",
             Self::AddressTheft => "address-theft",
             Self::DeclaredMissing => "declared-missing",
+            Self::GuestAway => "guest-away",
             Self::Oversized => "oversized",
         }
     }

@@ -29,7 +29,7 @@ impl<A: App> Seat<A> {
     pub(super) fn is_calm(&self, out: &impl Outside) -> bool {
         self.gate.mode() == Mode::Process
             && self.party.is_none()
-            && self.app.is_calm()
+            && (self.exit.has_guest || self.app.is_calm())
             && self.keeper.is_owner()
             && self.keeper.is_idle_at(out.now() + REST)
             && !self.exit.upkeep.is_missing()

@@ -19,6 +19,7 @@ mod floods;
 mod forgery;
 mod forgotten;
 mod guards;
+mod guests;
 mod interrupted;
 mod isolation;
 mod lab;

@@ -88,6 +88,7 @@ impl Operations {
         if let Some(record) = self.unchanged(&wish, &asker.actor).await? {
             return Ok(only(record));
         }
+        self.check_guests(wish.dpid, &wish.candidates).await?;
         let keeps_rules = |state: &Ownership| {
             let mut candidates = wish.candidates.iter().take(MAX_CANDIDATES);
             candidates.try_for_each(|&node| state.check_places(&[(wish.dpid, node)]))

@@ -25,6 +25,7 @@ mod everyone;
 mod follow;
 mod foreign;
 mod groups;
+mod guests;
 mod hosts;
 mod loads;
 mod migrations;

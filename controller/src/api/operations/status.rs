@@ -29,6 +29,7 @@ impl Operations {
         if brief {
             return Ok(least);
         }
+        let (guests, guest_notes) = self.guests().await;
         let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
         let reply = self.node.consensus.read_applied(|state, applied| {
             let alarms = self.alarms(state);
@@ -53,8 +54,9 @@ impl Operations {
                 alarms: alarms.iter().map(alarm_of).collect(),
                 at_ms: unix_ms(),
                 disk_free_bytes: Some(self.node.consensus.free_bytes()),
-                notes: self.notes(state),
+                notes: [self.notes(state), guest_notes].concat(),
                 balancer: balancer_of(state),
+                guests,
                 ..least
             }
         });
