@@ -27,8 +27,8 @@ use openraft::errors::{InitializeError, RaftError};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
-use tokio::sync::{Semaphore, watch};
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
 
 /// A node of the cluster; a cheap handle.
@@ -97,6 +97,7 @@ impl Consensus {
             runs: Mutex::<Runs>::default(),
             address: config.address,
             led_at: Mutex::default(),
+            beat: Notify::new(),
             started: clock::Instant::now(),
             waits_for: Mutex::default(),
             too_old: watch::Sender::default(),
@@ -234,6 +235,11 @@ impl Consensus {
     /// Grants leases to everybody again, once it is in the log who is dead: whoever lives will have to read that first.
     pub fn pardon(&self) {
         self.core.pardon();
+    }
+
+    /// Waits for about `period`, and ends with a heartbeat if it can: the node is awake then anyway.
+    pub async fn rest(&self, period: Duration) {
+        self.core.rest(period).await;
     }
 
     /// Returns who leads, and every change of it.

@@ -20,7 +20,7 @@ use openraft::vote::RaftLeaderId as _;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 /// A node's parts.
 pub(crate) struct Core {
@@ -48,6 +48,8 @@ pub(crate) struct Core {
     pub(crate) address: Option<String>,
     /// When a leader last spoke to this node; `None` if none ever has in this run.
     pub(crate) led_at: Mutex<Option<Instant>>,
+    /// Rings when this node hears a leader, or sends heartbeats.
+    pub(crate) beat: Notify,
     /// When this process began.
     pub(crate) started: Instant,
     /// What this node waits for before it takes part.
@@ -94,6 +96,7 @@ impl Core {
     /// Takes note that a leader spoke to this node.
     pub(crate) fn hear_leader(&self) {
         *self.led_at() = Some(Instant::now());
+        self.beat.notify_waiters();
     }
 
     /// Takes note of a message; returns whether another process has its sender's number.

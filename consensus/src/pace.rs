@@ -5,26 +5,54 @@
 //!   follower that hears its leader   its clock stands still: no election can be due
 //!   any other node                   its clock runs
 //! ```
+//!
+//! While the log does not grow, heartbeats come as often as leases are renewed, but at least half as often as configured. Other
+//! periodic work waits for them ([`Core::rest`]), so that an idle node wakes once for all of it.
 
 use crate::core::Core;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
 use std::sync::Arc;
-use tokio::time::{MissedTickBehavior, interval};
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
 
 /// Runs until openraft stops.
 pub(crate) async fn run(core: Arc<Core>) {
     let heartbeat = core.timing.heartbeat;
-    let mut clock = interval(heartbeat);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut changes, mut last_entry) = (core.raft.server_metrics(), None);
     loop {
-        clock.tick().await;
-        let leads = core.raft.server_metrics().borrow_watched().state == ServerState::Leader;
-        let is_led = core.unled_for() < heartbeat * SILENT_AFTER;
-        core.raft.runtime_config().tick(!leads && !is_led);
-        if leads && core.raft.trigger().heartbeat().await.is_err() {
+        let leads = changes.borrow_watched().state == ServerState::Leader;
+        let patience = (heartbeat * SILENT_AFTER).saturating_sub(core.unled_for());
+        core.raft.runtime_config().tick(!leads && patience.is_zero());
+        if !leads {
+            tokio::select! {
+                () = core.beat.notified() => {}
+                () = sleep(patience), if !patience.is_zero() => {}
+                changed = changes.changed() => if changed.is_err() { return },
+            }
+            continue;
+        }
+        if core.raft.trigger().heartbeat().await.is_err() {
             return;
         }
+        core.beat.notify_waiters();
+        let entry = core.raft.metrics().borrow_watched().last_log_index;
+        let is_idle = std::mem::replace(&mut last_entry, entry) == entry;
+        sleep(if is_idle { core.timing.renewal().min(2 * heartbeat) } else { heartbeat }).await;
+    }
+}
+
+impl Core {
+    /// Waits for about `period`: until a heartbeat in its last quarter, or a sixteenth longer if none comes.
+    pub(crate) async fn rest(&self, period: Duration) {
+        let earliest = Instant::now() + period * 3 / 4;
+        let beat = async {
+            while Instant::now() < earliest {
+                self.beat.notified().await;
+            }
+        };
+        // Either ends the rest.
+        let _ = timeout(period + period / 16, beat).await;
     }
 }
 

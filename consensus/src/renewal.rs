@@ -26,8 +26,11 @@ pub(crate) async fn run(core: Arc<Core>) {
     loop {
         asker.core.note_leadership();
         let pause = asker.ask().await;
-        if let Ok(Err(_stopped)) = timeout(pause, changes.changed()).await {
-            return asker.core.lease.limit(Instant::now());
+        tokio::select! {
+            () = asker.core.rest(pause) => {}
+            changed = changes.changed() => if changed.is_err() {
+                return asker.core.lease.limit(Instant::now());
+            },
         }
     }
 }

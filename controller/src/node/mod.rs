@@ -282,6 +282,8 @@ pub async fn run(
     tracing::info!(node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, "serving");
     service::tell(State::Ready);
 
+    let data_dir = config.data_dir.clone();
+    let runs_low = tokio::spawn(async move { disk::runs_low(&data_dir).await });
     let mut joining = Box::pin(joined(member, join, may_serve));
     let end = tokio::select! {
         () = signals.next() => {
@@ -301,7 +303,7 @@ pub async fn run(
         Ok(unwanted) = &mut presence => Err(RunError::Unwanted(unwanted)),
         Ok(unwanted) = &mut moving => Err(RunError::Unwanted(unwanted)),
         Some(Ok((what, Err(error)))) = servers.join_next() => Err(RunError::Server { what, error }),
-        () = disk::runs_low(&config.data_dir) => Err(disk_full(&config)),
+        Ok(()) = runs_low => Err(disk_full(&config)),
         reason = consensus.failed() => Err(match reason {
             Failed::DiskFull(_) => disk_full(&config),
             Failed::TooOld(reason) => RunError::TooOld(reason),

@@ -20,12 +20,14 @@ use migration::{MigrationId, Token};
 use openflow::Dpid;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use tokio::time::{Instant, interval};
+use tokio::time::{Instant, sleep_until};
 
 /// Time between rounds.
 const ROUND_EVERY: Duration = Duration::from_millis(50);
-/// Between two rounds that are further apart this process stood still, and did not hear who spoke.
-const STOOD_STILL: Duration = Duration::from_millis(100);
+/// The same at most, while nothing happens and every node is heard.
+const REST: Duration = Duration::from_millis(160);
+/// A round that is later than this shows that this process stood still, and did not hear who spoke.
+const STOOD_STILL: Duration = Duration::from_millis(50);
 /// Longer than any silence that is looked at.
 const PAUSES_COUNT_FOR: Duration = Duration::from_secs(10);
 /// Decisions that one round carries out.
@@ -40,6 +42,8 @@ struct Watch {
     /// When this leader began to hold a lease without a break: a silence before that is nobody's fault.
     since: Option<Instant>,
     last_round: Option<Instant>,
+    /// The time until the next round, if that is longer than usual.
+    rest: Option<Duration>,
     /// Times at which this process stood still: when each ended, and how long it was.
     pauses: VecDeque<(Instant, Duration)>,
     /// When a node was first found dead that is not declared so yet.
@@ -61,11 +65,12 @@ pub(crate) struct Leader {
 pub(crate) async fn keep(leader: Leader) {
     let log = &leader.log;
     let mut leadership = log.consensus.leader();
-    let mut rounds = interval(ROUND_EVERY);
-    rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let (mut watch, mut feed) = (Watch::default(), log.feed.clone());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
-        rounds.tick().await;
+        match watch.rest {
+            Some(rest) => log.consensus.rest(rest).await,
+            None => sleep_until(watch.last_round.unwrap_or_else(Instant::now) + ROUND_EVERY).await,
+        }
         let status = log.consensus.status();
         if !status.leader.is_me || !log.lease.is_valid() {
             (watch, feed) = (Watch::default(), log.feed.clone());
@@ -75,6 +80,9 @@ pub(crate) async fn keep(leader: Leader) {
         declare_dead(&leader, dead, &status).await;
         let news = feed.take();
         if news.is_none() && !watch.is_waiting() {
+            // After such a rest no node can have been silent for a lease.
+            let half = leader.timing.lease / 2;
+            watch.rest = status.contact.values().all(|ago| *ago < half).then_some(half.min(REST));
             continue;
         }
         let ops = log.consensus.read(|state| {
@@ -127,7 +135,7 @@ async fn decide(log: &Log, op: Op) -> Option<()> {
 impl Watch {
     fn note_pause(&mut self, now: Instant) {
         let since = self.last_round.replace(now).map_or(Duration::ZERO, |at| now - at);
-        if since > STOOD_STILL {
+        if since > self.rest.take().unwrap_or(ROUND_EVERY) + STOOD_STILL {
             self.pauses.push_back((now, since - ROUND_EVERY));
         }
         while self.pauses.front().is_some_and(|(end, _)| now - *end > PAUSES_COUNT_FOR) {

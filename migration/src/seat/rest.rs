@@ -7,14 +7,21 @@ use crate::gate::Mode;
 use network::App;
 use std::time::Duration;
 
-/// Time between ticks while nothing is going on, or another node answers for the switch.
+/// Time between ticks while nothing is going on.
 const REST: Duration = Duration::from_secs(1);
+/// The same while another node answers for the switch.
+const STANDBY: Duration = Duration::from_secs(4);
 
 impl<A: App> Seat<A> {
     /// Sets the time of the next tick.
     pub(super) fn plan_tick(&mut self, out: &mut impl Outside) {
-        self.rests = self.gate.mode() == Mode::Discard || self.is_calm(out);
-        out.set_timer(Timer::Tick, if self.rests { REST } else { TICK_EVERY });
+        let pause = match self.gate.mode() {
+            Mode::Discard => STANDBY,
+            _ if self.is_calm(out) => REST,
+            _ => TICK_EVERY,
+        };
+        self.rests = pause > TICK_EVERY;
+        out.set_timer(Timer::Tick, pause);
     }
 
     /// Ends the rest of a node that answers for the switch.
