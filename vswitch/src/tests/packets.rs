@@ -6,10 +6,10 @@ use openflow::{MultipartReplyBody, MultipartRequest, MultipartRequestBody, Packe
 #[test]
 fn versions_are_negotiated_by_bitmap() {
     let mut lab = Lab::new(Version::V1_4, &[A]);
-    assert_eq!(lab.switch.connections[&A].version, Some(Version::V1_4));
+    assert_eq!(lab.switch.version(A), Some(Version::V1_4));
     lab.version = Version::V1_3;
     lab.connect(B);
-    assert_eq!(lab.switch.connections[&B].version, Some(Version::V1_3));
+    assert_eq!(lab.switch.version(B), Some(Version::V1_3));
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn what_the_switch_cannot_do_it_refuses() {
     let pop = Message::PacketOut(PacketOut::new(vec![Action::PopVlan], Bytes::from_static(PACKET)));
     assert_eq!(lab.error(A, pop), Some(ErrorCode::BAD_ACTION_TYPE));
     let buffered = Message::PacketOut(PacketOut {
-        buffer_id: openflow::BufferId(1),
+        buffer_id: BufferId(1),
         ..PacketOut::new(vec![], Bytes::new())
     });
     assert_eq!(lab.error(A, buffered), Some(ErrorCode { kind: 1, code: 8 }));
