@@ -14,6 +14,19 @@ processes by name and deleting every bridge of the machine; with this plugin it 
 With `--controller baton,3,tls=1`, or MININET_TLS=1 in the environment, everything speaks TLS: `baton pki` makes
 the certificates of nodes, of Open vSwitch and of whoever calls `baton`.
 
+With `guest=`, another OpenFlow controller runs beside each node and decides in its place:
+
+    --controller baton,3,guest=faucet                 with $FAUCET_CONFIG, or else with all ports in one VLAN
+    --controller baton,3,guest=ryu                    the learning switch, or 'guest=ryu APPLICATION...'
+    --controller baton,3,guest=pox                    the learning switch, or 'guest=pox COMPONENT...'
+    --controller 'baton,3,guest=os-ken APPLICATION...'
+    --controller 'baton,3,guest=floodlight JAR'
+    --controller 'baton,3,guest=./mine --listen 127.0.0.1:{port}'
+
+In a command line, {port} is the guest's OpenFlow port, {api_port} and {spare_port} are free ports, {node} is the number
+of its node, and {dir} is a directory of its own. The switches then offer OpenFlow 1.0 too, which POX needs.
+`guest_timeout_ms=` sets how long a guest may be silent before its node gives up its switches.
+
 BATON names the executable. Without it, that is the one which has printed this file; for the file of the repository,
 target/{debug,release}/baton, the newer, or else the `baton` in the path.
 BATON_KEEP, if set, keeps the nodes' directories and logs. In Mininet `sh baton status` works; BATON_ADMIN, and in TLS
@@ -30,6 +43,7 @@ import fcntl
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import socket
@@ -40,12 +54,14 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from mininet import clean, net
 from mininet.log import info
 from mininet.node import Controller, Node, OVSSwitch, Switch
+from mininet.util import splitArgs
 
 # `mn --custom` executes this file without importing it, so that it has no `__file__`.
 HERE = sys._getframe().f_code.co_filename
@@ -60,12 +76,20 @@ class BatonCluster(Controller):
     """A cluster of controller nodes, numbered from 1; to Mininet it is one controller."""
 
     def __init__(
-        self, name: str, nodes: int | str = 3, extra: str = "", tls: object = None, **params: Any
+        self,
+        name: str,
+        nodes: int | str = 3,
+        extra: str = "",
+        tls: object = None,
+        guest: str | None = None,
+        guest_timeout_ms: int | None = None,
+        **params: Any,
     ) -> None:
         tls = os.environ.get("MININET_TLS", "") if tls is None else tls
         if not re.fullmatch("[1-9][0-9]*", str(nodes)):
             raise Failure(f"a cluster has one node or more, not {nodes}; nothing was started")
-        self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"))
+        self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"), guest=guest)
+        self.cluster.guest_timeout_ms = guest_timeout_ms
         protocol = "ssl" if self.cluster.tls else "tcp"
         self.endpoints = [
             Endpoint(f"{name}n{node}", protocol, port) for node, port in self.cluster.openflow_ports()
@@ -91,6 +115,7 @@ class BatonSwitch(OVSSwitch):
     """Open vSwitch in user space, connected to every node of the cluster."""
 
     def __init__(self, name: str, **params: Any) -> None:
+        self.has_default_protocols = "protocols" not in params
         params.setdefault("datapath", "user")
         params.setdefault("protocols", "OpenFlow13,OpenFlow14")
         params.setdefault("failMode", "secure")
@@ -112,6 +137,8 @@ class BatonSwitch(OVSSwitch):
         for controller in controllers:
             endpoints += getattr(controller, "endpoints", [controller])
             self.cluster = getattr(controller, "cluster", self.cluster)
+        if self.cluster and self.cluster.guests and self.has_default_protocols:
+            self.protocols = "OpenFlow10,OpenFlow13,OpenFlow14"
         super().start(endpoints)
         self.disable_checksum_offload()
 
@@ -137,6 +164,8 @@ class BatonSwitch(OVSSwitch):
     def batchStartup(cls, switches: Any, **kwargs: Any) -> Any:
         started = super().batchStartup(switches, **kwargs)
         for switch in switches:
+            if switch.cluster and switch.cluster.guests:
+                switch.cluster.wait_for_guests(switch.dpid)
             wait_until(f"an owner of {switch.name}", switch.connected)
         return started
 
@@ -156,7 +185,7 @@ class Endpoint:
 class Cluster:
     """Processes of `baton run`, their configuration, which ends with `extra`, and their logs."""
 
-    def __init__(self, size: int, extra: str = "", tls: bool = False) -> None:
+    def __init__(self, size: int, extra: str = "", tls: bool = False, guest: str | None = None) -> None:
         self.baton = find_baton()
         self.size = size
         self.extra = extra
@@ -166,6 +195,8 @@ class Cluster:
         self.admin = ",".join(f"127.0.0.1:{p['admin']}" for p in self.ports)
         self.directory: Path | None = None
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.guests = {} if guest is None else {node: Guest(guest, node) for node in range(1, size + 1)}
+        self.guest_timeout_ms: int | None = None
 
     def openflow_ports(self) -> list[tuple[int, int]]:
         return [(node, ports["openflow"]) for node, ports in enumerate(self.ports, 1)]
@@ -178,6 +209,11 @@ class Cluster:
         atexit.register(self.stop)
         if self.tls:
             self.make_certificates()
+        # Guests come first: a node offers switches only the versions that its guest speaks.
+        for node in self.guests:
+            self.start_guest(node)
+        for guest in self.guests.values():
+            guest.wait_until_listening()
         for node in range(1, self.size + 1):
             self.start_node(node)
         wait_until("a healthy cluster", self.is_healthy)
@@ -231,6 +267,22 @@ class Cluster:
                 start_new_session=True,
             )
 
+    def start_guest(self, node: int) -> None:
+        self.guests[node].start(self.place() / f"guest{node}")
+
+    def wait_for_guests(self, dpid: str) -> None:
+        """Waits until the guest of every node is connected to a switch."""
+
+        def are_connected() -> bool:
+            for guest in self.guests.values():
+                guest.check_running()
+            return self.switches().get(dpid, {}).get("connected") == list(self.guests)
+
+        try:
+            wait_until(f"every guest to connect to switch {dpid}", are_connected)
+        except Failure as failure:
+            raise Failure(f"{failure}\nThe log of node 1:\n{self.tail(1)}") from None
+
     def configuration(self, node: int, place: Path) -> str:
         own = self.ports[node - 1]
         members = ", ".join(
@@ -239,9 +291,12 @@ class Cluster:
         listen = "".join(f'{name} = "127.0.0.1:{own[name]}"\n' for name in LISTENERS)
         certificates = self.place() / "pki" / f"node-{node}"
         tls = f'[tls]\ndir = "{certificates}"\n\n' if self.tls else ""
+        guest = f'[guest]\naddress = "127.0.0.1:{self.guests[node].port}"\n' if self.guests else ""
+        if guest and self.guest_timeout_ms is not None:
+            guest += f"timeout_ms = {self.guest_timeout_ms}\n"
         return (
             f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
-            f"[listen]\n{listen}\n{tls}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
+            f"[listen]\n{listen}\n{tls}{guest}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
         )
 
     def is_healthy(self) -> bool:
@@ -254,7 +309,7 @@ class Cluster:
         return self.place() / f"node{node}" / "log"
 
     def tail(self, node: int) -> str:
-        return "\n".join(self.log(node).read_text(errors="replace").splitlines()[-20:])
+        return last_lines(self.log(node))
 
     def call(self, *arguments: str) -> tuple[int, Any, str]:
         """Runs `baton` with JSON output; returns its exit code, its data and its talk."""
@@ -304,6 +359,8 @@ class Cluster:
                 process.kill()
                 process.wait()
         self.processes.clear()
+        for guest in self.guests.values():
+            guest.stop()
         self.lock.close()
         key = open_vswitch_key() if self.tls else None
         if self.directory and key and self.directory in key.parents:
@@ -311,6 +368,179 @@ class Cluster:
         if self.directory and "BATON_KEEP" not in os.environ:
             shutil.rmtree(self.directory, ignore_errors=True)
         self.directory = None
+
+
+class Guest:
+    """Another OpenFlow controller beside one node; `wanted` is a known name with arguments, or a command line."""
+
+    def __init__(self, wanted: str, node: int) -> None:
+        self.recipe, self.command = find_guest(wanted)
+        self.node = node
+        self.lock, (self.port, self.api_port, self.spare_port) = reserve_ports(3)
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def start(self, directory: Path) -> None:
+        directory.mkdir(exist_ok=True)
+        self.directory = directory
+        self.log = directory / "log"
+        environment = {**clean_environment(), **self.recipe.prepare(self)}
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [self.fill_in(word) for word in self.command],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=environment,
+                start_new_session=True,
+            )
+
+    def fill_in(self, text: str) -> str:
+        """Replaces the placeholders, and leaves other braces as they are."""
+        ports = {"port": self.port, "api_port": self.api_port, "spare_port": self.spare_port}
+        for name, value in {**ports, "node": self.node, "dir": self.directory}.items():
+            text = text.replace(f"{{{name}}}", str(value))
+        return text
+
+    def wait_until_listening(self) -> None:
+        def is_listening() -> bool:
+            self.check_running()
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", self.port)) == 0
+
+        wait_until(f"the guest of node {self.node} to listen on 127.0.0.1:{self.port}", is_listening)
+
+    def check_running(self) -> None:
+        if self.process and (code := self.process.poll()) is not None:
+            raise Failure(f"the guest of node {self.node} ended with {code}; its log:\n{last_lines(self.log)}")
+
+    def kill(self) -> None:
+        """Ends the guest and its children at once; it can be started again."""
+        if self.process:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+            self.process.wait()
+            self.process = None
+
+    def stop(self) -> None:
+        if self.process:
+            with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+                os.killpg(self.process.pid, signal.SIGTERM)
+                self.process.wait(2)
+        self.kill()
+        self.lock.close()
+
+
+class Recipe(NamedTuple):
+    """How a kind of guest is started."""
+
+    command: str
+    # What to do when the program is missing.
+    remedy: str
+    # The arguments when the user gives none; `None` if the user must give some.
+    arguments: str | None = ""
+    # Writes the guest's files, and returns its environment variables.
+    prepare: Callable[[Guest], dict[str, str]] = lambda _: {}
+
+
+def prepare_faucet(guest: Guest) -> dict[str, str]:
+    """Gives each Faucet its own log and metrics port. Without FAUCET_CONFIG, all ports are in one VLAN."""
+    config = Path(os.environ.get("FAUCET_CONFIG") or guest.directory / "faucet.yaml")
+    if not os.environ.get("FAUCET_CONFIG"):
+        datapaths = {
+            node.name: {
+                "dp_id": int(node.dpid, 16),
+                "interfaces": {f"p{port}": {"number": port, "native_vlan": "all"} for port in node.intfs if port},
+            }
+            for node in Node.outToNode.values()
+            if isinstance(node, Switch) and node.shell
+        }
+        config.write_text(json.dumps({"vlans": {"all": {"vid": 100}}, "dps": datapaths}))
+    elif not config.is_file():
+        raise Failure(f"FAUCET_CONFIG names {config}, which is no file. Next: correct it, or unset it for one VLAN")
+    return {
+        "FAUCET_CONFIG": str(config),
+        "FAUCET_LOG": "STDERR",
+        "FAUCET_EXCEPTION_LOG": "STDERR",
+        "FAUCET_PROMETHEUS_ADDR": "127.0.0.1",
+        "FAUCET_PROMETHEUS_PORT": str(guest.api_port),
+    }
+
+
+def prepare_floodlight(guest: Guest) -> dict[str, str]:
+    """Configures forwarding and the REST API only: other modules have fixed ports, or look for a cluster."""
+    (guest.directory / "floodlight.properties").write_text(guest.fill_in(FLOODLIGHT_PROPERTIES))
+    return {}
+
+
+FLOODLIGHT_PROPERTIES = """\
+floodlight.modules=net.floodlightcontroller.storage.memory.MemoryStorageSource,\\
+  net.floodlightcontroller.forwarding.Forwarding
+net.floodlightcontroller.core.internal.FloodlightProvider.openFlowAddresses=127.0.0.1
+net.floodlightcontroller.core.internal.FloodlightProvider.openFlowPort={port}
+net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnInitialHandshakeAsMaster=YES
+net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnEachTransitionToMaster=YES
+# In later versions Floodlight 1.2 installs no table-miss flow on Open vSwitch 3.
+net.floodlightcontroller.core.internal.OFSwitchManager.supportedOpenFlowVersions=1.0
+net.floodlightcontroller.restserver.RestApiServer.host=127.0.0.1
+net.floodlightcontroller.restserver.RestApiServer.useHttp=YES
+net.floodlightcontroller.restserver.RestApiServer.httpPort={api_port}
+org.sdnplatform.sync.internal.SyncManager.authScheme=NO_AUTH
+org.sdnplatform.sync.internal.SyncManager.persistenceEnabled=false
+org.sdnplatform.sync.internal.SyncManager.port={spare_port}
+"""
+RYU_LISTEN = "--ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {port}"
+RECIPES = {
+    "faucet": Recipe(
+        "faucet --ryu-ofp-listen-host 127.0.0.1 --ryu-ofp-tcp-listen-port {port}",
+        remedy="pip install faucet",
+        prepare=prepare_faucet,
+    ),
+    "floodlight": Recipe(
+        "java -jar {arguments} -cf {dir}/floodlight.properties",
+        remedy="apt-get install default-jre-headless",
+        arguments=None,
+        prepare=prepare_floodlight,
+    ),
+    "os-ken": Recipe(f"osken-manager {RYU_LISTEN}", remedy="pip install os-ken==3.1.0", arguments=None),
+    "pox": Recipe(
+        "pox.py openflow.of_01 --address=127.0.0.1 --port={port}",
+        remedy="add the folder of POX to PATH",
+        arguments="forwarding.l2_learning",
+    ),
+    "ryu": Recipe(
+        f"ryu-manager {RYU_LISTEN} --wsapi-host 127.0.0.1 --wsapi-port {{api_port}}",
+        remedy="install Ryu",
+        arguments="ryu.app.simple_switch_13",
+    ),
+}
+
+
+def find_guest(wanted: str) -> tuple[Recipe, list[str]]:
+    """Returns the recipe and the command line of a guest whose program is installed."""
+    name, _, given = wanted.strip().partition(" ")
+    if "{port}" in wanted:
+        recipe, given = Recipe(wanted, remedy="name it by its path"), ""
+    elif name in RECIPES:
+        recipe = RECIPES[name]
+    else:
+        raise Failure(
+            f"the guest '{wanted}' is not known. Next: name one of {', '.join(RECIPES)}, "
+            "or give a command line with {port} for the port to listen on"
+        )
+    arguments = given or recipe.arguments
+    if arguments is None:
+        raise Failure(f"the guest {name} needs a file to run. Next: --controller 'baton,3,guest={name} FILE'")
+    before, _, after = recipe.command.partition("{arguments}")
+    try:
+        command = shlex.split(f"{before} {arguments} {after}")
+    except ValueError as error:
+        raise Failure(f"the guest '{wanted}' is no command line: {error}. Next: put it into a script") from None
+    if not shutil.which(command[0]):
+        raise Failure(
+            f"there is no {command[0]} in the path. Next: {recipe.remedy}; "
+            'to keep your path under sudo: sudo env "PATH=$PATH" mn …'
+        )
+    return recipe, command
 
 
 class Failure(Exception):
@@ -337,6 +567,10 @@ def find_baton() -> str:
     if not re.match(r"baton \d+\.\d+", said):
         raise Failure(f"{found} does not run here, or is not Baton: {said}. Next: name another one in BATON")
     return str(found)
+
+
+def last_lines(log: Path) -> str:
+    return "\n".join(log.read_text(errors="replace").splitlines()[-20:])
 
 
 def modified(path: Path) -> float:
@@ -415,12 +649,17 @@ def open_vswitch_key() -> Path | None:
     return Path(found[1]) if found else None
 
 
-def checksum_in_software(pid: int, interface: str) -> None:
-    """Does what `ethtool -K INTERFACE tx off` does, in the network of a process, which the calling thread enters."""
+def enter_network(pid: int) -> None:
+    """Moves the calling thread into the network of a process."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open(f"/proc/{pid}/ns/net") as network:
         if libc.setns(network.fileno(), CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), f"cannot enter the network of process {pid}")
+
+
+def checksum_in_software(pid: int, interface: str) -> None:
+    """Does what `ethtool -K INTERFACE tx off` does, in the network of a process, which the calling thread enters."""
+    enter_network(pid)
     off = array.array("I", [ETHTOOL_STXCSUM, 0])
     request = struct.pack("16sP16x", interface.encode(), off.buffer_info()[0])
     # A patch port of Open vSwitch is no interface of the kernel, and has no such setting.
@@ -466,6 +705,8 @@ def validate(options: Any) -> None:
     needed: list[Callable[[], Any]] = []
     if any(map(is_ours, options.controller)):
         needed += [find_baton, lambda: reserve_ports(4)[0].close()]
+    settings = [splitArgs(text)[2] for text in filter(is_ours, options.controller)]
+    needed += [partial(find_guest, str(one["guest"])) for one in settings if "guest" in one]
     if is_ours(options.switch):
         needed.append(find_open_vswitch)
     if needed:

@@ -1,0 +1,196 @@
+"""Each guest with a network that suits it, behind three nodes.
+
+A scenario offers two streams of pings. `asked` needs the guest for every single ping. `forwarded` takes the flows that
+the guest has installed, and suffers if a take-over disturbs them.
+"""
+
+import os
+import re
+import sys
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+
+import lab
+from dumps import Dumps
+from lab import Failure, plugin, say, wait_until
+from mininet.topo import LinearTopo
+from pings import Pings
+
+SETTLE_LIMIT_S = 120
+
+
+class Learning:
+    """A learning switch on two switches. Host `h2s1` is the second host of `s1`."""
+
+    def __init__(self, guest):
+        self.guest = guest
+        self.timeout_ms = None
+
+    def topology(self):
+        return LinearTopo(2, 3)
+
+    @contextmanager
+    def running(self):
+        controller = plugin.BatonCluster("c0", 3, guest=self.guest, guest_timeout_ms=self.timeout_ms)
+        self.cluster = controller.cluster
+        with lab.network(self.topology(), controller) as self.net:
+            self.prepare_hosts()
+            self.settle()
+            for stream in (self.asked, self.forwarded):
+                with stream() as pings:
+                    pings.wait_for_streak(20)
+            yield
+
+    def prepare_hosts(self):
+        """Makes two hosts send to addresses that the other receives at but never sends from: no switch learns those."""
+        for host in self.net.hosts:
+            run(host, "sysctl -w net.ipv6.conf.all.disable_ipv6=1 net.ipv4.conf.all.rp_filter=0")
+        pair = self.net.get("h1s1", "h1s2")
+        for host, other in (pair, reversed(pair)):
+            silent = "02" + host.MAC()[2:]
+            run(host, f"ip link add silent link {host.intf()} address {silent} arp off up type macvlan")
+            run(host, "sysctl -w net.ipv4.conf.silent.rp_filter=0")
+            run(other, f"ip neighbour replace {host.IP()} lladdr {silent} dev {other.intf()}")
+
+    def settle(self):
+        """Waits until any node can take any switch."""
+        wait_until("a healthy cluster", self.cluster.is_healthy)
+        for switch in self.net.switches:
+            self.cluster.wait_for_guests(switch.dpid)
+        guests = self.cluster.guests.values()
+        wait_until("the guests to know the network", lambda: all(map(self.is_settled, guests)), SETTLE_LIMIT_S)
+
+    def is_settled(self, guest):
+        return True
+
+    def asked(self):
+        return Pings(self.net["h1s1"], self.net["h1s2"].IP())
+
+    def forwarded(self):
+        return Pings(self.net["h2s1"], self.net["h2s2"].IP())
+
+    def dumps(self):
+        """Returns a context that reads flow tables through the guests, if they can do that."""
+        return nullcontext()
+
+    def check_policy(self):
+        """Hosts that have been silent so far reach each other, and the guest installs flows for them."""
+        source, target = self.net.get("h3s1", "h3s2")
+        has_flow = lambda: f"dl_dst={source.MAC()}" in self.net["s1"].dpctl("dump-flows")
+        wait_until(f"a flow from {target} to {source}", lambda: reaches(source, target) and has_flow())
+
+
+class Rest(Learning):
+    """A learning switch beside ofctl_rest."""
+
+    def dumps(self):
+        return Dumps(self.cluster, self.net["s1"].dpid)
+
+
+class SpanningTree(Learning):
+    """A spanning tree switch on a ring of three switches."""
+
+    def topology(self):
+        ring = LinearTopo(3, 3)
+        ring.addLink("s1", "s3")
+        return ring
+
+    def is_settled(self, guest):
+        changes = re.findall(r"dpid=(\w+): \[port=(\d+)\] \w+ +/ (\w+)", guest.log.read_text())
+        states = {(dpid, port): state for dpid, port, state in changes}
+        return [state for state in states.values() if state != "FORWARD"] == ["BLOCK"]
+
+    def check_policy(self):
+        super().check_policy()
+        blocked = sum(switch.dpctl("show").count("NO_FWD") for switch in self.net.switches)
+        if blocked != 1:
+            raise Failure(f"{blocked} ports of the ring are blocked, and one should be")
+
+
+class Faucet(Learning):
+    """Faucet with faucet.yaml. Its switches flood by themselves, but Faucet answers each ping to its own address."""
+
+    def running(self):
+        os.environ["FAUCET_CONFIG"] = str(lab.HERE / "faucet.yaml")
+        return super().running()
+
+    def prepare_hosts(self):
+        pass
+
+    def is_settled(self, guest):
+        metrics = lab.http(guest.api_port, "/metrics").decode()
+        return len(re.findall(r"^port_stack_state\{.*\} 3\.0$", metrics, re.MULTILINE)) == 2  # 3 is UP.
+
+    def asked(self):
+        return Pings(self.net["h1s1"], "10.0.0.254")
+
+    def check_policy(self):
+        super().check_policy()
+        wait_until("the ping that the ACL allows", lambda: reaches(*self.net.get("h1s2", "h2s1")))
+        for source, target, barrier in (("h2s1", "h1s2", "the ACL"), ("h3s1", "h2s2", "the VLANs")):
+            if reaches(*self.net.get(source, target)):
+                raise Failure(f"{source} reaches {target} in spite of {barrier}")
+
+
+def run(host, command):
+    _, error, code = host.pexec(command)
+    if code != 0:
+        raise Failure(f"{command} fails on {host}: {error}")
+
+
+def reaches(source, target):
+    return source.pexec(f"ping -n -c 1 -W 1 {target.IP()}")[2] == 0
+
+
+APPS = lab.INSTALLED / "apps"
+SCENARIOS = {
+    "ryu": Learning("ryu"),
+    "ryu-stp": SpanningTree("ryu ryu.app.simple_switch_stp_13"),
+    "ryu-rest": Rest("ryu ryu.app.simple_switch_13 ryu.app.ofctl_rest"),
+    "os-ken": Learning(f"os-ken {APPS}/simple_switch_13.py"),
+    "os-ken-stp": SpanningTree(f"os-ken {APPS}/simple_switch_stp_13.py"),
+    "os-ken-rest": Rest(
+        f"env OFCTL_HOST=127.0.0.1 OFCTL_PORT={{api_port}} osken-manager {plugin.RYU_LISTEN} "
+        f"{APPS}/simple_switch_13.py {lab.INSTALLED}/faucet/ofctl_rest/ofctl_rest.py"
+    ),
+    "faucet": Faucet("faucet"),
+}
+BROUGHT = ("pox", "floodlight")
+
+
+def add_arguments(parser, default=(*SCENARIOS, *BROUGHT)):
+    parser.add_argument("guests", nargs="*", default=default, metavar="GUEST", help=f"default: {' '.join(default)}")
+    parser.add_argument("--pox", type=Path, metavar="FOLDER", help="a checkout of POX")
+    parser.add_argument("--floodlight", type=Path, metavar="FOLDER", help="a checkout with target/floodlight.jar")
+    parser.add_argument("--timeout-ms", type=int, help="guest.timeout_ms of the nodes; raise it on a busy machine")
+
+
+def chosen(arguments):
+    """Returns the scenarios that the command line asks for, by name."""
+    known = dict(SCENARIOS)
+    if arguments.pox:
+        lab.add_to_path(arguments.pox.resolve())
+        known["pox"] = Learning("pox")
+    if arguments.floodlight:
+        known["floodlight"] = Learning(f"floodlight {arguments.floodlight}/target/floodlight.jar")
+    found = {name: known[name] for name in arguments.guests if name in known}
+    for name in (name for name in arguments.guests if name not in known):
+        if name not in BROUGHT:
+            sys.exit(f"error: there is no guest {name}; nothing was run. Next: name one of {', '.join(known)}")
+        if os.environ.get("CI") or not found:
+            sys.exit(f"error: {name} needs a checkout; nothing was run. Next: --{name} FOLDER")
+        say(f"skipped: {name} needs a checkout. Next: --{name} FOLDER")
+    return found
+
+
+def measure_each(arguments, measure):
+    """Returns what `measure` finds in each chosen scenario. One that fails has an `error`, and the others still run."""
+    results = {}
+    for name, scenario in chosen(arguments).items():
+        scenario.timeout_ms = arguments.timeout_ms
+        try:
+            results[name] = measure(scenario)
+        except Failure as failure:
+            results[name] = {"error": str(failure)}
+        say(f"{name}: {results[name]}")
+    return results
