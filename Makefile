@@ -5,7 +5,7 @@
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test lint deny setup check tests interop dashboards openapi page python mininet package deb docker fuzz bench
+.PHONY: help demo build image test lint deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -21,7 +21,7 @@ image: ## Container image `baton`, from a release build (needs Docker)
 	$(CARGO) build --locked --release -p baton
 	docker/build.sh
 
-test: lint deny check dashboards openapi page python mininet ## Everything, real Open vSwitch and Mininet included (installs them; needs root)
+test: lint deny check dashboards openapi page python mininet guests ## Everything, real Open vSwitch and Mininet included (installs them; needs root)
 
 lint: ## Formatting, clippy, rustdoc and Python files, warnings denied
 	$(CARGO) fmt --all --check
@@ -50,6 +50,12 @@ tests:
 
 mininet: setup tests ## Real Open vSwitch and Mininet, three controller processes
 	testbed/mininet/run.sh
+
+guests: setup tests ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch (installs them)
+	testbed/guests/setup.sh
+	testbed/guests/recipes.sh
+	testbed/guests/moves.py faucet --moves 6 --timeout-ms 5000
+	testbed/guests/kills.py os-ken --times 1 --timeout-ms 5000
 
 dashboards: setup tests ## Alerts, and every query of the dashboards on a real cluster
 	testbed/sandbox.sh testbed/dashboards.py

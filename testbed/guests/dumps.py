@@ -1,6 +1,5 @@
 """Reads a large flow table again and again through ofctl_rest, so that moves meet multipart requests under way."""
 
-import base64
 import itertools
 import json
 import threading
@@ -10,14 +9,13 @@ import lab
 from lab import wait_until
 
 COOKIE = 7
-FLOWS = 40
-# Nicira's action "note" (8) pads a flow to 2 KiB, so that a reply has two parts and is still quick to parse.
-NOTE = base64.b64encode(b"\0\x08".ljust(2048, b"\0")).decode()
-ACTIONS = [{"type": "EXPERIMENTER", "experimenter": 0x2320, "data": NOTE, "data_type": "base64"}]
+FLOWS = 20
+# An action takes 16 bytes, and a part of a reply holds 64 KiB: the table needs two parts.
+ACTIONS = [{"type": "OUTPUT", "port": 1}] * 210
 
 
 class Dumps:
-    """Adds flows through the owner's guest, and reads them through each guest in turn during a `with` block."""
+    """Adds flows through the owner's guest. A `with` block reads them through each guest in turn."""
 
     def __init__(self, cluster, dpid):
         self.guests = list(cluster.guests.values())
@@ -25,12 +23,12 @@ class Dumps:
         self.dpid = int(dpid, 16)
         self.counts = {"whole": 0, "partial": 0}
         self.done = threading.Event()
-
-    def __enter__(self):
         for priority in range(FLOWS):
             flow = {"cookie": COOKIE, "table_id": 1, "priority": priority, "actions": ACTIONS}
             lab.http(self.writer.api_port, "/stats/flowentry/add", {"dpid": self.dpid, **flow})
         wait_until(f"{FLOWS} flows at the switch", lambda: self.is_whole(self.writer))
+
+    def __enter__(self):
         self.reader = ThreadPoolExecutor(1).submit(self.read)
         return self.counts
 

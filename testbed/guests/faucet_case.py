@@ -72,6 +72,9 @@ def adapt_harness():
     # Each host copies these folders into /var/tmp, which the sandbox shares with the machine.
     for folder in ("/var/tmp", "/var/log"):
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", folder], check=True)
+    # ladvd sends LLDP for the tests, and needs a home that only root can write to.
+    Path("/run").chmod(0o755)
+    Path("/run/ladvd").mkdir()
     os.chdir(tempfile.mkdtemp())
     plugin.start_open_vswitch()
     mininet_test_util.FAUCET_DIR = str(lab.INSTALLED / "faucet" / "faucet")

@@ -4,8 +4,9 @@
     sudo testbed/guests/moves.py --pox FOLDER --floodlight FOLDER
     sudo testbed/guests/moves.py faucet --moves 10
 
-Both streams of scenarios.py run at 100 pings a second. Afterwards the guest's policy must still hold. Then all guests
-are killed, and the pings that need them must stop. Ends with one JSON object; exits 0 only if all is well.
+Both streams of scenarios.py run at 100 pings a second. With ofctl_rest, as many moves follow while the guests read a
+large table. Afterwards the guest's policy must still hold. Then all guests are killed, and the pings that need them
+must stop. Ends with one JSON object; exits 0 only if all is well.
 """
 
 import argparse
@@ -17,6 +18,8 @@ import scenarios
 from lab import Failure
 
 PINGS_BETWEEN_MOVES = 20
+# The exit code of `baton` when the cluster has changed nothing.
+REFUSED = 4
 
 
 def main():
@@ -30,23 +33,43 @@ def main():
 
 
 def measure(scenario, moves):
-    chance = random.Random(1)
     with scenario.running():
-        with scenario.dumps() as dumps, scenario.asked() as asked, scenario.forwarded() as forwarded:
+        mover = Mover(scenario.cluster)
+        dumps = scenario.dumps()
+        with scenario.asked() as asked, scenario.forwarded() as forwarded:
             for switch in itertools.islice(itertools.cycle(scenario.net.switches), moves):
-                move(scenario.cluster, switch.dpid, chance)
+                mover.move(switch.dpid)
                 asked.wait_for_more(PINGS_BETWEEN_MOVES)
-            result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish(), "dumps": dumps}
+            result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish()}
+        if dumps:
+            with dumps as result["dumps"]:
+                for _ in range(moves):
+                    mover.move(scenario.net["s1"].dpid)
         scenario.check_policy()
         check_that_pings_need_guests(scenario)
-    return result
+    return {**result, "refusals": mover.refusals}
 
 
-def move(cluster, dpid, chance):
-    owner = cluster.owners()[dpid]
-    target = chance.choice([node for node in cluster.guests if node != owner])
-    cluster.ask("migrate", dpid, "--to", str(target))
-    lab.wait_until(f"node {target} to own switch {dpid}", lambda: cluster.owners()[dpid] == target)
+class Mover:
+    """Moves switches to other nodes, in an order that is the same in every run."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.chance = random.Random(1)
+        self.refusals = 0
+
+    def move(self, dpid):
+        lab.wait_until(f"a node that accepts switch {dpid}", lambda: self.try_to_move(dpid))
+
+    def try_to_move(self, dpid):
+        """Returns whether the switch has moved: a node refuses it while its guest is behind."""
+        owner = self.cluster.owners()[dpid]
+        target = self.chance.choice([node for node in self.cluster.guests if node != owner])
+        code, _, talk = self.cluster.call("migrate", dpid, "--to", str(target))
+        if code not in (0, REFUSED):
+            raise Failure(f"switch {dpid} does not move to node {target}: {talk}")
+        self.refusals += code == REFUSED
+        return code == 0
 
 
 def check_that_pings_need_guests(scenario):
@@ -59,7 +82,7 @@ def check_that_pings_need_guests(scenario):
 
 
 def is_well(result):
-    if "error" in result or (result["dumps"] and result["dumps"]["partial"]):
+    if "error" in result or result.get("dumps", {}).get("partial"):
         return False
     return result["asked"]["lost"] == result["forwarded"]["lost"] == 0
 

@@ -7,7 +7,7 @@ the guest has installed, and suffers if a take-over disturbs them.
 import os
 import re
 import sys
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from pathlib import Path
 
 import lab
@@ -70,8 +70,8 @@ class Learning:
         return Pings(self.net["h2s1"], self.net["h2s2"].IP())
 
     def dumps(self):
-        """Returns a context that reads flow tables through the guests, if they can do that."""
-        return nullcontext()
+        """Returns a reader of flow tables, if the guest offers that."""
+        return
 
     def check_policy(self):
         """Hosts that have been silent so far reach each other, and the guest installs flows for them."""

@@ -467,22 +467,22 @@ def prepare_faucet(guest: Guest) -> dict[str, str]:
 
 
 def prepare_floodlight(guest: Guest) -> dict[str, str]:
-    """Configures forwarding and the REST API only: other modules have fixed ports, or look for a cluster."""
+    """Configures the learning switch and the REST API only: other modules have fixed ports, or look for a cluster."""
     (guest.directory / "floodlight.properties").write_text(guest.fill_in(FLOODLIGHT_PROPERTIES))
     return {}
 
 
 FLOODLIGHT_PROPERTIES = """\
 floodlight.modules=net.floodlightcontroller.storage.memory.MemoryStorageSource,\\
-  net.floodlightcontroller.forwarding.Forwarding
+  net.floodlightcontroller.learningswitch.LearningSwitch
 net.floodlightcontroller.core.internal.FloodlightProvider.openFlowAddresses=127.0.0.1
 net.floodlightcontroller.core.internal.FloodlightProvider.openFlowPort={port}
+net.floodlightcontroller.core.internal.FloodlightProvider.role=ACTIVE
 net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnInitialHandshakeAsMaster=YES
 net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnEachTransitionToMaster=YES
-# In later versions Floodlight 1.2 installs no table-miss flow on Open vSwitch 3.
-net.floodlightcontroller.core.internal.OFSwitchManager.supportedOpenFlowVersions=1.0
 net.floodlightcontroller.restserver.RestApiServer.host=127.0.0.1
 net.floodlightcontroller.restserver.RestApiServer.useHttp=YES
+net.floodlightcontroller.restserver.RestApiServer.useHttps=NO
 net.floodlightcontroller.restserver.RestApiServer.httpPort={api_port}
 org.sdnplatform.sync.internal.SyncManager.authScheme=NO_AUTH
 org.sdnplatform.sync.internal.SyncManager.persistenceEnabled=false
