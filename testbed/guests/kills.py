@@ -28,15 +28,14 @@ def main():
 
 
 def measure(scenario, times):
-    with scenario.running():
-        with scenario.asked() as asked, scenario.forwarded() as forwarded:
-            result = {
-                "kills": times,
-                "node_ms": lab.percentiles([outage_ms(scenario, asked, kill_node) for _ in range(times)]),
-                "guest_ms": lab.percentiles([outage_ms(scenario, asked, kill_guest) for _ in range(times)]),
-                "forwarded": forwarded.finish(),
-            }
-        scenario.check_policy()
+    with scenario.asked() as asked, scenario.forwarded() as forwarded:
+        result = {
+            "kills": times,
+            "node_ms": lab.percentiles([outage_ms(scenario, asked, kill_node) for _ in range(times)]),
+            "guest_ms": lab.percentiles([outage_ms(scenario, asked, kill_guest) for _ in range(times)]),
+            "forwarded": forwarded.finish(),
+        }
+    scenario.check_policy()
     return result
 
 

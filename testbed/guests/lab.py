@@ -2,11 +2,9 @@
 
 import json
 import os
-import shutil
 import subprocess
 import sys
 import urllib.request
-from contextlib import contextmanager
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "mininet"))
@@ -15,7 +13,6 @@ import baton as plugin
 import sandbox
 from acceptance import percentiles, say
 from baton import Failure, wait_until
-from mininet.net import Mininet
 
 __all__ = ["Failure", "percentiles", "plugin", "say", "wait_until"]
 
@@ -41,19 +38,6 @@ def enter():
 
 def add_to_path(folder):
     os.environ["PATH"] = f"{folder}{os.pathsep}{os.environ['PATH']}"
-
-
-@contextmanager
-def network(topology, controller):
-    """Runs a network of Open vSwitch, and keeps the logs of its nodes and guests."""
-    net = Mininet(topo=topology, switch=plugin.BatonSwitch, controller=controller, autoSetMacs=True)
-    try:
-        net.start()
-        yield net
-    finally:
-        for log in controller.cluster.place().glob("*/log"):
-            shutil.copy(log, LOGS / f"{log.parent.name}.log")
-        net.stop()
 
 
 def run_apart(command, log, limit_s):

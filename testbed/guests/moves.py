@@ -33,20 +33,19 @@ def main():
 
 
 def measure(scenario, moves):
-    with scenario.running():
-        mover = Mover(scenario.cluster)
-        dumps = scenario.dumps()
-        with scenario.asked() as asked, scenario.forwarded() as forwarded:
-            for switch in itertools.islice(itertools.cycle(scenario.net.switches), moves):
-                mover.move(switch.dpid)
-                asked.wait_for_more(PINGS_BETWEEN_MOVES)
-            result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish()}
-        if dumps:
-            with dumps as result["dumps"]:
-                for _ in range(moves):
-                    mover.move(scenario.net["s1"].dpid)
-        scenario.check_policy()
-        check_that_pings_need_guests(scenario)
+    mover = Mover(scenario.cluster)
+    dumps = scenario.dumps()
+    with scenario.asked() as asked, scenario.forwarded() as forwarded:
+        for switch in itertools.islice(itertools.cycle(scenario.net.switches), moves):
+            mover.move(switch.dpid)
+            asked.wait_for_more(PINGS_BETWEEN_MOVES)
+        result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish()}
+    if dumps:
+        with dumps as result["dumps"]:
+            for _ in range(moves):
+                mover.move(scenario.net["s1"].dpid)
+    scenario.check_policy()
+    check_that_pings_need_guests(scenario)
     return {**result, "refusals": mover.refusals}
 
 

@@ -6,13 +6,15 @@ the guest has installed, and suffers if a take-over disturbs them.
 
 import os
 import re
+import shutil
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import lab
 from dumps import Dumps
 from lab import Failure, plugin, say, wait_until
+from mininet.net import Mininet
 from mininet.topo import LinearTopo
 from pings import Pings
 
@@ -24,22 +26,28 @@ class Learning:
 
     def __init__(self, guest):
         self.guest = guest
-        self.timeout_ms = None
 
     def topology(self):
         return LinearTopo(2, 3)
 
     @contextmanager
-    def running(self):
-        controller = plugin.BatonCluster("c0", 3, guest=self.guest, guest_timeout_ms=self.timeout_ms)
+    def running(self, name, timeout_ms):
+        """Runs the network, and keeps the logs of its nodes and guests under a name."""
+        controller = plugin.BatonCluster("c0", 3, guest=self.guest, guest_timeout_ms=timeout_ms)
         self.cluster = controller.cluster
-        with lab.network(self.topology(), controller) as self.net:
+        self.net = Mininet(self.topology(), plugin.BatonSwitch, controller=controller, autoSetMacs=True)
+        try:
+            self.net.start()
             self.prepare_hosts()
             self.settle()
             for stream in (self.asked, self.forwarded):
                 with stream() as pings:
                     pings.wait_for_streak(20)
             yield
+        finally:
+            for log in self.cluster.place().glob("*/log"):
+                shutil.copy(log, lab.LOGS / f"{name}-{log.parent.name}.log")
+            self.net.stop()
 
     def prepare_hosts(self):
         """Makes two hosts send to addresses that the other receives at but never sends from: no switch learns those."""
@@ -110,9 +118,9 @@ class SpanningTree(Learning):
 class Faucet(Learning):
     """Faucet with faucet.yaml. Its switches flood by themselves, but Faucet answers each ping to its own address."""
 
-    def running(self):
+    def running(self, name, timeout_ms):
         os.environ["FAUCET_CONFIG"] = str(lab.HERE / "faucet.yaml")
-        return super().running()
+        return super().running(name, timeout_ms)
 
     def prepare_hosts(self):
         pass
@@ -130,6 +138,16 @@ class Faucet(Learning):
         for source, target, barrier in (("h2s1", "h1s2", "the ACL"), ("h3s1", "h2s2", "the VLANs")):
             if reaches(*self.net.get(source, target)):
                 raise Failure(f"{source} reaches {target} in spite of {barrier}")
+
+
+class Floodlight(Learning):
+    """Floodlight's forwarding, which computes routes over the links that it has discovered."""
+
+    def is_settled(self, guest):
+        # The REST API starts after the OpenFlow port.
+        with suppress(Failure):
+            return b"bidirectional" in lab.http(guest.api_port, "/wm/topology/links/json")
+        return False
 
 
 def run(host, command):
@@ -172,7 +190,7 @@ def chosen(arguments):
         lab.add_to_path(arguments.pox.resolve())
         known["pox"] = Learning("pox")
     if arguments.floodlight:
-        known["floodlight"] = Learning(f"floodlight {arguments.floodlight}/target/floodlight.jar")
+        known["floodlight"] = Floodlight(f"floodlight {arguments.floodlight}/target/floodlight.jar")
     found = {name: known[name] for name in arguments.guests if name in known}
     for name in (name for name in arguments.guests if name not in known):
         if name not in BROUGHT:
@@ -187,10 +205,10 @@ def measure_each(arguments, measure):
     """Returns what `measure` finds in each chosen scenario. One that fails has an `error`, and the others still run."""
     results = {}
     for name, scenario in chosen(arguments).items():
-        scenario.timeout_ms = arguments.timeout_ms
         try:
-            results[name] = measure(scenario)
+            with scenario.running(name, arguments.timeout_ms):
+                results[name] = measure(scenario)
         except Failure as failure:
-            results[name] = {"error": str(failure)}
+            results[name] = {"error": str(failure), "logs": str(lab.LOGS / f"{name}-*")}
         say(f"{name}: {results[name]}")
     return results

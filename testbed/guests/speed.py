@@ -12,6 +12,7 @@ import json
 import subprocess
 import tempfile
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from statistics import median
 
@@ -31,16 +32,16 @@ def main():
     parser.set_defaults(timeout_ms=TIMEOUT_MS)
     arguments = parser.parse_args()
     lab.enter()
-    results = scenarios.measure_each(arguments, lambda scenario: compare(scenario, arguments))
-    lab.finish({"baton": plugin.find_baton(), **results}, not any("error" in one for one in results.values()))
+    results = {name: compare(scenario.guest, arguments) for name, scenario in scenarios.chosen(arguments).items()}
+    print(json.dumps({"baton": plugin.find_baton(), **results}))
 
 
-def compare(scenario, arguments):
-    runs = {alone: [], behind_baton: []}
+def compare(guest, arguments):
+    runs = {alone: [], partial(behind_baton, timeout_ms=arguments.timeout_ms): []}
     for _ in range(arguments.rounds):
         for way, found in runs.items():
-            with way(scenario) as port:
-                found.append(measure(port, "1.0" if scenario.guest == "pox" else "1.3", arguments.seconds))
+            with way(guest) as port:
+                found.append(measure(port, "1.0" if guest == "pox" else "1.3", arguments.seconds))
     result = {}
     for figure in runs[alone][0]:
         direct, baton = (median(run[figure] for run in found) for found in runs.values())
@@ -49,8 +50,8 @@ def compare(scenario, arguments):
 
 
 @contextmanager
-def alone(scenario):
-    guest = plugin.Guest(scenario.guest, node=1)
+def alone(wanted):
+    guest = plugin.Guest(wanted, node=1)
     try:
         guest.start(Path(tempfile.mkdtemp()))
         guest.wait_until_listening()
@@ -60,9 +61,9 @@ def alone(scenario):
 
 
 @contextmanager
-def behind_baton(scenario):
-    cluster = plugin.Cluster(1, guest=scenario.guest)
-    cluster.guest_timeout_ms = scenario.timeout_ms
+def behind_baton(wanted, timeout_ms):
+    cluster = plugin.Cluster(1, guest=wanted)
+    cluster.guest_timeout_ms = timeout_ms
     try:
         cluster.start()
         yield cluster.openflow_port(1)

@@ -19,7 +19,6 @@ from pathlib import Path
 import lab
 from lab import Failure, plugin, say
 from mininet.net import Mininet
-from mininet.node import RemoteController
 from mininet.topo import Topo
 
 WAYS = ("direct", "baton")
@@ -118,7 +117,7 @@ class Bench(Topo):
     """The switch under test and the tester's switch, with three links."""
 
     def build(self, protocol):
-        switches = [self.addSwitch(name, datapath="user", protocols=protocol) for name in ("s1", "s2")]
+        switches = [self.addSwitch(name, datapath="user", batch=False, protocols=protocol) for name in ("s1", "s2")]
         for _ in range(3):
             self.addLink(*switches)
 
@@ -144,9 +143,9 @@ def run_tester(way, version, *files):
     plugin.start_open_vswitch()
     # The datapath caches nothing: its cache outlives a barrier, and would forward by the flow of the case before.
     plugin.vsctl("set", "Open_vSwitch", ".", "other_config:flow-limit=0")
-    # The plugin's switches would wait for a connection that a short run has closed already.
-    net = Mininet(Bench(protocol), controller=RemoteController("c0", port=port))
-    net.start()
+    net = Mininet(Bench(protocol), controller=None)
+    for switch in net.switches:
+        switch.start([plugin.Endpoint("c0", "tcp", port)])
     tester.process.wait()
     net.stop()
     print(tester.log.read_text())

@@ -276,7 +276,7 @@ class Cluster:
         def are_connected() -> bool:
             for guest in self.guests.values():
                 guest.check_running()
-            return self.switches().get(dpid, {}).get("connected") == list(self.guests)
+            return set(self.switches().get(dpid, {}).get("connected", [])) == set(self.guests)
 
         try:
             wait_until(f"every guest to connect to switch {dpid}", are_connected)
@@ -467,14 +467,14 @@ def prepare_faucet(guest: Guest) -> dict[str, str]:
 
 
 def prepare_floodlight(guest: Guest) -> dict[str, str]:
-    """Configures the learning switch and the REST API only: other modules have fixed ports, or look for a cluster."""
+    """Configures forwarding and the REST API only: other modules have fixed ports, or look for a cluster."""
     (guest.directory / "floodlight.properties").write_text(guest.fill_in(FLOODLIGHT_PROPERTIES))
     return {}
 
 
 FLOODLIGHT_PROPERTIES = """\
 floodlight.modules=net.floodlightcontroller.storage.memory.MemoryStorageSource,\\
-  net.floodlightcontroller.learningswitch.LearningSwitch
+  net.floodlightcontroller.forwarding.Forwarding
 net.floodlightcontroller.core.internal.FloodlightProvider.openFlowAddresses=127.0.0.1
 net.floodlightcontroller.core.internal.FloodlightProvider.openFlowPort={port}
 net.floodlightcontroller.core.internal.FloodlightProvider.role=ACTIVE
