@@ -55,8 +55,8 @@ def obstacle(kind, method):
     """Returns why a test cannot run on this machine, or `None`."""
     if any(hasattr(one, "__unittest_skip__") for one in (kind, getattr(kind, method))):
         return "Faucet skips it"
-    if "8021X" in kind.__name__ and not (shutil.which("freeradius") and shutil.which("wpa_supplicant")):
-        return "needs FreeRADIUS and wpa_supplicant"
+    if "8021X" in kind.__name__ and not shutil.which("freeradius"):
+        return "needs FreeRADIUS"
     if kind.N_TAGGED and not has_vlan_interfaces():
         return "needs VLAN interfaces in the kernel"
     return None

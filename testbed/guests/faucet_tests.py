@@ -30,7 +30,7 @@ NO_DEVICE = "needs bonding or VLAN interfaces in the kernel"
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--only", default="", metavar="REGEX", help="run the tests whose name matches")
-    parser.add_argument("--jobs", type=int, default=5, help="tests at a time")
+    parser.add_argument("--jobs", type=int, default=3, help="tests at a time")
     arguments = parser.parse_args()
     lab.enter()
     tests = {test: why for test, why in all_tests().items() if re.search(arguments.only, test)}

@@ -37,6 +37,9 @@ class Learning:
         self.cluster = controller.cluster
         self.net = Mininet(self.topology(), plugin.BatonSwitch, controller=controller, autoSetMacs=True)
         try:
+            # Without IPv6, a host is silent until a check makes it speak.
+            for host in self.net.hosts:
+                run(host, "sysctl -w net.ipv6.conf.all.disable_ipv6=1")
             self.net.start()
             self.prepare_hosts()
             self.settle()
@@ -51,13 +54,11 @@ class Learning:
 
     def prepare_hosts(self):
         """Makes two hosts send to addresses that the other receives at but never sends from: no switch learns those."""
-        for host in self.net.hosts:
-            run(host, "sysctl -w net.ipv6.conf.all.disable_ipv6=1 net.ipv4.conf.all.rp_filter=0")
         pair = self.net.get("h1s1", "h1s2")
         for host, other in (pair, reversed(pair)):
             silent = "02" + host.MAC()[2:]
             run(host, f"ip link add silent link {host.intf()} address {silent} arp off up type macvlan")
-            run(host, "sysctl -w net.ipv4.conf.silent.rp_filter=0")
+            run(host, "sysctl -w net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.silent.rp_filter=0")
             run(other, f"ip neighbour replace {host.IP()} lladdr {silent} dev {other.intf()}")
 
     def settle(self):
@@ -84,12 +85,16 @@ class Learning:
     def check_policy(self):
         """Hosts that have been silent so far reach each other, and the guest installs flows for them."""
         source, target = self.net.get("h3s1", "h3s2")
-        has_flow = lambda: f"dl_dst={source.MAC()}" in self.net["s1"].dpctl("dump-flows")
-        wait_until(f"a flow from {target} to {source}", lambda: reaches(source, target) and has_flow())
+        has_flow = lambda: f"dl_dst={target.MAC()}" in self.net["s1"].dpctl("dump-flows")
+        wait_until(f"a flow from {source} to {target}", lambda: reaches(source, target) and has_flow())
 
 
 class Rest(Learning):
     """A learning switch beside ofctl_rest."""
+
+    def running(self, name, timeout_ms):
+        # ofctl_rest answers no echo request while it parses a large table.
+        return super().running(name, timeout_ms or 5000)
 
     def dumps(self):
         return Dumps(self.cluster, self.net["s1"].dpid)

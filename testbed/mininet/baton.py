@@ -482,7 +482,8 @@ net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnInitialHands
 net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnEachTransitionToMaster=YES
 net.floodlightcontroller.restserver.RestApiServer.host=127.0.0.1
 net.floodlightcontroller.restserver.RestApiServer.useHttp=YES
-net.floodlightcontroller.restserver.RestApiServer.useHttps=NO
+# Floodlight 1.2 serves plain HTTP only if this is set.
+net.floodlightcontroller.restserver.RestApiServer.keyStorePath=unused
 net.floodlightcontroller.restserver.RestApiServer.httpPort={api_port}
 org.sdnplatform.sync.internal.SyncManager.authScheme=NO_AUTH
 org.sdnplatform.sync.internal.SyncManager.persistenceEnabled=false
