@@ -39,6 +39,7 @@ impl Fleet {
         switches: u64,
         extra: String,
     ) -> Result<Self, Failure> {
+        let extra = format!("{extra}\n[limits]\nsessions = {}\n", switches + AT_ONCE as u64);
         let cluster =
             Cluster::start(cluster::Options { nodes, baton, extra, ..Default::default() }).await?;
         let mut fleet = Self { switches: Vec::new(), cluster };
