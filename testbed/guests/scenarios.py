@@ -64,10 +64,15 @@ class Learning:
     def settle(self):
         """Waits until any node can take any switch."""
         wait_until("a healthy cluster", self.cluster.is_healthy)
-        for switch in self.net.switches:
-            self.cluster.wait_for_guests(switch.dpid)
+        self.wait_for_guests()
         guests = self.cluster.guests.values()
         wait_until("the guests to know the network", lambda: all(map(self.is_settled, guests)), SETTLE_LIMIT_S)
+        # A guest may fall behind while it starts.
+        self.wait_for_guests()
+
+    def wait_for_guests(self):
+        for switch in self.net.switches:
+            self.cluster.wait_for_guests(switch.dpid)
 
     def is_settled(self, guest):
         return True
