@@ -6,7 +6,7 @@
 
 The time runs from the kill to the first of 20 answers in a row, to pings that left after the kill and need the guest.
 Pings leave every 10 ms. The victim is started again before the next kill. Ends with one JSON object; exits 0 if answers
-came back each time, and the guest's policy still holds.
+came back each time, the installed flows lost no ping, and the guest's policy still holds.
 """
 
 import argparse
@@ -24,7 +24,7 @@ def main():
     arguments = parser.parse_args()
     lab.enter()
     results = scenarios.measure_each(arguments, lambda scenario: measure(scenario, arguments.times))
-    lab.finish(results, not any("error" in one for one in results.values()))
+    lab.finish(results, not any("error" in one or one["forwarded"]["lost"] for one in results.values()))
 
 
 def measure(scenario, times):
