@@ -58,7 +58,7 @@ def try_many(options):
         assert flow_mods(cluster) - before < options.flows, "a new owner has sent the flows again"
         result["confirmed_s"] = round(statistics.median(confirmed), 2)
         result["migrate_ratio"] = round(statistics.median(waited[names[0]]) / statistics.median(waited[plain]), 2)
-        result["broken_off"] = die_during_apply(net, dict.fromkeys(names[:2], [it.replace("tcp", "udp") for it in flows]))
+        result["broken_off"] = die_during_apply(net, {name: [it.replace("tcp", "udp") for it in flows] for name in names[:2]})
         return result
 
 
