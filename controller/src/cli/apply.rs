@@ -142,10 +142,13 @@ impl Pass<'_> {
     }
 
     fn broken_off(&self, failure: Failure) -> Failure {
-        if !self.has_changed {
-            return failure;
-        }
-        Failure::new(Exit::Partly, "only a part of the file is declared", failure.why)
+        let (exit, what) = match failure.exit {
+            _ if self.has_changed => (Exit::Partly, "only a part of the file is declared"),
+            // A request without an answer may have been committed.
+            Exit::Failed | Exit::Unhealthy => (failure.exit, "a part of the file may be declared"),
+            _ => return failure,
+        };
+        Failure::new(exit, what, failure.why)
             .hint("apply it again: what is there already stays as it is")
     }
 }
