@@ -44,7 +44,8 @@ async fn an_isolated_leader_falls_silent_before_its_successor_may_hold_it_for_de
     let old = cluster.leader().await;
     let timing = cluster.config(old).timing;
     let lease = cluster.node(old).lease();
-    wait("lease", || lease.is_valid().then_some(())).await;
+    // A successor only takes the word of a process that has held a lease.
+    wait("leases", || (1..=3).all(|id| cluster.node(id).lease().is_valid()).then_some(())).await;
 
     cluster.isolate(old, true);
     let cut = Instant::now();
