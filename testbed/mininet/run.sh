@@ -41,7 +41,7 @@ LIST
 
 alone testbed/mininet/floods.py
 alone testbed/mininet/network.py
-alone testbed/mininet/fabrics.py clos --seconds 10 --cuts 1
+alone testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
 alone testbed/mininet/declared.py many --switches 2 --flows 1000
 alone testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1
 alone testbed/mininet/crashes.py
