@@ -2,7 +2,7 @@
 
 use super::moves::{self, MOVE_WITHIN};
 use crate::cluster::log::Log;
-use migration::ownership::{GroupId, GroupStep, Note, Op};
+use migration::ownership::{GroupId, GroupTask, Note, Op};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -34,9 +34,9 @@ pub(crate) async fn keep(log: Log) {
     }
 }
 
-async fn take(log: &Log, id: GroupId, note: &Note, step: GroupStep) {
+async fn take(log: &Log, id: GroupId, note: &Note, step: GroupTask) {
     match step {
-        GroupStep::Open { mut moves, repeats } => {
+        GroupTask::Open { mut moves, repeats } => {
             if repeats {
                 sleep(RETRY_AFTER).await;
             }
@@ -46,7 +46,7 @@ async fn take(log: &Log, id: GroupId, note: &Note, step: GroupStep) {
             }
             moves::open(log, &note.actor, moves, MOVE_WITHIN).await;
         }
-        GroupStep::Enter(stage, trouble) => {
+        GroupTask::Enter(stage, trouble) => {
             tracing::info!(group = %id, stage = stage.name(), trouble, "a group migration enters another stage");
             if let Err(error) = log.decide(Op::AdvanceGroup { id, stage, trouble }).await {
                 tracing::warn!(%error, "the stage of a group migration is not in the log yet");

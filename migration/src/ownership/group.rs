@@ -78,7 +78,7 @@ pub enum GroupStage {
 
 /// What the leader is to do for a group.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum GroupStep {
+pub enum GroupTask {
     /// Open migrations; none while it has to wait for those under way.
     Open {
         /// The moves.
@@ -161,7 +161,7 @@ impl Ownership {
     }
 
     /// Returns what is to be done for a group that is under way.
-    pub fn next_step(&self, group: &Group) -> GroupStep {
+    pub fn next_step(&self, group: &Group) -> GroupTask {
         let is_returning = group.stage == GroupStage::Returning;
         let is_moving = |it: &GroupMove| self.migration_of(it.dpid).is_some();
         let under_way = group.order.moves.iter().filter(|it| is_moving(it)).count();
@@ -184,7 +184,7 @@ impl Ownership {
         }
         if under_way > 0 || !moves.is_empty() {
             let repeats = moves.iter().any(|it| aborted.contains_key(&it.dpid));
-            return GroupStep::Open { moves, repeats };
+            return GroupTask::Open { moves, repeats };
         }
         let mut sources = group.order.moves.iter().zip(&group.sources);
         let stage = match trouble {
@@ -195,7 +195,7 @@ impl Ownership {
             _ if group.order.returns && !is_returning => GroupStage::Returning,
             _ => GroupStage::Partly,
         };
-        GroupStep::Enter(stage, trouble.unwrap_or_default())
+        GroupTask::Enter(stage, trouble.unwrap_or_default())
     }
 
     /// Returns why later migrations were aborted, by switch.

@@ -52,7 +52,7 @@ pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
 };
 pub use encoding::NoState;
-pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupStep, KEPT_GROUPS};
+pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KEPT_GROUPS};
 pub use level::Level;
 pub use migration::{AbortReason, Migration, MigrationId, Protocol, Rule, State, UnknownName};
 pub use network::Link;

@@ -19,10 +19,12 @@ impl Operations {
         let (mut guests, mut notes) = (Vec::new(), Vec::new());
         for (other, answer) in ask_each(node, self.possible_hosts(), own, ask).await {
             match answer.map(|reply| reply.guest) {
-Ok(Some(guest)) => guests.push(guest),
-Ok(None) => notes.push(format!("node {other} has no guest, so built-in forwarding serves its switches; give every node a guest")),
-Err(_) => {}
-}
+                Ok(Some(guest)) => guests.push(guest),
+                Ok(None) => notes.push(format!(
+                    "node {other} has no guest, so built-in forwarding serves its switches; give every node a guest"
+                )),
+                Err(_) => {}
+            }
         }
         (guests, notes)
     }

@@ -17,8 +17,8 @@ fn carry_out(replica: &mut Replica, fails: impl Fn(u64, NodeId) -> bool) -> Grou
             return group.clone();
         }
         let moves = match replica.0.next_step(group) {
-            GroupStep::Open { moves, .. } => moves,
-            GroupStep::Enter(stage, trouble) => {
+            GroupTask::Open { moves, .. } => moves,
+            GroupTask::Enter(stage, trouble) => {
                 replica.apply(Op::AdvanceGroup { id, stage, trouble }).unwrap();
                 continue;
             }
