@@ -81,6 +81,7 @@ class BatonCluster(Controller):
         nodes: int | str = 3,
         extra: str = "",
         tls: object = None,
+        *,
         guest: str | None = None,
         guest_timeout_ms: int | None = None,
         **params: Any,
@@ -88,6 +89,8 @@ class BatonCluster(Controller):
         tls = os.environ.get("MININET_TLS", "") if tls is None else tls
         if not re.fullmatch("[1-9][0-9]*", str(nodes)):
             raise Failure(f"a cluster has one node or more, not {nodes}; nothing was started")
+        # `mn` turns what looks like a number into one.
+        guest = None if guest is None else str(guest)
         self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"), guest=guest)
         self.cluster.guest_timeout_ms = guest_timeout_ms
         protocol = "ssl" if self.cluster.tls else "tcp"

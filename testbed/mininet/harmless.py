@@ -67,6 +67,7 @@ def failures():
         yield "no iperf", [*NETWORK, "--test=iperf"], {"PATH": folder}, "apt-get install iperf"
     yield "no nodes", ["--controller=baton,0", *NETWORK[1:]], {}, "one node or more"
     yield "too much", ["--controller=baton,1,2,3,4,5", *NETWORK[1:]], {}, "positional arguments"
+    yield "no such guest", ["--controller=baton,1,guest=5", *NETWORK[1:]], {}, "the guest '5' is not known"
     yield "a node that ends", ["--controller=baton,1,nonsense", *NETWORK[1:]], {}, "node 1 ended"
     yield "no such test", [*NETWORK, "--test=nonsense"], {}, "nonsense is unknown"
 
