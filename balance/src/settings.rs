@@ -33,7 +33,7 @@ impl Default for Settings {
         Self {
             budget: 15,
             start_percent: 10,
-            step_percent: 2,
+            step_percent: 1,
             cooldown_ms: 5 * 60_000,
             return_ms: 60 * 60_000,
             respect_ms: 24 * 60 * 60_000,
