@@ -3,6 +3,7 @@
 
     sudo python3 testbed/mininet/declared.py many [--switches 10] [--flows 10000]
     sudo python3 testbed/mininet/declared.py upsets [--migrations 1000] [--failovers 100] [--restarts 20]
+    sudo python3 testbed/mininet/declared.py corpus [--flows 10000]
 
 Ends with one JSON object; exits 0 only if all is well.
 """
@@ -24,16 +25,17 @@ from network import Line, Net, Ping, lost, sh
 
 DECLARED = "cookie=0xba01000000000000/0xffff000000000000"
 LONG_S = 300
+CORPUS = Path(__file__).resolve().parents[2] / "openflow/tests/ofctl/flows.txt"
 
 
 def main():
     sandbox.enter()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("trial", choices=["many", "upsets"])
+    parser.add_argument("trial", choices=["many", "upsets", "corpus"])
     for name, default in {"switches": 10, "flows": 10_000, "migrations": 1_000, "failovers": 100, "restarts": 20}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
     options = parser.parse_args()
-    print(json.dumps({"many": try_many, "upsets": try_upsets}[options.trial](options)), flush=True)
+    print(json.dumps({"many": try_many, "upsets": try_upsets, "corpus": try_corpus}[options.trial](options)), flush=True)
 
 
 def try_many(options):
@@ -125,6 +127,35 @@ def restart(tables):
     began = time.monotonic()
     wait_until("the flows after a restart", lambda: are_equal(tables))
     return time.monotonic() - began
+
+
+def try_corpus(options):
+    """Declares Open vSwitch's own example flows at one bridge, adds them by `ovs-ofctl` to another, and compares the dumps."""
+    with Net(Line(2)) as net:
+        sh("ovs-vsctl add-br plain -- set bridge plain datapath_type=netdev fail_mode=secure")
+        lines = [line for line in CORPUS.read_text().splitlines() if not line.startswith("#")][: options.flows]
+        for priority, line in enumerate(lines, 1):
+            # Each flow gets a place of its own, outside table 0, where a catch-all is refused. The cookie is Baton's.
+            fields, actions = re.split(r"\bactions?=", line, maxsplit=1)
+            fields = re.sub(r"\b(priority|cookie|table|idle_timeout|hard_timeout)[=:][^, ]+", "", fields)
+            flow = f"table=1,priority={priority},{fields},actions={actions}"
+            if ofctl("add-flow", "plain", flow).returncode == 0:
+                net.cluster.ask("flow", "add", "s1", flow)
+        installed(net.cluster, ["s1"])
+        ours, theirs = dump("s1", DECLARED), dump("plain")
+        assert ours and ours == theirs, ours ^ theirs
+        return {"flows": len(lines), "refused_by_the_bridge": len(lines) - len(theirs), "equal": len(ours)}
+
+
+def dump(*which):
+    """Returns the flows of a bridge, without the cookie and the flags that Baton chooses."""
+    said = ofctl("--no-stats", "dump-flows", *which).stdout
+    return set(re.sub(r"cookie=\w+, |(send_flow_rem|reset_counts|check_overlap) ", "", said).splitlines())
+
+
+def ofctl(*arguments):
+    command = ["ovs-ofctl", "-O", "OpenFlow14", "--no-names", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 def apply(cluster, tables):

@@ -35,6 +35,7 @@ testbed/mininet/pingall.sh torus,3,3
 testbed/mininet/strangers.py
 env MININET_TLS=0 testbed/mininet/flows.py
 testbed/mininet/site.py
+testbed/mininet/declared.py corpus --flows 100
 testbed/readme.sh
 env MININET_TLS=0 testbed/mininet/newcomer.sh
 LIST
