@@ -91,7 +91,10 @@ fn a_pin_conflicts_with_a_capacity() {
     input.switches.get_mut(&Dpid(2)).unwrap().pin = Some(NodeId(2));
     assert_eq!(change(&input, &[2]), Ok(vec![(2, 2)]));
     node(&mut input, 2).capacity = Some(20);
-    let rules = ["switch 0000000000000002 is pinned to node 2", "node 2 carries at most 20"];
+    let rules = [
+        "switch 0000000000000002 is pinned to node 2",
+        "node 2 carries at most 0.02 packet-ins a second",
+    ];
     assert_eq!(change(&input, &[2]), Err(rules.map(str::to_owned).to_vec()));
 }
 
