@@ -176,8 +176,7 @@ def are_equal(tables):
     """Returns whether Open vSwitch itself shows these declared flows, and no others."""
 
     def shown(name):
-        command = ["ovs-ofctl", "-O", "OpenFlow13", "--no-names", "dump-flows", name, DECLARED]
-        said = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+        said = ofctl("dump-flows", name, DECLARED).stdout
         return {flow.replace(" ", ",") for flow in re.findall(r"priority=.*", said)}
 
     return all(shown(name) == set(flows) for name, flows in tables.items())
