@@ -55,8 +55,6 @@ for file in "$work"/sh.*; do
     while read -r command; do
         case $command in
             '' | make\ * | mn\ * | 'baton run'* | 'baton config check'*) continue ;;
-            # Nobody types so fast that the switch has no owner yet.
-            'baton status') wait_until 15 baton status ;;
             'baton migrate'*)
                 wait_until 15 sh -c 'baton switch list -o json | grep -q "\"connected\":\[1,2,3\]"'
                 # The switch may be node 2's already: then it has to go elsewhere first.
@@ -68,7 +66,7 @@ for file in "$work"/sh.*; do
         esac
         echo "\$ $command"
         eval "$command" >"$work/output" 2>&1 || { cat "$work/output"; exit 1; }
-        [ -s "$work/output" ] || [[ $command =~ ^(export|ovs-vsctl) ]] || { echo "error: it printed nothing" >&2; exit 1; }
+        [ -s "$work/output" ] || [[ $command =~ ^(export|ovs-vsctl|baton\ wait) ]] || { echo "error: it printed nothing" >&2; exit 1; }
         ran=$((ran + 1))
     done <"$file"
 done
