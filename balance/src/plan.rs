@@ -20,7 +20,7 @@ pub struct Plan {
     pub after: Loads,
     /// What no move can balance.
     pub oversized: Vec<Oversized>,
-    /// Whether more moves would help, and the budget did not allow them. The next input has to say so.
+    /// Whether loads stay uneven only because the budget allows no more moves. The next input has to say so.
     pub unfinished: bool,
 }
 
@@ -71,6 +71,9 @@ pub struct Oversized {
     pub share: u64,
 }
 
+/// Distance from the mean within which a node is not worth a second plan.
+const EVEN_PERCENT: u64 = 3;
+
 impl Plan {
     /// Plans one round of the balancer.
     pub fn balance(input: &Input) -> Self {
@@ -108,7 +111,7 @@ impl Plan {
             descent.placement = now;
             return Some(Idle::Balanced);
         }
-        self.unfinished = descent.next(usize::MAX, least).is_some();
+        self.unfinished = !is_even(descent) && descent.next(usize::MAX, least).is_some();
         None
     }
 }
@@ -122,6 +125,12 @@ impl Loads {
         let spread = most.copied().unwrap_or_default() - least.copied().unwrap_or_default();
         Self { nodes, spread }
     }
+}
+
+fn is_even(descent: &Descent<'_>) -> bool {
+    let tolerance = descent.share.saturating_mul(EVEN_PERCENT) / 100;
+    let loads = Loads::of(&descent.placement).nodes;
+    loads.values().all(|load| load.abs_diff(descent.share) <= tolerance)
 }
 
 fn oversized(descent: &Descent<'_>) -> Vec<Oversized> {

@@ -60,6 +60,16 @@ fn what_gains_little_stays() {
 }
 
 #[test]
+fn loads_that_are_nearly_even_get_no_second_plan() {
+    for (small, is_unfinished) in [(25, false), (40, true)] {
+        let mut input = input(2, &[(1, 1_000), (1, 300), (1, small), (1, small), (2, 700)]);
+        input.settings.budget = 1;
+        let plan = Plan::balance(&input);
+        assert_eq!((plan.moves.len(), plan.unfinished), (1, is_unfinished));
+    }
+}
+
+#[test]
 fn a_budget_that_is_too_small_says_so() {
     let mut input = input(2, &[(1, 10); 8]);
     input.settings.budget = 3;
