@@ -56,7 +56,6 @@ async fn look(
     common: &Common,
     conditions: &[Condition],
 ) -> Result<Option<Condition>, Failure> {
-    let status = status::ask(client, common, StatusRequest::default()).await?;
     let switches = if conditions
         .iter()
         .any(|it| matches!(it, Condition::Owner(..) | Condition::Switches(_)))
@@ -65,6 +64,8 @@ async fn look(
     } else {
         Vec::new()
     };
+    // The status comes last: a cluster that was healthy before these switches came proves nothing.
+    let status = status::ask(client, common, StatusRequest::default()).await?;
     Ok(conditions.iter().copied().find(|condition| !holds(*condition, &status, &switches)))
 }
 
