@@ -3,8 +3,9 @@
 use super::moves::{self, MOVE_WITHIN};
 use crate::cluster::log::Log;
 use migration::ownership::{GroupId, GroupTask, Note, Op};
+use std::collections::BTreeMap;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 /// Pause before something that has failed is tried again.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
@@ -12,19 +13,26 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// Moves the switches of every group whenever this node leads, for the life of the process.
 pub(crate) async fn keep(log: Log) {
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
+    let mut retries = BTreeMap::new();
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
         feed.take();
-        let steps: Vec<_> = log.consensus.read(|state| {
+        let tasks: Vec<_> = log.consensus.read(|state| {
             state
                 .running_groups()
                 .map(|(&id, it)| (id, it.note.clone(), state.next_step(it)))
                 .collect()
         });
-        let has_work = !steps.is_empty();
+        let has_work = !tasks.is_empty();
+        retries.retain(|id, _| tasks.iter().any(|(running, ..)| running == id));
         // A leader without a lease may not have applied what its predecessor did.
         if log.lease.is_valid() {
-            for (id, note, step) in steps {
-                take(&log, id, &note, step).await;
+            for (id, note, task) in tasks {
+                let now = Instant::now();
+                let repeats = matches!(task, GroupTask::Open { repeats: true, .. });
+                if !repeats || now >= *retries.entry(id).or_insert(now + RETRY_AFTER) {
+                    retries.remove(&id);
+                    carry_out(&log, id, &note, task).await;
+                }
             }
         }
         tokio::select! {
@@ -34,12 +42,9 @@ pub(crate) async fn keep(log: Log) {
     }
 }
 
-async fn take(log: &Log, id: GroupId, note: &Note, step: GroupTask) {
-    match step {
-        GroupTask::Open { mut moves, repeats } => {
-            if repeats {
-                sleep(RETRY_AFTER).await;
-            }
+async fn carry_out(log: &Log, id: GroupId, note: &Note, task: GroupTask) {
+    match task {
+        GroupTask::Open { mut moves, .. } => {
             let colon = if note.reason.is_empty() { "" } else { ": " };
             for step in moves.iter_mut().filter(|step| step.reason.is_empty()) {
                 step.reason = format!("group {id}{colon}{}", note.reason);
