@@ -122,6 +122,6 @@ pub(crate) async fn check(
 
 /// What a leader of any build says of a member that it reaches at the old address.
 const COPY: &str = "is a member already, in contact at";
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The last run of this node may have ended a moment ago, and its silence has to be noticed first.
 const REFUSED_FOR_GOOD: Duration = Duration::from_secs(5);

@@ -2,6 +2,7 @@
 
 use crate::clock::aligned;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -18,19 +19,22 @@ pub(crate) enum Timer {
     Guest,
 }
 
-/// Deadlines by timer; setting one anew moves it.
+/// When each timer may run out; setting one anew moves it.
 #[derive(Debug, Default)]
-pub(crate) struct Timers(BTreeMap<Timer, Instant>);
+pub(crate) struct Timers(BTreeMap<Timer, RangeInclusive<Instant>>);
 
 /// Timers of this length or more may be late by [`SLACK`], so that a thread wakes once for those of many sessions.
 const UNHURRIED: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_millis(100);
+/// How long the routine look at the role waits for another timer, so that an idle session wakes once for both.
+const LEEWAY: Duration = Duration::from_millis(500);
 
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
         let due = Instant::now() + after;
         let due = if after < UNHURRIED { due } else { aligned(due.into_std(), SLACK).into() };
-        self.0.insert(timer, due);
+        let is_routine = after >= UNHURRIED && timer == Timer::Seat(migration::seat::Timer::Look);
+        self.0.insert(timer, due..=if is_routine { due + LEEWAY } else { due });
     }
 
     pub(crate) fn clear(&mut self, timer: Timer) {
@@ -39,14 +43,31 @@ impl Timers {
 
     /// Returns the earliest deadline.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.0.values().min().copied()
+        self.0.values().map(|span| *span.end()).min()
     }
 
     /// Takes out one timer that has run out by `now`.
     pub(crate) fn expired(&mut self, now: Instant) -> Option<Timer> {
         let timer =
-            self.0.iter().find(|(_, deadline)| **deadline <= now).map(|(timer, _)| *timer)?;
+            self.0.iter().find(|(_, span)| *span.start() <= now).map(|(timer, _)| *timer)?;
         self.0.remove(&timer);
         Some(timer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_routine_look_waits_for_another_timer() {
+        let look = Timer::Seat(migration::seat::Timer::Look);
+        for (after, together) in [(UNHURRIED, 2), (UNHURRIED / 2, 1)] {
+            let mut timers = Timers::default();
+            timers.set(look, after);
+            timers.set(Timer::Guest, after + SLACK * 2);
+            let woken = timers.next().unwrap();
+            assert_eq!(std::iter::from_fn(|| timers.expired(woken)).count(), together);
+        }
     }
 }
