@@ -57,6 +57,8 @@ pub struct Measured {
     pub cost: Cost,
     /// From the operator's request, sent by `baton migrate`, until its outcome came back.
     pub waited_us: Summary,
+    /// The same, with the start of the program and its connection.
+    pub shell_us: Summary,
     /// How quick that could have been; only with Open vSwitch.
     pub floor: Option<Floors>,
     /// From start to release.
@@ -173,6 +175,7 @@ impl Measured {
             conditions: cell.conditions.clone(),
             cost: cost_of(cell),
             waited_us: summary(|sample| sample.waited),
+            shell_us: summary(|sample| sample.shell),
             floor: Floors::of(
                 &samples.iter().filter_map(|sample| sample.floor).collect::<Vec<_>>(),
             ),

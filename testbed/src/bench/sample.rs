@@ -10,6 +10,8 @@ use crate::oracle::Tally;
 pub struct Sample {
     /// From the operator's request until its outcome came back.
     pub waited: u64,
+    /// From the start of the operator's command to its end.
+    pub shell: u64,
     /// What it could not have done without, where that was measured.
     pub floor: Option<Floor>,
     /// From start to release.
@@ -60,6 +62,7 @@ impl Sample {
             probes.filter_map(|one| Some((one.probe_us?, draw.is_slow(one.node)))).collect();
         Some(Self {
             waited: migrated.waited_us?,
+            shell: migrated.shell_us,
             floor: None,
             total: phases.total_us,
             window: phases.window_us,

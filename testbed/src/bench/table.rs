@@ -63,9 +63,11 @@ pub fn legend(outcome: &Outcome) -> String {
 pub fn floors(outcome: &Outcome) -> String {
     let line = |cell: &Measured| {
         let (floor, waited) = (cell.floor.as_ref()?, &cell.waited_us);
+        let floors = |us: u64| us as f64 / floor.total_us.p50.max(1) as f64;
         Some(format!(
             "{} at {} packet-ins/s, from the request to its outcome: p50 {} us, p99 {} us; the floor: p50 {} us, \
-             p99 {} us, of which {} round trips of the switch {} us and one commit {} us in the median\n",
+             p99 {} us, of which {} round trips of the switch {} us and one commit {} us in the median\n\
+             medians as multiples of the floor: hand-over {:.2}, request {:.2}, command at the shell {:.2}\n",
             cell.protocol,
             cell.conditions.rate,
             waited.p50,
@@ -75,6 +77,9 @@ pub fn floors(outcome: &Outcome) -> String {
             cell.cost.switch,
             floor.switch_us.p50,
             floor.commit_us.p50,
+            floors(cell.total_us.p50),
+            floors(waited.p50),
+            floors(cell.shell_us.p50),
         ))
     };
     outcome.cells.iter().filter_map(line).collect()

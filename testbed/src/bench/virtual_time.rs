@@ -31,9 +31,11 @@ pub(super) fn measure(cell: &Cell, seed: u64, number: u64) -> Option<Sample> {
     let (report, winner) = World::new(cell, &draw, chance).run()?;
     let phases = report.phases(SOURCE, winner);
     let probe = |&node: &u64| Some((report.probe_us(SOURCE, NodeId(node))?, draw.is_slow(node)));
+    // Opening and finishing take a commit each.
+    let waited = phases.total_us + 2 * commit_us(conditions);
     Some(Sample {
-        // Opening and finishing take a commit each.
-        waited: phases.total_us + 2 * commit_us(conditions),
+        waited,
+        shell: waited,
         total: phases.total_us,
         window: phases.window_us,
         invite: phases.invite_us,

@@ -50,6 +50,9 @@ pub struct Migrated {
     pub phases: Option<Phases>,
     /// From the request until its outcome came back, in microseconds.
     pub waited_us: Option<u64>,
+    /// From the start of `baton migrate` to its end, in microseconds.
+    #[serde(skip)]
+    pub shell_us: u64,
     /// Packet-ins that the winner held back.
     #[serde(default)]
     pub buffered: u64,
@@ -134,7 +137,9 @@ impl Cluster {
     pub async fn migrate_by(&self, dpid: Dpid, how: &[&str]) -> Result<Migrated, Failure> {
         let dpid = dpid.to_string();
         let call = [&["migrate", &dpid, "--reason", "the testbed asked for it"], how].concat();
-        let migrated: Migrated = read(self.baton(&call).await?.done()?, "migrate")?;
+        let call = self.baton(&call).await?;
+        let shell_us = u64::try_from(call.took.as_micros()).unwrap_or(u64::MAX);
+        let migrated = Migrated { shell_us, ..read(call.done()?, "migrate")? };
         match &migrated.outcome {
             Some(outcome) if outcome == "done" => Ok(migrated),
             outcome => Err(Failure(format!("migration {} ended as {outcome:?}", migrated.id))),
