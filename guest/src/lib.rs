@@ -23,5 +23,5 @@ mod wanted;
 mod xids;
 
 pub use host::{Count, Host};
-pub use pulse::{State, TICK_EVERY};
+pub use pulse::{Patience, State, TICK_EVERY};
 pub use relay::{Breach, Relay};

@@ -1,7 +1,7 @@
 //! Whether a guest keeps up, judged by its answers to echo requests.
 //!
 //! ```text
-//!   Starting ──timely for WARM_UP──> Connected ──an echo is overdue──> Behind ──timely for WARM_UP──> Connected
+//!   Starting ──warmed up──> Connected ──an echo is overdue──> Behind ──timely for RECOVERY──> Connected
 //! ```
 //!
 //! An echo request waits behind the packet-ins before it, so an overwhelmed guest is found like a hung one. Time is counted in
@@ -38,10 +38,21 @@ impl State {
     }
 }
 
+/// The times that a guest is given.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Patience {
+    /// To answer an echo request.
+    pub timeout: Duration,
+    /// To get to know a switch, before it may take that from another guest.
+    pub warm_up: Duration,
+}
+
 /// The echoes of one connection.
 #[derive(Debug)]
 pub(crate) struct Pulse {
     timeout: Duration,
+    /// What remains of the warm-up.
+    warm_up: Duration,
     state: State,
     /// The age of the echo request that awaits its reply.
     unanswered: Option<Duration>,
@@ -51,14 +62,15 @@ pub(crate) struct Pulse {
 
 /// Time between two calls of [`Relay::tick`](crate::Relay::tick).
 pub const TICK_EVERY: Duration = Duration::from_millis(200);
-/// Time for a guest to write its first flows, or to work off its backlog, before it may be given the switch.
-const WARM_UP: Duration = Duration::from_secs(1);
+/// Time for a guest to work off its backlog before it may be given the switch.
+const RECOVERY: Duration = Duration::from_secs(1);
 
 impl Pulse {
     /// Returns the pulse of a guest that has just been sent its first echo request.
-    pub(crate) fn new(timeout: Duration) -> Self {
+    pub(crate) fn new(Patience { timeout, warm_up }: Patience) -> Self {
         Self {
             timeout,
+            warm_up,
             state: State::Starting,
             unanswered: Some(Duration::ZERO),
             timely_for: Duration::ZERO,
@@ -84,6 +96,7 @@ impl Pulse {
     /// Returns whether an echo request is to be sent. A guest that `is_needed` has no time to warm up.
     pub(crate) fn tick(&mut self, is_needed: bool) -> bool {
         self.timely_for += TICK_EVERY;
+        self.warm_up = self.warm_up.saturating_sub(TICK_EVERY);
         if let Some(age) = &mut self.unanswered {
             *age += TICK_EVERY;
             if *age >= self.timeout {
@@ -91,7 +104,10 @@ impl Pulse {
             }
             return false;
         }
-        if self.timely_for >= WARM_UP || (is_needed && self.state == State::Starting) {
+        if self.state == State::Behind && self.timely_for >= RECOVERY {
+            self.state = State::Starting;
+        }
+        if self.state == State::Starting && (is_needed || self.warm_up.is_zero()) {
             self.state = State::Connected;
         }
         self.unanswered = Some(Duration::ZERO);

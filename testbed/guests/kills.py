@@ -28,23 +28,24 @@ def main():
 
 
 def measure(scenario, times):
-    with scenario.asked() as asked, scenario.forwarded() as forwarded:
+    with scenario.forwarded() as forwarded:
         result = {
             "kills": times,
-            "node_ms": lab.percentiles([outage_ms(scenario, asked, kill_node) for _ in range(times)]),
-            "guest_ms": lab.percentiles([outage_ms(scenario, asked, kill_guest) for _ in range(times)]),
+            "node_ms": lab.percentiles([outage_ms(scenario, kill_node) for _ in range(times)]),
+            "guest_ms": lab.percentiles([outage_ms(scenario, kill_guest) for _ in range(times)]),
             "forwarded": forwarded.finish(),
         }
     scenario.check_policy()
     return result
 
 
-def outage_ms(scenario, pings, kill):
-    pings.wait_for_streak(20)
-    owner = scenario.cluster.owners()[scenario.net["s1"].dpid]
-    killed_at = time.monotonic()
-    with kill(scenario.cluster, owner):
-        answered_at = pings.wait_for_streak(20)
+def outage_ms(scenario, kill):
+    with scenario.asked() as pings:
+        pings.wait_for_streak(20)
+        owner = scenario.cluster.owners()[scenario.net["s1"].dpid]
+        killed_at = time.monotonic()
+        with kill(scenario.cluster, owner):
+            answered_at = pings.wait_for_streak(20)
     scenario.settle()
     return round(1000 * (answered_at - killed_at))
 

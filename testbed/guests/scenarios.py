@@ -24,6 +24,8 @@ SETTLE_LIMIT_S = 120
 class Learning:
     """A learning switch on two switches. Host `h2s1` is the second host of `s1`."""
 
+    warm_up_ms = None
+
     def __init__(self, guest):
         self.guest = guest
 
@@ -33,7 +35,9 @@ class Learning:
     @contextmanager
     def running(self, name, timeout_ms):
         """Runs the network, and keeps the logs of its nodes and guests under a name."""
-        controller = plugin.BatonCluster("c0", 3, guest=self.guest, guest_timeout_ms=timeout_ms)
+        controller = plugin.BatonCluster(
+            "c0", 3, guest=self.guest, guest_timeout_ms=timeout_ms, guest_warm_up_ms=self.warm_up_ms
+        )
         self.cluster = controller.cluster
         self.net = Mininet(self.topology(), plugin.BatonSwitch, controller=controller, autoSetMacs=True)
         try:
@@ -107,6 +111,9 @@ class Rest(Learning):
 
 class SpanningTree(Learning):
     """A spanning tree switch on a ring of three switches."""
+
+    # A port listens for 15 s, and learns for 15 s.
+    warm_up_ms = 35_000
 
     def topology(self):
         ring = LinearTopo(3, 3)

@@ -26,6 +26,7 @@ With `guest=`, another OpenFlow controller runs beside each node and decides in 
 In a command line, {port} is the guest's OpenFlow port, {api_port} and {spare_port} are free ports, {node} is the number
 of its node, and {dir} is a directory of its own. The switches then offer OpenFlow 1.0 too, which POX needs.
 `guest_timeout_ms=` sets how long a guest may be silent before its node gives up its switches.
+`guest_warm_up_ms=` sets how long a guest gets to know a switch before its node may take it.
 
 BATON names the executable. Without it, that is the one which has printed this file; for the file of the repository,
 target/{debug,release}/baton, the newer, or else the `baton` in the path.
@@ -84,6 +85,7 @@ class BatonCluster(Controller):
         *,
         guest: str | None = None,
         guest_timeout_ms: int | None = None,
+        guest_warm_up_ms: int | None = None,
         **params: Any,
     ) -> None:
         tls = os.environ.get("MININET_TLS", "") if tls is None else tls
@@ -93,6 +95,7 @@ class BatonCluster(Controller):
         guest = None if guest is None else str(guest)
         self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"), guest=guest)
         self.cluster.guest_timeout_ms = guest_timeout_ms
+        self.cluster.guest_warm_up_ms = guest_warm_up_ms
         protocol = "ssl" if self.cluster.tls else "tcp"
         self.endpoints = [
             Endpoint(f"{name}n{node}", protocol, port) for node, port in self.cluster.openflow_ports()
@@ -200,6 +203,7 @@ class Cluster:
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.guests = {} if guest is None else {node: Guest(guest, node) for node in range(1, size + 1)}
         self.guest_timeout_ms: int | None = None
+        self.guest_warm_up_ms: int | None = None
 
     def openflow_ports(self) -> list[tuple[int, int]]:
         return [(node, ports["openflow"]) for node, ports in enumerate(self.ports, 1)]
@@ -281,8 +285,9 @@ class Cluster:
                 guest.check_running()
             return set(self.switches().get(dpid, {}).get("connected", [])) == set(self.guests)
 
+        limit_s = START_LIMIT_S + (self.guest_warm_up_ms or 0) / 1000
         try:
-            wait_until(f"every guest to connect to switch {dpid}", are_connected)
+            wait_until(f"every guest to connect to switch {dpid}", are_connected, limit_s)
         except Failure as failure:
             raise Failure(f"{failure}\nThe log of node 1:\n{self.tail(1)}") from None
 
@@ -295,8 +300,9 @@ class Cluster:
         certificates = self.place() / "pki" / f"node-{node}"
         tls = f'[tls]\ndir = "{certificates}"\n\n' if self.tls else ""
         guest = f'[guest]\naddress = "127.0.0.1:{self.guests[node].port}"\n' if self.guests else ""
-        if guest and self.guest_timeout_ms is not None:
-            guest += f"timeout_ms = {self.guest_timeout_ms}\n"
+        for key, value in (("timeout_ms", self.guest_timeout_ms), ("warm_up_ms", self.guest_warm_up_ms)):
+            if guest and value is not None:
+                guest += f"{key} = {value}\n"
         return (
             f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
             f"[listen]\n{listen}\n{tls}{guest}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"

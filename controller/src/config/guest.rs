@@ -1,7 +1,7 @@
 //! `[guest]`: another controller that answers packet-ins in place of built-in forwarding.
 
 use super::{ConfigError, Listen};
-use guest::TICK_EVERY;
+use guest::{Patience, TICK_EVERY};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use std::time::Duration;
 pub struct Guest {
     /// Where it listens for switches; nothing if the node has no guest.
     pub address: Option<SocketAddr>,
-    /// Time that it has to answer an echo request.
-    pub timeout: Duration,
+    /// The times that it is given.
+    pub patience: Patience,
     /// Whether it may be on another machine.
     pub plain: bool,
 }
@@ -26,13 +26,15 @@ pub struct GuestSection {
     pub address: Option<String>,
     /// Time that it has to answer an echo request.
     pub timeout_ms: u64,
+    /// Time in which it gets to know a switch.
+    pub warm_up_ms: u64,
     /// Whether plain text may cross the network.
     pub plain: bool,
 }
 
 impl Default for GuestSection {
     fn default() -> Self {
-        Self { address: None, timeout_ms: 600, plain: false }
+        Self { address: None, timeout_ms: 600, warm_up_ms: 1_000, plain: false }
     }
 }
 
@@ -46,7 +48,8 @@ impl Guest {
             );
             return Err(ConfigError::new("guest.timeout_ms", problem));
         }
-        let guest = Self { address: None, timeout, plain: section.plain };
+        let patience = Patience { timeout, warm_up: Duration::from_millis(section.warm_up_ms) };
+        let guest = Self { address: None, patience, plain: section.plain };
         let Some(address) = &section.address else { return Ok(guest) };
         guest.at(address, listen).map_err(|problem| ConfigError::new("guest.address", problem))
     }

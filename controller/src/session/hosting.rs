@@ -120,7 +120,7 @@ impl Hosting {
         }
         match self.with_relay(at, |relay, host| relay.tick(host).map(|()| relay.state())) {
             Some(Ok(State::Behind)) => {
-                let timeout_ms = at.desk.io.node.config.guest.timeout.as_millis();
+                let timeout_ms = at.desk.io.node.config.guest.patience.timeout.as_millis();
                 self.show(
                     at,
                     State::Behind,
@@ -136,10 +136,11 @@ impl Hosting {
     }
 
     fn open(&mut self, at: &mut Seated<'_>) {
-        let (version, timeout) = (at.desk.post.card.version, at.desk.io.node.config.guest.timeout);
+        let (version, patience) =
+            (at.desk.post.card.version, at.desk.io.node.config.guest.patience);
         at.desk.io.timers.set(Timer::Guest, TICK_EVERY);
         self.awaits_hello = true;
-        self.with_host(at, |relay, host| *relay = Some(Relay::open(host, version, timeout)));
+        self.with_host(at, |relay, host| *relay = Some(Relay::open(host, version, patience)));
     }
 
     fn read(&mut self, at: &mut Seated<'_>) -> Result<(), Loss> {

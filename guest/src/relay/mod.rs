@@ -16,7 +16,7 @@ use crate::pulse::Pulse;
 use crate::recent::Recent;
 use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
-use crate::{Count, Host, State};
+use crate::{Count, Host, Patience, State};
 use bytes::Bytes;
 use duty::Duty;
 use migration::seat::{Heard, Say};
@@ -32,7 +32,7 @@ pub struct Relay {
     version: Version,
     end: SwitchEnd,
     opened_at: Duration,
-    timeout: Duration,
+    patience: Patience,
     /// It begins when the guest has the switch's features.
     pulse: Option<Pulse>,
     /// What the guest has set for its connection.
@@ -70,15 +70,15 @@ const HANDSHAKE: Duration = Duration::from_secs(5);
 const STALE_AFTER: Duration = Duration::from_secs(3);
 
 impl Relay {
-    /// Greets a guest in the `version` of the session with the switch. The guest has `timeout` to answer an echo request.
-    pub fn open(host: &mut impl Host, version: Version, timeout: Duration) -> Self {
+    /// Greets a guest in the `version` of the session with the switch.
+    pub fn open(host: &mut impl Host, version: Version, patience: Patience) -> Self {
         let (end, hello) = SwitchEnd::open(&[version]);
         host.send_to_guest(&hello);
         Self {
             version,
             end,
             opened_at: host.now(),
-            timeout,
+            patience,
             pulse: None,
             generation: None,
             config: None,

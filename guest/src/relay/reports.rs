@@ -86,7 +86,7 @@ impl Relay {
         }
         self.tell(host, xid, answer);
         if matches!(frame.message, Message::FeaturesReply(_)) && self.pulse.is_none() {
-            self.pulse = Some(Pulse::new(self.timeout));
+            self.pulse = Some(Pulse::new(self.patience));
             self.ask_for_echo(host);
         }
         true

@@ -46,7 +46,7 @@ impl Relay {
             }
             _ => {}
         }
-        self.wanted.look_for_claim(&request, host.now());
+        self.wanted.look_for_claim(&request, host.say(), host.now());
         self.waiting.push_back((request, host.now()));
         self.follow(host);
     }

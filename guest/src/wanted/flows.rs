@@ -21,6 +21,8 @@ pub(super) struct Flows {
     /// Places of entries that a sweep deleted by their cookies or actions, and when. The switch may have an older flow there,
     /// which the entry would have replaced and the sweep does not select.
     emptied: BTreeMap<Place, Duration>,
+    /// When the guest deleted all flows to join the others.
+    joined_at: Option<Duration>,
     /// Whether a flow found no room. An unknown flow may be wanted then, so none is deleted.
     is_partial: bool,
     expired_at: Duration,
@@ -59,6 +61,7 @@ impl Flows {
             entries,
             sweeps,
             emptied: BTreeMap::new(),
+            joined_at: None,
             is_partial: false,
             expired_at: Duration::ZERO,
         }
@@ -82,6 +85,10 @@ impl Flows {
             self.add(xid, change, at, is_sent)?;
         }
         if is_sent { Ok(()) } else { self.remember(sweep) }
+    }
+
+    pub(super) fn join(&mut self, at: Duration) {
+        *self = Self { joined_at: Some(at), ..Self::new(self.version) };
     }
 
     pub(super) fn forget(&mut self, is_gone: impl Fn(&FlowMod) -> bool) {
@@ -111,11 +118,12 @@ impl Flows {
     pub(super) fn difference(&self, survey: &Survey, claims: bool) -> (Vec<Request>, Vec<Request>) {
         let now = survey.asked_at;
         let (mut present, mut changes) = (BTreeSet::new(), Vec::new());
+        let cleared_at = self.joined_at.filter(|_| !self.has_same_permanent_flows(survey));
         for (found, age) in &survey.flows {
             let place = Place::of(found);
             match self.entries.get(&place).filter(|entry| entry.is_alive(now)) {
                 Some(entry) => present.extend(does_the_same(&entry.flow, found).then_some(place)),
-                None => changes.extend(self.change_of(found, *age, now, claims)),
+                None => changes.extend(self.change_of(found, *age, now, claims, cleared_at)),
             }
         }
         let missing =
@@ -127,6 +135,7 @@ impl Flows {
     pub(super) fn settle(&mut self, claims: bool) {
         self.sweeps.clear();
         self.emptied.clear();
+        self.joined_at = None;
         self.is_partial &= claims;
         self.forget(|flow| !claims || !is_permanent(flow));
     }
@@ -190,6 +199,17 @@ impl Flows {
         Ok(())
     }
 
+    fn has_same_permanent_flows(&self, survey: &Survey) -> bool {
+        let mut found = survey.flows.iter().map(|(flow, _)| flow).filter(|flow| {
+            is_permanent(flow) && !reserved::is_flow(flow.cookie, &flow.fields, flow.hard_timeout)
+        });
+        let wanted = self.entries.values().filter(|entry| is_permanent(&entry.flow));
+        let is_wanted = |flow| {
+            self.entries.get(&Place::of(flow)).is_some_and(|it| does_the_same(&it.flow, flow))
+        };
+        found.clone().count() == wanted.count() && found.all(is_wanted)
+    }
+
     /// Returns what is to be done with a flow of the switch that the guest has not added.
     fn change_of(
         &self,
@@ -197,6 +217,7 @@ impl Flows {
         age: Duration,
         now: Duration,
         claims: bool,
+        cleared_at: Option<Duration>,
     ) -> Option<Request> {
         let strict = |command| FlowMod { command, cookie: 0, ..found.clone() };
         let request = |change| Some(Request { xid: None, message: Message::FlowMod(change) });
@@ -208,7 +229,8 @@ impl Flows {
         if self.is_partial || reserved::is_flow(found.cookie, &found.fields, found.hard_timeout) {
             return None;
         }
-        let is_emptied = self.emptied.get(&Place::of(found)).is_some_and(|at| *at + age >= now);
+        let emptied_at = self.emptied.get(&Place::of(found)).copied().max(cleared_at);
+        let is_emptied = emptied_at.is_some_and(|at| at + age >= now);
         if is_emptied || (claims && is_permanent(found) && age >= RECENT) {
             return deletion();
         }

@@ -5,6 +5,10 @@
 //!
 //! A guest that begins by deleting all flows counts on knowing every flow. It *claims* the switch: its permanent flows, groups
 //! and meters are remembered after they were sent, and each take-over restores them and deletes other permanent flows.
+//!
+//! A standby's guest that claims the switch *joins* a network that runs. If it wants the same permanent flows as the switch has,
+//! it is configured like the owner's guest, and the flows that this has learnt stay. Floodlight cannot learn them again in the
+//! middle of a path.
 
 mod flows;
 mod numbered;
@@ -13,6 +17,7 @@ mod settings;
 use crate::place::{Filter, deletes, uses_group, uses_meter};
 use crate::survey::Survey;
 use flows::{Flows, is_permanent};
+use migration::seat::Say;
 use numbered::Numbered;
 use openflow::{
     BufferId, FlowRemoved, FlowStatsRequest, GroupId, GroupMod, GroupModCommand, Message, MeterId,
@@ -29,6 +34,8 @@ pub(crate) struct Wanted {
     meters: Numbered<MeterMod>,
     settings: Settings,
     claims: bool,
+    /// Whether the guest's last flow-mod was a claim, made as a standby.
+    is_joining: bool,
     /// Nothing once the guest has added a flow.
     may_claim_until: Option<Duration>,
 }
@@ -56,19 +63,22 @@ impl Wanted {
             meters: Numbered::default(),
             settings: Settings::default(),
             claims: false,
+            is_joining: false,
             may_claim_until: Some(now + CLAIM_WITHIN),
         }
     }
 
     /// Sees whether the guest claims the switch with a request that has just come.
-    pub(crate) fn look_for_claim(&mut self, request: &Request, now: Duration) {
+    pub(crate) fn look_for_claim(&mut self, request: &Request, say: Say, now: Duration) {
         let message = match &request.message {
             Message::BundleAdd(add) => &add.message,
             message => message,
         };
         let (Some(_), Message::FlowMod(change)) = (request.xid, message) else { return };
         self.may_claim_until.take_if(|until| now >= *until || !deletes(change));
-        self.claims |= self.may_claim_until.is_some() && Filter::of(change).selects_all();
+        let is_claim = self.may_claim_until.is_some() && Filter::of(change).selects_all();
+        self.claims |= is_claim;
+        self.is_joining = is_claim && matches!(say, Say::Theirs(_));
     }
 
     /// Records that the guest has asked for a role, which ends Floodlight's long handshake.
@@ -87,6 +97,10 @@ impl Wanted {
             Message::FlowMod(_) | Message::GroupMod(_) | Message::MeterMod(_)
                 if is_sent && !self.claims =>
             {
+                Ok(())
+            }
+            Message::FlowMod(change) if self.is_joining && deletes(change) && !is_sent => {
+                self.flows.join(at);
                 Ok(())
             }
             Message::FlowMod(change) => self.flows.note(write.xid, change, at, is_sent),

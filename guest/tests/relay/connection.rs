@@ -11,26 +11,40 @@ use openflow::{
 #[test]
 fn a_guest_of_another_version_or_without_a_handshake_is_given_up() {
     let mut node = Node::new(STANDBY);
-    let mut relay = Relay::open(&mut node, VERSION, TIMEOUT);
+    let mut relay = Relay::open(&mut node, VERSION, PATIENCE);
     let greeted = relay.handle_guest(&mut node, &encoded(XID, &hello(Version::V1_3)));
     assert_eq!(greeted, Err(Breach::Incompatible(VERSION)));
-    let mut relay = Relay::open(&mut node, VERSION, TIMEOUT);
+    let mut relay = Relay::open(&mut node, VERSION, PATIENCE);
     node.now += Duration::from_secs(5);
     assert_eq!(relay.tick(&mut node), Err(Breach::HandshakeTimeout));
+}
+
+#[test]
+fn a_guest_warms_up_unless_no_other_serves_the_switch() {
+    for (say, expected) in [(STANDBY, State::Starting), (Say::Vacant, State::Connected)] {
+        let mut rig = Rig::new(say);
+        while rig.relay.state() != State::Behind {
+            rig.tick();
+        }
+        rig.pass(3);
+        assert_eq!(rig.relay.state(), expected);
+        rig.pass(2);
+        assert_eq!(rig.relay.state(), State::Connected);
+    }
 }
 
 #[test]
 fn a_hung_guest_is_seen_within_a_second_and_must_prove_itself_again() {
     let mut rig = Rig::new(STANDBY);
     assert_eq!(rig.relay.state(), State::Starting);
-    rig.pass(1);
+    rig.pass(5);
     rig.send(Message::EchoReply(Bytes::new()));
     assert_eq!(rig.relay.state(), State::Connected);
     let deadline = rig.node.now + Duration::from_secs(1);
     while rig.node.now + TICK_EVERY < deadline {
         rig.tick();
     }
-    assert_eq!((rig.relay.state(), rig.relay.behind()), (State::Behind, TIMEOUT));
+    assert_eq!((rig.relay.state(), rig.relay.behind()), (State::Behind, PATIENCE.timeout));
     rig.send(Message::EchoReply(Bytes::new()));
     rig.tick();
     assert_eq!(rig.relay.state(), State::Behind);

@@ -19,6 +19,26 @@ fn a_restarted_standby_changes_nothing_until_it_sends_the_difference() {
 }
 
 #[test]
+fn learnt_flows_survive_a_restarted_standby_that_wants_the_same_permanent_flows() {
+    for (say, permanent, expected) in [
+        (STANDBY, vec![1], vec![1, 5]),
+        (STANDBY, vec![2], vec![2]),
+        (STANDBY, vec![1, 2], vec![1, 2]),
+        (STANDBY, vec![], vec![]),
+        (Say::Ours, vec![1], vec![1]),
+    ] {
+        let mut rig = Rig::new(say);
+        rig.other_writes(flow(1));
+        rig.other_writes(flow(5).with_idle_timeout(60));
+        rig.pass(1);
+        rig.write(FlowMod::delete());
+        permanent.into_iter().for_each(|priority| drop(rig.write(flow(priority))));
+        rig.turn(Say::Ours);
+        assert_eq!(rig.flows(), expected);
+    }
+}
+
+#[test]
 fn changes_through_another_guest_stay_unless_this_one_claims_the_switch() {
     for (claims, expected) in [(false, [2, 3]), (true, [1, 3])] {
         let mut rig = Rig::new(Say::Ours);
