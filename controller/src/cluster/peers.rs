@@ -24,7 +24,9 @@ use crate::proto::peer::{
     JoinRequest, Loads, LoadsRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer,
     SwitchQuestion,
 };
-use crate::registry::{self, HostNews, Letter, Registry, own_loads, own_session, own_states};
+use crate::registry::{
+    self, HostNews, Letter, Registry, Strain, own_loads, own_session, own_states,
+};
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
 use migration::ownership::{Level, Ownership};
@@ -135,12 +137,13 @@ impl Peers {
         }
     }
 
-    /// Tells all nodes how many tenths of a processor this one spends on packet-ins.
-    pub(crate) fn tell_busy(&self, tenths: u32) {
-        self.registry.busy.note(self.me, tenths);
+    /// Tells all nodes how busy this one is.
+    pub(crate) fn tell_busy(&self, strain: Strain) {
+        self.registry.busy.note(self.me, strain);
+        let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
         for to in self.listeners() {
             // It is told again soon.
-            drop(self.link(to).try_send(Outgoing::Busy(Busy { node: self.me.0, tenths })));
+            drop(self.link(to).try_send(Outgoing::Busy(busy)));
         }
     }
 
@@ -196,10 +199,10 @@ impl Peers {
         stream: &Stream,
         envelope: &Envelope,
     ) {
-        if let Some(Busy { node, tenths }) = envelope.busy {
+        if let Some(Busy { node, tenths, stall_ms }) = envelope.busy {
             let is_member = self.consensus.read(|state| state.nodes().contains_key(&NodeId(node)));
             if is_member && !self.is_impostor(caller, who, NodeId(node), || "its load".to_owned()) {
-                self.registry.busy.note(NodeId(node), tenths);
+                self.registry.busy.note(NodeId(node), Strain { tenths, stall_ms });
             }
             return;
         }

@@ -13,6 +13,7 @@ mod usage;
 pub(crate) use asked::{
     Answer, Question, Removal, answer, ask_own, deletions, parts, question, remove,
 };
+pub(crate) use busy::Strain;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use guest::GuestView;
 pub(crate) use hosts::HostNews;

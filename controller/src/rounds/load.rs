@@ -1,11 +1,12 @@
-//! How busy this node is with packet-ins: what candidates of a migration report.
+//! How busy this node is with packet-ins, and whether it stalls: what candidates of a migration report.
 
-use crate::clock::next_round;
+use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
+use crate::registry::Strain;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
 /// Time that is spent on packet-ins, over all sessions.
 #[derive(Debug, Default)]
@@ -14,6 +15,14 @@ pub(crate) struct Load {
     permille: AtomicU32,
 }
 
+/// How late the last windows have ended. A message that had come at those moments would have waited as long.
+#[derive(Debug, Default)]
+struct Stalls([Duration; 32]);
+
+/// Lateness that is no longer the jitter of timers.
+const LEAST_STALL: Duration = Duration::from_millis(10);
+/// Stalls that are taken for chance.
+const FORGIVEN: usize = 2;
 /// Time over which the load is taken.
 const WINDOW: Duration = Duration::from_millis(500);
 
@@ -36,16 +45,29 @@ impl Load {
     }
 }
 
+impl Stalls {
+    /// Takes in one more lateness; returns the length of the stalls that recur, in milliseconds.
+    fn note(&mut self, late: Duration) -> u32 {
+        self.0.rotate_right(1);
+        self.0[0] = if late < LEAST_STALL { Duration::ZERO } else { late };
+        let mut longest_first = self.0;
+        longest_first.sort_by(|one, other| other.cmp(one));
+        u32::try_from(millis(longest_first[FORGIVEN])).unwrap_or(u32::MAX)
+    }
+}
+
 /// Takes the load and tells the other nodes of it, for the life of the process.
 pub(crate) async fn keep(load: Arc<Load>, peers: Arc<Peers>) {
-    let mut last = Instant::now();
+    let (mut last, mut stalls) = (Instant::now(), Stalls::default());
     loop {
-        next_round(WINDOW).await;
+        let due = Instant::from(aligned(last.into(), WINDOW));
+        sleep_until(due).await;
         let now = Instant::now();
         load.sample(now - last);
         last = now;
-        if let tenths @ 1.. = load.permille() / 100 {
-            peers.tell_busy(tenths);
+        let strain = Strain { tenths: load.permille() / 100, stall_ms: stalls.note(now - due) };
+        if strain != Strain::default() {
+            peers.tell_busy(strain);
         }
     }
 }
@@ -53,6 +75,14 @@ pub(crate) async fn keep(load: Arc<Load>, peers: Arc<Peers>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stalls_count_from_the_third_and_are_forgotten() {
+        let mut stalls = Stalls::default();
+        let mut note = |ms| stalls.note(Duration::from_millis(ms));
+        assert_eq!([9, 9, 9, 500, 0, 20, 30].map(&mut note), [0, 0, 0, 0, 0, 0, 20]);
+        assert_eq!([0; 29].map(note)[27..], [20, 0]);
+    }
 
     #[test]
     fn the_load_is_that_of_the_last_window() {

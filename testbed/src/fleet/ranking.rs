@@ -24,6 +24,9 @@ pub struct Options {
     /// Migrations of each kind
     #[arg(long, default_value_t = 1_000)]
     pub migrations: u32,
+    /// Seconds of bursts before the first migration
+    #[arg(long, default_value_t = 16)]
+    pub lead_seconds: u64,
     /// Decides the random candidates and the bursts
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
@@ -58,9 +61,10 @@ async fn measure(options: &Options, is_ranked: bool) -> Result<Summary, Failure>
     let (cluster, mut chance) = (&fleet.cluster, Seeded::new(options.seed));
     let leader = cluster.leader().await?;
     // The lowest number but the leader's: among equal nodes, the ranking prefers it.
-    let bursts = bursts(cluster.process(if leader == 1 { 2 } else { 1 })?, chance.fork(1));
+    let bursts = bursts(cluster.process(if leader == 1 { 2 } else { 1 })?, BURST, chance.fork(1));
     fleet.switches[0].set_rate(RATE);
     let moves = async {
+        sleep(Duration::from_secs(options.lead_seconds)).await;
         let mut waited = Vec::new();
         for _ in 0..options.migrations {
             let mut others: Vec<_> =
@@ -85,11 +89,12 @@ async fn measure(options: &Options, is_ranked: bool) -> Result<Summary, Failure>
     }
 }
 
-async fn bursts(node: Process, mut chance: Seeded) -> Infallible {
+/// Freezes a node for `length` at random times. It may be frozen when this is dropped.
+pub async fn bursts(node: Process, length: Duration, mut chance: Seeded) -> Infallible {
     loop {
         sleep(Duration::from_millis(chance.around(CALM_MS))).await;
         node.freeze();
-        sleep(BURST).await;
+        sleep(length).await;
         node.thaw();
     }
 }

@@ -28,6 +28,7 @@ async fn ranked_candidates_avoid_a_node_with_bursts() {
         nodes: 3,
         candidates: 1,
         migrations: 60,
+        lead_seconds: 0,
         seed: 1,
         common: Common::default(),
     };

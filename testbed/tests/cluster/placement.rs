@@ -3,9 +3,12 @@
 use super::pages::{blocks, chapter, run};
 use super::{LONG, Lab};
 use std::fs;
+use std::time::Duration;
 use testbed::cluster::Call;
+use testbed::fleet::ranking::bursts;
 use testbed::switches::VirtualSwitch;
 use testbed::wait::wait_until;
+use worlds::seeded::Seeded;
 
 const PAGE: &str = include_str!("../../../docs/balancing.md");
 
@@ -102,4 +105,27 @@ async fn the_next_leader_takes_a_group_back_whose_target_takes_no_more() {
     lab.switches[1].mute(target, false);
     lab.until_said("migration group 2", "returned").await;
     assert_eq!(lab.masters(), [source; 3]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_stalls_is_no_candidate() {
+    let lab = Lab::patient(1).await;
+    let leader = lab.cluster.leader().await.unwrap();
+    lab.given(&lab.switches[0], leader).await;
+    let others: Vec<_> = lab.cluster.ids().filter(|id| *id != leader).collect();
+    let stalling = lab.cluster.process(others[0]).unwrap();
+    let is_left_out = async || {
+        let call =
+            lab.cluster.baton_at(leader, &["migrate", "s1", "--auto", "--dry-run"]).await.unwrap();
+        match call.json["candidates"].as_array().map(Vec::as_slice) {
+            Some([only]) if only["node"] == others[1] => Ok(()),
+            _ => Err(call.to_string()),
+        }
+    };
+    tokio::select! {
+        left_out = wait_until("one candidate", LONG, is_left_out) => left_out.unwrap(),
+        never = bursts(stalling, Duration::from_millis(200), Seeded::new(1)) => match never {},
+    }
+    stalling.thaw();
+    lab.typed(&format!("migrate s1 --to {}", others[0])).await.done().unwrap();
 }

@@ -178,7 +178,7 @@ impl Operations {
             Probe::None => 1,
             Probe::Marker | Probe::Ready => most as usize,
         };
-        let busy = self.node.registry.busy.now();
+        let busy = self.node.registry.busy.tenths();
         let mut willing = self
             .look(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
@@ -195,6 +195,7 @@ impl Operations {
             let why = format!("no other node can take switch {dpid} by {protocol}{rules}");
             return Err(Status::failed_precondition(why));
         }
+        self.node.registry.busy.keep_steady(&mut willing);
         willing.truncate(most);
         Ok(willing)
     }

@@ -63,7 +63,8 @@ pub(in crate::cli) struct MigrateHow {
     /// Use the best suitable nodes as candidates; 3 if no number is given
     ///
     /// Nodes that are busy, were slow to answer, or receive other switches come last. Of the others, the one that owns the fewest
-    /// switches is first. A protocol that takes only one candidate uses that node. Each of several switches has its own candidates.
+    /// switches is first. Nodes that stall are left out. A protocol that takes only one candidate uses the first node.
+    /// Each of several switches has its own candidates.
     #[arg(long, value_name = "NODES", num_args = 0..=1, default_missing_value = "3")]
     #[arg(require_equals = true, value_parser = clap::value_parser!(u32).range(1..=8))]
     pub(in crate::cli) auto: Option<u32>,
