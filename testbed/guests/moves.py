@@ -4,7 +4,7 @@
     sudo testbed/guests/moves.py --pox FOLDER --floodlight FOLDER
     sudo testbed/guests/moves.py faucet --moves 10
 
-Both streams of scenarios.py run at 100 pings a second. With ofctl_rest, as many moves follow while the guests read a
+Both streams of scenarios.py run at 100 pings a second. With ofctl_rest, more moves follow while the guests read a
 large table. Afterwards the guest's policy must still hold. Then all guests are killed, and the pings that need them
 must stop. Ends with one JSON object; exits 0 only if all is well.
 """
@@ -18,6 +18,7 @@ import scenarios
 from lab import Failure
 
 PINGS_BETWEEN_MOVES = 20
+MOVES_WITH_DUMPS = 10
 # The exit code of `baton` when the cluster has changed nothing.
 REFUSED = 4
 
@@ -41,9 +42,9 @@ def measure(scenario, moves):
             asked.wait_for_more(PINGS_BETWEEN_MOVES)
         result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish()}
     if dumps:
-        with dumps as result["dumps"]:
-            for _ in range(moves):
-                mover.move(scenario.net["s1"].dpid)
+        for _ in range(MOVES_WITH_DUMPS):
+            dumps.read_during_move()
+        result["dumps"] = dumps.counts
     scenario.check_policy()
     check_that_pings_need_guests(scenario)
     return {**result, "refusals": mover.refusals}
