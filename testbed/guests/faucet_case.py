@@ -82,6 +82,11 @@ def adapt_harness():
     FaucetTestBase.OVS_TYPE = "user"
     # This calls ebtables, for hardware switches only.
     FaucetTestBase._block_non_faucet_packets = lambda _: None
+    # The RADIUS server's host has no namespace, so its private /run would hide Open vSwitch from the harness.
+    host = mininet_test_topo.FaucetHost
+    mount, unmount = host.mountPrivateDirs, host.unmountPrivateDirs
+    host.mountPrivateDirs = lambda one: one.inNamespace and mount(one)
+    host.unmountPrivateDirs = lambda one: one.inNamespace and unmount(one)
     start = mininet_test_topo.FaucetSwitch.start
 
     def start_with_checksums(switch, controllers):

@@ -60,8 +60,8 @@ if ! cmp --silent testbed/guests/requirements.txt "$place/installed.txt"; then
 fi
 
 if [ "$*" = --faucet-tests ]; then
-    from_debian conntrack dnsmasq-base ethtool fping iperf isc-dhcp-client ladvd lsof ndisc6 net-tools netcat-openbsd \
-        psmisc python3-netifaces python3-psutil tcpdump traceroute wpasupplicant
+    from_debian conntrack dnsmasq-base ethtool fping freeradius iperf isc-dhcp-client ladvd lsof ndisc6 net-tools \
+        netcat-openbsd psmisc python3-netifaces python3-psutil tcpdump traceroute wpasupplicant
     pip install --no-compile bitstring==3.1.9 exabgp==4.2.25 scapy==2.7.0
     # ndisc6 has a program of this name too, with other options.
     ln -sf /usr/bin/traceroute6.db "$place/bin/traceroute6"
