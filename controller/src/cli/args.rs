@@ -102,9 +102,9 @@ pub(super) fn command() -> Command {
             command.mut_args(|arg| if is_path(&arg) { arg.value_parser(path()) } else { arg });
         command.mut_subcommands(complete)
     }
-    let mut command = complete(Cli::command());
+    let mut command = Cli::command();
     command.build();
-    with_usage(command)
+    with_usage(complete(command))
 }
 
 /// Has errors show what a command needs: by default they show only what was given, by the environment too.
@@ -144,7 +144,7 @@ impl Common {
     }
 }
 
-/// How recent an answer must be.
+// How recent an answer must be.
 #[derive(Args, Clone, Copy, Debug, Default)]
 pub(super) struct View {
     /// Read only the answering node's copy, which may be out of date; works without a majority
@@ -161,7 +161,9 @@ impl View {
     }
 }
 
+// Only the verb that is typed gets its arguments made. A doc comment on their type would replace the verb's description.
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(super) enum Verb {
     /// Run a controller node
     #[command(after_help = "Examples:
@@ -415,6 +417,17 @@ mod tests {
     #[test]
     fn the_command_line_holds_together() {
         command().debug_assert();
+    }
+
+    #[test]
+    fn arguments_leave_the_description_of_their_verb_alone() {
+        fn check(plain: &Command, built: &Command) {
+            assert_eq!(plain.get_about(), built.get_about());
+            for verb in plain.get_subcommands() {
+                check(verb, built.find_subcommand(verb.get_name()).unwrap());
+            }
+        }
+        check(&Cli::command(), &command());
     }
 
     #[test]

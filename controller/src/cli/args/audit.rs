@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum AuditVerb {
     /// List changes and refused requests with actor, address and reason, oldest first
     #[command(after_help = "Examples:

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 #[derive(Clone, Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum BalanceVerb {
     /// Show which switches to move so that all nodes have the same load, and why; changes nothing
     #[command(after_help = "Examples:

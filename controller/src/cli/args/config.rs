@@ -4,6 +4,7 @@ use clap::Subcommand;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum ConfigVerb {
     /// Check a file together with the environment, and print the result; exits with 2 if it is invalid
     #[command(after_help = "Examples:

@@ -23,6 +23,7 @@ pub(in crate::cli) struct Connect {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum ConnectionVerb {
     /// List connections, with their paths and states
     #[command(after_help = "Examples:

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum FlowVerb {
     #[command(flatten)]
     Object(ObjectVerb),
@@ -45,6 +46,7 @@ pub(in crate::cli) struct ForeignFlows {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum ObjectVerb {
     /// Declare one for a switch: its owner installs it, and keeps it there
     #[command(after_help = "Examples:

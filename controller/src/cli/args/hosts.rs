@@ -4,6 +4,7 @@ use super::values::{Switch, switch};
 use clap::{Args, Subcommand};
 
 #[derive(Clone, Copy, Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum HostVerb {
     /// List the hosts that switches have heard, with their places and addresses
     #[command(after_help = "Examples:
@@ -13,6 +14,7 @@ pub(in crate::cli) enum HostVerb {
 }
 
 #[derive(Clone, Copy, Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum LinkVerb {
     /// List the links between switches
     #[command(after_help = "Examples:

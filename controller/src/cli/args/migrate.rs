@@ -46,7 +46,7 @@ impl Migrate {
     }
 }
 
-/// Where a switch goes, and how.
+// Where a switch goes, and how.
 #[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct MigrateHow {
     /// Node that receives the switch

@@ -6,6 +6,7 @@ use clap::Subcommand;
 use migration::ownership::MigrationId;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum MigrationVerb {
     /// Show a group of switches that move as one operation
     #[command(after_help = "Examples:

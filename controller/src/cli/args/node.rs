@@ -7,6 +7,7 @@ use migration::NodeId;
 use migration::ownership::MAX_PARALLEL;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum NodeVerb {
     /// List all nodes that have ever registered
     #[command(after_help = "Examples:

@@ -12,6 +12,7 @@ use rustls::pki_types::ServerName;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum PkiVerb {
     /// Create three certificate authorities: one for nodes, one for switches, one for people
     ///
@@ -85,6 +86,7 @@ impl PkiVerb {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum PkiIssue {
     /// For a node: creates the folder for `[tls] dir` in its configuration
     #[command(after_help = "Examples:

@@ -6,6 +6,7 @@ use migration::NodeId;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum SnapshotVerb {
     /// Save the current state of the cluster to a file
     #[command(after_help = "Examples:

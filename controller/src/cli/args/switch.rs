@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use migration::NodeId;
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(in crate::cli) enum SwitchVerb {
     /// List all switches that have ever connected
     #[command(after_help = "Examples:
