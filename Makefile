@@ -72,7 +72,7 @@ python: tests ## The Python client and its examples, on real clusters
 docker: setup tests ## The image and docs/docker.md, in a Docker of its own (downloads it from Debian; needs root)
 	testbed/docker.sh
 
-package: tests ## Install, upgrade and remove the Debian package in a container (needs root), and look at that of cargo
+package: tests ## Install, upgrade and remove the Debian package in a container (needs root), and install with cargo
 	packages/cargo/test.sh
 	packages/deb/test.sh
 
