@@ -14,8 +14,8 @@ build: ## Build both binaries: target/debug/baton and target/debug/testbed
 	$(CARGO) build --locked -p baton -p testbed --bins
 
 demo: ## Three controllers, virtual switches, live migrations under traffic (no root needed)
-	$(CARGO) build --locked --profile demo -p baton -p testbed --bins
-	target/demo/testbed demo
+	$(CARGO) build --locked -p baton -p testbed --bins
+	target/debug/testbed demo
 
 image: ## Container image `baton`, from a release build (needs Docker)
 	$(CARGO) build --locked --release -p baton
