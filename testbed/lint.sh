@@ -17,4 +17,4 @@ fi
 git ls-files -z '*.py' | xargs -0 "$place/bin/ruff" check --quiet --no-cache
 # Mininet itself has no types.
 "$place/bin/mypy" --strict --allow-subclassing-any --allow-untyped-calls --ignore-missing-imports \
-    --cache-dir target/lint/mypy testbed/mininet/baton.py
+    --cache-dir target/lint/mypy controller/mininet/baton.py

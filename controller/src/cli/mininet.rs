@@ -3,7 +3,7 @@
 use super::exit::{Exit, Failure};
 use super::out;
 
-const PLUGIN: &str = include_str!("../../../testbed/mininet/baton.py");
+const PLUGIN: &str = include_str!("../../mininet/baton.py");
 /// Where the plugin names the executable that it starts.
 const PRINTED_BY: &str = "PRINTED_BY = \"\"";
 

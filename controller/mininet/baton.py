@@ -1,0 +1,791 @@
+"""Mininet plugin: a Baton cluster as the controller, Open vSwitch in user space as the switches.
+
+    baton mininet > baton.py
+    sudo mn --custom baton.py --controller baton,3 --switch baton --topo tree,2 --test pingall
+
+`--controller baton,N` starts N `baton run` processes on free loopback ports, with their data in a temporary
+directory. `--switch baton` is Open vSwitch with the user-space datapath, OpenFlow 1.3 and 1.4, fail mode
+"secure", and every node as a controller; it starts Open vSwitch if it is not running. The network is up
+when every switch has an owner. What was started here is stopped at the end.
+
+Everything that is needed is looked for before anything starts. When something fails, `mn` cleans up by killing
+processes by name and deleting every bridge of the machine; with this plugin it takes down its own network only.
+
+With `--controller baton,3,tls=1`, or MININET_TLS=1 in the environment, everything speaks TLS: `baton pki` makes
+the certificates of nodes, of Open vSwitch and of whoever calls `baton`.
+
+With `guest=`, another OpenFlow controller runs beside each node and decides in its place:
+
+    --controller baton,3,guest=faucet                 with $FAUCET_CONFIG, or else with all ports in one VLAN
+    --controller baton,3,guest=ryu                    the learning switch, or 'guest=ryu APPLICATION...'
+    --controller baton,3,guest=pox                    the learning switch, or 'guest=pox COMPONENT...'
+    --controller 'baton,3,guest=os-ken APPLICATION...'
+    --controller 'baton,3,guest=floodlight JAR'
+    --controller 'baton,3,guest=./mine --listen 127.0.0.1:{port}'
+
+In a command line, {port} is the guest's OpenFlow port, {api_port} and {spare_port} are free ports, {node} is the number
+of its node, and {dir} is a directory of its own. The switches then offer OpenFlow 1.0 too, which POX needs.
+`guest_timeout_ms=` sets how long a guest may be silent before its node gives up its switches.
+`guest_warm_up_ms=` sets how long a guest gets to know a switch before its node may take it.
+
+BATON names the executable. Without it, that is the one which has printed this file; for the file of the repository,
+target/{debug,release}/baton, the newer, or else the `baton` in the path.
+BATON_KEEP, if set, keeps the nodes' directories and logs. In Mininet `sh baton status` works; BATON_ADMIN, and in TLS
+BATON_TLS, are printed, for use with `baton` from another terminal.
+"""
+
+from __future__ import annotations
+
+import array
+import atexit
+import contextlib
+import ctypes
+import fcntl
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from mininet import clean, net
+from mininet.log import info
+from mininet.node import Controller, Node, OVSSwitch, Switch
+from mininet.util import splitArgs
+
+# `mn --custom` executes this file without importing it, so that it has no `__file__`.
+HERE = sys._getframe().f_code.co_filename
+IS_RUN_BY_MN = "__file__" not in globals()
+# The executable that has printed this file; sudo does not search the folders of the user who calls it.
+PRINTED_BY = ""
+OVS_CTL = "/usr/share/openvswitch/scripts/ovs-ctl"
+START_LIMIT_S = 30
+
+
+class BatonCluster(Controller):
+    """A cluster of controller nodes, numbered from 1; to Mininet it is one controller."""
+
+    def __init__(
+        self,
+        name: str,
+        nodes: int | str = 3,
+        extra: str = "",
+        tls: object = None,
+        *,
+        guest: str | None = None,
+        guest_timeout_ms: int | None = None,
+        guest_warm_up_ms: int | None = None,
+        **params: Any,
+    ) -> None:
+        tls = os.environ.get("MININET_TLS", "") if tls is None else tls
+        if not re.fullmatch("[1-9][0-9]*", str(nodes)):
+            raise Failure(f"a cluster has one node or more, not {nodes}; nothing was started")
+        # `mn` turns what looks like a number into one.
+        guest = None if guest is None else str(guest)
+        self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"), guest=guest)
+        self.cluster.guest_timeout_ms = guest_timeout_ms
+        self.cluster.guest_warm_up_ms = guest_warm_up_ms
+        protocol = "ssl" if self.cluster.tls else "tcp"
+        self.endpoints = [
+            Endpoint(f"{name}n{node}", protocol, port) for node, port in self.cluster.openflow_ports()
+        ]
+        super().__init__(name, port=self.endpoints[0].port, **params)
+
+    def checkListening(self) -> None:
+        """The ports are reserved: nothing else can listen there."""
+
+    def start(self) -> None:
+        self.cluster.start()
+        # For commands that are typed in Mininet.
+        os.environ.update(self.cluster.credentials())
+        os.environ["PATH"] = f"{Path(self.cluster.baton).parent}{os.pathsep}{os.environ.get('PATH', '')}"
+        info("(" + " ".join(f"{k}={v}" for k, v in self.cluster.credentials().items()) + ") ")
+
+    def stop(self, *args: Any, **kwargs: Any) -> None:
+        self.cluster.stop()
+        super().stop(*args, **kwargs)
+
+
+class BatonSwitch(OVSSwitch):
+    """Open vSwitch in user space, connected to every node of the cluster."""
+
+    def __init__(self, name: str, **params: Any) -> None:
+        self.has_default_protocols = "protocols" not in params
+        params.setdefault("datapath", "user")
+        params.setdefault("protocols", "OpenFlow13,OpenFlow14")
+        params.setdefault("failMode", "secure")
+        super().__init__(name, **params)
+        self.cluster: Cluster | None = None
+        if bridge_made_by(name) == "others":
+            raise Failure(
+                f"Open vSwitch has a bridge {name}, which Mininet would replace; nothing was changed. "
+                f"Next: rename it, or delete it with: ovs-vsctl del-br {name}"
+            )
+
+    @classmethod
+    def setup(cls) -> None:
+        start_open_vswitch()
+        super().setup()
+
+    def start(self, controllers: Iterable[Any]) -> None:
+        endpoints: list[Any] = []
+        for controller in controllers:
+            endpoints += getattr(controller, "endpoints", [controller])
+            self.cluster = getattr(controller, "cluster", self.cluster)
+        if self.cluster and self.cluster.guests and self.has_default_protocols:
+            self.protocols = "OpenFlow10,OpenFlow13,OpenFlow14"
+        super().start(endpoints)
+        self.disable_checksum_offload()
+
+    def disable_checksum_offload(self) -> None:
+        """Has the kernel compute the checksums that are left to hardware by default.
+
+        The user-space datapath passes frames on without them, and no TCP connection would come about.
+        """
+        links = [intf.link for intf in self.intfList() if intf.link]
+        # A thread can enter a host's network and end there.
+        with ThreadPoolExecutor(1) as visitor:
+            for end in [end for link in links for end in (link.intf1, link.intf2)]:
+                visitor.submit(checksum_in_software, end.node.pid, end.name).result()
+
+    def connected(self) -> bool:
+        """Is there a node that owns the switch, and is it the master here?"""
+        if self.cluster is None:
+            return bool(super().connected())
+        owner = self.cluster.owners().get(self.dpid)
+        return owner is not None and master_port(self.name) == self.cluster.openflow_port(owner)
+
+    @classmethod
+    def batchStartup(cls, switches: Any, **kwargs: Any) -> Any:
+        started = super().batchStartup(switches, **kwargs)
+        for switch in switches:
+            if switch.cluster and switch.cluster.guests:
+                switch.cluster.wait_for_guests(switch.dpid)
+            wait_until(f"an owner of {switch.name}", switch.connected)
+        return started
+
+
+class Endpoint:
+    """One node, as Open vSwitch is told of it: what Mininet asks of a controller."""
+
+    def __init__(self, name: str, protocol: str, port: int) -> None:
+        self.name = name
+        self.protocol = protocol
+        self.port = port
+
+    def IP(self) -> str:
+        return "127.0.0.1"
+
+
+class Cluster:
+    """Processes of `baton run`, their configuration, which ends with `extra`, and their logs."""
+
+    def __init__(self, size: int, extra: str = "", tls: bool = False, guest: str | None = None) -> None:
+        self.baton = find_baton()
+        self.size = size
+        self.extra = extra
+        self.tls = tls
+        self.lock, ports = reserve_ports(4 * size)
+        self.ports = [dict(zip(LISTENERS, ports[4 * i : 4 * i + 4])) for i in range(size)]
+        self.admin = ",".join(f"127.0.0.1:{p['admin']}" for p in self.ports)
+        self.directory: Path | None = None
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.guests = {} if guest is None else {node: Guest(guest, node) for node in range(1, size + 1)}
+        self.guest_timeout_ms: int | None = None
+        self.guest_warm_up_ms: int | None = None
+
+    def openflow_ports(self) -> list[tuple[int, int]]:
+        return [(node, ports["openflow"]) for node, ports in enumerate(self.ports, 1)]
+
+    def openflow_port(self, node: int) -> int:
+        return self.ports[node - 1]["openflow"]
+
+    def start(self) -> None:
+        self.directory = Path(tempfile.mkdtemp(prefix="baton-mininet-"))
+        atexit.register(self.stop)
+        if self.tls:
+            self.make_certificates()
+        # Guests come first: a node offers switches only the versions that its guest speaks.
+        for node in self.guests:
+            self.start_guest(node)
+        for guest in self.guests.values():
+            guest.wait_until_listening()
+        for node in range(1, self.size + 1):
+            self.start_node(node)
+        wait_until("a healthy cluster", self.is_healthy)
+
+    def place(self) -> Path:
+        """Returns the directory of a cluster that runs."""
+        if self.directory is None:
+            raise Failure("the cluster is not running")
+        return self.directory
+
+    def make_certificates(self) -> None:
+        """Makes a PKI, and gives Open vSwitch its part of it."""
+        key = open_vswitch_key()
+        if key and key.exists():
+            raise Failure(
+                f"Open vSwitch uses the key {key}, and has room for one; nothing was changed. "
+                "Next: leave TLS out, or, if no switch needs that key: ovs-vsctl del-ssl"
+            )
+        self.pki("init")
+        for node in range(1, self.size + 1):
+            self.pki("issue", "node", str(node), "--host", "127.0.0.1")
+        self.pki("issue", "person", "mininet", "--role", "admin")
+        self.pki("issue", "switch", "open-vswitch")
+        own = self.place() / "pki" / "switch-open-vswitch"
+        files = [own / "key.pem", own / "cert.pem", own / "ca.pem"]
+        subprocess.run(["ovs-vsctl", "set-ssl", *files], check=True, capture_output=True)
+
+    def pki(self, *arguments: str) -> None:
+        done = subprocess.run(
+            [self.baton, "pki", *arguments],
+            env={**clean_environment(), "BATON_PKI": str(self.place() / "pki")},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode != 0:
+            raise Failure(f"baton pki {' '.join(arguments)}: {done.stderr.strip()}")
+
+    def start_node(self, node: int) -> None:
+        place = self.place() / f"node{node}"
+        place.mkdir(exist_ok=True)
+        (place / "node.toml").write_text(self.configuration(node, place))
+        with open(place / "log", "ab") as log:
+            self.processes[node] = subprocess.Popen(
+                [self.baton, "run", "--config", place / "node.toml"],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=clean_environment(),
+                # Ctrl-C at Mininet's prompt is meant for what runs there.
+                start_new_session=True,
+            )
+
+    def start_guest(self, node: int) -> None:
+        self.guests[node].start(self.place() / f"guest{node}")
+
+    def wait_for_guests(self, dpid: str) -> None:
+        """Waits until the guest of every node is connected to a switch."""
+
+        def are_connected() -> bool:
+            for guest in self.guests.values():
+                guest.check_running()
+            return set(self.switches().get(dpid, {}).get("connected", [])) == set(self.guests)
+
+        limit_s = START_LIMIT_S + (self.guest_warm_up_ms or 0) / 1000
+        try:
+            wait_until(f"every guest to connect to switch {dpid}", are_connected, limit_s)
+        except Failure as failure:
+            raise Failure(f"{failure}\nThe log of node 1:\n{self.tail(1)}") from None
+
+    def configuration(self, node: int, place: Path) -> str:
+        own = self.ports[node - 1]
+        members = ", ".join(
+            f'{other} = "127.0.0.1:{ports["peer"]}"' for other, ports in enumerate(self.ports, 1)
+        )
+        listen = "".join(f'{name} = "127.0.0.1:{own[name]}"\n' for name in LISTENERS)
+        certificates = self.place() / "pki" / f"node-{node}"
+        tls = f'[tls]\ndir = "{certificates}"\n\n' if self.tls else ""
+        guest = f'[guest]\naddress = "127.0.0.1:{self.guests[node].port}"\n' if self.guests else ""
+        for key, value in (("timeout_ms", self.guest_timeout_ms), ("warm_up_ms", self.guest_warm_up_ms)):
+            if guest and value is not None:
+                guest += f"{key} = {value}\n"
+        return (
+            f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
+            f"[listen]\n{listen}\n{tls}{guest}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
+        )
+
+    def is_healthy(self) -> bool:
+        for node, process in self.processes.items():
+            if process.poll() is not None:
+                raise Failure(f"node {node} ended with {process.returncode}; its log:\n{self.tail(node)}")
+        return self.call("status")[0] == 0
+
+    def log(self, node: int) -> Path:
+        return self.place() / f"node{node}" / "log"
+
+    def tail(self, node: int) -> str:
+        return last_lines(self.log(node))
+
+    def call(self, *arguments: str) -> tuple[int, Any, str]:
+        """Runs `baton` with JSON output; returns its exit code, its data and its talk."""
+        done = subprocess.run(
+            [self.baton, *arguments, "-o", "json"],
+            env={**clean_environment(), **self.credentials()},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
+        try:
+            data = json.loads(done.stdout)
+        except ValueError:
+            data = None
+        return done.returncode, data, done.stderr.strip()
+
+    def credentials(self) -> dict[str, str]:
+        """Returns what `baton` needs in its environment to be an administrator of the cluster."""
+        if not self.tls:
+            return {"BATON_ADMIN": self.admin}
+        return {"BATON_ADMIN": self.admin, "BATON_TLS": str(self.place() / "pki" / "person-mininet")}
+
+    def ask(self, *arguments: str) -> Any:
+        """Runs `baton`, and returns its data."""
+        code, data, talk = self.call(*arguments)
+        if code != 0:
+            raise Failure(f"baton {' '.join(arguments)}: exit code {code}: {talk}")
+        return data
+
+    def switches(self) -> dict[str, Any]:
+        """Returns what the cluster holds of each switch, by datapath id."""
+        return {one["dpid"]: one for one in self.ask("switch", "list")["switches"]}
+
+    def owners(self) -> dict[str, int | None]:
+        return {dpid: one.get("owner") for dpid, one in self.switches().items()}
+
+    def stop(self) -> None:
+        for process in self.processes.values():
+            if process.poll() is None:
+                process.terminate()
+        for process in self.processes.values():
+            try:
+                process.wait(5)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
+        self.processes.clear()
+        for guest in self.guests.values():
+            guest.stop()
+        self.lock.close()
+        key = open_vswitch_key() if self.tls else None
+        if self.directory and key and self.directory in key.parents:
+            vsctl("del-ssl")
+        if self.directory and "BATON_KEEP" not in os.environ:
+            shutil.rmtree(self.directory, ignore_errors=True)
+        self.directory = None
+
+
+class Guest:
+    """Another OpenFlow controller beside one node; `wanted` is a known name with arguments, or a command line."""
+
+    def __init__(self, wanted: str, node: int) -> None:
+        self.recipe, self.command = find_guest(wanted)
+        self.node = node
+        self.lock, (self.port, self.api_port, self.spare_port) = reserve_ports(3)
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def start(self, directory: Path) -> None:
+        directory.mkdir(exist_ok=True)
+        self.directory = directory
+        self.log = directory / "log"
+        environment = {**clean_environment(), **self.recipe.prepare(self)}
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [self.fill_in(word) for word in self.command],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=environment,
+                start_new_session=True,
+            )
+
+    def fill_in(self, text: str) -> str:
+        """Replaces the placeholders, and leaves other braces as they are."""
+        ports = {"port": self.port, "api_port": self.api_port, "spare_port": self.spare_port}
+        for name, value in {**ports, "node": self.node, "dir": self.directory}.items():
+            text = text.replace(f"{{{name}}}", str(value))
+        return text
+
+    def wait_until_listening(self) -> None:
+        def is_listening() -> bool:
+            self.check_running()
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", self.port)) == 0
+
+        wait_until(f"the guest of node {self.node} to listen on 127.0.0.1:{self.port}", is_listening)
+
+    def check_running(self) -> None:
+        if self.process and (code := self.process.poll()) is not None:
+            raise Failure(f"the guest of node {self.node} ended with {code}; its log:\n{last_lines(self.log)}")
+
+    def kill(self) -> None:
+        """Ends the guest and its children at once; it can be started again."""
+        if self.process:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+            self.process.wait()
+            self.process = None
+
+    def stop(self) -> None:
+        if self.process:
+            with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+                os.killpg(self.process.pid, signal.SIGTERM)
+                self.process.wait(2)
+        self.kill()
+        self.lock.close()
+
+
+class Recipe(NamedTuple):
+    """How a kind of guest is started."""
+
+    command: str
+    # What to do when the program is missing.
+    remedy: str
+    # The arguments when the user gives none; `None` if the user must give some.
+    arguments: str | None = ""
+    # Writes the guest's files, and returns its environment variables.
+    prepare: Callable[[Guest], dict[str, str]] = lambda _: {}
+
+
+def prepare_faucet(guest: Guest) -> dict[str, str]:
+    """Gives each Faucet its own log and metrics port. Without FAUCET_CONFIG, all ports are in one VLAN."""
+    config = Path(os.environ.get("FAUCET_CONFIG") or guest.directory / "faucet.yaml")
+    if not os.environ.get("FAUCET_CONFIG"):
+        datapaths = {
+            node.name: {
+                "dp_id": int(node.dpid, 16),
+                "interfaces": {f"p{port}": {"number": port, "native_vlan": "all"} for port in node.intfs if port},
+            }
+            for node in Node.outToNode.values()
+            if isinstance(node, Switch) and node.shell
+        }
+        config.write_text(json.dumps({"vlans": {"all": {"vid": 100}}, "dps": datapaths}))
+    elif not config.is_file():
+        raise Failure(f"FAUCET_CONFIG names {config}, which is no file. Next: correct it, or unset it for one VLAN")
+    return {
+        "FAUCET_CONFIG": str(config),
+        "FAUCET_LOG": "STDERR",
+        "FAUCET_EXCEPTION_LOG": "STDERR",
+        "FAUCET_PROMETHEUS_ADDR": "127.0.0.1",
+        "FAUCET_PROMETHEUS_PORT": str(guest.api_port),
+    }
+
+
+def prepare_floodlight(guest: Guest) -> dict[str, str]:
+    """Configures forwarding and the REST API only: other modules have fixed ports, or look for a cluster."""
+    (guest.directory / "floodlight.properties").write_text(guest.fill_in(FLOODLIGHT_PROPERTIES))
+    return {}
+
+
+FLOODLIGHT_PROPERTIES = """\
+floodlight.modules=net.floodlightcontroller.storage.memory.MemoryStorageSource,\\
+  net.floodlightcontroller.forwarding.Forwarding
+net.floodlightcontroller.core.internal.FloodlightProvider.openFlowAddresses=127.0.0.1
+net.floodlightcontroller.core.internal.FloodlightProvider.openFlowPort={port}
+net.floodlightcontroller.core.internal.FloodlightProvider.role=ACTIVE
+net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnInitialHandshakeAsMaster=YES
+net.floodlightcontroller.core.internal.OFSwitchManager.clearTablesOnEachTransitionToMaster=YES
+net.floodlightcontroller.restserver.RestApiServer.host=127.0.0.1
+net.floodlightcontroller.restserver.RestApiServer.useHttp=YES
+# Floodlight 1.2 serves plain HTTP only if this is set.
+net.floodlightcontroller.restserver.RestApiServer.keyStorePath=unused
+net.floodlightcontroller.restserver.RestApiServer.httpPort={api_port}
+org.sdnplatform.sync.internal.SyncManager.authScheme=NO_AUTH
+org.sdnplatform.sync.internal.SyncManager.persistenceEnabled=false
+org.sdnplatform.sync.internal.SyncManager.port={spare_port}
+"""
+RYU_LISTEN = "--ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {port}"
+RECIPES = {
+    "faucet": Recipe(
+        "faucet --ryu-ofp-listen-host 127.0.0.1 --ryu-ofp-tcp-listen-port {port}",
+        remedy="pip install faucet",
+        prepare=prepare_faucet,
+    ),
+    "floodlight": Recipe(
+        "java -jar {arguments} -cf {dir}/floodlight.properties",
+        remedy="apt-get install default-jre-headless",
+        arguments=None,
+        prepare=prepare_floodlight,
+    ),
+    "os-ken": Recipe(f"osken-manager {RYU_LISTEN}", remedy="pip install os-ken==3.1.0", arguments=None),
+    "pox": Recipe(
+        "pox.py openflow.of_01 --address=127.0.0.1 --port={port}",
+        remedy="add the folder of POX to PATH",
+        arguments="forwarding.l2_learning",
+    ),
+    "ryu": Recipe(
+        f"ryu-manager {RYU_LISTEN} --wsapi-host 127.0.0.1 --wsapi-port {{api_port}}",
+        remedy="install Ryu",
+        arguments="ryu.app.simple_switch_13",
+    ),
+}
+
+
+def find_guest(wanted: str) -> tuple[Recipe, list[str]]:
+    """Returns the recipe and the command line of a guest whose program is installed."""
+    name, _, given = wanted.strip().partition(" ")
+    if "{port}" in wanted:
+        recipe, given = Recipe(wanted, remedy="name it by its path"), ""
+    elif name in RECIPES:
+        recipe = RECIPES[name]
+    else:
+        raise Failure(
+            f"the guest '{wanted}' is not known. Next: name one of {', '.join(RECIPES)}, "
+            "or give a command line with {port} for the port to listen on"
+        )
+    arguments = given or recipe.arguments
+    if arguments is None:
+        raise Failure(f"the guest {name} needs a file to run. Next: --controller 'baton,3,guest={name} FILE'")
+    before, _, after = recipe.command.partition("{arguments}")
+    try:
+        command = shlex.split(f"{before} {arguments} {after}")
+    except ValueError as error:
+        raise Failure(f"the guest '{wanted}' is no command line: {error}. Next: put it into a script") from None
+    if not shutil.which(command[0]):
+        raise Failure(
+            f"there is no {command[0]} in the path. Next: {recipe.remedy}; "
+            'to keep your path under sudo: sudo env "PATH=$PATH" mn …'
+        )
+    return recipe, command
+
+
+class Failure(Exception):
+    """What went wrong, in words."""
+
+
+LISTENERS = ("openflow", "peer", "admin", "http")
+
+
+def find_baton() -> str:
+    """Returns the path of an executable that runs, and is Baton."""
+    named = os.environ.get("BATON")
+    targets = [folder / "target" for folder in list(Path(HERE).resolve().parents)[2:3]]
+    built = [target / profile / "baton" for target in targets for profile in ("debug", "release")]
+    built = sorted(filter(Path.is_file, built), key=modified)
+    found = named or PRINTED_BY or (built[-1] if built else shutil.which("baton"))
+    if not found:
+        raise Failure("there is no baton executable. Next: make build, or name one in BATON")
+    try:
+        told = subprocess.run([found, "--version"], capture_output=True, text=True, timeout=10, check=False)
+        said = (told.stdout or told.stderr).strip().partition("\n")[0]
+    except (OSError, subprocess.TimeoutExpired) as error:
+        said = str(error)
+    if not re.match(r"baton \d+\.\d+", said):
+        raise Failure(f"{found} does not run here, or is not Baton: {said}. Next: name another one in BATON")
+    return str(found)
+
+
+def last_lines(log: Path) -> str:
+    return "\n".join(log.read_text(errors="replace").splitlines()[-20:])
+
+
+def modified(path: Path) -> float:
+    return path.stat().st_mtime
+
+
+def clean_environment() -> dict[str, str]:
+    return {k: v for k, v in os.environ.items() if k != "BATON" and not k.startswith("BATON_")}
+
+
+def reserve_ports(count: int) -> tuple[socket.socket, list[int]]:
+    """Returns a listener that locks a block of ports, and the first `count` ports of the block.
+
+    They lie below the range of outgoing connections, as those of the testbed do (testbed/src/ports.rs): a
+    switch that dials a node that is down can not be given the node's own port.
+    """
+    for base in range(12_000, 32_480, 64):
+        held: list[socket.socket] = []
+        try:
+            for port in range(base, base + 1 + count):
+                held.append(socket.create_server(("127.0.0.1", port)))
+        except OSError as error:
+            why = error
+            continue
+        finally:
+            for listener in held[1:]:
+                listener.close()
+            if held and len(held) <= count:
+                held[0].close()
+        return held[0], list(range(base + 1, base + 1 + count))
+    raise Failure(f"there are no {count} free ports on 127.0.0.1: {why}. Next: ip link set lo up; ss -ltnp")
+
+
+def find_open_vswitch() -> bool:
+    """Returns whether Open vSwitch runs; it can be started if it does not."""
+    if shutil.which("ovs-vsctl"):
+        if vsctl("show") is not None:
+            return True
+        if os.access(OVS_CTL, os.X_OK):
+            return False
+    raise Failure("there is no Open vSwitch. Next: apt-get install openvswitch-switch")
+
+
+def start_open_vswitch() -> None:
+    """Starts Open vSwitch if it is not running, and has it stopped at the end."""
+    if find_open_vswitch():
+        return
+    # Without a kernel module it says that it failed; the user-space datapath needs none.
+    done = subprocess.run(
+        [OVS_CTL, "start", "--system-id=random"], capture_output=True, text=True, check=False
+    )
+    if vsctl("show") is None:
+        raise Failure(f"Open vSwitch does not start: {done.stderr.strip()}")
+    atexit.register(subprocess.run, [OVS_CTL, "stop"], capture_output=True, check=False)
+
+
+def vsctl(*arguments: str) -> str | None:
+    """Runs `ovs-vsctl`; returns what it said, `None` if it failed."""
+    done = subprocess.run(["ovs-vsctl", "-t", "5", *arguments], capture_output=True, text=True, check=False)
+    return done.stdout.strip() if done.returncode == 0 else None
+
+
+def bridge_made_by(name: str) -> str | None:
+    """Returns who made the bridge of this name, "mininet" or "others"; `None` if there is none."""
+    found = vsctl("--format=json", "--columns=other_config", "find", "Bridge", f"name={name}")
+    rows = json.loads(found or "{}").get("data")
+    if not rows:
+        return None
+    # So does Mininet describe its bridges.
+    return "mininet" if ["dp-desc", name] in rows[0][0][1] else "others"
+
+
+def open_vswitch_key() -> Path | None:
+    """Returns the private key that Open vSwitch shows its controllers, if it has one."""
+    found = re.search("^Private key: (.+)$", vsctl("get-ssl") or "", re.MULTILINE)
+    return Path(found[1]) if found else None
+
+
+def enter_network(pid: int) -> None:
+    """Moves the calling thread into the network of a process."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open(f"/proc/{pid}/ns/net") as network:
+        if libc.setns(network.fileno(), CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), f"cannot enter the network of process {pid}")
+
+
+def checksum_in_software(pid: int, interface: str) -> None:
+    """Does what `ethtool -K INTERFACE tx off` does, in the network of a process, which the calling thread enters."""
+    enter_network(pid)
+    off = array.array("I", [ETHTOOL_STXCSUM, 0])
+    request = struct.pack("16sP16x", interface.encode(), off.buffer_info()[0])
+    # A patch port of Open vSwitch is no interface of the kernel, and has no such setting.
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as any_socket, contextlib.suppress(OSError):
+        fcntl.ioctl(any_socket, SIOCETHTOOL, request)
+
+
+# Of <linux/sched.h>, <linux/sockios.h> and <linux/ethtool.h>.
+CLONE_NEWNET = 0x40000000
+SIOCETHTOOL = 0x8946
+ETHTOOL_STXCSUM = 0x17
+
+
+def controller_roles(bridge: str) -> dict[int, str | None]:
+    """Returns the role that each controller has at a bridge, as Open vSwitch says, by its port."""
+    ids = (vsctl("get", "Bridge", bridge, "controller") or "").strip("[]").replace(" ", "").split(",")
+    listed = vsctl("--format=json", "--columns=_uuid,role,target", "list", "controller")
+    roles = {}
+    for (_, uuid), role, target in json.loads(listed or '{"data": []}')["data"]:
+        if uuid in ids:
+            # A controller that never connected has no role: an empty set.
+            roles[int(target.rsplit(":", 1)[1])] = role if isinstance(role, str) else None
+    return roles
+
+
+def master_port(bridge: str) -> int | None:
+    """Returns the port of the controller that is master at a bridge, as Open vSwitch says."""
+    masters = [port for port, role in controller_roles(bridge).items() if role == "master"]
+    return masters[0] if len(masters) == 1 else None
+
+
+def wait_until(what: str, condition: Callable[[], object], limit_s: float = START_LIMIT_S) -> None:
+    deadline = time.monotonic() + limit_s
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"waited {limit_s} s for {what}")
+        time.sleep(0.05)
+
+
+def validate(options: Any) -> None:
+    """Looks for all that a run needs: `mn` calls this with its options before it starts anything."""
+    is_ours = lambda text: text.split(",")[0] == "baton"
+    needed: list[Callable[[], Any]] = []
+    if any(map(is_ours, options.controller)):
+        needed += [find_baton, lambda: reserve_ports(4)[0].close()]
+    settings = [splitArgs(text)[2] for text in filter(is_ours, options.controller)]
+    needed += [partial(find_guest, str(one["guest"])) for one in settings if "guest" in one]
+    if is_ours(options.switch):
+        needed.append(find_open_vswitch)
+    if needed:
+        needed.append(find_root)
+    if needed and "iperf" in str(options.test):
+        needed += [lambda: find_tool("iperf"), lambda: find_tool("telnet")]
+    missing = []
+    for look_for in needed:
+        try:
+            look_for()
+        except Failure as failure:
+            missing.append(f"\n  - {failure}")
+    if missing:
+        sys.exit("error: something is missing here; nothing was started or changed:" + "".join(missing))
+
+
+def find_root() -> None:
+    if os.geteuid() != 0:
+        raise Failure("Mininet needs root. Next: sudo mn …")
+
+
+def find_tool(name: str) -> None:
+    if not shutil.which(name):
+        raise Failure(f"there is no {name}, which the test runs. Next: apt-get install {name}")
+
+
+def wait_for_iperf(client: Any, server: str, port: int) -> bool:
+    """Waits until iperf answers, by a short measurement.
+
+    Mininet waits by a connection without data, and then for what the server tells of it. Since version 2.1 iperf tells
+    nothing, and Mininet 2.3 waits for ever.
+    """
+    try_it = f"timeout 3 iperf -p {port} -n 1K -c {server}"
+    wait_until(f"iperf at {server}", lambda: "/sec" in client.cmd(try_it))
+    return True
+
+
+net.waitListening = wait_for_iperf
+
+
+def cleanup() -> None:
+    """Takes the place of the clean-up that `mn` does after an error: only what this run has made is taken down."""
+    error = sys.exc_info()[0]
+    if error is None:  # mn --clean
+        clean.cleanup()
+    else:
+        sys.exit(130 if issubclass(error, KeyboardInterrupt) else 1)
+
+
+def take_down() -> None:
+    """Removes the bridges, links and hosts of a network that was not stopped."""
+    left = [node for node in set(Node.outToNode.values()) if node.shell]
+    switches = [node for node in left if isinstance(node, Switch)]
+    for switch in switches:
+        if bridge_made_by(switch.name) == "mininet":
+            vsctl("del-br", switch.name)
+        for intf in switch.intfList():
+            if intf.link:
+                subprocess.run(["ip", "link", "delete", intf.name], capture_output=True, check=False)
+    for node in left:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(node.shell.pid, signal.SIGHUP)
+
+
+if IS_RUN_BY_MN:
+    atexit.register(take_down)
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(ending) == signal.SIG_DFL:
+            signal.signal(ending, lambda number, _: sys.exit(128 + number))
+
+controllers = {"baton": BatonCluster}
+switches = {"baton": BatonSwitch}
