@@ -3,7 +3,6 @@
 //! [`std::time::Instant`] stands still meanwhile (`CLOCK_MONOTONIC`). A laptop or a virtual machine that wakes up after an
 //! hour would find a lease of 320 ms still valid, and would write to switches that others have served since.
 
-use nix::time::{ClockId, clock_gettime};
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
@@ -14,8 +13,7 @@ pub struct Instant(Duration);
 impl Instant {
     /// Returns the present.
     pub fn now() -> Self {
-        let now = clock_gettime(ClockId::CLOCK_BOOTTIME);
-        Self(now.expect("Linux has had this clock since 2.6.39").into())
+        Self(platform::uptime())
     }
 
     /// Returns the time since then.
@@ -64,6 +62,7 @@ impl Sub for Instant {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rustix::time::{ClockId, clock_gettime};
     use std::process::Command;
 
     /// Set for the copy of this test that runs where the machine seems to have been suspended for a day.
@@ -72,9 +71,10 @@ mod tests {
 
     /// A time namespace moves `CLOCK_BOOTTIME` on and leaves `CLOCK_MONOTONIC`, as a suspension does.
     #[test]
+    #[ignore = "test-all: needs root"]
     fn time_in_suspension_counts() {
         if std::env::var_os(AFTER_SLEEP).is_some() {
-            let awake: Duration = clock_gettime(ClockId::CLOCK_MONOTONIC).unwrap().into();
+            let awake: Duration = clock_gettime(ClockId::Monotonic).try_into().unwrap();
             let slept = Instant::now().saturating_duration_since(Instant(awake));
             assert!(slept >= DAY, "{slept:?}");
             return;

@@ -11,9 +11,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
-const DEPENDENCIES: [(&str, &[&str]); 10] = [
+const DEPENDENCIES: [(&str, &[&str]); 11] = [
     // `serde` is optional there: it prints messages for `baton decode` and is no part of the codec.
     ("openflow", &["bitflags", "bytes", "serde", "smallvec", "thiserror"]),
+    // `uzers` reads the user database, which rustix does not.
+    ("platform", &["rustix", "tokio", "uzers"]),
     ("vswitch", &["openflow", "bytes"]),
     // The hashes are pure: their seeds come from whoever uses them.
     ("network", &["openflow", "bytes", "foldhash", "postcard", "serde", "siphasher", "thiserror"]),
@@ -30,11 +32,12 @@ const DEPENDENCIES: [(&str, &[&str]); 10] = [
         "consensus",
         &[
             "migration",
+            "platform",
             "crc32c",
-            "nix",
             "openraft",
             "postcard",
             "prost",
+            "rustix",
             "serde",
             "sled",
             "thiserror",

@@ -1,6 +1,6 @@
 //! Files that are either the old or the new, whatever happens in between, in a directory that is the node's alone.
 
-use nix::unistd::geteuid;
+use rustix::process::geteuid;
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};

@@ -7,7 +7,7 @@
 //! the same kind of error, and nothing of it was acknowledged. Either way this run of the node has ended: whoever
 //! runs it waits until there is room again, and starts it anew.
 
-use nix::sys::statvfs::statvfs;
+use rustix::fs::statvfs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -70,7 +70,7 @@ pub fn free_bytes(dir: &Path) -> io::Result<u64> {
     let exists = |path: &&Path| path.exists();
     let there = dir.ancestors().filter(|path| !path.as_os_str().is_empty()).find(exists);
     let stat = statvfs(there.unwrap_or(Path::new(".")))?;
-    Ok(stat.blocks_available().saturating_mul(stat.fragment_size()))
+    Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
 /// Returns whether a write failed for want of room.

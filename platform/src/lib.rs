@@ -1,0 +1,21 @@
+//! System calls that only Linux has, each with a substitute for other Unix systems.
+//!
+//! `linux.rs` and `portable.rs` have the same items. Both are tested on Linux; no other system has been run.
+
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(any(test, not(target_os = "linux")))]
+#[cfg_attr(test, allow(unreachable_pub))]
+mod portable;
+#[cfg(all(test, target_os = "linux"))]
+mod tests;
+
+#[cfg(target_os = "linux")]
+pub use linux::*;
+#[cfg(not(target_os = "linux"))]
+pub use portable::*;
+
+/// Returns the name of this process's real user, if the system's user database has one.
+pub fn user_name() -> Option<String> {
+    uzers::get_current_username().map(|name| name.to_string_lossy().into_owned())
+}

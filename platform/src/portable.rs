@@ -1,0 +1,52 @@
+//! Substitutes that need only POSIX. Each states what it lacks.
+
+use rustix::process::Pid;
+use rustix::time::{ClockId, clock_gettime};
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, io, thread};
+
+/// Returns `CLOCK_MONOTONIC`. Whether it includes the time in suspend depends on the system.
+pub fn uptime() -> Duration {
+    clock_gettime(ClockId::Monotonic).try_into().expect("the clock is not negative")
+}
+
+/// Swaps two folders in three steps. `old` is briefly missing, and a crash can leave it as `OLD.swap`.
+pub fn exchange(new: &Path, old: &Path) -> io::Result<()> {
+    let aside = old.with_added_extension("swap");
+    fs::rename(old, &aside)?;
+    let replaced = fs::rename(new, old);
+    fs::rename(&aside, if replaced.is_ok() { new } else { old })?;
+    replaced
+}
+
+/// A timer that occupies a thread while it waits.
+#[derive(Debug)]
+pub struct Timer(());
+
+impl Timer {
+    /// Creates a timer.
+    pub fn new() -> io::Result<Self> {
+        Ok(Self(()))
+    }
+
+    /// Waits for at least `duration`.
+    pub async fn sleep(&self, duration: Duration) -> io::Result<()> {
+        Ok(tokio::task::spawn_blocking(move || thread::sleep(duration)).await?)
+    }
+}
+
+/// Returns all processors.
+pub fn affinity(_thread: Option<Pid>) -> io::Result<Vec<usize>> {
+    Ok((0..thread::available_parallelism()?.get()).collect())
+}
+
+/// Fails unless `processors` are all processors, so that no measurement wrongly counts as pinned.
+pub fn set_affinity(processors: &[usize]) -> io::Result<()> {
+    if processors == affinity(None)? { Ok(()) } else { Err(io::ErrorKind::Unsupported.into()) }
+}
+
+/// Returns `None`: POSIX has no thread id that other programs can use.
+pub fn thread_id() -> Option<Pid> {
+    None
+}
