@@ -8,11 +8,12 @@ use super::args::{Apply, Common, DeclareHow, View};
 use super::declared::{declare, list};
 use super::exit::{Exit, Failure};
 use super::{actor, connection, out, request};
-use crate::api::{Client, MAX_REQUEST};
-use crate::proto::admin::{
+use baton_proto::MAX_REQUEST;
+use baton_proto::admin::{
     ConnectionChange, Declaration, DeclareRequest, GroupMove, ListDeclaredReply, Placement,
     SetPlacementReply, SetPlacementRequest,
 };
+use baton_proto::client::Client;
 use file::{File, Texts, Wanted};
 use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
 use network::connection::Pair;

@@ -4,10 +4,11 @@ use super::args::{AuditList, AuditVerb, Common, View};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
 use super::{connect, not_read, request, seen};
-use crate::api::{Client, place_from, trail_from};
-use crate::proto::admin::{
+use baton_proto::admin::{
     AuditEntry, AuditPlace, ListAuditReply, ListAuditRequest, ListNodesRequest,
 };
+use baton_proto::client::Client;
+use baton_server::{place_from, trail_from};
 use migration::ownership::{Broken, Place, Trail};
 use serde::Serialize;
 use std::fs;

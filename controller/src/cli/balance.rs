@@ -5,14 +5,12 @@
 use super::args::{BalanceHow, BalanceVerb, Common};
 use super::exit::{Exit, Failure};
 use super::{actor, group, out, placement, request, status, top};
-use crate::api::Client;
-use crate::balancing;
-use crate::clock::millis;
-use crate::config::text;
-use crate::proto::admin::{
-    BalanceRequest, Balancer, GroupMove, MigrateGroupRequest, StatusRequest,
-};
 use balance::{Idle, Input, LOAD_OF_ONE, Meter, Move, NodeId, Oversized, Plan};
+use baton_node::balancing;
+use baton_node::config::text;
+use baton_pki::utc::millis;
+use baton_proto::admin::{BalanceRequest, Balancer, GroupMove, MigrateGroupRequest, StatusRequest};
+use baton_proto::client::Client;
 use migration::ownership::Motive;
 use std::path::Path;
 use tokio::time::{Instant, sleep};

@@ -1,7 +1,7 @@
 //! Tells when something has changed in the cluster, so that nobody has to ask again and again.
 
-use crate::api::Client;
-use crate::proto::admin::{WatchReply, WatchRequest};
+use baton_proto::admin::{WatchReply, WatchRequest};
+use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tokio_stream::StreamExt;

@@ -3,7 +3,7 @@
 use super::args::ConfigVerb;
 use super::exit::{Exit, Failure};
 use super::out::{self, Format};
-use crate::config::{Config, ConfigError};
+use baton_node::config::{Config, ConfigError};
 
 pub(super) fn carry_out(verb: ConfigVerb, format: Format) -> Result<(), Failure> {
     match verb {

@@ -4,11 +4,11 @@ use super::args::{Common, Connect, ConnectionVerb, DeclareHow, View};
 use super::exit::Failure;
 use super::out::{self, or_dash};
 use super::{actor, hosts, not_read, request};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
     ListConnectionsRequest,
 };
+use baton_proto::client::Client;
 
 pub(super) async fn connect(
     mut client: Client,

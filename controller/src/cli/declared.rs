@@ -4,10 +4,10 @@ use super::args::{Common, DeclareHow, ObjectAdd, ObjectDelete, ObjectVerb, Switc
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
 use super::{actor, not_read, request};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     Declaration, DeclareReply, DeclareRequest, Declared, ListDeclaredReply, ListDeclaredRequest,
 };
+use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
 use serde::Serialize;
 

@@ -9,11 +9,11 @@ mod checks;
 use super::args::Common;
 use super::exit::{Exit, Failure};
 use super::{connect, node, out, status, switch};
-use crate::api::Client;
-use crate::clock::unix_ms;
-use crate::entrance::certificate::files::CERTIFICATE;
-use crate::entrance::pki;
-use crate::proto::admin::{Node, StatusReply, StatusRequest};
+use baton_pki::certificate::files::CERTIFICATE;
+use baton_pki::issuer;
+use baton_pki::utc::unix_ms;
+use baton_proto::admin::{Node, StatusReply, StatusRequest};
+use baton_proto::client::Client;
 use bridges::Bridges;
 use checks::{Answer, Finding, Skew};
 use serde::Serialize;
@@ -97,7 +97,7 @@ async fn ask_each(status: &StatusReply, common: &Common) -> Vec<Answer> {
 
 /// Checks how long the user's own certificate is still valid.
 fn own_certificate(common: &Common) -> Option<Finding> {
-    let certificates = pki::show(&common.tls.as_ref()?.join(CERTIFICATE)).ok()?;
+    let certificates = issuer::show(&common.tls.as_ref()?.join(CERTIFICATE)).ok()?;
     let warning = certificates.iter().find_map(super::pki::warning)?;
     let (what, next) = warning.trim_start_matches("warning: ").rsplit_once(": ")?;
     Some(Finding::new(format!("your certificate {what}"), next))

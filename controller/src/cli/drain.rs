@@ -4,11 +4,9 @@ use super::args::{Common, NodeDrain};
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{actor, connect, out, request_within};
-use crate::api::Client;
-use crate::clock::millis;
-use crate::proto::admin::{
-    Drain, DrainNodeReply, DrainNodeRequest, ShowNodeReply, ShowNodeRequest,
-};
+use baton_pki::utc::millis;
+use baton_proto::admin::{Drain, DrainNodeReply, DrainNodeRequest, ShowNodeReply, ShowNodeRequest};
+use baton_proto::client::Client;
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};

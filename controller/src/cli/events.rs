@@ -3,7 +3,7 @@
 use super::args::Common;
 use super::exit::{Exit, Failure};
 use super::{connect, migration, out};
-use crate::proto::admin::{Alarm, DeclaredChange, Link, Node, Switch, WatchReply, WatchRequest};
+use baton_proto::admin::{Alarm, DeclaredChange, Link, Node, Switch, WatchReply, WatchRequest};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;

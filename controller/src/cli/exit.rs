@@ -1,6 +1,6 @@
 //! Exit codes and error messages.
 
-use crate::visible::{Place, visible};
+use baton_node::visible::{Place, visible};
 use std::fmt;
 use std::process::ExitCode;
 use tonic::Code;

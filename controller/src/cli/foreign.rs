@@ -4,10 +4,10 @@ use super::args::{Common, DeclareHow, FlowVerb, ForeignFlows, Switch, View};
 use super::declared::{carry_out as carry_out_declared, declare, list};
 use super::exit::{Exit, Failure};
 use super::{actor, out, request};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     Counted, Declaration, DeclareRequest, Declared, DumpSwitchRequest, RemoveFlowsRequest,
 };
+use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
 use network::declared::Spec;
 use serde::Serialize;

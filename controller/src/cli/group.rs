@@ -4,10 +4,10 @@ use super::args::Common;
 use super::exit::{Exit, Failure};
 use super::out::{self, or_dash};
 use super::{connect, request};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     GroupMigration, GroupMove, MigrateGroupRequest, ShowGroupMigrationRequest,
 };
+use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::sleep;
 

@@ -1,7 +1,7 @@
 //! The table of guests, in `baton status` and `baton switch show`.
 
 use super::out;
-use crate::proto::admin::Guest;
+use baton_proto::admin::Guest;
 
 /// Returns the table after an empty line; nothing if there are no guests.
 pub(super) fn table<'a>(guests: impl IntoIterator<Item = &'a Guest>) -> String {

@@ -4,11 +4,11 @@ use super::args::{Common, Path};
 use super::exit::Failure;
 use super::out::{self, list};
 use super::request;
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     Host, Link, ListHostsReply, ListHostsRequest, ListLinksReply, ListLinksRequest, ShowPathsReply,
     ShowPathsRequest, Transit,
 };
+use baton_proto::client::Client;
 use openflow::PortNo;
 
 pub(super) async fn hosts(mut client: Client, common: &Common) -> Result<(), Failure> {

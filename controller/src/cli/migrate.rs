@@ -8,11 +8,11 @@ use super::exit::{Exit, Failure};
 use super::migration::line;
 use super::summary::describe;
 use super::{actor, advice, connect, group, out};
-use crate::api::Client;
-use crate::clock::millis;
-use crate::proto::admin::{
+use baton_pki::utc::millis;
+use baton_proto::admin::{
     GroupMove, MigrateGroupRequest, MigrateRequest, Migration, WatchMigrationsRequest,
 };
+use baton_proto::client::Client;
 use migration::ownership::Protocol;
 use serde::Serialize;
 use std::time::Duration;

@@ -4,11 +4,12 @@ use super::args::{Common, MigrationVerb, Switch, View};
 use super::exit::Failure;
 use super::out::{self, Format, duration_us, list, or_dash};
 use super::{actor, chart, not_read, request, seen, summary};
-use crate::api::{Client, marks_from};
-use crate::proto::admin::{
+use baton_proto::admin::{
     CancelMigrationRequest, ListMigrationsReply, ListMigrationsRequest, Migration,
     ShowMigrationRequest, WatchMigrationsRequest,
 };
+use baton_proto::client::Client;
+use baton_server::marks_from;
 use migration::ownership::MigrationId;
 use tokio_stream::StreamExt;
 
@@ -194,7 +195,7 @@ const MAX_LISTED: usize = 4;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::{Candidate, Phases};
+    use baton_proto::admin::{Candidate, Phases};
 
     #[test]
     fn a_list_fits_80_columns() {

@@ -48,13 +48,13 @@ mod why;
 pub use args::Cli;
 pub use exit::{Exit, Failure};
 
-use crate::api::{self, Client, Trouble, Unreachable};
 use crate::decode::decode_lines;
-use crate::entrance::tls::ClientMaterial;
 use ::migration::ownership::ObjectKind;
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, Verb, View};
+use baton_pki::tls::ClientMaterial;
+use baton_proto::client;
+use baton_proto::client::{Client, Trouble, Unreachable};
 use clap::FromArgMatches;
-use nix::unistd::{User, getuid};
 use out::Format;
 use rustls::ClientConfig;
 use std::io;
@@ -150,13 +150,13 @@ async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
 
 async fn connect(common: &Common) -> Result<Client, Failure> {
     let (admin, tls) = way(common)?;
-    api::connect(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
+    client::connect(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
 }
 
 /// Connects as [`connect`] does, for other requests than those of gRPC.
 async fn reach(common: &Common) -> Result<Channel, Failure> {
     let (admin, tls) = way(common)?;
-    api::reach(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
+    client::reach(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
 }
 
 /// Returns the nodes to ask, and how.
@@ -245,9 +245,7 @@ fn actor() -> String {
 
 /// Returns the system's name for the user of this process: service managers and containers set no variable.
 fn user() -> String {
-    let uid = getuid();
-    let known = User::from_uid(uid).ok().flatten();
-    known.map_or_else(|| format!("uid{uid}"), |user| user.name)
+    platform::user_name().unwrap_or_else(|| format!("uid{}", rustix::process::getuid().as_raw()))
 }
 
 fn decode() -> Result<(), Failure> {

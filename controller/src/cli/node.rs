@@ -5,11 +5,11 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Format};
 use super::upgrade::version;
 use super::{actor, connect, drain, not_read, request, request_within};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     AddNodeReply, AddNodeRequest, CordonNodeRequest, ListNodesRequest, Node, RemoveNodeRequest,
     SetLogLevelRequest, ShowNodeReply, ShowNodeRequest, UncordonNodeRequest,
 };
+use baton_proto::client::Client;
 use migration::NodeId;
 use std::time::Duration;
 use tokio::time::Instant;

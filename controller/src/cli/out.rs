@@ -1,9 +1,9 @@
 //! All output of the command line: results on standard output, progress and errors on standard error.
 
 use super::exit::{Exit, Failure};
-pub(super) use crate::clock::moment;
-use crate::config::{Named, bridge};
-use crate::visible::{Place, visible};
+use baton_node::config::{Named, bridge};
+use baton_node::visible::{Place, visible};
+pub(super) use baton_pki::utc::moment;
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;

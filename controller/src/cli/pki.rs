@@ -3,11 +3,11 @@
 use super::args::{PkiHow, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, list, moment};
-use crate::clock::unix_ms;
-use crate::entrance::certificate::files::SWITCH_FILES;
-use crate::entrance::certificate::{Facts, Identity};
-use crate::entrance::pki::{self, Authority, Change, Lock, Pki, PkiError, Subject, Validity};
-use crate::rounds::expiry::WARN_DAYS;
+use baton_node::tasks::expiry::WARN_DAYS;
+use baton_pki::certificate::files::SWITCH_FILES;
+use baton_pki::certificate::{Facts, Identity};
+use baton_pki::issuer::{self, Authority, Change, Lock, Pki, PkiError, Subject, Validity};
+use baton_pki::utc::unix_ms;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
@@ -144,7 +144,7 @@ fn carry_on(
 
 fn show(format: Format, path: &Path) -> Result<(), Failure> {
     let what = "no certificate can be shown";
-    let certificates = pki::show(path);
+    let certificates = issuer::show(path);
     let certificates =
         certificates.map_err(|error| failure(what, &error, "nothing has changed"))?;
     if certificates.is_empty() {

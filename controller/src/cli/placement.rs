@@ -3,8 +3,8 @@
 use super::args::Common;
 use super::exit::Failure;
 use super::{out, request};
-use crate::api::Client;
-use crate::proto::admin::{ShowPlacementReply, ShowPlacementRequest};
+use baton_proto::admin::{ShowPlacementReply, ShowPlacementRequest};
+use baton_proto::client::Client;
 
 pub(super) async fn show(mut client: Client, common: &Common) -> Result<(), Failure> {
     let reply = ask(&mut client, common, false).await?;

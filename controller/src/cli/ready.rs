@@ -5,26 +5,23 @@
 use super::args::Common;
 use super::exit::{Exit, Failure};
 use super::out;
-use crate::fetch::{get, parts};
+use baton_proto::http::get;
 use serde::Serialize;
 use std::io;
 use tokio::time::timeout;
 
 pub(super) async fn ready(common: &Common, http: &str) -> Result<(), Failure> {
     let answer = timeout(common.timeout(), get(http, "/readyz", MAX_ANSWER)).await;
-    let answer = answer.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-    let answer = answer.map_err(|error| {
-        Failure::new(Exit::Unhealthy, format!("no node answers at {http}"), error.to_string())
+    let no_node = |why: String| {
+        Failure::new(Exit::Unhealthy, format!("no node answers at {http}"), why)
             .hint("name the HTTP port of the node: --http HOST:PORT")
-    })?;
-    let readiness = Readiness::of(&answer).ok_or_else(|| {
-        Failure::new(
-            Exit::Unhealthy,
-            format!("no node answers at {http}"),
-            "this is another server",
-        )
-        .hint("name the HTTP port of the node: --http HOST:PORT")
-    })?;
+    };
+    let readiness = match answer.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+        Ok(answer) => Readiness::of(answer.status().as_u16(), answer.body()),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => None,
+        Err(error) => return Err(no_node(error.to_string())),
+    };
+    let readiness = readiness.ok_or_else(|| no_node("this is another server".to_owned()))?;
     out::show(common.output, &readiness, Readiness::describe)?;
     if readiness.ready {
         return Ok(());
@@ -42,13 +39,10 @@ struct Readiness {
 
 impl Readiness {
     /// Reads the answer to `GET /readyz`: 200, or 503 with a reason in each line.
-    fn of(answer: &str) -> Option<Self> {
-        let (status, body) = parts(answer)?;
+    fn of(status: u16, body: &str) -> Option<Self> {
         match status {
-            "200" => Some(Self { ready: true, reasons: vec![] }),
-            "503" => {
-                Some(Self { ready: false, reasons: body.lines().map(str::to_owned).collect() })
-            }
+            200 => Some(Self { ready: true, reasons: vec![] }),
+            503 => Some(Self { ready: false, reasons: body.lines().map(str::to_owned).collect() }),
             _ => None,
         }
     }
@@ -58,7 +52,7 @@ impl Readiness {
     }
 }
 
-const MAX_ANSWER: u64 = 4 << 10;
+const MAX_ANSWER: usize = 64 << 10;
 
 #[cfg(test)]
 mod tests {
@@ -66,12 +60,10 @@ mod tests {
 
     #[test]
     fn an_answer_is_ready_or_gives_every_reason() {
-        let read = |answer| Readiness::of(answer).map(|it| (it.ready, it.reasons.join("; ")));
-        let reasons = "HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\nno leader\nno lease\n";
-        assert_eq!(read(reasons), Some((false, "no leader; no lease".to_owned())));
-        assert_eq!(read("HTTP/1.1 200 OK\r\n\r\nok\n"), Some((true, String::new())));
-        for other in ["", "SSH-2.0-x\r\n", "HTTP/1.1 404 Not Found\r\n\r\n", "x\r\n\r\ny"] {
-            assert_eq!(read(other), None, "{other:?}");
-        }
+        let read =
+            |code, body| Readiness::of(code, body).map(|it| (it.ready, it.reasons.join("; ")));
+        assert_eq!(read(503, "no leader\nno lease\n"), Some((false, "no leader; no lease".into())));
+        assert_eq!(read(200, "ok\n"), Some((true, String::new())));
+        assert_eq!(read(404, ""), None);
     }
 }

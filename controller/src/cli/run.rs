@@ -3,14 +3,15 @@
 use super::args::{ADMIN_PORT, Run};
 use super::exit::{Exit, Failure};
 use super::out;
-use crate::cluster::joining::Join;
-use crate::config::{Config, is_host_port};
-use crate::disk;
-use crate::logging;
-use crate::node::{RunError, Source, Threads};
+use baton_node::cluster::joining::Join;
+use baton_node::config::{Config, is_host_port};
+use baton_node::disk;
+use baton_node::logging;
+use baton_node::node::{RunError, Source, Threads};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::future::pending;
 use std::io::{self, IsTerminal};
+use std::sync::Arc;
 use std::thread::{self, available_parallelism};
 use tokio::runtime::{Builder, Handle};
 
@@ -60,7 +61,8 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
     let log =
         live(LOG, Builder::new_current_thread()).map_err(|error| failed(error.to_string()))?;
     let threads = Threads { log, sessions, doors: doors.handle().clone() };
-    match runtime.block_on(crate::node::run(config.clone(), source, join, &threads)) {
+    let api = Arc::new(baton_server::Server::default());
+    match runtime.block_on(baton_node::node::run(config.clone(), source, join, &threads, api)) {
         Ok(()) => Ok(()),
         Err(RunError::Certificates(error)) => {
             Err(Failure::new(Exit::Usage, "tls.dir", error.to_string()).hint("nothing was started"))
@@ -70,7 +72,7 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
             Err(failed(format!("{shortage}; and it could not wait for room: {why}")))
         }
         Err(RunError::Consensus(error)) if error.is_denied() => {
-            let (dir, user) = (config.data_dir.display(), nix::unistd::getuid());
+            let (dir, user) = (config.data_dir.display(), rustix::process::getuid().as_raw());
             Err(failed(error.to_string())
                 .hint(format!(
                     "name a folder of your own: data_dir = \"~/baton/node{}\"",

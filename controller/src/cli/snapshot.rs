@@ -8,10 +8,10 @@ use super::args::{Common, Restore, SnapshotVerb};
 use super::exit::{Exit, Failure};
 use super::out::{self, moment};
 use super::{actor, connect, request, wait_for};
-use crate::audit::restored::Restored;
-use crate::clock::unix_ms;
-use crate::config::Config;
-use crate::proto::admin::{SaveSnapshotRequest, SnapshotChunk};
+use baton_node::audit::restored::Restored;
+use baton_node::config::Config;
+use baton_pki::utc::unix_ms;
+use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk};
 use consensus::{Archive, restore};
 use serde::Serialize;
 use std::fs::{self, File, OpenOptions, Permissions};
@@ -104,7 +104,7 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
         config.members = args.members.iter().cloned().collect();
     }
     let own = format!("{}={}", config.node, config.advertised.peer);
-    let config = crate::node::consensus_config(&config);
+    let config = baton_node::node::consensus_config(&config);
     let record = Made {
         node: config.node.0,
         data_dir: config.data_dir.clone(),

@@ -5,9 +5,9 @@ use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
 use super::{guests, migration, node, request};
-use crate::api::Client;
-use crate::health::Verdict;
-use crate::proto::admin::{StatusReply, StatusRequest};
+use baton_node::health::Verdict;
+use baton_proto::admin::{StatusReply, StatusRequest};
+use baton_proto::client::Client;
 use std::time::Duration;
 
 pub(super) async fn status(mut client: Client, common: &Common) -> Result<(), Failure> {

@@ -2,8 +2,8 @@
 
 use super::chart::Parties;
 use super::out::{self, Colour, duration_us, list};
-use crate::api::marks_from;
-use crate::proto::admin::{Candidate, Migration, Phases};
+use baton_proto::admin::{Candidate, Migration, Phases};
+use baton_server::marks_from;
 use migration::NodeId;
 use migration::ownership::Protocol;
 use migration::protocol::Probe;
@@ -178,7 +178,7 @@ const BAR: usize = 24;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::Mark;
+    use baton_proto::admin::Mark;
 
     fn record(candidates: &[(u64, Option<u64>)], winner: Option<u64>, state: &str) -> Migration {
         let candidate = |&(node, probe_us): &(u64, Option<u64>)| Candidate { node, probe_us };

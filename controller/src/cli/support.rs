@@ -9,13 +9,13 @@ mod http;
 use super::args::{Common, SupportBundle, View};
 use super::exit::{Exit, Failure};
 use super::{connect, not_read, out, request};
-use crate::api::Client;
-use crate::clock::{moment, unix_ms};
-use crate::config::Config;
-use crate::proto::admin::{
+use baton_node::config::Config;
+use baton_pki::utc::{moment, unix_ms};
+use baton_proto::admin::{
     ListAuditRequest, ListMigrationsRequest, ListNodesRequest, ListSwitchesRequest, Node,
     StatusRequest,
 };
+use baton_proto::client::Client;
 use serde::Serialize;
 use serde_json::json;
 use std::fs::{self, OpenOptions};

@@ -4,13 +4,13 @@ use super::args::{self, Common, SwitchForget, SwitchLabel, SwitchPin, SwitchVerb
 use super::exit::Failure;
 use super::out::{self, Format, list, or_dash};
 use super::{actor, not_read, request, seen};
-use crate::api::Client;
-use crate::config::Named;
-use crate::proto::admin::{
+use baton_node::config::Named;
+use baton_proto::admin::{
     Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchRequest, HistoryReply,
     HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply, ListSwitchesRequest,
     PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
 };
+use baton_proto::client::Client;
 use migration::NodeId;
 
 pub(super) async fn carry_out(

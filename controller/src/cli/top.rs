@@ -4,10 +4,10 @@ use super::args::{Common, Top};
 use super::exit::Failure;
 use super::out::{self, Format, or_dash};
 use super::{migration, request, status, switch};
-use crate::api::Client;
-use crate::proto::admin::{
+use baton_proto::admin::{
     ListLoadsReply, ListLoadsRequest, Load, Migration, StatusReply, StatusRequest, Switch,
 };
+use baton_proto::client::Client;
 use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -191,7 +191,7 @@ const BESIDES: usize = 4;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::Node;
+    use baton_proto::admin::Node;
 
     #[test]
     fn the_busiest_switch_is_first_and_one_that_moves_counts_once() {

@@ -5,8 +5,8 @@
 use super::args::{Common, UpgradeVerb};
 use super::exit::{Exit, Failure};
 use super::{out, request};
-use crate::api::Client;
-use crate::proto::admin::{ListSwitchesRequest, Node, StatusReply, StatusRequest, Switch};
+use baton_proto::admin::{ListSwitchesRequest, Node, StatusReply, StatusRequest, Switch};
+use baton_proto::client::Client;
 use serde::Serialize;
 
 pub(super) async fn carry_out(

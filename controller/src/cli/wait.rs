@@ -4,9 +4,9 @@ use super::args::{Common, Condition, Wait};
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{connect, node, status, switch};
-use crate::api::Client;
-use crate::health::Verdict;
-use crate::proto::admin::{StatusReply, StatusRequest, Switch};
+use baton_node::health::Verdict;
+use baton_proto::admin::{StatusReply, StatusRequest, Switch};
+use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 

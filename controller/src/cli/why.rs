@@ -3,8 +3,8 @@
 use super::args::{Common, Why};
 use super::exit::Failure;
 use super::{out, request};
-use crate::api::Client;
-use crate::proto::admin::{Decision, Visit, WhyReply, WhyRequest};
+use baton_proto::admin::{Decision, Visit, WhyReply, WhyRequest};
+use baton_proto::client::Client;
 use openflow::PortNo;
 
 pub(super) async fn why(mut client: Client, common: &Common, args: Why) -> Result<(), Failure> {

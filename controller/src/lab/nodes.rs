@@ -184,7 +184,7 @@ impl Drop for Lab {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use baton_node::config::Config;
 
     const PLAN: Plan = Plan { nodes: 3, switches: 4, rate: 10, port: 6653 };
 

@@ -126,7 +126,7 @@ fn usage_shows_what_a_command_needs() {
 
 #[test]
 fn a_data_directory_that_may_not_be_made_says_what_to_do() {
-    if nix::unistd::getuid().is_root() {
+    if rustix::process::getuid().is_root() {
         return eprintln!("not checked: root may write everywhere");
     }
     let dir = TempDir::new().unwrap();
@@ -181,9 +181,9 @@ async fn the_audit_trail_names_the_user_of_the_process() {
     tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
     let (_, stdout, _) = cluster.baton(&["audit", "list", "-o", "json"]).await;
     let list: serde_json::Value = serde_json::from_str(&stdout).unwrap();
-    let user = nix::unistd::User::from_uid(nix::unistd::getuid()).unwrap().unwrap();
+    let user = platform::user_name().unwrap();
     let actor = list["entries"][0]["actor"].as_str().unwrap();
-    assert!(actor.starts_with(&format!("{}@", user.name)), "{actor}");
+    assert!(actor.starts_with(&format!("{}@", user)), "{actor}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -19,10 +19,10 @@
 //!   - hosts: [10.0.0.1, 10.0.0.2]
 //! ```
 
-use crate::api::read_connection;
 use crate::cli::exit::{Exit, Failure};
-use crate::config;
-use crate::proto::admin::{ConnectionChange, Placement};
+use baton_node::config;
+use baton_proto::admin::{ConnectionChange, Placement};
+use baton_server::read_connection;
 use migration::ownership::ObjectKind;
 use network::connection::Pair;
 use network::declared::Spec;

@@ -1,7 +1,7 @@
 //! Files, and what they change.
 
 use super::*;
-use crate::proto::admin::Declared;
+use baton_proto::admin::Declared;
 
 fn parse(text: &str) -> Result<BTreeMap<Dpid, Wanted>, String> {
     file::parse(text).map(|file| file.switches)

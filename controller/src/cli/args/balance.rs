@@ -1,7 +1,7 @@
 //! Subcommands of `baton balance`.
 
 use super::values::{duration, span};
-use crate::proto::admin::QuietHours;
+use baton_proto::admin::QuietHours;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;

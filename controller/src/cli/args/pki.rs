@@ -1,8 +1,8 @@
 //! Subcommands of `baton pki`.
 
 use super::values::{dpid, node};
-use crate::entrance::certificate::{Role, Serial};
-use crate::entrance::pki::Authority;
+use baton_pki::certificate::{Role, Serial};
+use baton_pki::issuer::Authority;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use migration::NodeId;
@@ -107,7 +107,7 @@ pub(in crate::cli) enum PkiIssue {
   baton pki issue switch s1 --dpid 00:00:00:00:00:00:00:0a --days 730")]
     Switch {
         /// Name of the switch
-        #[arg(value_parser = crate::entrance::certificate::name)]
+        #[arg(value_parser = baton_pki::certificate::name)]
         name: String,
         /// Datapath id that the switch may use, in hexadecimal
         #[arg(long, value_parser = dpid)]
@@ -121,7 +121,7 @@ pub(in crate::cli) enum PkiIssue {
   baton pki issue person bob --role viewer --days 30")]
     Person {
         /// Name of the person
-        #[arg(value_parser = crate::entrance::certificate::name)]
+        #[arg(value_parser = baton_pki::certificate::name)]
         name: String,
         /// Permissions: a viewer reads, an operator also moves switches, an admin also changes the cluster
         #[arg(long, value_parser = role())]
@@ -218,11 +218,7 @@ fn days() -> impl TypedValueParser<Value = u32> {
 
 fn folder(text: &str) -> Result<String, &'static str> {
     let kinds = ["node-", "switch-", "person-"];
-    match kinds
-        .iter()
-        .find_map(|kind| text.strip_prefix(kind))
-        .map(crate::entrance::certificate::name)
-    {
+    match kinds.iter().find_map(|kind| text.strip_prefix(kind)).map(baton_pki::certificate::name) {
         None if text == "ca" => Ok(text.to_owned()),
         Some(Ok(_)) => Ok(text.to_owned()),
         None | Some(Err(_)) => Err("expected the name of a folder, like node-1, or `ca`"),

@@ -1,6 +1,6 @@
 //! Parsers of values that several commands take.
 
-use crate::config::{self, Named, expand};
+use baton_node::config::{self, Named, expand};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use migration::NodeId;
 use openflow::Dpid;

@@ -1,7 +1,7 @@
 //! The bridges of this machine's Open vSwitch, and whether the cluster controls them.
 
 use super::checks::Finding;
-use crate::proto::admin::{Node, Switch};
+use baton_proto::admin::{Node, Switch};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! What is wrong with a cluster, judged by what its nodes answer.
 
 use crate::cli::exit::{Exit, Failure};
-use crate::health::Problem;
-use crate::proto::admin::{Alarm, Node, StatusReply};
+use baton_node::health::Problem;
+use baton_proto::admin::{Alarm, Node, StatusReply};
 use migration::NodeId;
 use serde::Serialize;
 use std::collections::BTreeMap;

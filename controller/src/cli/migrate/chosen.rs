@@ -1,10 +1,10 @@
 //! Which switches a command line means.
 
-use crate::api::Client;
 use crate::cli::args::{Common, Migrate, Switch, View};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::{not_read, request};
-use crate::proto::admin::{self as proto, ListLinksRequest, ListSwitchesRequest};
+use baton_proto::admin::{self as proto, ListLinksRequest, ListSwitchesRequest};
+use baton_proto::client::Client;
 use network::{Link, Topology};
 use openflow::{Dpid, PortNo};
 use std::collections::BTreeSet;

@@ -1,12 +1,12 @@
 //! Moves several switches: each as one alone is moved, a few at a time, with one table at the end.
 
 use super::{Answer, Course, judge};
-use crate::api::Client;
 use crate::cli::args::{Common, Migrate, MigrateHow, Switch};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::migration;
 use crate::cli::out::{self, Format, duration_us, or_dash};
-use crate::proto::admin::Migration;
+use baton_proto::admin::Migration;
+use baton_proto::client::Client;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

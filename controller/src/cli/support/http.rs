@@ -1,7 +1,7 @@
 //! Reads a node's metrics from its HTTP port.
 
-use crate::fetch::{get, parts};
-use crate::proto::admin::Node;
+use baton_proto::admin::Node;
+use baton_proto::http::{StatusCode, get};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -27,11 +27,10 @@ async fn body(address: &str, path: &str, patience: Duration) -> Result<String, S
     let answer = timeout(patience, get(address, path, MAX_ANSWER)).await;
     let answer = answer.map_err(|_| format!("{address}: no answer in time"))?;
     let answer = answer.map_err(|error| format!("{address}: {error}"))?;
-    match parts(&answer) {
-        Some(("200", body)) => Ok(body.to_owned()),
-        Some(_) => Err(format!("{address}{path}: {}", answer.lines().next().unwrap_or_default())),
-        None => Err(format!("{address}{path}: no HTTP")),
+    match answer.status() {
+        StatusCode::OK => Ok(answer.into_body()),
+        status => Err(format!("{address}{path}: {status}")),
     }
 }
 
-const MAX_ANSWER: u64 = 64 << 20;
+const MAX_ANSWER: usize = 64 << 20;

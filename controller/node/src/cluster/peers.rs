@@ -1,0 +1,634 @@
+//! Hand-over messages and news of hosts between nodes: one long-lived gRPC stream in each direction between every two, FIFO.
+//!
+//! A message to a node that cannot be reached is dropped and counted: every hand-over has timers that see
+//! to what must happen then, and what waits for a node that comes back would only be stale. It is told anew of all hosts.
+
+use crate::audit::{Audit, Who};
+use crate::cluster::asker::Asker;
+use crate::cluster::founding;
+use crate::cluster::hosts::{encode, record_of};
+use crate::cluster::keys::{Discovery, TELL_EVERY};
+use crate::cluster::moving;
+use crate::cluster::releases::{Release, Releases, Stream};
+use crate::cluster::roster::{self, Standing};
+use crate::log_target;
+use crate::metrics::Metrics;
+use crate::registry::{
+    self, HostNews, Letter, Registry, Strain, own_loads, own_session, own_states,
+};
+use crate::transport::grpc::Caller;
+use crate::transport::security::Security;
+use baton_pki::tls::Identity;
+use baton_proto::admin::Session;
+use baton_proto::connector;
+use baton_proto::peer::Busy;
+use baton_proto::peer::peer_client::PeerClient;
+use baton_proto::peer::peer_server::{Peer, PeerServer};
+use baton_proto::peer::{
+    Ack, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply, GuestRequest, JoinReply,
+    JoinRequest, Loads, LoadsRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer,
+    SwitchQuestion,
+};
+use consensus::{Admitted, Consensus, Newcomer};
+use migration::NodeId;
+use migration::ownership::{Level, Ownership};
+use migration::seat::{Body, HandOver};
+use network::HostRecord;
+use openflow::Dpid;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio_stream::StreamExt;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::transport::Endpoint;
+use tonic::{Request, Response, Status, Streaming};
+
+/// Ways to every other node.
+pub(crate) struct Peers {
+    me: NodeId,
+    links: Mutex<BTreeMap<NodeId, mpsc::Sender<Outgoing>>>,
+    consensus: Consensus,
+    registry: Arc<Registry>,
+    metrics: Metrics,
+    audit: Audit,
+    security: Security,
+    discovery: Arc<Discovery>,
+    releases: Releases,
+    /// Where streams run, whoever asks for them: not among the sessions with switches.
+    runtime: Handle,
+    itself: Weak<Self>,
+}
+
+/// What waits for one node.
+enum Outgoing {
+    HandOver(HandOver),
+    Hosts(Arc<[Arc<HostRecord>]>),
+    Busy(Busy),
+}
+
+/// Hosts in one message: some 100 bytes each.
+const MAX_HOSTS: usize = 1_000;
+/// Messages that may wait for one node.
+const MAX_WAITING: usize = 4_096;
+/// Largest message between nodes, in bytes; application state comes in smaller pieces.
+const MAX_MESSAGE: usize = 1 << 20;
+/// Longest address of a node, in bytes.
+const MAX_ADDRESS: usize = 300;
+const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+const RETRY_AFTER: Duration = Duration::from_millis(200);
+
+impl Peers {
+    pub(crate) fn new(
+        me: NodeId,
+        consensus: Consensus,
+        registry: Arc<Registry>,
+        metrics: Metrics,
+        audit: Audit,
+        security: Security,
+        discovery: Arc<Discovery>,
+    ) -> Arc<Self> {
+        Arc::new_cyclic(|itself| Self {
+            me,
+            links: Mutex::default(),
+            consensus,
+            registry,
+            metrics,
+            audit,
+            security,
+            discovery,
+            releases: Releases::default(),
+            runtime: Handle::current(),
+            itself: Weak::clone(itself),
+        })
+    }
+
+    /// Returns what the other nodes run, as they say when they speak to this one.
+    pub(crate) fn releases(&self) -> Releases {
+        self.releases.clone()
+    }
+
+    /// Returns the service that other nodes stream to. It makes long answers in the runtime that this is called in.
+    pub(crate) fn service(self: &Arc<Self>) -> PeerServer<Inbound> {
+        PeerServer::new(Inbound(Arc::clone(self), Handle::current()))
+            .max_decoding_message_size(MAX_MESSAGE)
+    }
+
+    /// Sends `message` to node `to`, after all that was sent to it before.
+    pub(crate) fn send(&self, to: NodeId, message: HandOver) {
+        if self.link(to).try_send(Outgoing::HandOver(message)).is_err() {
+            tracing::warn!(target: log_target::PEERS, %to, "hand-over message dropped: the node reads too slowly");
+            self.metrics.peer_dropped();
+        }
+    }
+
+    /// Tells all other nodes of hosts, once all of them can read it.
+    pub(crate) fn tell_hosts(&self, mut records: Vec<Arc<HostRecord>>) {
+        if records.is_empty() {
+            return;
+        }
+        let others = self.listeners();
+        while !records.is_empty() {
+            let rest = records.split_off(records.len().min(MAX_HOSTS));
+            let part: Arc<[_]> = std::mem::replace(&mut records, rest).into();
+            for to in &others {
+                // What is lost is told again when the host speaks a minute later.
+                drop(self.link(*to).try_send(Outgoing::Hosts(Arc::clone(&part))));
+            }
+        }
+    }
+
+    /// Tells all nodes how busy this one is.
+    pub(crate) fn tell_busy(&self, strain: Strain) {
+        self.registry.busy.note(self.me, strain);
+        let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
+        for to in self.listeners() {
+            // It is told again soon.
+            drop(self.link(to).try_send(Outgoing::Busy(busy)));
+        }
+    }
+
+    /// Returns the other nodes that are up; none while a node of the first level is among them.
+    fn listeners(&self) -> Vec<NodeId> {
+        self.consensus.read(|state| {
+            let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
+            let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());
+            others.map(|(id, _)| *id).collect()
+        })
+    }
+
+    /// Returns the hosts at switches of this node, for a node that may know none.
+    fn own_hosts(&self) -> Vec<Arc<HostRecord>> {
+        let own: BTreeSet<Dpid> = self.consensus.read(|state| {
+            let all = state.switches().iter().filter(|_| state.level() >= Level::SECOND);
+            all.filter(|(_, it)| it.owner == Some(self.me)).map(|(dpid, _)| *dpid).collect()
+        });
+        self.registry.hosts.directory().records(|dpid| own.contains(&dpid)).collect()
+    }
+
+    /// Opens the streams to `nodes` before they are needed.
+    pub(crate) fn warm(&self, nodes: impl Iterator<Item = NodeId>) {
+        for node in nodes.filter(|&node| node != self.me) {
+            drop(self.link(node));
+        }
+    }
+
+    fn link(&self, to: NodeId) -> mpsc::Sender<Outgoing> {
+        let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let link = links.entry(to).or_insert_with(|| {
+            let (sender, receiver) = mpsc::channel(MAX_WAITING);
+            if let Some(peers) = self.itself.upgrade() {
+                self.runtime.spawn(outbound(peers, to, receiver));
+            }
+            sender
+        });
+        link.clone()
+    }
+
+    fn refuse_impostor(&self, who: Option<&Who>, action: &'static str, object: String, why: &str) {
+        self.metrics.impostor_refused();
+        if let Some(who) = who {
+            self.audit.refused(who, action, object, why);
+        }
+    }
+
+    /// Takes what came over a connection of `who`, node `caller` by its certificate, if that is known.
+    fn receive(
+        &self,
+        caller: Option<NodeId>,
+        who: Option<&Who>,
+        stream: &Stream,
+        envelope: &Envelope,
+    ) {
+        if let Some(Busy { node, tenths, stall_ms }) = envelope.busy {
+            let is_member = self.consensus.read(|state| state.nodes().contains_key(&NodeId(node)));
+            if is_member && !self.is_impostor(caller, who, NodeId(node), || "its load".to_owned()) {
+                self.registry.busy.note(NodeId(node), Strain { tenths, stall_ms });
+            }
+            return;
+        }
+        match &envelope.discovery_key {
+            Some(key) if self.receive_key(caller, who, key) => {
+                stream.tells(NodeId(key.node), Release::told(envelope.release.as_ref()));
+            }
+            Some(_) => {}
+            None if !envelope.hosts.is_empty() => {
+                let records = envelope.hosts.iter().filter_map(record_of).map(Arc::new);
+                self.registry.hosts.tell(HostNews::Told(records.collect()));
+            }
+            None => self.receive_message(caller, who, &envelope.payload),
+        }
+    }
+
+    /// Returns whether it was said in its own name.
+    fn receive_key(&self, caller: Option<NodeId>, who: Option<&Who>, key: &DiscoveryKey) -> bool {
+        let object = || "a key for discovery frames".to_owned();
+        if self.is_impostor(caller, who, NodeId(key.node), object) {
+            return false;
+        }
+        if let Err(why) = self.discovery.hear(key) {
+            tracing::warn!(target: log_target::PEERS, node = key.node, %why, "dropped a key for discovery frames");
+        }
+        true
+    }
+
+    /// Returns whether who shows the certificate of `caller` speaks in the name of another, which is counted and told.
+    fn is_impostor(
+        &self,
+        caller: Option<NodeId>,
+        who: Option<&Who>,
+        from: NodeId,
+        object: impl FnOnce() -> String,
+    ) -> bool {
+        let Some(caller) = caller.filter(|caller| *caller != from) else { return false };
+        tracing::warn!(target: log_target::PEERS, %caller, %from, "dropped a message in the name of another node");
+        let why = format!("it was said in the name of node {from}");
+        self.refuse_impostor(who, "hand-over", object(), &why);
+        true
+    }
+
+    fn receive_message(&self, caller: Option<NodeId>, who: Option<&Who>, bytes: &[u8]) {
+        let message = match HandOver::decode(bytes) {
+            Ok(message) => message,
+            Err(error) => {
+                tracing::warn!(target: log_target::PEERS, %error, "dropped a message from another node");
+                return;
+            }
+        };
+        let object = || format!("switch {}", message.dpid);
+        if self.is_impostor(caller, who, message.from, object) {
+            return;
+        }
+        if let Body::Unplugged(stations) = &message.body {
+            return self.registry.unplugged.tell(stations);
+        }
+        let (from, dpid, migration) = (message.from, message.dpid, message.migration);
+        if let Err(Letter::HandOver(HandOver { body: Body::Start { .. }, .. })) =
+            self.registry.post(dpid, Letter::HandOver(message))
+        {
+            let body = Body::Refuse(format!("node {} has no session with {dpid}", self.me));
+            self.send(from, HandOver { dpid, migration, from: self.me, body });
+        }
+    }
+}
+
+/// Keeps a stream to one node open and feeds it.
+async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Outgoing>) {
+    loop {
+        // A node that was removed never comes back.
+        if peers.consensus.read(|state| state.retired().contains_key(&to)) {
+            peers.links.lock().unwrap_or_else(PoisonError::into_inner).remove(&to);
+            return;
+        }
+        let address = peers
+            .consensus
+            .read(|state| state.nodes().get(&to).map(|node| node.addresses.peer.clone()));
+        let member =
+            || peers.consensus.status().members.get(&to).map(|member| member.address.clone());
+        let address = address.or_else(member);
+        if let Some(address) = address {
+            match stream_to(&peers, to, &address, &mut messages).await {
+                Ok(()) => tracing::debug!(target: log_target::PEERS, %to, "stream to a node ended"),
+                Err(error) => {
+                    let why = connector::why(&*error);
+                    tracing::debug!(target: log_target::PEERS, %to, %why, "no stream to a node");
+                }
+            }
+        }
+        // What was meant for the node while it could not be reached is stale by the time that it can.
+        let mut dropped = 0;
+        while messages.try_recv().is_ok() {
+            dropped += 1;
+            peers.metrics.peer_dropped();
+        }
+        if dropped > 0 {
+            tracing::warn!(target: log_target::PEERS, %to, dropped, "hand-over messages dropped: the node cannot be reached");
+        }
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+async fn stream_to(
+    peers: &Peers,
+    to: NodeId,
+    address: &str,
+    messages: &mut mpsc::Receiver<Outgoing>,
+) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    let endpoint = Endpoint::from_shared(format!("http://{address}"))?
+        .connect_timeout(CONNECT_WITHIN)
+        .http2_keep_alive_interval(Duration::from_secs(2))
+        .keep_alive_timeout(Duration::from_secs(2))
+        .keep_alive_while_idle(true);
+    let security = peers.security.clone();
+    let channel = connector::connect(&endpoint, move || security.dial(Some(to))).await?;
+    let (sender, receiver) = mpsc::channel(64);
+    let mut acks =
+        PeerClient::new(channel).hand_over(ReceiverStream::new(receiver)).await?.into_inner();
+    let mut key_due = tokio::time::interval(TELL_EVERY);
+    let mut knows_hosts = false;
+    loop {
+        tokio::select! {
+            // What a hand-over is about may hang on a link: keys come first.
+            biased;
+            _ = key_due.tick() => {
+                let discovery_key = Some(peers.discovery.tell());
+                let release = Some(Release::own().into());
+                sender.send(Envelope { discovery_key, release, ..Envelope::default() }).await?;
+                if !std::mem::replace(&mut knows_hosts, true) {
+                    for part in peers.own_hosts().chunks(MAX_HOSTS) {
+                        sender.send(envelope_of(part)).await?;
+                    }
+                }
+            }
+            message = messages.recv() => match message {
+                Some(Outgoing::HandOver(message)) => {
+                    let payload = message.encode();
+                    sender.send(Envelope { payload, ..Envelope::default() }).await?;
+                }
+                Some(Outgoing::Hosts(records)) => sender.send(envelope_of(&records)).await?,
+                Some(Outgoing::Busy(busy)) => {
+                    sender.send(Envelope { busy: Some(busy), ..Envelope::default() }).await?;
+                }
+                None => return Ok(()),
+            },
+            // Nothing is acknowledged: the answer only shows that the other side is still there.
+            ack = acks.next() => match ack {
+                Some(Ok(Ack {})) => {}
+                Some(Err(status)) => return Err(status.into()),
+                None => return Ok(()),
+            },
+        }
+    }
+}
+
+fn envelope_of(records: &[Arc<HostRecord>]) -> Envelope {
+    let hosts = records.iter().map(|record| encode(record)).collect();
+    Envelope { hosts, ..Envelope::default() }
+}
+
+/// Returns the node whose certificate was shown; none in plain text.
+fn node_of<T>(request: &Request<T>) -> Option<NodeId> {
+    match request.extensions().get::<Caller>()?.identity {
+        Some(Identity::Node(node)) => Some(node),
+        _ => None,
+    }
+}
+
+/// The receiving side.
+pub(crate) struct Inbound(Arc<Peers>, Handle);
+
+impl Inbound {
+    /// Makes an answer that may be long on another thread than the log's.
+    async fn aside<T: Send + 'static, F: Future<Output = Result<T, Status>> + Send + 'static>(
+        &self,
+        answer: impl FnOnce(Arc<Registry>) -> F,
+    ) -> Result<Response<T>, Status> {
+        let answer = self.1.spawn(answer(Arc::clone(&self.0.registry))).await;
+        answer.map_err(|error| Status::internal(error.to_string()))?.map(Response::new)
+    }
+}
+
+#[tonic::async_trait]
+impl Peer for Inbound {
+    type HandOverStream = ReceiverStream<Result<Ack, Status>>;
+
+    async fn hand_over(
+        &self,
+        request: Request<Streaming<Envelope>>,
+    ) -> Result<Response<Self::HandOverStream>, Status> {
+        let caller = node_of(&request);
+        let who = request.extensions().get::<Caller>().map(Who::from);
+        let mut envelopes = request.into_inner();
+        let (alive, acks) = mpsc::channel(1);
+        let peers = Arc::clone(&self.0);
+        tokio::spawn(async move {
+            let stream = peers.releases.stream();
+            while let Some(Ok(envelope)) = envelopes.next().await {
+                peers.receive(caller, who.as_ref(), &stream, &envelope);
+            }
+            drop(alive);
+        });
+        Ok(Response::new(ReceiverStream::new(acks)))
+    }
+
+    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
+        let caller = node_of(&request);
+        let who = request.extensions().get::<Caller>().map(Who::from);
+        let request = request.into_inner();
+        let JoinRequest { node, address, replaces, remembers, release, .. } = request.clone();
+        if node == 0 || address.len() > MAX_ADDRESS || !crate::config::is_host_port(&address) {
+            return Err(Status::invalid_argument(
+                "a node joins with a number from 1 and HOST:PORT",
+            ));
+        }
+        if let Some(caller) = caller.filter(|caller| *caller != NodeId(node)) {
+            tracing::warn!(target: log_target::PEERS, %caller, %node, "refused to let a node in: another asks for it");
+            let why = format!(
+                "the certificate of node {caller} lets in node {caller}, not node {node}; nothing has changed: use the folder of node {node}"
+            );
+            self.0.refuse_impostor(who.as_ref(), "node join", format!("node {node}"), &why);
+            return Err(Status::permission_denied(why));
+        }
+        let release = Release::told(release.as_ref());
+        let level = self.0.consensus.read(Ownership::level);
+        if release.supports < level {
+            return Err(Status::failed_precondition(format!(
+                "the cluster is at level {level}, and Baton {}, which node {node} runs, supports levels up to {}: nothing has \
+                 changed; next: start it with Baton {} or later",
+                release.version,
+                release.supports,
+                Release::own().version
+            )));
+        }
+        if remembers {
+            let is_certified = caller.is_some();
+            moving::check(&self.0.consensus, &self.0.security, is_certified, &request).await?;
+        }
+        let newcomer = Newcomer {
+            node: NodeId(node),
+            address: address.clone(),
+            replaces: replaces.map(NodeId),
+            remembers: Some(remembers),
+            dry_run: !remembers,
+        };
+        let origin = who.as_ref().map(|who| who.origin(self.0.me));
+        let asker = Asker { actor: format!("node {node}"), origin, ..Asker::default() };
+        let before = Standing::of(&self.0.consensus, newcomer.node, &address);
+        let admitted = roster::add(&self.0.consensus, newcomer, asker).await?;
+        let news = before.news(admitted).filter(|_| remembers);
+        if let (Some(who), Some(news)) = (who, news) {
+            let object = format!("node {node} at {address}");
+            self.0.audit.done(&who, "node join", object, "", news);
+        }
+        let behind = match admitted {
+            Admitted::Voter => 0,
+            Admitted::CatchingUp { behind } => behind,
+        };
+        Ok(Response::new(JoinReply { behind }))
+    }
+
+    async fn show_session(
+        &self,
+        request: Request<SessionRequest>,
+    ) -> Result<Response<Session>, Status> {
+        own_session(self.0.me, &self.0.registry, dpid_of(&request.get_ref().dpid)?)
+            .map(Response::new)
+    }
+
+    async fn show_declared(
+        &self,
+        request: Request<SessionRequest>,
+    ) -> Result<Response<DeclaredStates>, Status> {
+        let dpid = dpid_of(&request.get_ref().dpid)?;
+        self.aside(|registry| async move { own_states(&registry, dpid).await }).await
+    }
+
+    async fn ask_switch(
+        &self,
+        request: Request<SwitchQuestion>,
+    ) -> Result<Response<SwitchAnswer>, Status> {
+        let SwitchQuestion { dpid, question } = request.into_inner();
+        let dpid = dpid_of(&dpid)?;
+        self.aside(|registry| async move { registry::answer(&registry, dpid, question).await })
+            .await
+    }
+
+    async fn remove_flows(&self, request: Request<FlowRemoval>) -> Result<Response<Ack>, Status> {
+        let FlowRemoval { dpid, flows } = request.into_inner();
+        let dpid = dpid_of(&dpid)?;
+        registry::remove(&self.0.registry, dpid, flows).await.map(|()| Response::new(Ack {}))
+    }
+
+    async fn show_loads(&self, _: Request<LoadsRequest>) -> Result<Response<Loads>, Status> {
+        let me = self.0.me;
+        self.aside(|registry| async move { Ok(own_loads(me, &registry)) }).await
+    }
+
+    async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
+        Ok(Response::new(GuestReply { guest: self.0.registry.own_guest(self.0.me) }))
+    }
+
+    async fn standing(
+        &self,
+        request: Request<StandingRequest>,
+    ) -> Result<Response<StandingReply>, Status> {
+        let node = NodeId(request.into_inner().node);
+        let belonging = founding::belonging(&self.0.consensus, node);
+        let standing = self.0.consensus.read(|state| StandingReply {
+            removed: state.retired().contains_key(&node),
+            known: state.nodes().contains_key(&node),
+            answered_by: self.0.me.0,
+            belonging,
+        });
+        Ok(Response::new(standing))
+    }
+}
+
+/// Returns the switch that another node asks about.
+fn dpid_of(dpid: &str) -> Result<Dpid, Status> {
+    dpid.parse().map_err(|_| Status::invalid_argument("expected a datapath id"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clock::Clock;
+    use migration::MigrationId;
+    use migration::ownership::{Command, Level, Op};
+    use tempfile::TempDir;
+    use tonic::Code;
+
+    async fn peers() -> (Arc<Peers>, TempDir) {
+        let (dir, registry) = (TempDir::new().unwrap(), Arc::default());
+        let members = [(NodeId(1), "127.0.0.1:1".to_owned())].into();
+        let config = consensus::Config::new(NodeId(1), dir.path().to_owned(), members);
+        let (consensus, _) = Consensus::start(config, Box::new(|_, _, _| ())).await.unwrap();
+        let discovery = Arc::new(Discovery::start(NodeId(1), Clock::start()).unwrap());
+        let (metrics, audit) = (Metrics::new(), Audit::new(NodeId(1), Metrics::new()));
+        let security = Security::default();
+        (Peers::new(NodeId(1), consensus, registry, metrics, audit, security, discovery), dir)
+    }
+
+    fn impostors(peers: &Peers) -> bool {
+        peers.metrics.exposition().contains("baton_impostors_refused_total 1\n")
+    }
+
+    #[tokio::test]
+    async fn a_node_hands_over_in_its_own_name_only() {
+        let (peers, _dir) = peers().await;
+        let (dpid, migration, body) = (Dpid(1), MigrationId(1), Body::Refuse(String::new()));
+        let payload = HandOver { dpid, migration, from: NodeId(3), body }.encode();
+        let message = Envelope { payload, ..Envelope::default() };
+        let stream = peers.releases.stream();
+        for caller in [None, Some(NodeId(3))] {
+            peers.receive(caller, None, &stream, &message);
+            assert!(!impostors(&peers), "{caller:?}");
+        }
+        peers.receive(Some(NodeId(2)), None, &stream, &message);
+        assert!(impostors(&peers));
+    }
+
+    #[tokio::test]
+    async fn a_node_tells_its_own_key_only() {
+        let (peers, _dir) = peers().await;
+        let three = Discovery::start(NodeId(3), Clock::start()).unwrap();
+        let release = Some(Release::own().into());
+        let key = Envelope { discovery_key: Some(three.tell()), release, ..Envelope::default() };
+        let stream = peers.releases.stream();
+        let knows_three = || format!("{:?}", peers.discovery.keys()).contains("Signer(3)");
+        peers.receive(Some(NodeId(2)), None, &stream, &key);
+        assert!(impostors(&peers) && !knows_three());
+        assert_eq!(peers.releases.of(NodeId(3)), None);
+        peers.receive(Some(NodeId(3)), None, &stream, &key);
+        assert!(knows_three());
+        assert_eq!(peers.releases.of(NodeId(3)), Some(Release::own()));
+    }
+
+    #[tokio::test]
+    async fn a_node_joins_in_its_own_name_only() {
+        let (peers, _dir) = peers().await;
+        let inbound = Inbound(peers, Handle::current());
+        let asks = async |identity, node| {
+            let wish =
+                JoinRequest { node, address: "127.0.0.1:1".to_owned(), ..Default::default() };
+            let mut request = Request::new(wish);
+            let address = "127.0.0.1:4711".parse().unwrap();
+            request.extensions_mut().insert(Caller { address, identity });
+            inbound.join(request).await
+        };
+        let two = || Some(Identity::Node(NodeId(2)));
+        let refused = asks(two(), 3).await.unwrap_err();
+        assert_eq!(refused.code(), Code::PermissionDenied);
+        assert!(refused.message().contains("use the folder of node 3"), "{refused}");
+        assert!(impostors(&inbound.0));
+        for (identity, node) in [(two(), 2), (None, 3)] {
+            let asked = asks(identity, node).await;
+            assert!(
+                asked.as_ref().err().map(Status::code) != Some(Code::PermissionDenied),
+                "{asked:?}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn a_release_that_is_too_old_for_the_cluster_is_not_let_in() {
+        let (peers, _dir) = peers().await;
+        let inbound = Inbound(peers, Handle::current());
+        let op = Op::Raise(Level::SECOND);
+        let raise = Command { actor: String::new(), at_ms: 0, origin: None, op };
+        inbound.0.consensus.propose(raise).await.unwrap();
+        let asks = async |release| {
+            let address = "127.0.0.1:7777".to_owned();
+            let wish = JoinRequest { node: 2, address, release, ..JoinRequest::default() };
+            inbound.join(Request::new(wish)).await
+        };
+        let refused = asks(None).await.unwrap_err();
+        assert_eq!(refused.code(), Code::FailedPrecondition);
+        for part in ["level 2", "Baton 0.1.0", env!("CARGO_PKG_VERSION")] {
+            assert!(refused.message().contains(part), "{part}: {refused}");
+        }
+        let new = asks(Some(Release::own().into())).await;
+        assert!(!new.is_err_and(|status| status.message().contains("level")));
+    }
+}

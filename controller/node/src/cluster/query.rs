@@ -1,0 +1,92 @@
+//! Questions to other nodes, over their peer ports.
+
+use crate::cluster::joining::dial;
+use crate::registry::{Registry, own_loads};
+use crate::transport::security::Security;
+use baton_proto::admin::ListLoadsReply;
+use baton_proto::peer::LoadsRequest;
+use baton_proto::peer::peer_client::PeerClient;
+use consensus::Consensus;
+use migration::NodeId;
+use migration::ownership::Ownership;
+use std::future::ready;
+use std::time::Duration;
+use tonic::transport::Channel;
+use tonic::{Response, Status};
+
+/// A connection to another node.
+pub type Peer = PeerClient<Channel>;
+
+/// Returns a node with its peer address, if it has registered.
+pub fn peer_of(state: &Ownership, node: NodeId) -> Option<(NodeId, String)> {
+    Some((node, state.nodes().get(&node)?.addresses.peer.clone()))
+}
+
+/// Asks every one of `nodes` at its peer address, all at once; the node itself gives its `own` answer.
+pub async fn ask_each<T, F, G>(
+    id: NodeId,
+    security: &Security,
+    nodes: Vec<(NodeId, String)>,
+    own: impl Fn() -> G,
+    ask: impl Fn(Peer) -> F + Clone + Send + 'static,
+) -> Vec<(NodeId, Result<T, Status>)>
+where
+    T: Send + 'static,
+    F: Future<Output = Result<Response<T>, Status>> + Send,
+    G: Future<Output = Result<T, Status>>,
+{
+    let ask_one = |(other, address): (NodeId, String)| {
+        let (security, ask) = (security.clone(), ask.clone());
+        let asking = (other != id).then(|| {
+            tokio::spawn(async move {
+                let peer = dial(&security, Some(other), &address, ANSWER_WITHIN).await;
+                let peer = peer.map_err(|status| {
+                    let why = status.message();
+                    Status::unavailable(format!("no answer from {address}: {why}"))
+                })?;
+                ask(peer.max_decoding_message_size(MAX_ANSWER)).await.map(Response::into_inner)
+            })
+        });
+        (other, asking)
+    };
+    let asked: Vec<_> = nodes.into_iter().map(ask_one).collect();
+    let mut answers = Vec::with_capacity(asked.len());
+    for (other, asking) in asked {
+        let answer = match asking {
+            Some(asking) => {
+                asking.await.unwrap_or_else(|_| Err(Status::internal("asking it failed")))
+            }
+            None => own().await,
+        };
+        answers.push((other, answer));
+    }
+    answers
+}
+
+/// Returns the packet-in counts of all nodes that are up, and names those that do not answer.
+pub async fn loads(
+    id: NodeId,
+    security: &Security,
+    consensus: &Consensus,
+    registry: &Registry,
+) -> ListLoadsReply {
+    let nodes = consensus.read(|state| {
+        let up = state.nodes().iter().filter(|(_, it)| it.is_up());
+        up.map(|(&id, it)| (id, it.addresses.peer.clone())).collect()
+    });
+    let own = || ready(Ok(own_loads(id, registry)));
+    let ask = |mut peer: Peer| async move { peer.show_loads(LoadsRequest {}).await };
+    let mut reply = ListLoadsReply::default();
+    for (other, answer) in ask_each(id, security, nodes, own, ask).await {
+        match answer {
+            Ok(answer) => reply.loads.extend(answer.loads),
+            Err(_) => reply.silent.push(other.0),
+        }
+    }
+    reply
+}
+
+/// How long another node has for its answer.
+const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+/// Bytes of an answer: 100,000 switches need a third of it.
+const MAX_ANSWER: usize = 16 << 20;

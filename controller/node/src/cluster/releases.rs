@@ -1,0 +1,190 @@
+//! Which release each node runs, and when the cluster's level can rise.
+//!
+//! ```text
+//!  node 1 (0.1)     node 2 (0.2)     node 3 (0.2, leads)
+//!     |                 |==== stream for hand-overs: "0.2, level 2" ===>|
+//!     |==== the same stream, and not a word of releases ===============>|   0.1 knows of no levels: the cluster stays at 1
+//!     x (restarts as 0.2)                                               |
+//!     |==== "0.2, level 2" ============================================>|   all members support 2: Op::Raise(2)
+//! ```
+//!
+//! A node says it whenever it opens a stream, and its word holds as long as the stream does: whoever returns to an older program
+//! opens a new one. The leader raises the level only with a living word of every member, so that a member that is down holds it back.
+
+use crate::clock::next_round;
+use crate::cluster::log::Log;
+use crate::log_target;
+use baton_proto::peer;
+use migration::NodeId;
+use migration::ownership::{Level, Op};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::Notify;
+
+/// A release, as far as others must know it.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Release {
+    /// Its number.
+    pub version: String,
+    /// The highest cluster level that it supports.
+    pub supports: Level,
+}
+
+impl Release {
+    /// Returns the release of this program.
+    pub fn own() -> Self {
+        Self { version: env!("CARGO_PKG_VERSION").to_owned(), supports: Level::NEWEST }
+    }
+
+    /// Returns the release that says nothing of itself.
+    pub fn first() -> Self {
+        Self { version: "0.1.0".to_owned(), supports: Level::FIRST }
+    }
+
+    /// Takes note of what a node says of its release, if it says anything.
+    pub(crate) fn told(release: Option<&peer::Release>) -> Self {
+        let Some(peer::Release { version, supports }) = release else { return Self::first() };
+        let version =
+            version.chars().filter(|char| char.is_ascii_graphic()).take(MAX_VERSION).collect();
+        Self { version, supports: Level((*supports).max(Level::FIRST.0)) }
+    }
+}
+
+impl From<Release> for peer::Release {
+    fn from(Release { version, supports }: Release) -> Self {
+        Self { version, supports: supports.0 }
+    }
+}
+
+/// What the other nodes run, as they say; a cheap handle.
+#[derive(Clone, Debug, Default)]
+pub struct Releases(Arc<Inner>);
+
+#[derive(Debug, Default)]
+struct Inner {
+    /// The stream that each node's word came by, and the word.
+    told: Mutex<BTreeMap<NodeId, (u64, Release)>>,
+    streams: AtomicU64,
+    news: Notify,
+}
+
+/// A stream of another node, which vouches for what came by it.
+#[derive(Debug)]
+pub(crate) struct Stream {
+    releases: Releases,
+    id: u64,
+}
+
+impl Releases {
+    /// Returns what `node` runs, if it has a stream to this one.
+    pub fn of(&self, node: NodeId) -> Option<Release> {
+        self.told(|told| told.get(&node).map(|(_, release)| release.clone()))
+    }
+
+    /// Begins a stream of another node.
+    pub(crate) fn stream(&self) -> Stream {
+        Stream { releases: self.clone(), id: self.0.streams.fetch_add(1, Ordering::Relaxed) }
+    }
+
+    fn told<R>(&self, look: impl FnOnce(&mut BTreeMap<NodeId, (u64, Release)>) -> R) -> R {
+        look(&mut self.0.told.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+impl Stream {
+    /// Takes note of what `node` said by this stream.
+    pub(crate) fn tells(&self, node: NodeId, release: Release) {
+        self.releases.told(|told| {
+            let room = told.len() < MAX_NODES || told.contains_key(&node);
+            room.then(|| told.insert(node, (self.id, release)))
+        });
+        self.releases.0.news.notify_one();
+    }
+}
+
+impl Drop for Stream {
+    fn drop(&mut self) {
+        self.releases.told(|told| told.retain(|_, (by, _)| *by != self.id));
+    }
+}
+
+/// As the leader, raises the cluster's level once every member supports more.
+pub(crate) async fn keep(log: Log, releases: Releases) {
+    loop {
+        tokio::select! {
+            () = releases.0.news.notified() => {}
+            () = next_round(LOOK_EVERY) => {}
+        }
+        let status = log.consensus.status();
+        if !status.leader.is_me {
+            continue;
+        }
+        let supported = status.members.keys().map(|&member| {
+            if member == log.id { Some(Level::NEWEST) } else { Some(releases.of(member)?.supports) }
+        });
+        let level = log.consensus.read(migration::ownership::Ownership::level);
+        let Some(next) = common(supported).filter(|next| *next > level) else { continue };
+        match log.decide(Op::Raise(next)).await.map(|reply| reply.result) {
+            Ok(Ok(_)) => {
+                tracing::info!(target: log_target::RELEASES, level = %next, "all members support it: the cluster's level is raised")
+            }
+            Ok(Err(refusal)) => {
+                tracing::warn!(target: log_target::RELEASES, %refusal, "the cluster's level is not raised")
+            }
+            Err(error) => {
+                tracing::debug!(target: log_target::RELEASES, %error, "the cluster's level is not raised yet")
+            }
+        }
+    }
+}
+
+/// Returns the highest level that all members support, if each of them has said what it does.
+fn common(supported: impl Iterator<Item = Option<Level>>) -> Option<Level> {
+    let supported = supported.collect::<Option<Vec<Level>>>()?;
+    supported.into_iter().min()
+}
+
+/// Time between two looks at the members.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Nodes whose releases are kept.
+const MAX_NODES: usize = 4_096;
+/// Characters of a version.
+const MAX_VERSION: usize = 32;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_that_is_silent_or_old_holds_the_level_back() {
+        let of = |levels: &[Option<u32>]| common(levels.iter().map(|level| level.map(Level)));
+        assert_eq!(of(&[Some(2), Some(3), Some(2)]), Some(Level(2)));
+        assert_eq!(of(&[Some(2), Some(1)]), Some(Level(1)));
+        assert_eq!(of(&[Some(2), None]), None);
+        assert_eq!(of(&[]), None);
+    }
+
+    #[test]
+    fn a_word_ends_with_its_stream_and_not_with_an_older_one() {
+        let releases = Releases::default();
+        let (old, new) = (releases.stream(), releases.stream());
+        old.tells(NodeId(2), Release::own());
+        new.tells(NodeId(2), Release::first());
+        drop(old);
+        assert_eq!(releases.of(NodeId(2)), Some(Release::first()));
+        drop(new);
+        assert_eq!(releases.of(NodeId(2)), None);
+    }
+
+    #[test]
+    fn a_node_that_says_nothing_runs_the_first_release() {
+        assert_eq!(Release::told(None), Release::first());
+        let told = peer::Release { version: "1.0\u{1b}[31m\n".to_owned(), supports: 0 };
+        assert_eq!(
+            Release::told(Some(&told)),
+            Release { version: "1.0[31m".to_owned(), supports: Level::FIRST }
+        );
+    }
+}

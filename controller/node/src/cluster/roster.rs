@@ -1,0 +1,151 @@
+//! Adds nodes to the cluster and removes them, each in steps: a request that was broken off can be repeated.
+//!
+//! - Add: refused for a number that was ever removed; then a learner, then a voter; then the node that it replaces is retired.
+//! - Remove: refused while the node serves a switch; then it is no member; then it is retired.
+
+use crate::cluster::asker::{Asker, propose, refused, unavailable};
+use consensus::{Admitted, Consensus, Newcomer, ProposeError};
+use migration::NodeId;
+use migration::ownership::{Life, Op, Refusal};
+use std::time::Duration;
+use tokio::net::lookup_host;
+use tokio::time::timeout;
+use tonic::Status;
+
+/// Whether a node is a member, and votes, at an address.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Standing {
+    Stranger,
+    Learner,
+    Voter,
+}
+
+impl Standing {
+    /// Returns how a node stands that is to be reached at `address`.
+    pub fn of(consensus: &Consensus, node: NodeId, address: &str) -> Self {
+        match consensus.status().members.get(&node) {
+            Some(member) if member.address != address => Self::Stranger,
+            Some(member) if member.voter => Self::Voter,
+            Some(_) => Self::Learner,
+            None => Self::Stranger,
+        }
+    }
+
+    /// Returns what has changed for a node that stood so, in the words of the audit trail; nothing if it only waits on, or
+    /// was let in before.
+    pub fn news(self, admitted: Admitted) -> Option<&'static str> {
+        match (self, admitted) {
+            (Self::Stranger | Self::Learner, Admitted::Voter) => Some("it is a voter"),
+            (Self::Stranger, Admitted::CatchingUp { .. }) => {
+                Some("it is a member without a vote, and catches up")
+            }
+            (Self::Voter, _) | (Self::Learner, Admitted::CatchingUp { .. }) => None,
+        }
+    }
+}
+
+/// Refuses an address (`HOST:PORT`) whose host has no address: its node would be a member that nobody reaches.
+pub async fn check_address(address: &str) -> Result<(), Status> {
+    let refused =
+        |why: String| Status::failed_precondition(format!("{address} cannot be resolved: {why}"));
+    match timeout(RESOLVE_WITHIN, lookup_host(address)).await {
+        Ok(Ok(mut found)) => match found.next() {
+            Some(_) => Ok(()),
+            None => Err(refused("the name has no address".to_owned())),
+        },
+        Ok(Err(error)) => Err(refused(error.to_string())),
+        Err(_) => Err(refused(format!("no answer within {} s", RESOLVE_WITHIN.as_secs()))),
+    }
+}
+
+/// Lets a node in, as far as one request takes it.
+pub async fn add(
+    consensus: &Consensus,
+    newcomer: Newcomer,
+    asker: Asker,
+) -> Result<Admitted, Status> {
+    consensus.read_linearizable().await.map_err(failed)?;
+    let Newcomer { node, replaces, dry_run, .. } = newcomer;
+    let members = consensus.status().members;
+    consensus.read(|state| {
+        if state.retired().contains_key(&node) {
+            return Err(refused(&Refusal::Retired(node)));
+        }
+        let Some(replaced) = replaces.filter(|it| !state.retired().contains_key(it)) else {
+            return Ok(());
+        };
+        if !members.contains_key(&replaced) && !state.nodes().contains_key(&replaced) {
+            return Err(refused(&Refusal::UnknownNode(replaced)));
+        }
+        state.check_remove(replaced, true).map_err(|refusal| refused(&refusal))
+    })?;
+    let admitted = consensus.add_node(newcomer).await.map_err(failed)?;
+    if let (Admitted::Voter, Some(replaced), false) = (admitted, replaces, dry_run) {
+        let reason = match asker.reason.as_str() {
+            "" => format!("replaced by node {node}"),
+            reason => reason.to_owned(),
+        };
+        retire(consensus, replaced, Asker { reason, ..asker }).await?;
+    }
+    Ok(admitted)
+}
+
+/// Takes a node out for ever; `dead` says that whoever asks knows that it will never come back.
+pub async fn remove(
+    consensus: &Consensus,
+    node: NodeId,
+    dead: bool,
+    dry_run: bool,
+    asker: Asker,
+) -> Result<(), Status> {
+    consensus.read_linearizable().await.map_err(failed)?;
+    let is_member = consensus.status().members.contains_key(&node);
+    let is_retired = consensus.read(|state| {
+        let is_retired = state.retired().contains_key(&node);
+        if !is_member && !is_retired && !state.nodes().contains_key(&node) {
+            return Err(refused(&Refusal::UnknownNode(node)));
+        }
+        // An earlier request was broken off when it had taken the vote: whatever its disk holds, it cannot come back.
+        let is_down = state.nodes().get(&node).is_some_and(|node| node.life == Life::Down);
+        let dead = dead || (is_down && !is_member);
+        state.check_remove(node, dead).map_err(|refusal| refused(&refusal))?;
+        Ok(is_retired)
+    })?;
+    consensus.remove_node(node, dry_run).await.map_err(failed)?;
+    if dry_run || is_retired {
+        return Ok(());
+    }
+    retire(consensus, node, asker).await
+}
+
+async fn retire(consensus: &Consensus, node: NodeId, asker: Asker) -> Result<(), Status> {
+    let reason = asker.reason.clone();
+    propose(consensus, asker, Op::Retire { node, reason }).await.map(drop)
+}
+
+/// A leader's no is a guard's.
+fn failed(error: ProposeError) -> Status {
+    match error {
+        ProposeError::Refused(why) => Status::failed_precondition(why),
+        other => unavailable(other),
+    }
+}
+
+/// Name servers answer in less, or not at all.
+const RESOLVE_WITHIN: Duration = Duration::from_secs(3);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tonic::Code;
+
+    #[tokio::test]
+    async fn a_host_without_an_address_is_refused() {
+        assert!(check_address("127.0.0.1:6654").await.is_ok());
+        // A label of more than 63 octets is no name (RFC 1035 §2.3.4), so that no server is asked.
+        let address = format!("{}:6654", "a".repeat(64));
+        let refused = check_address(&address).await.unwrap_err();
+        assert_eq!(refused.code(), Code::FailedPrecondition);
+        assert!(refused.message().contains("cannot be resolved"), "{refused}");
+    }
+}

@@ -1,0 +1,267 @@
+//! The configuration file as it is written, with the default of every key.
+
+use super::ConfigError;
+use super::guest::GuestSection;
+use super::home::expand;
+use baton_pki::port::Port;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// `node.toml`.
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct File {
+    /// `[node]`
+    pub node: NodeSection,
+    /// `[listen]`
+    #[serde(default)]
+    pub listen: ListenSection,
+    /// `[tls]`
+    #[serde(default)]
+    pub tls: TlsSection,
+    /// `[cluster]`
+    #[serde(default)]
+    pub cluster: ClusterSection,
+    /// `[timing]`
+    #[serde(default)]
+    pub timing: TimingSection,
+    /// `[limits]`
+    #[serde(default)]
+    pub limits: LimitsSection,
+    /// `[admission]`
+    #[serde(default)]
+    pub admission: AdmissionSection,
+    /// `[openflow]`
+    #[serde(default)]
+    pub openflow: OpenflowSection,
+    /// `[guest]`
+    #[serde(default)]
+    pub guest: GuestSection,
+    /// `[lab]`
+    #[serde(default)]
+    pub lab: LabSection,
+    /// `[log]`
+    #[serde(default)]
+    pub log: LogSection,
+}
+
+impl File {
+    /// Puts this user's home directory in the place of `~` in all paths.
+    pub(super) fn at_home(mut self) -> Result<Self, ConfigError> {
+        let paths =
+            [("node.data_dir", Some(&mut self.node.data_dir)), ("tls.dir", self.tls.dir.as_mut())];
+        for (key, path) in paths {
+            if let Some(path) = path {
+                *path = expand(path).map_err(|error| ConfigError::new(key, error.to_string()))?;
+            }
+        }
+        Ok(self)
+    }
+}
+
+/// `[node]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct NodeSection {
+    /// Number of this node.
+    pub id: u64,
+    /// Where everything that lasts is kept.
+    pub data_dir: PathBuf,
+}
+
+/// `[listen]`, each `IP:PORT`
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ListenSection {
+    /// For switches.
+    pub openflow: String,
+    /// For other nodes.
+    pub peer: String,
+    /// For the command line.
+    pub admin: String,
+    /// For metrics and health.
+    pub http: String,
+    /// Host that the others are told for a wildcard address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub advertise: Option<String>,
+}
+
+impl Default for ListenSection {
+    fn default() -> Self {
+        let [openflow, peer, admin, http] =
+            [6653, 6654, 6655, 6656].map(|port| format!("127.0.0.1:{port}"));
+        Self { openflow, peer, admin, http, advertise: None }
+    }
+}
+
+/// `[tls]`
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TlsSection {
+    /// This node's folder of certificates.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dir: Option<PathBuf>,
+    /// Ports that speak plain text all the same.
+    pub plain: Vec<Port>,
+}
+
+/// `[cluster]`
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ClusterSection {
+    /// First members: node id (TOML's keys are strings) and peer address.
+    pub members: BTreeMap<String, String>,
+}
+
+/// `[timing]`, in milliseconds
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TimingSection {
+    /// Period of the leader's heartbeats.
+    pub heartbeat_ms: u64,
+    /// Least silence of the leader before an election.
+    pub election_min_ms: u64,
+    /// Greatest silence of the leader before an election.
+    pub election_max_ms: u64,
+    /// How long contact with a majority counts.
+    pub lease_ms: u64,
+    /// Silence after which a node counts as dead.
+    pub detect_ms: u64,
+    /// How long a switch without an owner waits for all nodes to connect.
+    pub settle_ms: u64,
+    /// How long a lost session may take to come back.
+    pub grace_ms: u64,
+    /// How long a node that is asked to stop hands its switches over.
+    pub drain_ms: u64,
+    /// Time that the balancer counts packet-ins for before it moves a switch.
+    pub balance_ms: u64,
+}
+
+impl Default for TimingSection {
+    fn default() -> Self {
+        Self {
+            heartbeat_ms: 50,
+            election_min_ms: 350,
+            election_max_ms: 500,
+            lease_ms: 320,
+            detect_ms: 400,
+            settle_ms: 1_000,
+            grace_ms: 300,
+            drain_ms: 20_000,
+            balance_ms: 60_000,
+        }
+    }
+}
+
+/// `[limits]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct LimitsSection {
+    /// Packet-ins held back for one switch.
+    pub held_packets: usize,
+    /// Bytes of packet-ins held back for one switch.
+    pub held_bytes: usize,
+    /// Migrations that the node takes part in at once as a candidate.
+    pub inbound_migrations: usize,
+    /// Sessions with switches.
+    pub sessions: usize,
+}
+
+impl Default for LimitsSection {
+    fn default() -> Self {
+        let held = migration::gate::Limit::default();
+        Self {
+            held_packets: held.packets,
+            held_bytes: held.bytes,
+            inbound_migrations: 16,
+            sessions: 1_024,
+        }
+    }
+}
+
+/// `[admission]`: packet-ins, when there are too many
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct AdmissionSection {
+    /// Packet-ins a second that are answered to one switch; 0 for no bound.
+    pub switch_rate: u32,
+    /// Packet-ins of one switch that are answered at once.
+    pub switch_burst: u32,
+    /// Packet-ins a second that are answered to all switches of one tenant; 0 for no bound.
+    pub tenant_rate: u32,
+    /// Packet-ins of one switch that wait when it has had its share.
+    pub waiting_packets: usize,
+    /// Bytes of packet-ins of one switch that wait then.
+    pub waiting_bytes: usize,
+    /// Whether a switch that goes on for too long is metered, if it can be.
+    pub meters: bool,
+}
+
+impl Default for AdmissionSection {
+    fn default() -> Self {
+        Self {
+            switch_rate: 0,
+            switch_burst: 1_000,
+            tenant_rate: 0,
+            waiting_packets: 1_024,
+            waiting_bytes: 256 << 10,
+            meters: true,
+        }
+    }
+}
+
+/// `[openflow]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct OpenflowSection {
+    /// Versions that are offered to switches.
+    pub versions: Vec<String>,
+    /// Table for Baton's own flows.
+    pub table: u64,
+    /// The same for single switches, by datapath id or Mininet's name.
+    pub tables: BTreeMap<String, u64>,
+    /// Whether ARP and neighbour solicitations for known hosts are answered in their name.
+    pub answer_arp: bool,
+}
+
+impl Default for OpenflowSection {
+    fn default() -> Self {
+        let versions = openflow::Version::ALL.iter().map(ToString::to_string).collect();
+        Self { versions, table: 0, tables: BTreeMap::new(), answer_arp: true }
+    }
+}
+
+/// `[lab]`: for experiments
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct LabSection {
+    /// Lets migrations run by protocols that lose packet-ins.
+    pub unsafe_protocols: bool,
+}
+
+/// `[log]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct LogSection {
+    /// `text` or `json`.
+    pub format: LogFormat,
+    /// A level, or levels of modules.
+    pub level: String,
+}
+
+impl Default for LogSection {
+    fn default() -> Self {
+        Self { format: LogFormat::Text, level: "info".to_owned() }
+    }
+}
+
+/// How log lines look.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LogFormat {
+    /// For people.
+    Text,
+    /// One JSON object a line.
+    Json,
+}

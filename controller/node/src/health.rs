@@ -1,0 +1,247 @@
+//! Whether a cluster is well, as one node sees it.
+
+use crate::config::Named;
+use consensus::Consensus;
+use migration::NodeId;
+use migration::ownership::{Life, Ownership, Subject, Switch};
+use openflow::Dpid;
+use std::collections::BTreeMap;
+
+/// How the log fares at one node.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Health {
+    /// Leader, if one is known.
+    pub leader: Option<NodeId>,
+    /// Whether this node leads.
+    pub is_leader: bool,
+    /// Newest term seen.
+    pub term: u64,
+    /// Last entry applied here.
+    pub applied: u64,
+    /// Last entry known to be committed.
+    pub committed: u64,
+    /// Whether this node was in contact with a majority within its lease.
+    pub lease_valid: bool,
+    /// Members of the cluster.
+    pub members: Vec<NodeId>,
+    /// Those of them that do not vote: they are still catching up.
+    pub learners: Vec<NodeId>,
+    /// Those of them that this node asks in vain, with the reason.
+    pub unreachable: BTreeMap<NodeId, String>,
+    /// What this node waits for before it takes part.
+    pub waits_for: Option<String>,
+}
+
+impl Health {
+    /// Returns how the log fares at this node.
+    pub fn of(consensus: &Consensus) -> Self {
+        let status = consensus.status();
+        let learners = status.members.iter().filter(|(_, member)| !member.voter);
+        Self {
+            leader: status.leader.node,
+            is_leader: status.leader.is_me,
+            term: status.leader.term,
+            applied: status.applied.unwrap_or_default(),
+            committed: status.committed.unwrap_or_default(),
+            lease_valid: consensus.lease().is_valid(),
+            learners: learners.map(|(&node, _)| node).collect(),
+            unreachable: status.unreachable,
+            waits_for: status.waits_for,
+            members: status.members.into_keys().collect(),
+        }
+    }
+}
+
+impl Health {
+    /// Returns what this node waits for if no leader can be elected, since a majority does not answer.
+    fn too_few(&self) -> Option<String> {
+        let is_voter = |node: &&NodeId| !self.learners.contains(node);
+        let voters = self.members.iter().filter(is_voter).count();
+        let silent = self.unreachable.keys().filter(is_voter).map(|node| format!("node {node}"));
+        let (silent, needed) = (silent.collect::<Vec<_>>(), voters / 2 + 1);
+        let waits = self.leader.is_none() && voters < needed + silent.len();
+        waits.then(|| {
+            format!(
+                "waiting for {needed} of {voters} members: no answer from {}",
+                silent.join(", ")
+            )
+        })
+    }
+}
+
+/// Whether the cluster does its work.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Verdict {
+    /// All of it, and it could bear the loss of what it is built to lose.
+    Healthy,
+    /// All of it, but something has failed.
+    Degraded,
+    /// Not all of it.
+    Unhealthy,
+}
+
+impl Verdict {
+    /// Returns the word for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Healthy => "healthy",
+            Self::Degraded => "degraded",
+            Self::Unhealthy => "unhealthy",
+        }
+    }
+}
+
+/// Something that is not as it should be.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum Problem {
+    /// The node does not take part yet.
+    #[error("node {node} is {what}")]
+    Waits {
+        /// Which.
+        node: NodeId,
+        /// What for.
+        what: String,
+    },
+    /// A member whose vote may be needed does not answer.
+    #[error("no answer from node {node}: {why}")]
+    NoAnswer {
+        /// Which.
+        node: NodeId,
+        /// Why not.
+        why: String,
+    },
+    /// Nothing can change.
+    #[error("node {0} knows of no leader: nothing can change")]
+    NoLeader(NodeId),
+    /// The node may not write to its switches.
+    #[error("node {0} is out of contact with the majority: it leaves its switches alone")]
+    NoLease(NodeId),
+    /// Nobody answers, although somebody could.
+    #[error("switch {} has no owner that serves it", Named(*.0))]
+    Orphan(Dpid),
+    /// Nobody can answer.
+    #[error("switch {} is connected to no live node", Named(*.0))]
+    Unconnected(Dpid),
+    /// A node is dead.
+    #[error("node {0} is down")]
+    NodeDown(NodeId),
+    /// A node has stopped in order.
+    #[error("node {0} has stopped")]
+    NodeLeft(NodeId),
+    /// A removal was broken off.
+    #[error("node {0} has lost its vote, but its removal was broken off: baton node remove {0}")]
+    HalfRemoved(NodeId),
+    /// A member has no vote yet.
+    #[error(
+        "node {0} is to join, but has not caught up; if it never comes back: baton node remove {0} --force-dead"
+    )]
+    Learner(NodeId),
+    /// A member was never seen.
+    #[error("node {0} is a member, but has never registered")]
+    NeverRegistered(NodeId),
+    /// A rule of the placement does not hold.
+    #[error("a rule of the placement does not hold: {0}")]
+    BrokenRule(balance::Rule),
+    /// A node tells that something is wrong at it, or at one of its switches.
+    #[error("{0}: {1}")]
+    Alarm(Subject, String),
+}
+
+impl Problem {
+    /// Returns how bad it is.
+    pub fn verdict(&self) -> Verdict {
+        match self {
+            Self::Waits { .. } | Self::NoLeader(_) | Self::NoLease(_) | Self::Orphan(_) => {
+                Verdict::Unhealthy
+            }
+            Self::NoAnswer { .. }
+            | Self::Unconnected(_)
+            | Self::NodeDown(_)
+            | Self::NodeLeft(_)
+            | Self::HalfRemoved(_)
+            | Self::Learner(_)
+            | Self::NeverRegistered(_)
+            | Self::BrokenRule(_)
+            | Self::Alarm(..) => Verdict::Degraded,
+        }
+    }
+}
+
+/// Returns what is wrong in the eyes of node `id`, the worst first.
+///
+/// `alarms` are those that this node knows of, told by the log or by itself.
+pub fn judge(
+    id: NodeId,
+    health: &Health,
+    state: &Ownership,
+    alarms: impl IntoIterator<Item = (Subject, String)>,
+) -> (Verdict, Vec<Problem>) {
+    let mut problems = Vec::new();
+    let waits_for = health.waits_for.clone().or_else(|| health.too_few());
+    // What it waits for is the cause of the next two.
+    let takes_part = waits_for.is_none();
+    problems.extend(waits_for.map(|what| Problem::Waits { node: id, what }));
+    if takes_part && health.leader.is_none() {
+        problems.push(Problem::NoLeader(id));
+    }
+    if takes_part && !health.lease_valid {
+        problems.push(Problem::NoLease(id));
+    }
+    problems.extend(state.orphans().map(|(dpid, _)| Problem::Orphan(dpid)));
+    problems.extend(unconnected(state).map(Problem::Unconnected));
+    for (&node, record) in state.nodes() {
+        match record.life {
+            Life::Up => {}
+            _ if !health.members.contains(&node) => problems.push(Problem::HalfRemoved(node)),
+            Life::Left => problems.push(Problem::NodeLeft(node)),
+            Life::Down => problems.push(Problem::NodeDown(node)),
+        }
+    }
+    problems.extend(health.learners.iter().map(|&node| Problem::Learner(node)));
+    let voter = |member: &&NodeId| !health.learners.contains(member);
+    let voters = health.members.iter().filter(voter);
+    let unknown = voters.filter(|member| !state.nodes().contains_key(member));
+    problems.extend(unknown.map(|&node| Problem::NeverRegistered(node)));
+    problems.extend(state.broken_rules().into_iter().map(Problem::BrokenRule));
+    problems.extend(alarms.into_iter().map(|(subject, text)| Problem::Alarm(subject, text)));
+    let silent = health.unreachable.iter().filter(|_| health.leader.is_none());
+    let silent = silent.map(|(&node, why)| Problem::NoAnswer { node, why: why.clone() });
+    problems.extend(silent);
+    let verdict = problems.iter().map(Problem::verdict).max().unwrap_or(Verdict::Healthy);
+    (verdict, problems)
+}
+
+/// Returns the switches that no live node has a session with.
+pub fn unconnected(state: &Ownership) -> impl Iterator<Item = Dpid> {
+    let switches = state.switches().iter();
+    let dark = move |(dpid, switch): &(&Dpid, &Switch)| {
+        !switch.connected.keys().any(|&node| state.can_serve(node, **dpid))
+    };
+    switches.filter(dark).map(|(&dpid, _)| dpid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_of_three_says_for_whom_it_waits() {
+        let unreachable = [2, 3].map(|node| (NodeId(node), "refused".to_owned()));
+        let alone = Health {
+            members: [1, 2, 3].map(NodeId).to_vec(),
+            unreachable: unreachable.into(),
+            ..Health::default()
+        };
+        let told = |health: &Health| {
+            let (verdict, problems) = judge(NodeId(1), health, &Ownership::default(), []);
+            assert_eq!(verdict, Verdict::Unhealthy);
+            problems[0].to_string()
+        };
+        let expected = "node 1 is waiting for 2 of 3 members: no answer from node 2, node 3";
+        assert_eq!(told(&alone), expected);
+        let founding = Health { waits_for: Some("waiting for b".to_owned()), ..Health::default() };
+        assert_eq!(told(&founding), "node 1 is waiting for b");
+        let two = Health { unreachable: [(NodeId(3), String::new())].into(), ..alone };
+        assert_eq!(told(&two), "node 1 knows of no leader: nothing can change");
+    }
+}

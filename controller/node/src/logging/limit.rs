@@ -1,0 +1,219 @@
+//! Limits how often one message is logged: what happens at each packet, connection or tick would bury everything else, and
+//! fill the disk.
+//!
+//! A message with the same text is logged a few times, and then now and then. Whatever its text, one place in the code
+//! logs some hundred at once, and then one a second. The next one that is logged says how many were left out. Messages for
+//! those who look for something (DEBUG, TRACE) are not limited, and neither is the echo of the audit trail, which is to be
+//! complete.
+
+use super::RAFT_ENDS;
+use crate::log_target;
+use std::collections::HashMap;
+use std::fmt::{self, Write};
+use std::hash::{DefaultHasher, Hasher};
+use std::sync::atomic::Ordering;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+use tracing::callsite::Identifier;
+use tracing::field::{Field, Visit};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::Layer;
+use tracing_subscriber::layer::Context;
+
+/// Drops events that come too often.
+#[derive(Debug, Default)]
+pub(super) struct Limit(Mutex<Seen>);
+
+#[derive(Debug, Default)]
+struct Seen {
+    /// By the place in the code, with the number of those that were left out since the last one.
+    places: HashMap<Identifier, (Bucket, u64)>,
+    /// By the place and the text.
+    texts: HashMap<(Identifier, u64), Bucket>,
+}
+
+/// How often one message may still be logged.
+#[derive(Debug)]
+struct Bucket {
+    left: u32,
+    since: Instant,
+}
+
+/// How many at once, and the time after which there may be one more.
+#[derive(Clone, Copy, Debug)]
+struct Rate {
+    burst: u32,
+    every: Duration,
+}
+
+const OF_A_PLACE: Rate = Rate { burst: 200, every: Duration::from_secs(1) };
+const OF_A_TEXT: Rate = Rate { burst: 5, every: Duration::from_secs(10) };
+/// Texts that are remembered; beyond that, those that have been quiet are forgotten.
+const MAX_TEXTS: usize = 4_096;
+const UNLIMITED: &str = "audit";
+
+impl<S: Subscriber> Layer<S> for Limit {
+    fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
+        let about = event.metadata();
+        if about.target().starts_with("openraft") && RAFT_ENDS.load(Ordering::Relaxed) {
+            return false;
+        }
+        if *about.level() > Level::INFO
+            || [UNLIMITED, log_target::LOG_LIMIT].contains(&about.target())
+        {
+            return true;
+        }
+        let mut text = Text::default();
+        event.record(&mut text);
+        let due = self.due(about.callsite(), text.0.finish(), Instant::now());
+        if let Some(untold @ 1..) = due {
+            tracing::warn!(
+                target: log_target::LOG_LIMIT,
+                untold,
+                place = about.target(),
+                "messages like the next one were left out"
+            );
+        }
+        due.is_some()
+    }
+}
+
+impl Limit {
+    /// Returns how many were left out since the last one, if one may be logged now.
+    fn due(&self, place: Identifier, text: u64, now: Instant) -> Option<u64> {
+        let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Seen { places, texts } = &mut *seen;
+        if texts.len() >= MAX_TEXTS {
+            texts.retain(|_, bucket| now < bucket.since + OF_A_TEXT.every);
+        }
+        let has_room = texts.len() < MAX_TEXTS;
+        let full = |rate: Rate| Bucket { left: rate.burst, since: now };
+        let same = (place.clone(), text);
+        let same = has_room.then(|| texts.entry(same).or_insert_with(|| full(OF_A_TEXT)));
+        let (all, untold) = places.entry(place).or_insert_with(|| (full(OF_A_PLACE), 0));
+        if same.is_none_or(|same| same.take(OF_A_TEXT, now)) && all.take(OF_A_PLACE, now) {
+            return Some(std::mem::take(untold));
+        }
+        *untold += 1;
+        None
+    }
+}
+
+impl Bucket {
+    fn take(&mut self, rate: Rate, now: Instant) -> bool {
+        let periods =
+            now.saturating_duration_since(self.since).as_millis() / rate.every.as_millis();
+        if self.left == rate.burst {
+            self.since = now;
+        } else if periods > 0 {
+            let more = u32::try_from(periods).unwrap_or(u32::MAX);
+            self.left = self.left.saturating_add(more).min(rate.burst);
+            self.since = now;
+        }
+        let may = self.left > 0;
+        self.left -= u32::from(may);
+        may
+    }
+}
+
+/// Hash of what an event says in words: numbers count things, and differ each time.
+#[derive(Default)]
+struct Text(DefaultHasher);
+
+impl Visit for Text {
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        self.0.write(field.name().as_bytes());
+        // Hashing never fails.
+        let _ = write!(self, "{value:?}");
+    }
+
+    fn record_u64(&mut self, _: &Field, _: u64) {}
+
+    fn record_i64(&mut self, _: &Field, _: i64) {}
+}
+
+impl Write for Text {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.0.write(text.as_bytes());
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+    use std::sync::atomic::AtomicUsize;
+    use tracing_subscriber::layer::SubscriberExt;
+
+    /// Counts the events that are logged.
+    #[derive(Clone, Default)]
+    struct Count(Arc<AtomicUsize>);
+
+    impl<S: Subscriber> Layer<S> for Count {
+        fn on_event(&self, _: &Event<'_>, _: Context<'_, S>) {
+            self.0.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    fn logged(events: impl FnOnce()) -> usize {
+        let count = Count::default();
+        let log = tracing_subscriber::registry().with(count.clone()).with(Limit::default());
+        tracing::subscriber::with_default(log, events);
+        count.0.load(Ordering::Relaxed)
+    }
+
+    #[test]
+    fn what_comes_with_each_packet_is_logged_a_few_times() {
+        let same = || (0..10_000).for_each(|floods| tracing::warn!(dpid = "1", floods, "dropped"));
+        assert_eq!(logged(same), 5);
+        let strangers =
+            || (0..10_000).for_each(|port| tracing::warn!(peer = %format!("a:{port}"), "refused"));
+        let start = Instant::now();
+        let logged = logged(strangers);
+        // One more a second, each behind one that says how many were left out.
+        let most = 200 + 2 * (start.elapsed().as_secs() as usize + 1);
+        assert!((200..=most).contains(&logged), "{logged}");
+    }
+
+    #[test]
+    fn other_messages_are_logged_and_so_is_what_was_asked_for() {
+        let switches = || (0..100).for_each(|dpid| tracing::info!(dpid = %dpid, "session up"));
+        assert_eq!(logged(switches), 100);
+        assert_eq!(logged(|| (0..999).for_each(|_| tracing::debug!("a packet"))), 999);
+        assert_eq!(logged(|| (0..999).for_each(|_| tracing::info!(target: "audit", "x"))), 999);
+    }
+
+    #[test]
+    fn a_clean_stop_ends_without_errors_of_raft() {
+        let error = || tracing::error!(target: "openraft", "raft stopped");
+        assert_eq!(logged(error), 1);
+        super::super::end_raft();
+        assert_eq!(logged(error), 0);
+        assert_eq!(logged(|| tracing::error!("the disk is full")), 1);
+    }
+
+    #[test]
+    fn the_next_one_says_how_many_were_left_out() {
+        let (limit, start) = (Limit::default(), Instant::now());
+        let place = || {
+            static PLACE: tracing::callsite::DefaultCallsite =
+                tracing::callsite::DefaultCallsite::new(&META);
+            static META: tracing::Metadata<'static> = tracing::metadata! {
+                name: "x", target: "x", level: Level::INFO, fields: &[], callsite: &PLACE,
+                kind: tracing::metadata::Kind::EVENT
+            };
+            Identifier(&PLACE)
+        };
+        let told = |seconds| limit.due(place(), 7, start + Duration::from_secs(seconds));
+        for _ in 0..5 {
+            assert_eq!(told(0), Some(0));
+        }
+        for _ in 0..9 {
+            assert_eq!(told(9), None);
+        }
+        assert_eq!(told(10), Some(9));
+        assert_eq!(told(10), None);
+        assert_eq!(told(100), Some(1));
+    }
+}

@@ -1,0 +1,58 @@
+//! The interface between a node and the servers of its admin and HTTP ports.
+
+use crate::alarms::Alarms;
+use crate::audit::Audit;
+use crate::cluster::feed::Feed;
+use crate::cluster::releases::Releases;
+use crate::config::Config;
+use crate::metrics::Metrics;
+use crate::registry::Registry;
+use crate::transport::security::Security;
+use consensus::{Consensus, News, Revision};
+use migration::ownership::Ownership;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tonic::codegen::{BoxFuture, StdError};
+
+/// The servers of a node's admin and HTTP ports.
+pub trait Api: Send + Sync {
+    /// Receives each applied entry, in the order of the log. It runs on the log's thread, and must not block.
+    fn observe(&self, state: &Ownership, news: &News, revision: Revision);
+
+    /// Serves the admin port until `stop` resolves.
+    fn serve_admin(
+        &self,
+        listener: TcpListener,
+        node: Handles,
+        stop: oneshot::Receiver<()>,
+    ) -> Serving;
+
+    /// Serves metrics and health.
+    fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving;
+
+    /// Serves metrics and health while the node waits for disk space under `dir`.
+    fn serve_waiting(&self, listener: TcpListener, dir: PathBuf, metrics: Metrics) -> Serving;
+}
+
+/// A running server. Its error stops the node.
+pub type Serving = BoxFuture<(), StdError>;
+
+/// The parts of a running node that its servers use.
+#[derive(Clone)]
+#[allow(missing_docs, reason = "each type documents its field")]
+pub struct Handles {
+    pub config: Config,
+    pub consensus: Consensus,
+    pub feed: Feed,
+    pub registry: Arc<Registry>,
+    pub security: Security,
+    pub metrics: Metrics,
+    pub audit: Audit,
+    pub alarms: Alarms,
+    pub releases: Releases,
+    /// The low-priority runtime for unauthenticated connections.
+    pub handshakes: Handle,
+}

@@ -1,0 +1,457 @@
+//! A controller node: its parts, and how they are started and stopped.
+
+mod api;
+mod departure;
+mod disk_wait;
+mod reload;
+mod service;
+
+use crate::admission;
+use crate::admission::Keeper;
+use crate::alarms::{self, Alarms};
+use crate::audit::{self, Audit};
+use crate::balancing;
+use crate::clock::Clock;
+use crate::cluster::feed::{self, Feed};
+use crate::cluster::founding;
+use crate::cluster::joining::{self, Join};
+use crate::cluster::keys::Discovery;
+use crate::cluster::log::Log;
+use crate::cluster::member::Member;
+use crate::cluster::moving;
+use crate::cluster::peers::Peers;
+use crate::cluster::releases;
+use crate::config::{Config, Port};
+use crate::disk::{self, Shortage};
+use crate::guest::{self, Versions};
+use crate::log_target;
+use crate::logging;
+use crate::metrics::Metrics;
+use crate::registry::Registry;
+use crate::session::{self, Needs, Places};
+use crate::tasks::drain;
+use crate::tasks::expiry;
+use crate::tasks::failures;
+use crate::tasks::failures::Leader;
+use crate::tasks::groups;
+use crate::tasks::hosts;
+use crate::tasks::links::{self, Links};
+use crate::tasks::load;
+use crate::tasks::load::Load;
+use crate::tasks::presence;
+use crate::tasks::presence::Reporter;
+use crate::tasks::reach;
+use crate::tasks::routes;
+use crate::tasks::topology;
+use crate::transport::grpc;
+use crate::transport::listener::{self, Bounds, Door};
+use crate::transport::security::Security;
+pub use api::{Api, Handles, Serving};
+use baton_pki::tls::MaterialError;
+use consensus::{Consensus, Failed, News, Observer, Revision};
+use migration::ownership::Ownership;
+pub use reload::Source;
+use service::State;
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+
+/// Threads apart from those that answer people and do periodic work.
+#[derive(Clone, Debug)]
+pub struct Threads {
+    /// One thread for the log and for messages between nodes. Each message passes several tasks, which on several threads would
+    /// wake each other. Nothing that takes long may run here: heartbeats and leases would wait for it.
+    pub log: Handle,
+    /// For sessions with switches: however much switches send, consensus has its share of the processors, and no flood
+    /// costs a node its lease.
+    pub sessions: Handle,
+    /// For newcomers who have not shown yet who they are, on any port: they are to have the lowest priority, for how many
+    /// come is up to anybody.
+    pub doors: Handle,
+}
+
+/// Why a node could not start, or had to stop.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// The node's certificates cannot be used.
+    #[error(transparent)]
+    Certificates(#[from] MaterialError),
+    /// There is no randomness to make a key of.
+    #[error("the system gives no random bytes: {0}; nothing was started")]
+    NoRandomness(getrandom::Error),
+    /// A listener could not be opened.
+    #[error("cannot listen on {address} for {what}: {error}; nothing was started")]
+    Listen {
+        /// What for.
+        what: &'static str,
+        /// Where.
+        address: SocketAddr,
+        /// Why not.
+        error: std::io::Error,
+    },
+    /// There is no room on the disk; once there is some, the node can start anew.
+    #[error(transparent)]
+    DiskFull(Shortage),
+    /// The replicated state could not be opened.
+    #[error(transparent)]
+    Consensus(consensus::StartError),
+    /// The replicated state cannot go on: this node must not acknowledge anything any more.
+    #[error("the replicated log has failed: {0}")]
+    Fatal(String),
+    /// The cluster is at a level that this build does not support.
+    #[error("{0}")]
+    TooOld(String),
+    /// The cluster does not want this node.
+    #[error("the cluster refuses this node: {0}")]
+    Unwanted(String),
+    /// A server inside the node has failed.
+    #[error("{what} has failed: {error}")]
+    Server {
+        /// Which.
+        what: &'static str,
+        /// Why.
+        error: String,
+    },
+}
+
+/// Runs a node until it is told to stop: a member of its cluster, or one that joins it first.
+///
+/// It runs in the runtime that it is called in, and what others could make it do too much of in `threads`. `source` is read
+/// again at each SIGHUP.
+pub fn run(
+    config: Config,
+    source: Option<Source>,
+    join: Option<Join>,
+    threads: &Threads,
+    api: Arc<dyn Api>,
+) -> Pin<Box<dyn Future<Output = Result<(), RunError>> + '_>> {
+    // Without the box, each caller's crate would compile the whole node again.
+    Box::pin(serve(config, source, join, threads, api))
+}
+
+async fn serve(
+    config: Config,
+    source: Option<Source>,
+    join: Option<Join>,
+    threads: &Threads,
+    api: Arc<dyn Api>,
+) -> Result<(), RunError> {
+    let mut signals = StopSignals::new();
+    let security = Security::load(&config)?;
+    tokio::spawn(reload::on_hangup(security.clone(), source));
+    if !disk_wait::wait_for_room(&config, &*api, signals.next()).await? {
+        return Ok(());
+    }
+    let listen = &config.listen;
+    let openflow = bind("switches", listen.openflow).await?;
+    let peer = bind("other nodes", listen.peer).await?;
+    let admin_listener = bind("the admin API", listen.admin).await?;
+    let http_listener = bind("metrics and health", listen.http).await?;
+
+    let clock = Clock::start();
+    let discovery = Arc::new(Discovery::start(config.node, clock).map_err(RunError::NoRandomness)?);
+    let metrics = Metrics::of(config.node, &config.data_dir);
+    let audit = Audit::new(config.node, metrics.clone());
+    let alarms = Alarms::new(metrics.clone());
+    let registry = Arc::new(Registry::with_guest(config.guest.address));
+    let (observer, feed) = observer(Arc::clone(&registry), metrics.clone(), Arc::clone(&api));
+    let raft_config = consensus::Config {
+        dial: grpc::dial(&security),
+        vouch: grpc::vouch(metrics.clone(), audit.clone()),
+        ..consensus_config(&config)
+    };
+    let starting = threads.log.spawn(Consensus::start(raft_config, observer));
+    let (consensus, raft) = starting
+        .await
+        .map_err(|error| RunError::Fatal(error.to_string()))?
+        .map_err(|error| not_started(&config, error))?;
+    if join.is_some() {
+        consensus.hold_back();
+    }
+    let id = config.node;
+    let on_the_log = threads.log.enter();
+    let log = Log::new(id, consensus.clone(), feed.clone(), clock, metrics.clone());
+    let peers = Peers::new(
+        id,
+        consensus.clone(),
+        Arc::clone(&registry),
+        metrics.clone(),
+        audit.clone(),
+        security.clone(),
+        Arc::clone(&discovery),
+    );
+    drop(on_the_log);
+    let (handover, releases) = (peers.service(), peers.releases());
+    let member = Member {
+        log: log.clone(),
+        security: security.clone(),
+        address: config.advertised.peer.clone(),
+        founders: config.members.clone(),
+        data_dir: config.data_dir.clone(),
+    };
+
+    let (stop, stopping) = oneshot::channel();
+    let handles = Handles {
+        config: config.clone(),
+        consensus: consensus.clone(),
+        registry: Arc::clone(&registry),
+        feed: feed.clone(),
+        security: security.clone(),
+        handshakes: threads.doors.clone(),
+        metrics: metrics.clone(),
+        audit: audit.clone(),
+        alarms: alarms.clone(),
+        releases: releases.clone(),
+    };
+    tokio::spawn(balancing::keep(
+        member.clone(),
+        Arc::clone(&registry),
+        alarms.clone(),
+        config.timing.balance,
+    ));
+    let mut servers = JoinSet::new();
+    let bounds = Bounds::with_places(MAX_PEER_CONNECTIONS);
+    let door = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
+    let certificates = security.clone();
+    let others = grpc::incoming(door, peer, move || certificates.peers(), &threads.doors);
+    let peer_server = grpc::server(MAX_PEER_STREAMS)
+        .add_service(raft)
+        .add_service(handover)
+        .serve_with_incoming(others);
+    servers.spawn_on(named("the peer server", peer_server), &threads.log);
+    let admin_server = api.serve_admin(admin_listener, handles.clone(), stopping);
+    servers.spawn(named("the admin server", admin_server));
+    servers.spawn(named("the HTTP server", api.serve_http(http_listener, handles)));
+    let (topology_sender, topology) = watch::channel(Arc::default());
+    tokio::spawn(topology::keep(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
+    let tables = config.flow_tables.clone();
+    tokio::spawn(routes::keep(log.clone(), Arc::clone(&registry), topology.clone(), tables));
+    let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
+    let mut presence = tokio::spawn(presence::keep(Reporter {
+        member: member.clone(),
+        registry: Arc::clone(&registry),
+        peers: Arc::clone(&peers),
+        addresses: config.advertised.clone(),
+        grace: config.timing.grace,
+    }));
+    tokio::spawn(links::keep(log.clone(), Arc::clone(&links)));
+    tokio::spawn(hosts::keep(Arc::clone(&registry), Arc::clone(&peers), clock));
+    tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
+    let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
+    let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
+    threads.log.spawn(failures::keep(leader));
+    tokio::spawn(drain::keep(log.clone()));
+    tokio::spawn(groups::keep(log.clone()));
+    tokio::spawn(balancing::keep_rules(log.clone()));
+    tokio::spawn(load::keep(Arc::clone(&load), Arc::clone(&peers)));
+    let keeper = Keeper {
+        consensus: consensus.clone(),
+        registry: Arc::clone(&registry),
+        metrics: metrics.clone(),
+        tenant_rate,
+    };
+    tokio::spawn(admission::keep(keeper, threads.sessions.clone()));
+    tokio::spawn(alarms::keep(log.clone(), alarms.clone()));
+    if let Some(address) = config.guest.address {
+        let registry = Arc::clone(&registry);
+        tokio::spawn(guest::keep(id, address, registry, metrics.clone(), alarms.clone()));
+    }
+    tokio::spawn(expiry::keep(security.clone(), alarms.clone()));
+    tokio::spawn(releases::keep(log.clone(), releases));
+    tokio::spawn(reach::keep(log.clone(), alarms.clone()));
+    tokio::spawn(audit::keep(audit.clone(), consensus.clone()));
+    tokio::spawn(told_of_restore(config.data_dir.clone(), audit.clone(), consensus.clone()));
+    let (may_serve, serves) = oneshot::channel::<()>();
+    let needs = Needs {
+        config: config.clone(),
+        security,
+        clock,
+        log: log.clone(),
+        registry,
+        peers,
+        metrics,
+        audit: audit.clone(),
+        alarms,
+        links,
+        discovery,
+        places: Places::new(config.limits.inbound_migrations),
+        guest_versions: Versions::default(),
+        load,
+        topology,
+    };
+    let sessions = session::listen(openflow, Arc::new(needs), threads.sessions.clone());
+    threads.doors.spawn(async {
+        if serves.await.is_ok() {
+            sessions.await;
+        }
+    });
+    let mut moving = tokio::spawn(moving::keep(member.clone()));
+    tracing::info!(target: log_target::NODE, node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, "serving");
+    service::tell(State::Ready);
+
+    let data_dir = config.data_dir.clone();
+    let runs_low = tokio::spawn(async move { disk::runs_low(&data_dir).await });
+    let mut joining = Box::pin(joined(member, join, may_serve));
+    let end = tokio::select! {
+        () = signals.next() => {
+            tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
+            service::tell(State::Stopping);
+            tokio::select! {
+                () = async {
+                    departure::depart(&log, config.timing.drain).await;
+                    audit::close(&audit, &consensus).await;
+                } => {}
+                () = signals.next() => tracing::warn!(target: log_target::NODE, "stopping at once"),
+                reason = consensus.failed() => tracing::error!(target: log_target::NODE, %reason, "the log has failed"),
+            }
+            Ok(())
+        }
+        unwanted = &mut joining => Err(RunError::Unwanted(unwanted)),
+        Ok(unwanted) = &mut presence => Err(RunError::Unwanted(unwanted)),
+        Ok(unwanted) = &mut moving => Err(RunError::Unwanted(unwanted)),
+        Some(Ok((what, Err(error)))) = servers.join_next() => Err(RunError::Server { what, error }),
+        Ok(()) = runs_low => Err(disk_full(&config)),
+        reason = consensus.failed() => Err(match reason {
+            Failed::DiskFull(_) => disk_full(&config),
+            Failed::TooOld(reason) => RunError::TooOld(reason),
+            Failed::Double(why) => RunError::Unwanted(why),
+            Failed::Other(reason) => RunError::Fatal(reason),
+        }),
+    };
+    drop(stop);
+    logging::end_raft();
+    consensus.shutdown().await;
+    end
+}
+
+fn not_started(config: &Config, error: consensus::StartError) -> RunError {
+    if error.is_disk_full() { disk_full(config) } else { RunError::Consensus(error) }
+}
+
+fn disk_full(config: &Config) -> RunError {
+    let shortage = Shortage::under(&config.data_dir);
+    shortage.log();
+    RunError::DiskFull(shortage)
+}
+
+/// Names a server's end after the server.
+async fn named<E: fmt::Display>(
+    what: &'static str,
+    server: impl Future<Output = Result<(), E>>,
+) -> (&'static str, Result<(), String>) {
+    (what, server.await.map_err(|error| error.to_string()))
+}
+
+/// Returns the settings of the node's log.
+pub fn consensus_config(config: &Config) -> consensus::Config {
+    let (node, dir, members) = (config.node, config.data_dir.clone(), config.members.clone());
+    let timing = consensus::Timing {
+        heartbeat: config.timing.heartbeat,
+        election_min: config.timing.election_min,
+        election_max: config.timing.election_max,
+        lease: config.timing.lease,
+        margin: config.timing.detect.saturating_sub(config.timing.lease),
+        ..consensus::Timing::default()
+    };
+    let address = Some(config.advertised.peer.clone());
+    let asks_first = true;
+    consensus::Config { timing, address, asks_first, ..consensus::Config::new(node, dir, members) }
+}
+
+pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {
+    listener::bind(address).map_err(|error| RunError::Listen { what, address, error })
+}
+
+/// Returns what is called after each applied entry, and the feed that it tells of what has changed.
+///
+/// It is called in the order of the log, from the task that applies it, so it only passes on what has changed.
+fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Observer, Feed) {
+    let (publish, feed) = feed::start();
+    let echo = audit::Echo::default();
+    let observe = move |state: &Ownership, news: News, revision: Revision| {
+        echo.hear(state, &news);
+        match &news {
+            News::Applied(changes) => {
+                changes.declared.keys().for_each(|&dpid| registry.nudge(dpid));
+                for &dpid in &changes.switches {
+                    registry.nudge(dpid);
+                    if !state.switches().contains_key(&dpid) {
+                        metrics.forgotten(dpid);
+                    }
+                }
+            }
+            News::Anything => registry.nudge_all(),
+        }
+        api.observe(state, &news, revision);
+        publish(news);
+    };
+    (Box::new(observe), feed)
+}
+
+/// Founds a cluster or joins one, if that is to be done, and returns only if the cluster refuses, or if there is another.
+///
+/// Switches are served once `may_serve` is told.
+async fn joined(node: Member, wish: Option<Join>, may_serve: oneshot::Sender<()>) -> String {
+    let refused = if wish.is_none() && node.log.consensus.has_data() {
+        let refused = founding::look_around(&node).await;
+        if refused.is_ok() {
+            let _ = may_serve.send(());
+        }
+        refused
+    } else {
+        let _ = may_serve.send(());
+        match wish {
+            Some(wish) => joining::join(&node, &wish).await,
+            None if node.log.consensus.may_found() => founding::found(&node).await,
+            None => {
+                joining::be_let_in(&node).await;
+                Ok(())
+            }
+        }
+    };
+    match refused {
+        Err(refusal) => refusal,
+        Ok(()) => founding::keep_looking(&node).await,
+    }
+}
+
+async fn told_of_restore(dir: PathBuf, audit: Audit, consensus: Consensus) {
+    audit::restored::tell(&dir, &audit, &consensus).await;
+}
+
+/// Connections from other nodes at once: each has one for each lane of the log, one for hand-overs, and a few at joining.
+const MAX_PEER_CONNECTIONS: usize = 1_024;
+/// Messages of a node under way on one of them.
+const MAX_PEER_STREAMS: u32 = 256;
+
+/// SIGINT and SIGTERM.
+pub(crate) struct StopSignals([Option<Signal>; 2]);
+
+impl StopSignals {
+    fn new() -> Self {
+        // A signal that cannot be heard ends the process, as ever.
+        Self([SignalKind::terminate(), SignalKind::interrupt()].map(|kind| signal(kind).ok()))
+    }
+
+    /// Waits for the next of either.
+    async fn next(&mut self) {
+        async fn heard(signal: &mut Option<Signal>) {
+            match signal {
+                Some(signal) => drop(signal.recv().await),
+                None => std::future::pending().await,
+            }
+        }
+        let [terminate, interrupt] = &mut self.0;
+        tokio::select! {
+            () = heard(terminate) => tracing::info!(target: log_target::NODE, "SIGTERM"),
+            () = heard(interrupt) => tracing::info!(target: log_target::NODE, "SIGINT"),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! What a node reads again at each SIGHUP: its certificates, and of its configuration what can change while it runs.
+
+use super::service::{self, State};
+use crate::config::{Config, File};
+use crate::log_target;
+use crate::logging;
+use crate::transport::security::Security;
+use std::path::PathBuf;
+use tokio::signal::unix::{SignalKind, signal};
+use toml::{Table, Value};
+
+/// Where the configuration of this process is from.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// The file.
+    pub path: PathBuf,
+    /// What was in it, the environment over it.
+    pub file: File,
+}
+
+/// Reads everything again at each SIGHUP; what comes of it is logged there.
+pub(super) async fn on_hangup(security: Security, source: Option<Source>) {
+    let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
+    while hangups.recv().await.is_some() {
+        tracing::info!(target: log_target::RELOAD, "SIGHUP: reading the certificates and the configuration again");
+        service::tell(State::Reloading);
+        // Those that cannot be used are told of, and those in use go on.
+        let _ = security.reload();
+        if let Some(source) = &source {
+            read_again(source);
+        }
+        service::tell(State::Ready);
+    }
+}
+
+fn read_again(source: &Source) {
+    let (file, config) = match Config::load_to_join(&source.path) {
+        Ok(read) => read,
+        Err(error) => {
+            return tracing::error!(target: log_target::RELOAD, %error, "the configuration cannot be used: nothing of it has changed");
+        }
+    };
+    logging::set(&config.log.level);
+    tracing::info!(target: log_target::RELOAD, level = file.log.level, "the level of the log is read again");
+    let keys = changed(&source.file, &file);
+    if !keys.is_empty() {
+        let keys = keys.join(", ");
+        tracing::warn!(
+            target: log_target::RELOAD,
+            keys,
+            "these have changed in the configuration, and need a restart of the node"
+        );
+    }
+}
+
+/// Returns the keys that differ and count only at the next start.
+fn changed(before: &File, now: &File) -> Vec<String> {
+    let table = |file| Table::try_from(file).unwrap_or_default();
+    let mut keys = Vec::new();
+    compare("", &table(before), &table(now), &mut keys);
+    keys.retain(|key| key != "log.level");
+    keys
+}
+
+fn compare(prefix: &str, before: &Table, now: &Table, keys: &mut Vec<String>) {
+    let names = before.keys().chain(now.keys().filter(|name| !before.contains_key(*name)));
+    for name in names {
+        let key = format!("{prefix}{name}");
+        match (before.get(name), now.get(name)) {
+            (Some(Value::Table(before)), Some(Value::Table(now))) => {
+                compare(&format!("{key}."), before, now, keys);
+            }
+            (before, now) if before != now => keys.push(key),
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_needs_a_restart_is_named_by_its_keys() {
+        let file = |more: &str| {
+            let text = format!("[node]\nid = 1\ndata_dir = \"d\"\n{more}");
+            Config::parse("node.toml", &text, []).unwrap().0
+        };
+        let before = file("[log]\nlevel = \"info\"\n");
+        assert!(changed(&before, &file("[log]\nlevel = \"debug\"\n")).is_empty());
+        let other = "[log]\nformat = \"json\"\n[cluster]\nmembers = { 1 = \"127.0.0.1:6654\" }\n";
+        assert_eq!(changed(&before, &file(other)), ["cluster.members.1", "log.format"]);
+    }
+}

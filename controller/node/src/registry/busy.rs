@@ -1,0 +1,70 @@
+//! How busy the nodes are, as they have told this one. An idle node tells nothing.
+
+use migration::NodeId;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The strain of each node, and when it told of it.
+#[derive(Debug, Default)]
+pub struct Busy(Mutex<BTreeMap<NodeId, (Strain, Instant)>>);
+
+/// What keeps a node from answering at once.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) struct Strain {
+    /// Tenths of a processor that it spends on packet-ins.
+    pub(crate) tenths: u32,
+    /// How long it stands still again and again; 0 if it runs steadily.
+    pub(crate) stall_ms: u32,
+}
+
+/// How long a node counts as busy after its last word: longer than the pause between two bursts, as a rule.
+const BELIEVED_FOR: Duration = Duration::from_secs(3);
+
+impl Busy {
+    pub(crate) fn note(&self, node: NodeId, strain: Strain) {
+        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        told.insert(node, (strain, Instant::now()));
+    }
+
+    /// Returns the tenths of a processor that busy nodes spend on packet-ins.
+    pub fn tenths(&self) -> BTreeMap<NodeId, u32> {
+        self.now(|strain| strain.tenths)
+    }
+
+    /// Removes the candidates that stall more than twice as long as the steadiest. A race is no protection from them: they win
+    /// between two stalls.
+    pub fn keep_steady(&self, candidates: &mut Vec<NodeId>) {
+        let stalls = self.now(|strain| strain.stall_ms);
+        let stall_ms = |node: &NodeId| stalls.get(node).copied().unwrap_or_default();
+        let least_ms = candidates.iter().map(stall_ms).min().unwrap_or_default();
+        candidates.retain(|node| stall_ms(node) <= least_ms.saturating_mul(2));
+    }
+
+    fn now(&self, figure: fn(Strain) -> u32) -> BTreeMap<NodeId, u32> {
+        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        told.retain(|_, (_, at)| at.elapsed() < BELIEVED_FOR);
+        told.iter().map(|(&node, &(strain, _))| (node, figure(strain))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_stalls_is_a_candidate_only_if_none_is_much_steadier() {
+        let busy = Busy::default();
+        for (node, stall_ms) in [(2, 15), (3, 30), (4, 31)] {
+            busy.note(NodeId(node), Strain { tenths: 0, stall_ms });
+        }
+        let steady = |nodes: &[u64]| {
+            let mut nodes = nodes.iter().copied().map(NodeId).collect();
+            busy.keep_steady(&mut nodes);
+            nodes.iter().map(|node| node.0).collect::<Vec<_>>()
+        };
+        assert_eq!(steady(&[5, 2, 1]), [5, 1]);
+        assert_eq!(steady(&[4, 3, 2]), [3, 2]);
+        assert_eq!(steady(&[4]), [4]);
+    }
+}

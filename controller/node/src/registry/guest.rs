@@ -1,0 +1,86 @@
+//! How the node's guest serves each switch, as the rest of the node sees it.
+
+use super::{Card, Registry};
+use crate::clock::millis;
+use baton_proto::admin::Guest;
+use guest::{Count, State};
+use migration::NodeId;
+use openflow::Dpid;
+use std::net::SocketAddr;
+use std::sync::PoisonError;
+use std::time::Duration;
+
+/// What an operator can see of the guest at one switch.
+#[derive(Clone, Debug, Default)]
+pub struct GuestView {
+    /// How it serves the switch.
+    pub state: State,
+    /// Why it is behind or down.
+    pub why: String,
+    /// For how long it has left an echo request unanswered.
+    pub behind: Duration,
+    /// Messages since the session with the switch began, in the order of [`Count::ALL`].
+    pub counts: [u64; Count::ALL.len()],
+}
+
+impl Registry {
+    /// Returns the registry of a node that has a guest at this address, or none.
+    pub(crate) fn with_guest(guest: Option<SocketAddr>) -> Self {
+        Self { guest, ..Self::default() }
+    }
+
+    pub fn has_guest(&self) -> bool {
+        self.guest.is_some()
+    }
+
+    /// Returns the guest at every switch.
+    pub(crate) fn guests(&self) -> Vec<GuestView> {
+        self.lock().values().filter_map(|session| session.card.guest()).collect()
+    }
+
+    /// Returns whether the session with a switch lives, but its guest has failed.
+    pub(crate) fn has_lost_guest(&self, dpid: Dpid) -> bool {
+        let view = self.lock().get(&dpid).and_then(|session| session.card.guest());
+        view.is_some_and(|view| view.state >= State::Behind)
+    }
+
+    /// Returns the guest of `node`, which is this one, summed up over all switches.
+    pub fn own_guest(&self, node: NodeId) -> Option<Guest> {
+        Some(sum(node, self.guest?, &self.guests()))
+    }
+}
+
+impl Card {
+    pub(crate) fn show_guest(&self, view: &GuestView) {
+        if let Some(shown) = &self.guest {
+            shown.lock().unwrap_or_else(PoisonError::into_inner).clone_from(view);
+        }
+    }
+
+    pub(super) fn guest(&self) -> Option<GuestView> {
+        Some(self.guest.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).clone())
+    }
+
+    /// Returns whether the node could answer the switch's packet-ins.
+    pub(super) fn can_serve(&self) -> bool {
+        self.guest().is_none_or(|view| view.state == State::Connected)
+    }
+}
+
+pub(super) fn sum(node: NodeId, address: SocketAddr, views: &[GuestView]) -> Guest {
+    let worst = views.iter().max_by_key(|view| view.state);
+    let total = |count: Count| views.iter().map(|view| view.counts[count as usize]).sum();
+    Guest {
+        node: node.0,
+        address: address.to_string(),
+        state: worst.map_or("idle", |view| view.state.name()).to_owned(),
+        why: worst.map(|view| view.why.clone()).unwrap_or_default(),
+        switches: views.len() as u64,
+        connected: views.iter().filter(|view| view.state == State::Connected).count() as u64,
+        behind_ms: views.iter().map(|view| millis(view.behind)).max().unwrap_or_default(),
+        suppressed: total(Count::Suppressed),
+        replayed: total(Count::Replayed),
+        forwarded: total(Count::Forwarded),
+        dropped: total(Count::Dropped),
+    }
+}

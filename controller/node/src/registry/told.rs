@@ -1,0 +1,104 @@
+//! A session, as other nodes and people are told of it.
+
+use super::guest::sum;
+use super::{Letter, Registry, SessionView};
+use crate::clock::millis;
+use baton_proto::admin::{Guest, Load, Session};
+use baton_proto::peer::{DeclaredState, DeclaredStates, Loads};
+use migration::NodeId;
+use migration::gate::Mode;
+use network::declared::{self, State};
+use openflow::{Dpid, GenerationId, Role};
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use tonic::Status;
+
+/// Returns the session that this node has with a switch.
+pub fn own_session(node: NodeId, registry: &Registry, dpid: Dpid) -> Result<Session, Status> {
+    let none = || Status::not_found(format!("node {node} has no session with it"));
+    let session = registry.session(dpid).ok_or_else(none)?;
+    let guest = registry.guest.map(|address| sum(node, address, session.guest.as_slice()));
+    Ok(session_of(&session, guest))
+}
+
+/// Returns what has become of each object that is declared for a switch, as this node's session with it knows.
+pub async fn own_states(registry: &Registry, dpid: Dpid) -> Result<DeclaredStates, Status> {
+    let (tell, told) = oneshot::channel();
+    let busy = || Status::unavailable("the session with the switch does not answer");
+    registry.post(dpid, Letter::Declared(tell)).map_err(|_| busy())?;
+    let states = timeout(ANSWER_WITHIN, told).await.ok().and_then(Result::ok).ok_or_else(busy)?;
+    let state = |status: declared::Status| {
+        let (state, error) = words(&status.state);
+        let (kind, name) = (status.kind.name().to_owned(), status.name.to_string());
+        DeclaredState { kind, name, state: state.to_owned(), error }
+    };
+    Ok(DeclaredStates { states: states.into_iter().map(state).collect() })
+}
+
+/// Returns the name of a state, and what the switch said if it refuses the object.
+pub fn words(state: &State) -> (&'static str, String) {
+    let name = match state {
+        State::Pending => "pending",
+        State::Installed => "installed",
+        State::Rewritten => "rewritten",
+        State::Refused(error) => return ("refused", error.code.to_string()),
+        State::Vanished => "vanished",
+        State::Taken => "taken",
+        State::Unsupported => "unsupported",
+        State::Removed => "removed",
+        State::InUse => "in-use",
+        State::Unknown => "unknown",
+    };
+    (name, String::new())
+}
+
+/// How long a session has to answer.
+const ANSWER_WITHIN: Duration = Duration::from_millis(400);
+
+/// Returns the load of the switches whose packet-ins this node answers.
+pub fn own_loads(node: NodeId, registry: &Registry) -> Loads {
+    let served = registry.all().into_iter().filter(|session| session.gate != Mode::Discard);
+    let load = |SessionView { dpid, packet_ins, shed, usage, .. }| Load {
+        node: node.0,
+        dpid: dpid.to_string(),
+        packet_ins,
+        shed,
+        packet_ins_per_s: usage.packet_ins,
+        shed_per_s: usage.shed,
+        messages_per_s: usage.messages,
+        processor: usage.processor,
+    };
+    Loads { loads: served.map(load).collect() }
+}
+
+fn session_of(session: &SessionView, guest: Option<Guest>) -> Session {
+    let role = match session.role {
+        Role::NoChange => "nochange",
+        Role::Equal => "equal",
+        Role::Master => "master",
+        Role::Slave => "slave",
+    };
+    let gate = match session.gate {
+        Mode::Process => "process",
+        Mode::Buffer => "buffer",
+        Mode::Shadow => "shadow",
+        Mode::Discard => "discard",
+    };
+    let generation = session.generation;
+    Session {
+        peer: session.peer_addr.clone(),
+        version: session.version.to_string(),
+        role: role.to_owned(),
+        generation_id: (generation != GenerationId::UNDEFINED).then_some(generation.0),
+        gate: gate.to_owned(),
+        connected_for_ms: millis(session.connected_for),
+        packet_ins: session.packet_ins,
+        fenced: session.fenced,
+        ports: session.n_ports as u64,
+        shed: session.shed,
+        ceiling: session.ceiling,
+        lacks: session.guarantees.lacking().map(|lack| lack.name().to_owned()).collect(),
+        guest,
+    }
+}

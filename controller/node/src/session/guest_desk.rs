@@ -1,0 +1,92 @@
+//! What a relay finds at a real node: the seat with its fence, the link to the guest, other nodes.
+
+use super::desk::Desk;
+use crate::guest::Link;
+use crate::log_target;
+use guest::{Count, Host};
+use migration::ownership::{Level, Ownership};
+use migration::seat::{Body, HandOver, Outside, Say, Seat};
+use migration::{MigrationId, NodeId};
+use network::Forwarding;
+use network::declared::Target;
+use openflow::{Frame, Message, Xid};
+use std::time::Duration;
+
+/// A seat with its node, during one call.
+pub(super) struct Seated<'a> {
+    pub(super) seat: &'a mut Seat<Forwarding>,
+    pub(super) desk: Desk<'a>,
+}
+
+/// The node, as a relay sees it during one call.
+pub(super) struct GuestDesk<'a, 'b> {
+    pub(super) at: &'a mut Seated<'b>,
+    pub(super) link: &'a mut Link,
+    pub(super) declared: &'a Target,
+    pub(super) counts: &'a mut [u64; Count::ALL.len()],
+    /// Late answers, which share one message so that they do not crowd out those of hand-overs.
+    pub(super) late: Option<(NodeId, Vec<u8>)>,
+}
+
+/// Bytes of late answers after which the next message between nodes begins.
+const LATE_CHUNK: usize = 256 << 10;
+
+impl GuestDesk<'_, '_> {
+    /// Sends the late answers that were collected, if the owner can read them.
+    pub(super) fn send_late(&mut self) {
+        let Some((owner, bytes)) = self.late.take() else { return };
+        let desk = &mut self.at.desk;
+        if desk.read(Ownership::level) >= Level::SECOND {
+            let (dpid, migration, from) = (desk.post.dpid, MigrationId::default(), desk.me());
+            desk.tell(owner, HandOver { dpid, migration, from, body: Body::Late(bytes) });
+        }
+    }
+}
+
+impl Host for GuestDesk<'_, '_> {
+    fn now(&self) -> Duration {
+        self.at.desk.now()
+    }
+
+    fn say(&self) -> Say {
+        self.at.seat.say(&self.at.desk)
+    }
+
+    fn declared(&self) -> &Target {
+        self.declared
+    }
+
+    fn send_to_switch(&mut self, message: &Message, xid: Option<Xid>) -> Option<Xid> {
+        let Seated { seat, desk } = self.at;
+        if !seat.lets_guest(desk, message) {
+            return None;
+        }
+        let Some(xid) = xid else { return Some(desk.send_command(message)) };
+        let version = desk.post.card.version;
+        desk.io.send_frame(&Frame { version, xid, message: message.clone() });
+        Some(xid)
+    }
+
+    fn send_to_guest(&mut self, frame: &Frame) {
+        self.link.send(frame);
+    }
+
+    fn send_to_owner(&mut self, owner: NodeId, message: &Message) {
+        let (_, bytes) = self.late.get_or_insert_with(|| (owner, Vec::new()));
+        if let Err(error) = openflow::encode(self.at.desk.post.card.version, Xid(0), message, bytes)
+        {
+            tracing::warn!(target: log_target::GUEST_DRIVER, %error, kind = message.type_name(), "late answer not forwarded");
+        }
+        if bytes.len() >= LATE_CHUNK {
+            self.send_late();
+        }
+    }
+
+    fn guest_has_room(&self) -> bool {
+        self.link.has_room()
+    }
+
+    fn count(&mut self, count: Count) {
+        self.counts[count as usize] += 1;
+    }
+}

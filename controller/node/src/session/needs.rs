@@ -1,0 +1,41 @@
+//! What sessions need of their node.
+
+use super::places::Places;
+use crate::alarms::Alarms;
+use crate::audit::Audit;
+use crate::clock::Clock;
+use crate::cluster::keys::Discovery;
+use crate::cluster::log::Log;
+use crate::cluster::peers::Peers;
+use crate::config::Config;
+use crate::guest::Versions;
+use crate::metrics::Metrics;
+use crate::registry::Registry;
+use crate::tasks::links::Links;
+use crate::tasks::load::Load;
+use crate::transport::security::Security;
+use network::Topology;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// What sessions need of their node.
+pub(crate) struct Needs {
+    pub(crate) config: Config,
+    /// What the port for switches demands of whoever connects.
+    pub(crate) security: Security,
+    pub(crate) clock: Clock,
+    pub(crate) log: Log,
+    pub(crate) registry: Arc<Registry>,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) metrics: Metrics,
+    /// Where refusals are told.
+    pub(crate) audit: Audit,
+    pub(crate) alarms: Alarms,
+    pub(crate) links: Arc<Links>,
+    pub(crate) discovery: Arc<Discovery>,
+    pub(crate) places: Places,
+    pub(crate) guest_versions: Versions,
+    pub(crate) load: Arc<Load>,
+    /// The links between switches, as the log has them.
+    pub(crate) topology: watch::Receiver<Arc<Topology>>,
+}

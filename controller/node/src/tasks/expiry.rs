@@ -1,0 +1,105 @@
+//! Certificates that end soon: an alarm for each, until it is replaced.
+
+use crate::alarms::Alarms;
+use crate::clock::{moment, next_round, unix_ms};
+use crate::transport::security::Security;
+use baton_pki::certificate::Facts;
+use baton_pki::issuer::{Authority, Subject};
+use migration::ownership::{AlarmKind, Subject as About};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Raises and clears the alarms of this node's folder, for the life of the process.
+pub(crate) async fn keep(security: Security, alarms: Alarms) {
+    let mut told = BTreeSet::new();
+    loop {
+        let ending = ending(&security.certificates(), unix_ms());
+        for name in told.iter().filter(|name| !ending.contains_key(*name)) {
+            let about = About::Certificate(String::clone(name));
+            alarms.clear(&about, AlarmKind::CertificateEnds);
+        }
+        for (name, text) in &ending {
+            let about = About::Certificate(name.clone());
+            alarms.raise(about, AlarmKind::CertificateEnds, text);
+        }
+        told = ending.into_keys().collect();
+        next_round(LOOK_EVERY).await;
+    }
+}
+
+/// Returns the seconds that are left of each certificate, by its name.
+pub fn left(certificates: &[Facts]) -> impl Iterator<Item = (String, i64)> {
+    let now_ms = unix_ms().cast_signed();
+    let left = move |facts: &Facts| (facts.not_after_ms.cast_signed() - now_ms) / 1_000;
+    newest(certificates).into_iter().map(move |(name, facts)| (name, left(facts)))
+}
+
+/// Returns the certificates that count, by name.
+///
+/// Of an authority that is rolled over only the newest certificate counts: the others are left behind on purpose.
+fn newest(certificates: &[Facts]) -> BTreeMap<String, &Facts> {
+    let mut last = BTreeMap::<String, &Facts>::new();
+    for facts in certificates {
+        let name = match Authority::of(facts) {
+            Some(authority) => format!("{authority} CA"),
+            None => facts.common_name.clone().unwrap_or_else(|| facts.subject.clone()),
+        };
+        let known = last.entry(name).or_insert(facts);
+        if facts.not_after_ms > known.not_after_ms {
+            *known = facts;
+        }
+    }
+    last
+}
+
+/// Returns what to say of each certificate that ends soon, by its name.
+fn ending(certificates: &[Facts], now_ms: u64) -> BTreeMap<String, String> {
+    let text = |(name, facts): (String, &Facts)| {
+        let days = facts.days_left(now_ms);
+        let next = match (Authority::of(facts), Subject::of(facts)) {
+            (Some(authority), _) => format!("baton pki rotate ca {authority}"),
+            (None, Ok(subject)) if !facts.is_authority => {
+                format!("baton pki rotate {}", subject.folder())
+            }
+            (None, _) => "replace it".to_owned(),
+        };
+        let until = moment(facts.not_after_ms);
+        (days < WARN_DAYS).then(|| (name, format!("it ends on {until}: {next}")))
+    };
+    newest(certificates).into_iter().filter_map(text).collect()
+}
+
+/// Days before its end on which a certificate is told of.
+pub const WARN_DAYS: i64 = 30;
+const LOOK_EVERY: Duration = Duration::from_secs(10);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clock::DAY_MS;
+    use baton_pki::issuer::fixtures::{issue, node, pki};
+    use baton_pki::issuer::{Validity, show};
+
+    #[test]
+    fn what_ends_within_a_month_is_named_with_the_command_that_replaces_it() {
+        let (dir, pki) = pki();
+        issue(&pki, &node(1));
+        let all = || -> Vec<Facts> {
+            let shown = show(&dir.path().join("node-1")).expect("a folder");
+            shown.into_iter().map(|(_, facts)| facts).collect()
+        };
+        let now_ms = unix_ms();
+        assert_eq!(ending(&all(), now_ms), BTreeMap::new());
+        let told = ending(&all(), now_ms + 340 * DAY_MS);
+        assert_eq!(told.keys().collect::<Vec<_>>(), ["node-1"]);
+        assert!(told["node-1"].ends_with(": baton pki rotate node-1"), "{told:?}");
+        let later = now_ms + 3_630 * DAY_MS;
+        let told = ending(&all(), later);
+        assert_eq!(told.keys().collect::<Vec<_>>(), ["admin CA", "node CA", "node-1", "switch CA"]);
+        assert!(told["node CA"].ends_with(": baton pki rotate ca node"), "{told:?}");
+        let validity = Validity { not_before_ms: now_ms, not_after_ms: later + 3_650 * DAY_MS };
+        let change = pki.roll_over(Authority::Node, validity).expect("a new authority");
+        change.write().expect("files");
+        assert!(!ending(&all(), later).contains_key("node CA"), "the old one is left behind");
+    }
+}

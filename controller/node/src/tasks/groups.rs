@@ -1,0 +1,62 @@
+//! Carries group migrations out: what only the leader of the log does.
+
+use super::moves::{self, MOVE_WITHIN};
+use crate::cluster::log::Log;
+use crate::log_target;
+use migration::ownership::{GroupId, GroupTask, Note, Op};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Pause before something that has failed is tried again.
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+
+/// Moves the switches of every group whenever this node leads, for the life of the process.
+pub(crate) async fn keep(log: Log) {
+    let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
+    let mut retries = BTreeMap::new();
+    while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
+        feed.take();
+        let tasks: Vec<_> = log.consensus.read(|state| {
+            state
+                .running_groups()
+                .map(|(&id, it)| (id, it.note.clone(), state.next_step(it)))
+                .collect()
+        });
+        let has_work = !tasks.is_empty();
+        retries.retain(|id, _| tasks.iter().any(|(running, ..)| running == id));
+        // A leader without a lease may not have applied what its predecessor did.
+        if log.lease.is_valid() {
+            for (id, note, task) in tasks {
+                let now = Instant::now();
+                let repeats = matches!(task, GroupTask::Open { repeats: true, .. });
+                if !repeats || now >= *retries.entry(id).or_insert(now + RETRY_AFTER) {
+                    retries.remove(&id);
+                    carry_out(&log, id, &note, task).await;
+                }
+            }
+        }
+        tokio::select! {
+            news = feed.next() => if news.is_none() { return },
+            () = sleep(RETRY_AFTER), if has_work => {}
+        }
+    }
+}
+
+async fn carry_out(log: &Log, id: GroupId, note: &Note, task: GroupTask) {
+    match task {
+        GroupTask::Open { mut moves, .. } => {
+            let colon = if note.reason.is_empty() { "" } else { ": " };
+            for step in moves.iter_mut().filter(|step| step.reason.is_empty()) {
+                step.reason = format!("group {id}{colon}{}", note.reason);
+            }
+            moves::open(log, &note.actor, moves, MOVE_WITHIN).await;
+        }
+        GroupTask::Enter(stage, trouble) => {
+            tracing::info!(target: log_target::GROUPS, group = %id, stage = stage.name(), trouble, "a group migration enters another stage");
+            if let Err(error) = log.decide(Op::AdvanceGroup { id, stage, trouble }).await {
+                tracing::warn!(target: log_target::GROUPS, %error, "the stage of a group migration is not in the log yet");
+            }
+        }
+    }
+}

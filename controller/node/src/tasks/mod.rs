@@ -1,0 +1,26 @@
+//! Periodic work of a node, each kind in its own task.
+//!
+//! | task | does |
+//! |---|---|
+//! | `presence` | reports to the log that this node is up, and its sessions with switches |
+//! | `failures` | at the log's leader: declares nodes dead and assigns their switches to others |
+//! | `drain` | at the log's leader: moves switches away from draining nodes |
+//! | `groups` | at the log's leader: moves the switches of group migrations |
+//! | `links`, `topology` | report links to the log, and compute the spanning tree from the log's links |
+//! | `routes` | at the log's leader: gives connections between hosts their flows |
+//! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
+//! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
+//! | `load` | measures how busy this node is with packet-ins |
+
+pub(crate) mod drain;
+pub mod expiry;
+pub(crate) mod failures;
+pub(crate) mod groups;
+pub(crate) mod hosts;
+pub(crate) mod links;
+pub(crate) mod load;
+mod moves;
+pub(crate) mod presence;
+pub(crate) mod reach;
+pub mod routes;
+pub(crate) mod topology;

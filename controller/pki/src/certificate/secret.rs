@@ -1,0 +1,81 @@
+//! Private keys on disk: read only if no stranger on this machine can read them.
+//!
+//! | who can read the file | what happens |
+//! |---|---|
+//! | its owner | it is read |
+//! | a group too, as Debian's `ssl-cert` | it is read; with a warning if the owner is not root |
+//! | everybody | it is refused |
+//!
+//! OpenSSH and PostgreSQL refuse the last too. They also refuse a group if the owner is not root: here that is a warning,
+//! since a node that is upgraded has to start.
+
+use crate::log_target;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+/// Why a private key was not read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SecretError {
+    /// The system does not let us.
+    #[error(transparent)]
+    Unreadable(#[from] io::Error),
+    /// The system lets everybody.
+    #[error("is a private key that everybody on this machine can use (mode {0:04o})")]
+    Exposed(u32),
+}
+
+/// Reads a private key.
+pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, SecretError> {
+    let mut file = File::open(path)?;
+    let status = file.metadata()?;
+    let mode = status.mode() & 0o7777;
+    if mode & OTHERS != 0 {
+        return Err(SecretError::Exposed(mode));
+    }
+    if mode & GROUP != 0 && status.uid() != 0 {
+        let (path, mode) = (path.display(), format!("{mode:04o}"));
+        tracing::warn!(target: log_target::SECRET, %path, mode, "a group can use this private key; if it need not: chmod 600");
+    }
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// What to do about a key that is exposed.
+pub(crate) const HIDE: &str = "keep it to its owner (chmod 600) or to a group (chmod 640); if strangers have an account here, \
+                               replace it: baton pki rotate FOLDER";
+const GROUP: u32 = 0o070;
+const OTHERS: u32 = 0o007;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs::{self, Permissions};
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn a_key_is_for_its_owner_or_a_group_and_never_for_everybody() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("key.pem");
+        fs::write(&path, "secret").expect("a file");
+        for (mode, is_read) in [
+            (0o600, true),
+            (0o400, true),
+            (0o640, true),
+            (0o644, false),
+            (0o604, false),
+            (0o602, false),
+        ] {
+            fs::set_permissions(&path, Permissions::from_mode(mode)).expect("our file");
+            match read_secret(&path) {
+                Ok(bytes) => assert!(is_read && bytes == b"secret", "{mode:o}"),
+                Err(error) => {
+                    let expected = format!("everybody on this machine can use (mode {mode:04o})");
+                    assert!(!is_read && error.to_string().ends_with(&expected), "{error}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! Compiles the `.proto` files without `protoc`, and describes the admin service for its OpenAPI document.
+
+#[path = "build/schemas.rs"]
+mod schemas;
+
+use std::path::PathBuf;
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let mut compiler = protox::Compiler::new(["."])?;
+    compiler.include_source_info(true).include_imports(true);
+    let descriptors = compiler.open_files(["admin.proto", "peer.proto"])?.file_descriptor_set();
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
+    std::fs::write(out.join("admin.json"), schemas::of(&descriptors).to_string())?;
+    tonic_prost_build::configure()
+        // What an admin reply holds is what `-o json` prints, and what REST takes and gives.
+        .type_attribute(".baton.admin.v1", "#[derive(serde::Serialize)]")
+        .message_attribute(".baton.admin.v1", "#[derive(serde::Deserialize)] #[serde(default)]")
+        // Files for `baton apply` are read into these.
+        .message_attribute(".baton.admin.v1.ConnectionChange", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
+        // Its own form shows no secret.
+        .skip_debug([".baton.peer.v1.DiscoveryKey"])
+        .btree_map(".baton.admin.v1")
+        .compile_fds(descriptors)?;
+    println!("cargo::rerun-if-changed=admin.proto");
+    println!("cargo::rerun-if-changed=peer.proto");
+    println!("cargo::rerun-if-changed=build");
+    Ok(())
+}

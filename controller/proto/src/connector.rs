@@ -1,0 +1,82 @@
+//! How connections are made.
+
+use baton_pki::tls::{Call, Secured, explain};
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::ServerName;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr};
+use std::task::{Context, Poll};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tonic::codegen::http::Uri;
+use tonic::codegen::{BoxFuture, Service};
+use tonic::transport::{Channel, Endpoint, Error};
+
+/// Connects to an endpoint, and again whenever the connection broke; `tls` is asked each time, and says `None` for plain
+/// text.
+pub async fn connect<C: Into<Call>>(
+    endpoint: &Endpoint,
+    tls: impl Fn() -> Option<C> + Send + 'static,
+) -> Result<Channel, Error> {
+    endpoint.connect_with_connector(Connector(tls)).await
+}
+
+/// The same, but connects only when it is used.
+pub fn connect_lazy<C: Into<Call>>(
+    endpoint: &Endpoint,
+    tls: impl Fn() -> Option<C> + Send + 'static,
+) -> Channel {
+    endpoint.connect_with_connector_lazy(Connector(tls))
+}
+
+/// Returns why there is no connection: what a handshake came to, or the last cause, since errors of the transport say
+/// what is wrong only at the end of their chain.
+pub fn why(error: &(dyn std::error::Error + 'static)) -> String {
+    explain(error).unwrap_or_else(|| {
+        let mut cause = error;
+        while let Some(deeper) = cause.source() {
+            cause = deeper;
+        }
+        cause.to_string()
+    })
+}
+
+/// What bytes go through, secured or not.
+pub trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
+
+struct Connector<F>(F);
+
+impl<C: Into<Call>, F: Fn() -> Option<C>> Service<Uri> for Connector<F> {
+    type Response = TokioIo<Box<dyn Wire>>;
+    type Error = io::Error;
+    type Future = BoxFuture<Self::Response, io::Error>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, uri: Uri) -> Self::Future {
+        let tls = (self.0)().map(Into::into);
+        Box::pin(async move { reach(&uri, tls).await.map(TokioIo::new) })
+    }
+}
+
+/// Opens a TCP connection, with a TLS handshake if there is a `call`.
+pub async fn reach(uri: &Uri, call: Option<Call>) -> io::Result<Box<dyn Wire>> {
+    let host_port = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
+    let stream = TcpStream::connect(host_port).await?;
+    stream.set_nodelay(true)?;
+    let Some(call) = call else { return Ok(Box::new(stream)) };
+    // Nodes are known by their numbers, wherever they are reached: no name is looked at, and for an address none is sent.
+    let unnamed = ServerName::IpAddress(IpAddr::from(Ipv4Addr::LOCALHOST).into());
+    let mut stream = TlsConnector::from(call.config.clone()).connect(unnamed, stream).await?;
+    // In TLS 1.3 the other side looks at our certificate after we have finished, and in HTTP/2 it then speaks first. Its
+    // refusal is found here, since the layers above keep of an error only its words.
+    if stream.fill_buf().await?.is_empty() {
+        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "hung up after the handshake"));
+    }
+    Ok(Box::new(Secured::dialled(stream, call)))
+}

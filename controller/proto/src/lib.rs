@@ -1,0 +1,41 @@
+//! The messages of Baton's gRPC services, and a [`client`] of the admin API.
+
+pub mod client;
+pub mod connector;
+pub mod http;
+
+pub use baton::admin::v1 as admin;
+pub use baton::peer::v1 as peer;
+use std::fmt;
+
+/// The admin service's methods and the JSON schemas of its messages, for the OpenAPI document.
+pub const ADMIN_SCHEMAS: &str = include_str!(concat!(env!("OUT_DIR"), "/admin.json"));
+/// Bytes of one request.
+pub const MAX_REQUEST: usize = 64 << 10;
+/// Bytes of one reply: every switch of the largest cluster.
+pub const MAX_REPLY: usize = 64 << 20;
+
+/// Says whose it is, and nothing of the key.
+impl fmt::Debug for peer::DiscoveryKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("DiscoveryKey").field("node", &self.node).finish_non_exhaustive()
+    }
+}
+
+/// Modules as the packages are named, since one package names messages of another.
+#[allow(missing_docs, unreachable_pub, unused_qualifications)]
+mod baton {
+    /// Between an operator and a node: `admin.proto`.
+    pub mod admin {
+        pub mod v1 {
+            tonic::include_proto!("baton.admin.v1");
+        }
+    }
+
+    /// Between two nodes: `peer.proto`.
+    pub mod peer {
+        pub mod v1 {
+            tonic::include_proto!("baton.peer.v1");
+        }
+    }
+}

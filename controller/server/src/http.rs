@@ -1,0 +1,334 @@
+//! Metrics and health over HTTP, for machines that watch a node.
+//!
+//! | path | answer |
+//! |---|---|
+//! | `/metrics` | every metric, as Prometheus' text format or as OpenMetrics: as `Accept` asks |
+//! | `/livez` | 200 while the process works |
+//! | `/readyz` | 200 while the node can do its part, else 503 with the reasons, one a line |
+//! | `/ui/` | the web page, to look at |
+//! | `/` | this list, as JSON |
+//!
+//! While a node waits for room on its disk there is nothing behind these but that fact ([`serve_waiting`]).
+
+use crate::operations::Operations;
+use crate::{Node, page, traffic};
+use axum::Router;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use baton_node::config::Port;
+use baton_node::disk::Shortage;
+use baton_node::health::Health;
+use baton_node::metrics::{Format, Metrics};
+use baton_node::registry::own_loads;
+use baton_node::tasks::expiry;
+use baton_node::transport::listener::{Bounds, Door, Guest, Refused, Summons};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
+use hyper_util::service::TowerToHyperService;
+use migration::ownership::Ownership;
+use serde_json::json;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+
+/// Answers on `listener` for ever.
+pub async fn serve(listener: TcpListener, node: Node, metrics: Metrics) -> io::Result<()> {
+    let doors = node.doors.clone();
+    let served = doors.spawn(answer(listener, router(node, metrics.clone()), metrics, BOUNDS));
+    served.await.map_err(io::Error::other)
+}
+
+/// Answers on `listener` for ever, for a node that waits for room under `dir`.
+pub async fn serve_waiting(
+    listener: TcpListener,
+    dir: PathBuf,
+    metrics: Metrics,
+) -> io::Result<()> {
+    let shortage = |dir: &Path| Shortage::under(dir);
+    let (asked, scraped) = (dir.clone(), dir);
+    let ready = async move || (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", shortage(&asked)));
+    let expose = async move |headers: HeaderMap| {
+        metrics.disk(shortage(&scraped).free, true);
+        exposition(&metrics, &headers)
+    };
+    let router = Router::new()
+        .route("/livez", get(|| async { "ok\n" }))
+        .route("/readyz", get(ready))
+        .route("/metrics", get(expose));
+    answer(listener, router, Metrics::new(), BOUNDS).await;
+    Ok(())
+}
+
+/// Answers on `listener` for ever. Nobody shows who he is here: all are visitors, and the oldest goes when there are too many.
+async fn answer(listener: TcpListener, router: Router, metrics: Metrics, bounds: Bounds) {
+    let service = TowerToHyperService::new(router);
+    let door = Door::new(Port::Http, bounds, metrics, None);
+    door.open(listener, move |stream, guest, summons| {
+        converse(stream, guest, summons, service.clone())
+    })
+    .await;
+}
+
+async fn converse(
+    stream: TcpStream,
+    guest: Guest,
+    mut summons: Summons,
+    service: TowerToHyperService<Router>,
+) {
+    let mut server = auto::Builder::new(TokioExecutor::new()).http1_only();
+    server.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_WITHIN).max_buf_size(MAX_HEAD);
+    let served = summons.or(server.serve_connection(TokioIo::new(stream), service)).await;
+    match served {
+        // A connection of that age has done what it was for: a scraper opens another.
+        Err(Refused::Late) | Ok(Ok(())) => {}
+        Err(why) => guest.refuse(&why),
+        Ok(Err(error)) => guest.refuse(&Refused::Greeting(error.to_string())),
+    }
+}
+
+fn router(node: Node, metrics: Metrics) -> Router {
+    Router::new()
+        .route("/", get(index))
+        .route("/metrics", get(expose))
+        .route("/livez", get(|| async { "ok\n" }))
+        .route("/readyz", get(ready))
+        .with_state((node.clone(), metrics))
+        .merge(page::to_look_at(node))
+}
+
+async fn index(State((node, _)): State<(Node, Metrics)>) -> Response {
+    let paths = ["/metrics", "/livez", "/readyz", "/ui/"];
+    let version = env!("CARGO_PKG_VERSION");
+    let index = json!({ "program": "baton", "version": version, "node": node.id, "paths": paths });
+    ([(header::CONTENT_TYPE, "application/json")], index.to_string()).into_response()
+}
+
+async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderMap) -> Response {
+    metrics.traffic(traffic::counts(&node).await);
+    metrics.loads(&own_loads(node.id, &node.registry).loads);
+    let health = Health::of(&node.consensus);
+    metrics.refresh(&health, node.consensus.metrics());
+    metrics.disk(node.consensus.free_bytes(), node.consensus.is_disk_full());
+    metrics.certificates(expiry::left(&node.security.certificates()));
+    let operations = Operations::new(node.clone());
+    node.consensus.read(|state| {
+        let (verdict, problems) = operations.judge(&health, state, &operations.alarms(state));
+        metrics.judged(verdict, &problems, state);
+    });
+    exposition(&metrics, &headers)
+}
+
+/// Returns every metric in the format that the request prefers.
+fn exposition(metrics: &Metrics, headers: &HeaderMap) -> Response {
+    let accept = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    let format = Format::preferred(accept);
+    let about =
+        [(header::CONTENT_TYPE, format.content_type()), (header::VARY, "accept".to_owned())];
+    (about, metrics.exposition_in(format)).into_response()
+}
+
+async fn ready(State((node, _)): State<(Node, Metrics)>) -> Response {
+    let health = Health::of(&node.consensus);
+    let reasons = node.consensus.read(|state| unready(&node, &health, state));
+    match reasons.as_slice() {
+        [] => "ok\n".into_response(),
+        reasons => (StatusCode::SERVICE_UNAVAILABLE, reasons.join("\n") + "\n").into_response(),
+    }
+}
+
+/// Returns what keeps the node from doing its part.
+fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
+    let mut reasons = Vec::new();
+    if let Some(what) = &health.waits_for {
+        reasons.push(what.clone());
+    } else if node.consensus.is_held_back() {
+        reasons.push("the disk is empty: waiting for the cluster to let this node in".to_owned());
+    }
+    if health.leader.is_none() {
+        reasons.push("the log has no leader".to_owned());
+        reasons.extend(
+            health.unreachable.iter().map(|(id, why)| format!("no answer from node {id}: {why}")),
+        );
+    }
+    if !health.lease_valid {
+        reasons.push("the lease has lapsed: no contact with a majority".to_owned());
+    }
+    if !state.nodes().get(&node.id).is_some_and(migration::ownership::Node::is_up) {
+        reasons.push("the node is not registered".to_owned());
+    }
+    reasons
+}
+
+/// Connections at a time, and their age at which they are closed.
+const BOUNDS: Bounds = Bounds { visitors: 256, patience: Duration::from_secs(60), places: 0 };
+/// Time for the head of a request to come.
+const HEAD_WITHIN: Duration = Duration::from_secs(5);
+/// Bytes of it.
+const MAX_HEAD: usize = 16 << 10;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::Bench;
+    use axum::routing::get as get_;
+    use std::net::SocketAddr;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    async fn get(bench: &Bench, path: &str) -> (String, String) {
+        get_with(bench, path, "").await
+    }
+
+    /// Serves the bench's node, and returns what `GET path` with more headers answers: the head, and the body.
+    async fn get_with(bench: &Bench, path: &str, headers: &str) -> (String, String) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let server = tokio::spawn(serve(listener, bench.node.clone(), Metrics::new()));
+        let mut stream = TcpStream::connect(address).await.unwrap();
+        let request =
+            format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.unwrap();
+        server.abort();
+        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+        (head.to_lowercase(), body.to_owned())
+    }
+
+    #[tokio::test]
+    async fn a_registered_node_with_a_lease_is_ready() {
+        let bench = Bench::with_switch().await;
+        let (head, body) = get(&bench, "/readyz").await;
+        assert_eq!((head.split("\r\n").next(), body.as_str()), (Some("http/1.1 200 ok"), "ok\n"));
+    }
+
+    #[tokio::test]
+    async fn an_unready_node_says_why_and_is_alive_all_the_same() {
+        let bench = Bench::start().await;
+        let (head, body) = get(&bench, "/readyz").await;
+        assert!(head.starts_with("http/1.1 503"), "{head}");
+        assert!(body.ends_with("the node is not registered\n"), "{body}");
+        let (head, body) = get(&bench, "/livez").await;
+        assert!(head.starts_with("http/1.1 200") && body == "ok\n", "{head}");
+    }
+
+    #[tokio::test]
+    async fn a_node_without_a_majority_gives_every_reason() {
+        let bench = Bench::alone_of_two().await;
+        let (_, body) = get(&bench, "/readyz").await;
+        let expected = "the log has no leader\n\
+                        the lease has lapsed: no contact with a majority\n\
+                        the node is not registered\n";
+        assert_eq!(body, expected);
+    }
+
+    #[tokio::test]
+    async fn metrics_show_the_log_as_it_is_now() {
+        let bench = Bench::with_switch().await;
+        let (_, body) = get(&bench, "/metrics").await;
+        for line in
+            ["baton_lease_valid 1\n", "baton_raft_leader 1\n", "baton_raft_elections_won_total 1\n"]
+        {
+            assert!(body.contains(line), "{line} in {body}");
+        }
+        let fsyncs = body.lines().find_map(|it| it.strip_prefix("baton_raft_fsync_seconds_count "));
+        assert!(fsyncs.unwrap().parse::<u64>().unwrap() > 0);
+    }
+
+    #[tokio::test]
+    async fn metrics_come_in_the_format_that_is_asked_for() {
+        let bench = Bench::start().await;
+        for (accept, content_type, build) in [
+            ("", "text/plain; version=0.0.4", "# TYPE baton_build_info gauge\n"),
+            (
+                "accept: text/plain\r\n",
+                "text/plain; version=0.0.4",
+                "# TYPE baton_build_info gauge\n",
+            ),
+            (
+                "accept: application/openmetrics-text;q=0.5\r\naccept: text/plain;q=0.4\r\n",
+                "application/openmetrics-text; version=1.0.0",
+                "# TYPE baton_build info\n",
+            ),
+        ] {
+            let (head, body) = get_with(&bench, "/metrics", accept).await;
+            assert!(
+                head.contains(&format!("content-type: {content_type}; charset=utf-8")),
+                "{head}"
+            );
+            assert!(head.contains("vary: accept"), "{head}");
+            assert!(body.contains(build), "{body}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_index_names_the_paths_and_others_do_not_exist() {
+        let bench = Bench::start().await;
+        let (_, body) = get(&bench, "/").await;
+        let index: serde_json::Value = serde_json::from_str(&body).unwrap();
+        assert_eq!((&index["node"], &index["paths"][1]), (&json!(1), &json!("/livez")));
+        assert!(get(&bench, "/etc/passwd").await.0.starts_with("http/1.1 404"));
+    }
+
+    /// Serves the bench's node to so many at a time.
+    async fn small(visitors: usize, patience: Duration) -> (SocketAddr, Metrics) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, metrics) = (listener.local_addr().unwrap(), Metrics::new());
+        let bounds = Bounds { visitors, patience, places: 0 };
+        let router = Router::new().route("/livez", get_(|| async { "ok\n" }));
+        tokio::spawn(answer(listener, router, metrics.clone(), bounds));
+        (address, metrics)
+    }
+
+    async fn end_of(stream: &mut TcpStream) -> Vec<u8> {
+        let mut rest = vec![];
+        // A reset is an end, too.
+        let _ = tokio::time::timeout(LONG, stream.read_to_end(&mut rest)).await.unwrap();
+        rest
+    }
+
+    const LONG: Duration = Duration::from_secs(30);
+
+    #[tokio::test]
+    async fn a_connection_that_says_nothing_is_closed() {
+        let (address, metrics) = small(1, Duration::from_millis(50)).await;
+        let mut silent = TcpStream::connect(address).await.unwrap();
+        assert_eq!(end_of(&mut silent).await, b"");
+        let exposition = metrics.exposition();
+        let mut refused = exposition.lines().filter(|it| it.contains("connections_refused_total{"));
+        assert!(refused.all(|line| line.ends_with(" 0")), "{exposition}");
+    }
+
+    #[tokio::test]
+    async fn those_who_dawdle_make_room_for_a_scraper() {
+        let (address, metrics) = small(4, LONG).await;
+        let mut dawdlers = vec![];
+        for _ in 0..8 {
+            let mut dawdler = TcpStream::connect(address).await.unwrap();
+            dawdler.write_all(b"GET /livez HTTP/1.1\r\nx: ").await.unwrap();
+            dawdlers.push(dawdler);
+        }
+        let mut scraper = TcpStream::connect(address).await.unwrap();
+        let request = b"GET /livez HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
+        scraper.write_all(request).await.unwrap();
+        let answer = end_of(&mut scraper).await;
+        assert!(answer.starts_with(b"HTTP/1.1 200 OK"), "{answer:?}");
+        end_of(&mut dawdlers[0]).await;
+        let refused = "connections_refused_total{port=\"http\",reason=\"crowded\"} 5\n";
+        let exposition = metrics.exposition();
+        assert!(exposition.contains(refused), "{exposition}");
+    }
+
+    #[tokio::test]
+    async fn a_head_without_end_is_refused() {
+        let (address, _) = small(4, LONG).await;
+        let mut endless = TcpStream::connect(address).await.unwrap();
+        let head = [&b"GET /livez HTTP/1.1\r\nx: "[..], &[b'x'; 2 * MAX_HEAD]].concat();
+        // It may be refused before all of it is written.
+        let _ = endless.write_all(&head).await;
+        let answer = end_of(&mut endless).await;
+        assert!(answer.is_empty() || answer.starts_with(b"HTTP/1.1 431"), "{answer:?}");
+    }
+}

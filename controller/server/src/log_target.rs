@@ -1,0 +1,4 @@
+//! Targets of this crate's log lines. Operators filter by them, so they stay the same when code moves.
+
+pub(crate) const GUARD: &str = "controller::api::grpc::guard";
+pub(crate) const SETTLE: &str = "controller::api::ofctl::settle";

@@ -1,0 +1,183 @@
+//! What scripts have declared for a switch.
+//!
+//! ```text
+//!   ofctl_rest priority=100,in_port=1           a flow; groups and meters have their number there
+//!   ofctl_rest cookie=0x11 priority=100,…       a flow with a cookie: at the switch it has one of Baton's
+//! ```
+
+use super::select::Selection;
+use crate::Node;
+use migration::ownership::ObjectKind;
+use network::declared::{Spec, cookie};
+use openflow::{Dpid, FlowMod, FlowStats};
+use std::collections::BTreeMap;
+
+/// What the names of all that scripts declare start with.
+const DOOR: &str = "ofctl_rest ";
+
+/// An object that a script has declared.
+#[derive(Clone, Debug)]
+pub(super) struct Object {
+    pub(super) name: String,
+    pub(super) spec: Spec,
+    /// The cookie that the script gave it.
+    pub(super) cookie: u64,
+}
+
+/// What scripts have declared for a switch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Scripted {
+    /// How often what is declared for the switch has changed.
+    pub(super) revision: u64,
+    pub(super) objects: Vec<Object>,
+    /// Flows by their usual names, which tell their places.
+    by_place: BTreeMap<String, usize>,
+    /// The names of all declared flows, in their order.
+    names: Vec<String>,
+}
+
+/// Returns the name under which a script's object is declared.
+pub(super) fn name_of(spec: &Spec, cookie: u64) -> String {
+    match cookie {
+        0 => format!("{DOOR}{}", spec.usual_name()),
+        cookie => format!("{DOOR}cookie={cookie:#x} {}", spec.usual_name()),
+    }
+}
+
+/// Returns the cookie in a name, if a script has declared the object.
+fn cookie_in(name: &str) -> Option<u64> {
+    let place = name.strip_prefix(DOOR)?;
+    let cookie = place.strip_prefix("cookie=0x").and_then(|rest| rest.split(' ').next());
+    Some(cookie.and_then(|digits| u64::from_str_radix(digits, 16).ok()).unwrap_or_default())
+}
+
+impl Scripted {
+    /// Returns what this node knows of.
+    pub(super) fn of(node: &Node, dpid: Dpid) -> Self {
+        let declared = node.consensus.read(|state| state.declared().get(&dpid).cloned());
+        let declared = declared.unwrap_or_default();
+        let objects = declared.objects.iter();
+        let objects = objects.map(|((kind, name), object)| (*kind, &**name, &*object.spec));
+        Self::new(declared.revision, objects)
+    }
+
+    /// Returns what scripts have declared among all objects of a switch: kinds, names and texts.
+    pub(super) fn new<'o>(
+        revision: u64,
+        all: impl Iterator<Item = (ObjectKind, &'o str, &'o str)>,
+    ) -> Self {
+        let mut scripted = Self { revision, ..Self::default() };
+        for (kind, name, text) in all {
+            if kind == ObjectKind::Flow {
+                scripted.names.push(name.to_owned());
+            }
+            // What the log took can be read.
+            let Some((cookie, spec)) = cookie_in(name).zip(Spec::read(kind, text).ok()) else {
+                continue;
+            };
+            if kind == ObjectKind::Flow {
+                scripted.by_place.insert(spec.usual_name(), scripted.objects.len());
+            }
+            scripted.objects.push(Object { name: name.to_owned(), spec, cookie });
+        }
+        scripted
+    }
+
+    /// Returns a flow of the switch with the cookie and the options that a script gave it.
+    pub(super) fn as_asked(&self, flow: FlowStats) -> FlowStats {
+        if !cookie::is_declared(flow.cookie) {
+            return flow;
+        }
+        let place = Spec::reported(&flow).usual_name();
+        let object = match self.by_place.get(&place) {
+            Some(at) => self.objects.get(*at),
+            // The switch describes the flow in another way.
+            None => cookie::find(flow.cookie, self.names.iter().map(String::as_str))
+                .and_then(|name| self.objects.iter().find(|object| object.name == name)),
+        };
+        match object {
+            Some(Object { spec: Spec::Flow(asked), cookie, .. }) => {
+                FlowStats { cookie: *cookie, flags: asked.flags, ..flow }
+            }
+            _ => flow,
+        }
+    }
+
+    /// Returns the flows that a request to change or delete some is about.
+    pub(super) fn selected(&self, wanted: &FlowMod) -> impl Iterator<Item = (&Object, &FlowMod)> {
+        self.objects.iter().filter_map(|object| match &object.spec {
+            Spec::Flow(flow) if wanted.selects(flow, object.cookie) => Some((object, flow)),
+            _ => None,
+        })
+    }
+
+    /// Returns the object that has the place of another, which may have another name.
+    pub(super) fn in_place_of(&self, spec: &Spec) -> Option<&Object> {
+        let place = spec.usual_name();
+        self.objects.iter().find(|object| {
+            std::mem::discriminant(&object.spec) == std::mem::discriminant(spec)
+                && object.spec.usual_name() == place
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openflow::ofctl::parse_flow;
+
+    #[test]
+    fn a_name_has_the_cookie_that_the_script_gave() {
+        let flow = Spec::Flow(parse_flow("priority=5,in_port=1,actions=drop", &()).unwrap());
+        for (cookie, name) in [
+            (0, "ofctl_rest priority=5,in_port=1"),
+            (17, "ofctl_rest cookie=0x11 priority=5,in_port=1"),
+        ] {
+            assert_eq!(name_of(&flow, cookie), name);
+            assert_eq!(cookie_in(name), Some(cookie));
+        }
+        assert_eq!(cookie_in("priority=5,in_port=1"), None);
+    }
+
+    #[test]
+    fn a_flow_of_the_switch_has_the_cookie_of_its_script_again() {
+        let text = "priority=5,in_port=1 actions=drop";
+        let name = "ofctl_rest cookie=0x11 priority=5,in_port=1";
+        let scripted = Scripted::new(1, [(ObjectKind::Flow, name, text)].into_iter());
+        let reported = |text: &str, cookie: u64| {
+            let flow = parse_flow(text, &()).unwrap();
+            FlowStats {
+                table_id: flow.table_id,
+                priority: flow.priority,
+                fields: flow.fields,
+                instructions: flow.instructions,
+                cookie,
+                flags: openflow::FlowModFlags::SEND_FLOW_REM,
+                ..empty()
+            }
+        };
+        let flow = scripted.as_asked(reported(text, cookie::FLOW | 1));
+        assert_eq!((flow.cookie, flow.flags.bits()), (17, 0));
+        let others = reported(text, 5);
+        assert_eq!(scripted.as_asked(others.clone()), others);
+    }
+
+    fn empty() -> FlowStats {
+        FlowStats {
+            table_id: openflow::TableId(0),
+            duration_sec: 0,
+            duration_nsec: 0,
+            priority: 0,
+            idle_timeout: 0,
+            hard_timeout: 0,
+            flags: openflow::FlowModFlags::empty(),
+            importance: 0,
+            cookie: 0,
+            packet_count: 0,
+            byte_count: 0,
+            other_stats: vec![],
+            fields: openflow::Match::any(),
+            instructions: openflow::Instructions::new(),
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! The REST API of Ryu's `ofctl_rest` under `/stats/…`, for scripts that were written for it.
+//!
+//! ```text
+//!   GET    ──> DumpSwitch ──> what the switch says ──> Ryu's JSON
+//!   POST   ──> Declare ──> flows, groups and meters that stay, under names of this door
+//! ```
+//!
+//! Roles and entries in the audit trail are those of the methods of `proto/admin.proto` that are named here.
+
+mod ask;
+mod changes;
+mod declared;
+mod entries;
+mod json;
+mod python;
+mod questions;
+mod reads;
+mod refusal;
+mod select;
+mod settle;
+
+use super::grpc::{Service, permit};
+use super::operations::Asked;
+use axum::Router;
+use axum::body::to_bytes;
+use axum::extract::{Request, State};
+use axum::http::request::Parts;
+use axum::routing::{MethodRouter, get};
+use baton_node::audit::Audit;
+use baton_node::transport::grpc::Caller;
+use baton_proto::MAX_REQUEST;
+use openflow::{Dpid, Version};
+use refusal::Refusal;
+use serde_json::Value;
+use std::sync::Arc;
+
+/// What the routes share.
+#[derive(Clone)]
+pub(super) struct Ofctl {
+    pub(super) service: Arc<Service>,
+    pub(super) audit: Audit,
+}
+
+/// Returns the routes under `/stats/`.
+pub(super) fn router(ofctl: Ofctl) -> Router {
+    let read = async |State(ofctl): State<Ofctl>, request: Request| {
+        refusal::answer(ofctl.read(request).await)
+    };
+    let change = async |State(ofctl): State<Ofctl>, request: Request| {
+        refusal::answer(ofctl.change(request).await)
+    };
+    // A POST with a filter changes nothing.
+    let filter: MethodRouter<Ofctl> = get(read).post(read);
+    Router::new()
+        .route("/stats/flow/{dpid}", filter.clone())
+        .route("/stats/flowdesc/{dpid}", filter.clone())
+        .route("/stats/aggregateflow/{dpid}", filter)
+        .route("/stats/{what}", get(read).post(change))
+        .route("/stats/{what}/{id}", get(read).post(change))
+        .route("/stats/{what}/{dpid}/{id}", get(read).delete(change))
+        .route("/stats/{what}/{dpid}/{id}/{queue}", get(read))
+        .with_state(ofctl)
+}
+
+/// A request, as far as it could be read.
+struct Taken {
+    parts: Parts,
+    /// What follows `/stats/` in its path.
+    path: Vec<String>,
+    /// Its body; `Null` if it has none.
+    body: Result<Value, Refusal>,
+}
+
+impl Taken {
+    async fn read(request: Request) -> Self {
+        let (parts, body) = request.into_parts();
+        let path = parts.uri.path().split('/').skip(2).map(str::to_owned).collect();
+        let body = match to_bytes(body, MAX_REQUEST).await {
+            Ok(bytes) => python::read(&bytes).map_err(Refusal::from),
+            Err(_) => Err(Refusal::invalid(format!(
+                "the body has more than {MAX_REQUEST} bytes, or ended early"
+            ))),
+        };
+        Self { parts, path, body }
+    }
+
+    fn caller(&self) -> Option<&Caller> {
+        self.parts.extensions.get()
+    }
+
+    /// Returns a part of the path, counted from behind `/stats/`; nothing if it is absent, or `ALL`.
+    fn part(&self, at: usize) -> Option<Value> {
+        let part = self.path.get(at).filter(|part| !part.is_empty() && *part != "ALL");
+        part.map(|part| part.as_str().into())
+    }
+
+    /// Returns a request to a method of the admin service, in the name of who asks.
+    fn request<T>(&self, message: T) -> tonic::Request<T> {
+        let mut request = tonic::Request::new(message);
+        if let Some(caller) = self.caller() {
+            request.extensions_mut().insert(caller.clone());
+        }
+        request
+    }
+}
+
+/// A switch that some node has a session with.
+#[derive(Clone, Copy, Debug)]
+struct Switch {
+    dpid: Dpid,
+    version: Version,
+}
+
+impl Ofctl {
+    /// Lets a request through if whoever asks may use `method`.
+    fn permit(&self, taken: &Taken, method: &str, asked: Asked) -> Result<(), Refusal> {
+        Ok(permit(&self.audit, taken.caller(), method, || asked)?)
+    }
+}

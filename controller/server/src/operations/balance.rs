@@ -1,0 +1,81 @@
+//! Turning the balancer on and off.
+
+use super::Operations;
+use super::request::Vouched;
+use balance::{LOAD_OF_ONE, Quiet, Settings};
+use baton_proto::admin as proto;
+use migration::ownership::{Balancer, Op, Ownership};
+use tonic::Status;
+
+/// Moves in one round.
+const MAX_MOVES: u32 = 1_000;
+const MINUTES_OF_A_DAY: u16 = 24 * 60;
+/// Packet-ins a second at each node below which nothing is worth a move.
+const IDLE: u64 = 10;
+
+impl Operations {
+    /// Has the cluster balance itself, or no more.
+    pub(crate) async fn balance(
+        &self,
+        asked: Vouched<proto::BalanceRequest>,
+    ) -> Result<proto::BalanceReply, Status> {
+        self.audited(&asked, self.turn(&asked)).await
+    }
+
+    async fn turn(
+        &self,
+        asked: &Vouched<proto::BalanceRequest>,
+    ) -> Result<proto::BalanceReply, Status> {
+        let asker = self.asker(asked)?;
+        let settings = Some(settings_of(&asked.request)?).filter(|settings| settings.budget > 0);
+        if !asked.request.dry_run {
+            let reason = asker.reason.clone();
+            self.propose(asker, Op::Balance { settings, reason }).await?;
+            self.catch_up().await?;
+        }
+        let balancer = self.node.consensus.read(balancer_of);
+        Ok(proto::BalanceReply { balancer })
+    }
+}
+
+/// Returns the balancer, if it is on.
+pub(super) fn balancer_of(state: &Ownership) -> Option<proto::Balancer> {
+    let Balancer { settings, note } = state.balancer()?.clone();
+    let hours = |it: &Quiet| proto::QuietHours {
+        from_minute: it.from_minute.into(),
+        to_minute: it.to_minute.into(),
+    };
+    Some(proto::Balancer {
+        moves: settings.budget as u32,
+        actor: note.actor,
+        reason: note.reason,
+        at_ms: note.at_ms,
+        threshold_percent: settings.start_percent as u32,
+        cooldown_ms: settings.cooldown_ms,
+        quiet: settings.quiet.iter().map(hours).collect(),
+    })
+}
+
+fn settings_of(request: &proto::BalanceRequest) -> Result<Settings, Status> {
+    let proto::BalanceRequest { moves, threshold_percent, cooldown_ms, .. } = *request;
+    if moves > MAX_MOVES {
+        let why = format!("{moves} moves in one round; {MAX_MOVES} is the most");
+        return Err(Status::invalid_argument(why));
+    }
+    let minute = |minute| {
+        let wrong = || Status::invalid_argument(format!("a day has no minute {minute}"));
+        u16::try_from(minute).ok().filter(|it| *it <= MINUTES_OF_A_DAY).ok_or_else(wrong)
+    };
+    let quiet = |it: &proto::QuietHours| {
+        Ok(Quiet { from_minute: minute(it.from_minute)?, to_minute: minute(it.to_minute)? })
+    };
+    let usual = Settings::default();
+    Ok(Settings {
+        budget: moves as usize,
+        start_percent: threshold_percent.map_or(usual.start_percent, u64::from),
+        cooldown_ms: cooldown_ms.unwrap_or(usual.cooldown_ms),
+        idle_load: IDLE * LOAD_OF_ONE,
+        quiet: request.quiet.iter().map(quiet).collect::<Result<_, Status>>()?,
+        ..usual
+    })
+}

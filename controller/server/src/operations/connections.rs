@@ -1,0 +1,110 @@
+//! Requests on connections between hosts.
+
+use super::declared::{States, states};
+use super::hosts::{transit_of, vlan_of};
+use super::request::Vouched;
+use super::{Operations, parse};
+use baton_node::cluster::query::peer_of;
+use baton_node::config::Named;
+use baton_node::tasks::routes::{Routed, plan};
+use baton_proto::admin as proto;
+use migration::ownership::{Connection, ObjectKind, Op, Ownership};
+use network::connection::Pair;
+use openflow::Dpid;
+use std::collections::{BTreeMap, BTreeSet};
+use tonic::Status;
+
+impl Operations {
+    /// Declares connections, or takes them back.
+    pub(crate) async fn connect(
+        &self,
+        asked: Vouched<proto::ConnectHostsRequest>,
+    ) -> Result<proto::ConnectHostsReply, Status> {
+        self.audited(&asked, self.put_connections(&asked)).await
+    }
+
+    /// Returns every connection, and what has become of it at its switches.
+    pub(crate) async fn list_connections(
+        &self,
+        request: proto::ListConnectionsRequest,
+    ) -> Result<proto::ListConnectionsReply, Status> {
+        self.catch_up_if(request.linearizable).await?;
+        let (node, directory) = (&self.node, self.node.registry.hosts.directory());
+        let all = plan(&node.consensus, &self.topology(), &directory, &node.flow_tables);
+        let legs = all.iter().flat_map(|it| &it.connection.route).flat_map(|route| &route.legs);
+        let switches: BTreeSet<Dpid> = legs.map(|leg| leg.transit.dpid).collect();
+        let mut told = BTreeMap::new();
+        for dpid in switches {
+            let owner = |state: &Ownership| peer_of(state, state.owner_of(dpid)?);
+            told.insert(dpid, states(node, dpid, node.consensus.read(owner)).await);
+        }
+        let connections = all.into_iter().map(|routed| connection_of(routed, &told)).collect();
+        let (answered_by, applied) = self.seen();
+        Ok(proto::ListConnectionsReply { answered_by, applied, connections })
+    }
+
+    async fn put_connections(
+        &self,
+        asked: &Vouched<proto::ConnectHostsRequest>,
+    ) -> Result<proto::ConnectHostsReply, Status> {
+        let asker = self.asker(asked)?;
+        let changes: Vec<_> = asked.request.changes.iter().map(read).collect::<Result<_, _>>()?;
+        let names = changes.iter().map(|(name, _)| name.clone()).collect();
+        self.look(|state| state.check_connect(&changes)).await?;
+        if !asked.request.dry_run && !changes.is_empty() {
+            let reason = asker.reason.clone();
+            self.propose(asker, Op::Connect { changes, reason }).await?;
+        }
+        Ok(proto::ConnectHostsReply { names })
+    }
+}
+
+/// Returns the name of a connection, and its hosts unless it is taken back.
+pub fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), Status> {
+    let proto::ConnectionChange { name, hosts, vlan } = change;
+    let hosts: Vec<_> = hosts.iter().map(|host| parse(host)).collect::<Result<_, _>>()?;
+    let pair = match hosts[..] {
+        [] => return Ok((name.clone(), None)),
+        [one, other] if one != other => Pair::new(one, other, vlan_of(*vlan)?),
+        _ => return Err(Status::invalid_argument("a connection has two different hosts")),
+    };
+    Ok((if name.is_empty() { pair.usual_name() } else { name.clone() }, Some(pair)))
+}
+
+fn connection_of(routed: Routed, told: &BTreeMap<Dpid, States>) -> proto::Connection {
+    let (state, error) = state_of(&routed, told);
+    let Connection { pair, note, route } = routed.connection;
+    proto::Connection {
+        name: routed.name,
+        hosts: pair.hosts.map(|host| host.to_string()).into(),
+        vlan: pair.vlan.map(u32::from),
+        state,
+        error,
+        path: route.iter().flat_map(|it| &it.legs).map(|leg| transit_of(leg.transit)).collect(),
+        actor: note.actor,
+        at_ms: note.at_ms,
+    }
+}
+
+/// Returns the state of a connection, and why it is not installed.
+fn state_of(routed: &Routed, told: &BTreeMap<Dpid, States>) -> (String, String) {
+    let pending = ("pending".to_owned(), String::new());
+    let route = match &routed.wanted {
+        Err(why) => return ("waiting".to_owned(), why.to_string()),
+        Ok(route) if routed.connection.route.as_deref() != Some(route) => return pending,
+        Ok(route) => route,
+    };
+    for dpid in route.legs.iter().map(|leg| leg.transit.dpid) {
+        for name in Connection::flow_names(&routed.name) {
+            let flow = told.get(&dpid).and_then(|it| it.get(&(ObjectKind::Flow.to_string(), name)));
+            let (state, error) = flow.unwrap_or(&pending);
+            if state != "installed" {
+                return (
+                    state.clone(),
+                    format!("{error} at switch {}", Named(dpid)).trim().to_owned(),
+                );
+            }
+        }
+    }
+    ("installed".to_owned(), String::new())
+}

@@ -1,0 +1,227 @@
+//! Requests on what is declared for switches.
+
+use super::convert::declared_of;
+use super::request::Vouched;
+use super::{Operations, parse};
+use crate::Node;
+use baton_node::cluster::asker::Asker;
+use baton_node::cluster::query::{Peer, ask_each, peer_of};
+use baton_node::registry::own_states;
+use baton_proto::admin as proto;
+use baton_proto::peer::SessionRequest;
+use consensus::MAX_COMMAND_BYTES;
+use migration::NodeId;
+use migration::ownership::{Declaration, Declarations, Done, ObjectKind, Op};
+use network::declared::Spec;
+use openflow::Dpid;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+
+/// What is declared, a part of a switch's objects in each reply.
+pub(crate) type Objects = ReceiverStream<Result<proto::ListDeclaredReply, Status>>;
+
+/// Objects in one reply.
+const MAX_IN_REPLY: usize = 1_000;
+/// Replies that wait for a client that reads slowly.
+const MAX_WAITING: usize = 4;
+/// Bytes of names and texts in one command of the log, which has room for a reason and more besides.
+const MAX_IN_COMMAND: usize = MAX_COMMAND_BYTES - (4 << 10);
+/// Bytes that an object takes besides its name and text.
+const OBJECT_OVERHEAD: usize = 16;
+
+impl Operations {
+    /// Declares flows, groups and meters of a switch, or takes them back.
+    pub(crate) async fn declare(
+        &self,
+        asked: Vouched<proto::DeclareRequest>,
+    ) -> Result<proto::DeclareReply, Status> {
+        self.audited(&asked, self.put_declarations(&asked)).await
+    }
+
+    /// Returns what is declared, and what has become of it if that is asked.
+    pub(crate) async fn list_declared(
+        &self,
+        request: proto::ListDeclaredRequest,
+    ) -> Result<Objects, Status> {
+        self.catch_up_if(request.linearizable).await?;
+        let dpid: Option<Dpid> = request.dpid.as_deref().map(parse).transpose()?;
+        let kind = request.kind.as_deref().map(kind_of).transpose()?;
+        let mut wanted: Vec<_> = self.node.consensus.read(|state| {
+            let all = state.declared().iter();
+            let wanted = all.filter(|(it, _)| dpid.is_none_or(|dpid| dpid == **it));
+            let owner = |dpid| peer_of(state, state.switches().get(dpid)?.owner?);
+            wanted.map(|(it, declared)| (*it, Arc::clone(declared), owner(it))).collect()
+        });
+        if let (Some(dpid), true) = (dpid, wanted.is_empty()) {
+            wanted.push((dpid, Arc::default(), None));
+        }
+        let (answered_by, applied) = self.seen();
+        let (send, replies) = mpsc::channel(MAX_WAITING);
+        let node = self.node.clone();
+        tokio::spawn(async move {
+            for (dpid, declared, owner) in wanted {
+                let owner = owner.filter(|_| request.states);
+                let states = states(&node, dpid, owner).await;
+                let mut rest = objects(&declared, kind, &states).into_iter().peekable();
+                // Without an object, the revision is told.
+                let mut is_first = true;
+                while std::mem::take(&mut is_first) || rest.peek().is_some() {
+                    let reply = proto::ListDeclaredReply {
+                        answered_by,
+                        applied,
+                        dpid: dpid.to_string(),
+                        revision: declared.revision,
+                        table: node.flow_tables.of(dpid).0.into(),
+                        objects: rest.by_ref().take(MAX_IN_REPLY).collect(),
+                    };
+                    if send.send(Ok(reply)).await.is_err() {
+                        return;
+                    }
+                }
+            }
+        });
+        Ok(ReceiverStream::new(replies))
+    }
+
+    async fn put_declarations(
+        &self,
+        asked: &Vouched<proto::DeclareRequest>,
+    ) -> Result<proto::DeclareReply, Status> {
+        let asker = self.asker(asked)?;
+        let proto::DeclareRequest { dpid, changes, mut expects, dry_run, .. } =
+            asked.request.clone();
+        let dpid: Dpid = parse(&dpid)?;
+        let version = self.node.registry.session(dpid).map(|session| session.version);
+        let read = |change| {
+            let (change, spec) = read(change)?;
+            if let (Some(version), Some(spec)) = (version, spec) {
+                spec.suits(version).map_err(|error| {
+                    let Declaration { kind, name, .. } = &change;
+                    Status::failed_precondition(format!(
+                        "{kind} {name}: switch {dpid} speaks OpenFlow {version}, which cannot say it: {error}"
+                    ))
+                })?;
+            }
+            Ok(change)
+        };
+        let changes = changes.into_iter().map(read).collect::<Result<Vec<_>, Status>>()?;
+        let names = changes.iter().map(|it| it.name.clone()).collect();
+        let checked = self.look(|state| {
+            state.check_declare(dpid, expects, &changes)?;
+            Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
+        });
+        let mut revision = checked.await?;
+        if !dry_run {
+            for batch in batches(changes)? {
+                revision = self.declare_batch(asker.clone(), dpid, expects, batch).await?;
+                expects = expects.map(|_| revision);
+            }
+        }
+        Ok(proto::DeclareReply { dpid: dpid.to_string(), revision, names })
+    }
+
+    async fn declare_batch(
+        &self,
+        asker: Asker,
+        dpid: Dpid,
+        expects: Option<u64>,
+        changes: Vec<Declaration>,
+    ) -> Result<u64, Status> {
+        let reason = asker.reason.clone();
+        match self.propose(asker, Op::Declare { dpid, expects, changes, reason }).await? {
+            Done::Declared { revision } => Ok(revision),
+            done => Err(Status::internal(format!("an unexpected answer: {done:?}"))),
+        }
+    }
+}
+
+fn kind_of(name: &str) -> Result<ObjectKind, Status> {
+    let known = ObjectKind::ALL.into_iter().find(|kind| kind.name() == name);
+    known.ok_or_else(|| {
+        Status::invalid_argument(format!("expected flow, group, meter or port, not {name:?}"))
+    })
+}
+
+/// Returns a change with its text in the usual form, and what the text says.
+fn read(change: proto::Declaration) -> Result<(Declaration, Option<Spec>), Status> {
+    let proto::Declaration { kind, name, spec, adopts } = change;
+    let kind = kind_of(&kind)?;
+    let Some(text) = spec else {
+        return Ok((Declaration { kind, name, spec: None, adopts: false }, None));
+    };
+    let spec = Spec::read(kind, &text).map_err(|error| {
+        let shown = if name.is_empty() { &text } else { &name };
+        let shown = shown.chars().take(MAX_SHOWN).collect::<String>();
+        Status::invalid_argument(format!("{kind} {shown:?}: {error}"))
+    })?;
+    if kind == ObjectKind::Port && !name.is_empty() && name != spec.usual_name() {
+        let why = format!("port {name:?}: a port goes by its number, and needs no name");
+        return Err(Status::invalid_argument(why));
+    }
+    let name = if name.is_empty() { spec.usual_name() } else { name };
+    Ok((Declaration { kind, name, spec: Some(spec.text()), adopts }, Some(spec)))
+}
+
+/// Characters of a wrong text that an error repeats.
+const MAX_SHOWN: usize = 80;
+
+/// Splits changes into what commands of the log have room for.
+fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {
+    let mut batches = Vec::new();
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    for change in changes {
+        let spec = change.spec.as_ref().map_or(0, String::len);
+        let size = change.name.len() + spec + OBJECT_OVERHEAD;
+        if size > MAX_IN_COMMAND {
+            let why = format!(
+                "{} {}: {size} bytes, and {MAX_IN_COMMAND} are the most; nothing has changed",
+                change.kind, change.name
+            );
+            return Err(Status::invalid_argument(why));
+        }
+        if bytes + size > MAX_IN_COMMAND {
+            batches.push(std::mem::take(&mut batch));
+            bytes = 0;
+        }
+        bytes += size;
+        batch.push(change);
+    }
+    if !batch.is_empty() {
+        batches.push(batch);
+    }
+    Ok(batches)
+}
+
+pub(super) type States = BTreeMap<(String, String), (String, String)>;
+
+/// Asks the owner of a switch what has become of each object there.
+pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
+    let own = || own_states(&node.registry, dpid);
+    let ask = move |mut peer: Peer| async move {
+        peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await
+    };
+    let answers =
+        ask_each(node.id, &node.security, Vec::from_iter(owner), own, ask).await.into_iter();
+    let states = answers.filter_map(|(_, answer)| answer.ok()).flat_map(|told| told.states);
+    states.map(|it| ((it.kind, it.name), (it.state, it.error))).collect()
+}
+
+fn objects(
+    declared: &Declarations,
+    wanted: Option<ObjectKind>,
+    states: &States,
+) -> Vec<proto::Declared> {
+    let all = declared.objects.iter();
+    let wanted = all.filter(|((kind, _), _)| wanted.is_none_or(|wanted| wanted == *kind));
+    let object = |(key, object): (&(ObjectKind, String), &Arc<_>)| {
+        let mut told = declared_of(key, object);
+        if let Some((state, error)) = states.get(&(told.kind.clone(), told.name.clone())) {
+            (told.state, told.error) = (state.clone(), error.clone());
+        }
+        told
+    };
+    wanted.map(object).collect()
+}

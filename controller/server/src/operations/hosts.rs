@@ -1,0 +1,109 @@
+//! Where hosts are, how switches are linked, and which ways frames take: as this node knows it.
+
+use super::{Operations, parse};
+use baton_proto::admin as proto;
+use migration::ownership::Level;
+use network::{
+    HostRecord, Link, MAX_VLAN, Names, NoHost, Station, Topology, Transit, paths_between,
+};
+use std::collections::BTreeSet;
+use tonic::Status;
+
+impl Operations {
+    /// Returns every host that is known, by VLAN and address.
+    pub(crate) fn list_hosts(&self) -> proto::ListHostsReply {
+        let directory = self.node.registry.hosts.directory();
+        let mut hosts: Vec<&HostRecord> = directory.iter().collect();
+        hosts.sort_unstable_by_key(|host| host.station);
+        let (answered_by, applied) = self.seen();
+        proto::ListHostsReply {
+            answered_by,
+            applied,
+            hosts: hosts.into_iter().map(host_of).collect(),
+        }
+    }
+
+    /// Returns the links between switches.
+    pub(crate) fn list_links(&self) -> proto::ListLinksReply {
+        let (cables, bridged) = self.links();
+        let (answered_by, applied) = self.seen();
+        let cables = cables.into_iter().map(|link| link_of(link, false));
+        let links = cables.chain(bridged.into_iter().map(|link| link_of(link, true)));
+        proto::ListLinksReply { answered_by, applied, links: links.collect() }
+    }
+
+    /// Returns every way that frames from one host to another may take.
+    pub(crate) fn show_paths(
+        &self,
+        request: &proto::ShowPathsRequest,
+    ) -> Result<proto::ShowPathsReply, Status> {
+        let proto::ShowPathsRequest { from, to, vlan } = request;
+        let (from, to) = (self.station(from, *vlan)?, self.station(to, *vlan)?);
+        let topology = self.topology();
+        let directory = self.node.registry.hosts.directory();
+        let paths = paths_between(&topology, &directory, from, to)
+            .map_err(|error| Status::not_found(error.to_string()))?;
+        let (answered_by, applied) = self.seen();
+        let path = |transits: Vec<Transit>| proto::Path {
+            transits: transits.into_iter().map(transit_of).collect(),
+        };
+        let paths = paths.into_iter().map(path).collect();
+        Ok(proto::ShowPathsReply { answered_by, applied, paths })
+    }
+
+    /// Returns the network as its switches see it now.
+    pub(super) fn topology(&self) -> Topology {
+        let (links, paths) = self.links();
+        let knows_segments = self.node.consensus.read(|state| state.level() >= Level::SECOND);
+        if knows_segments { Topology::with_segments(links, paths) } else { Topology::new(links) }
+    }
+
+    fn links(&self) -> (BTreeSet<Link>, BTreeSet<Link>) {
+        self.node.consensus.read(|state| (state.links().clone(), state.paths().clone()))
+    }
+
+    /// Returns the host that somebody names, by Ethernet address or by an IP address.
+    fn station(&self, name: &str, vlan: Option<u32>) -> Result<Station, Status> {
+        let (name, directory) = (parse(name)?, self.node.registry.hosts.directory());
+        match Names::find(&directory, |it| *it == name).host(name, vlan_of(vlan)?) {
+            Ok(host) => Ok(host.station),
+            Err(why @ NoHost::Unknown(_)) => Err(Status::not_found(why.to_string())),
+            Err(why @ NoHost::Several(..)) => Err(Status::failed_precondition(why.to_string())),
+        }
+    }
+}
+
+/// Returns the VLAN that a request names; 0 stands for frames without a tag.
+pub(super) fn vlan_of(vlan: Option<u32>) -> Result<Option<u16>, Status> {
+    let read = |vlan| {
+        let wrong =
+            || Status::invalid_argument(format!("{vlan} is no VLAN; expected 0 to {MAX_VLAN}"));
+        u16::try_from(vlan).ok().filter(|vlan| *vlan <= MAX_VLAN).ok_or_else(wrong)
+    };
+    vlan.map(read).transpose()
+}
+
+pub(super) fn host_of(host: &HostRecord) -> proto::Host {
+    let HostRecord { station, dpid, port, moves, addresses, since_s, heard_s, .. } = host;
+    proto::Host {
+        mac: station.address.to_string(),
+        vlan: station.vlan.into(),
+        addresses: addresses.iter().map(ToString::to_string).collect(),
+        dpid: dpid.to_string(),
+        port: port.0,
+        since_s: *since_s,
+        heard_s: *heard_s,
+        moves: *moves,
+    }
+}
+
+pub(super) fn link_of(link: Link, bridged: bool) -> proto::Link {
+    let Link { from, from_port, to, to_port } = link;
+    let (from, to) = (from.to_string(), to.to_string());
+    proto::Link { from, from_port: from_port.0, to, to_port: to_port.0, bridged }
+}
+
+pub(super) fn transit_of(transit: Transit) -> proto::Transit {
+    let Transit { dpid, in_port, out_port } = transit;
+    proto::Transit { dpid: dpid.to_string(), in_port: in_port.0, out_port: out_port.0 }
+}

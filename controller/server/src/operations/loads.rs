@@ -1,0 +1,19 @@
+//! How many packet-ins each switch sends to its owner.
+
+use super::Operations;
+use baton_node::cluster::query;
+use baton_proto::admin as proto;
+use tonic::Status;
+
+impl Operations {
+    /// Returns the counts of all nodes that are up, of those that answer.
+    pub(crate) async fn list_loads(
+        &self,
+        _request: proto::ListLoadsRequest,
+    ) -> Result<proto::ListLoadsReply, Status> {
+        let node = &self.node;
+        let loads = query::loads(node.id, &node.security, &node.consensus, &node.registry).await;
+        let (answered_by, applied) = self.seen();
+        Ok(proto::ListLoadsReply { answered_by, applied, ..loads })
+    }
+}

@@ -1,0 +1,277 @@
+//! What the admin service tells of nodes, and what an operator may want of them.
+
+use super::convert::{cordon_of, drain_of, node_of};
+use super::request::Vouched;
+use super::{MAX_ACTOR, MAX_DEADLINE_MS, Operations, text};
+use baton_node::cluster::asker::Asker;
+use baton_node::cluster::releases::Release;
+use baton_node::cluster::roster::{self, Standing};
+use baton_node::config::{bridge, directives, is_host_port};
+use baton_node::health::Health;
+use baton_node::logging;
+use baton_proto::admin as proto;
+use consensus::{Admitted, Newcomer};
+use migration::NodeId;
+use migration::ownership::{
+    Done, DrainOrder, MAX_PARALLEL, Node, Occasion, Op, Ownership, Refusal,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use tonic::Status;
+
+impl Operations {
+    /// Returns every node.
+    pub(crate) async fn list_nodes(
+        &self,
+        request: proto::ListNodesRequest,
+    ) -> Result<proto::ListNodesReply, Status> {
+        self.catch_up_if(request.linearizable).await?;
+        let (answered_by, applied) = self.seen();
+        let nodes = self.node.consensus.read(|state| self.nodes(state));
+        Ok(proto::ListNodesReply { answered_by, applied, nodes })
+    }
+
+    /// Returns one node, with its drain.
+    pub(crate) async fn show_node(
+        &self,
+        request: proto::ShowNodeRequest,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        self.node_reply(NodeId(request.node)).await
+    }
+
+    /// Gives a node no new switches from now on.
+    pub(crate) async fn cordon_node(
+        &self,
+        asked: Vouched<proto::CordonNodeRequest>,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        self.audited(&asked, self.cordon(&asked)).await
+    }
+
+    /// Gives a node switches again.
+    pub(crate) async fn uncordon_node(
+        &self,
+        asked: Vouched<proto::UncordonNodeRequest>,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        self.audited(&asked, self.uncordon(&asked)).await
+    }
+
+    /// Moves the switches of a node to others.
+    pub(crate) async fn drain_node(
+        &self,
+        asked: Vouched<proto::DrainNodeRequest>,
+    ) -> Result<proto::DrainNodeReply, Status> {
+        self.audited(&asked, self.drain(&asked)).await
+    }
+
+    /// Lets a node into the cluster.
+    pub(crate) async fn add_node(
+        &self,
+        asked: Vouched<proto::AddNodeRequest>,
+    ) -> Result<proto::AddNodeReply, Status> {
+        self.audited(&asked, self.add(&asked)).await
+    }
+
+    /// Removes a node from the cluster for ever.
+    pub(crate) async fn remove_node(
+        &self,
+        asked: Vouched<proto::RemoveNodeRequest>,
+    ) -> Result<proto::RemoveNodeReply, Status> {
+        self.audited(&asked, self.remove(&asked)).await
+    }
+
+    /// Has this node log more or less.
+    pub(crate) async fn set_log_level(
+        &self,
+        asked: Vouched<proto::SetLogLevelRequest>,
+    ) -> Result<proto::SetLogLevelReply, Status> {
+        let level = self.audited(&asked, async { self.log_by(&asked) }).await?;
+        Ok(proto::SetLogLevelReply { node: self.node.id.0, level })
+    }
+
+    fn log_by(&self, asked: &Vouched<proto::SetLogLevelRequest>) -> Result<String, Status> {
+        let proto::SetLogLevelRequest { node, level, dry_run, .. } = &asked.request;
+        if *node != self.node.id.0 {
+            let why = format!("this is node {}, not node {node}: ask that one", self.node.id);
+            return Err(Status::failed_precondition(why));
+        }
+        self.asker(asked)?;
+        let directives = directives(level).map_err(Status::invalid_argument)?;
+        if !dry_run {
+            logging::set(&directives);
+            self.told_done(asked, level);
+        }
+        Ok(level.clone())
+    }
+
+    /// Returns every node that is a member, or registered.
+    pub(super) fn nodes(&self, state: &Ownership) -> Vec<proto::Node> {
+        let health = Health::of(&self.node.consensus);
+        let mut connected = BTreeMap::<NodeId, u64>::new();
+        for &node in state.switches().values().flat_map(|switch| switch.connected.keys()) {
+            *connected.entry(node).or_default() += 1;
+        }
+        let ids: BTreeSet<NodeId> =
+            health.members.iter().chain(state.nodes().keys()).copied().collect();
+        let raft = |id| match () {
+            () if health.leader == Some(id) => "leader",
+            () if health.learners.contains(&id) => "learner",
+            () if health.members.contains(&id) => "follower",
+            () => "none",
+        };
+        let release = |id| {
+            if id == self.node.id { Some(Release::own()) } else { self.node.releases.of(id) }
+        };
+        let node = |id: NodeId| {
+            let release = release(id);
+            let record = state.nodes().get(&id);
+            proto::Node {
+                raft: raft(id).to_owned(),
+                owned: state.owned_by(id) as u64,
+                connected: connected.get(&id).copied().unwrap_or_default(),
+                drain: record.and_then(Node::running_drain).map(|drain| drain_of(id, drain, state)),
+                supports: release.as_ref().map_or(0, |release| release.supports.0),
+                version: release.map(|release| release.version).unwrap_or_default(),
+                ..node_of(id, record)
+            }
+        };
+        ids.into_iter().map(node).collect()
+    }
+
+    /// Returns one node with its running or last drain.
+    async fn node_reply(&self, id: NodeId) -> Result<proto::ShowNodeReply, Status> {
+        let (mut node, drain, cordon) = self
+            .look(|state| {
+                let found = self.nodes(state).into_iter().find(|node| node.id == id.0);
+                let node = found.ok_or_else(|| match state.retired().contains_key(&id) {
+                    true => Refusal::Retired(id),
+                    false => Refusal::UnknownNode(id),
+                })?;
+                let record = state.nodes().get(&id);
+                let drain = record.and_then(|record| record.drain.as_ref());
+                let cordon = record.and_then(|record| record.cordon.as_ref());
+                Ok((node, drain.map(|drain| drain_of(id, drain, state)), cordon.map(cordon_of)))
+            })
+            .await?;
+        node.drain = drain;
+        let (answered_by, applied) = self.seen();
+        Ok(proto::ShowNodeReply { answered_by, applied, node: Some(node), cordon })
+    }
+
+    async fn cordon(
+        &self,
+        asked: &Vouched<proto::CordonNodeRequest>,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
+        let op = Op::Cordon { node, reason: asker.reason.clone() };
+        self.change(node, asker, op, asked.request.dry_run).await
+    }
+
+    async fn uncordon(
+        &self,
+        asked: &Vouched<proto::UncordonNodeRequest>,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
+        self.change(node, asker, Op::Uncordon { node }, asked.request.dry_run).await
+    }
+
+    async fn change(
+        &self,
+        node: NodeId,
+        asker: Asker,
+        op: Op,
+        dry_run: bool,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        if dry_run {
+            self.look(|state| known(state, node)).await?;
+        } else {
+            self.propose(asker, op).await?;
+            self.catch_up().await?;
+        }
+        self.node_reply(node).await
+    }
+
+    async fn drain(
+        &self,
+        asked: &Vouched<proto::DrainNodeRequest>,
+    ) -> Result<proto::DrainNodeReply, Status> {
+        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
+        let proto::DrainNodeRequest { parallel, deadline_ms, dry_run, .. } = asked.request;
+        if !(1..=MAX_PARALLEL).contains(&parallel) || !(1..=MAX_DEADLINE_MS).contains(&deadline_ms)
+        {
+            let expected = format!(
+                "a drain moves 1 to {MAX_PARALLEL} switches at once, and has 1 to {MAX_DEADLINE_MS} ms"
+            );
+            return Err(Status::invalid_argument(expected));
+        }
+        self.catch_up().await?;
+        let plan = self
+            .look(|state| {
+                state.check_drain(node, Occasion::Maintenance)?;
+                Ok(state.drain_plan(node, |_, _| false))
+            })
+            .await?;
+        self.check_rules_without(node).await?;
+        let mut drain = None;
+        if !dry_run {
+            let order = DrainOrder { parallel, deadline_ms, reason: asker.reason.clone() };
+            let op = Op::Drain { node, order, leaves: None };
+            if let Done::Draining(id) = self.propose(asker, op).await? {
+                drain = Some(id.0);
+            }
+            self.catch_up().await?;
+        }
+        let (answered_by, applied) = self.seen();
+        let moves = plan.moves.iter();
+        let moves = moves.map(|(dpid, to)| proto::PlannedMove {
+            dpid: dpid.to_string(),
+            to: to.0,
+            name: bridge(*dpid),
+        });
+        let moving = plan.moving.iter().map(ToString::to_string).collect();
+        Ok(proto::DrainNodeReply { answered_by, applied, drain, moves: moves.collect(), moving })
+    }
+
+    async fn add(
+        &self,
+        asked: &Vouched<proto::AddNodeRequest>,
+    ) -> Result<proto::AddNodeReply, Status> {
+        let (asker, request) = (self.asker(asked)?, &asked.request);
+        let address = text("address", &request.address, MAX_ACTOR)?;
+        if request.node == 0 || !is_host_port(&address) {
+            return Err(Status::invalid_argument("expected a number from 1 and HOST:PORT"));
+        }
+        roster::check_address(&address).await?;
+        let newcomer = Newcomer {
+            node: NodeId(request.node),
+            address,
+            replaces: request.replaces.map(NodeId),
+            remembers: None,
+            dry_run: request.dry_run,
+        };
+        let before = Standing::of(&self.node.consensus, newcomer.node, &newcomer.address);
+        let admitted = roster::add(&self.node.consensus, newcomer, asker).await?;
+        if let Some(news) = before.news(admitted).filter(|_| !request.dry_run) {
+            self.told_done(asked, news);
+        }
+        let behind = match admitted {
+            Admitted::Voter => 0,
+            Admitted::CatchingUp { behind } => behind,
+        };
+        Ok(proto::AddNodeReply { behind })
+    }
+
+    async fn remove(
+        &self,
+        asked: &Vouched<proto::RemoveNodeRequest>,
+    ) -> Result<proto::RemoveNodeReply, Status> {
+        let proto::RemoveNodeRequest { node, force_dead, dry_run, .. } = asked.request;
+        let (node, asker) = (NodeId(node), self.asker(asked)?);
+        roster::remove(&self.node.consensus, node, force_dead, dry_run, asker).await?;
+        let members = self.node.consensus.status().members.into_iter();
+        let voters = members.filter(|(id, member)| member.voter && *id != node);
+        Ok(proto::RemoveNodeReply { voters: voters.map(|(id, _)| id.0).collect() })
+    }
+}
+
+fn known(state: &Ownership, node: NodeId) -> Result<(), Refusal> {
+    state.nodes().get(&node).map(|_| ()).ok_or(Refusal::UnknownNode(node))
+}

@@ -1,0 +1,206 @@
+//! Requests on the rules that say which nodes may own which switches.
+
+use super::request::Vouched;
+use super::{Operations, clip, text};
+use balance::{Constraints, Input, LOAD_OF_ONE, Move, NodeState, Plan, Rule};
+use baton_node::config;
+use baton_pki::utc::unix_ms;
+use baton_proto::admin as proto;
+use migration::NodeId;
+use migration::ownership::{Op, Ownership, Refusal, is_tenant};
+use std::collections::BTreeSet;
+use tonic::Status;
+
+/// Bytes of the name of a region.
+const MAX_REGION: usize = 63;
+
+impl Operations {
+    /// Puts other rules in the place of those that there are.
+    pub(crate) async fn set_placement(
+        &self,
+        asked: Vouched<proto::SetPlacementRequest>,
+    ) -> Result<proto::SetPlacementReply, Status> {
+        self.audited(&asked, self.constrain(&asked)).await
+    }
+
+    /// Returns the rules, and which of them do not hold.
+    pub(crate) async fn show_placement(
+        &self,
+        request: proto::ShowPlacementRequest,
+    ) -> Result<proto::ShowPlacementReply, Status> {
+        self.catch_up().await?;
+        let (answered_by, applied) = self.seen();
+        let (rules, broken, outlook) = self.node.consensus.read(|state| {
+            (
+                sentences(state.constraints()),
+                state.broken_rules(),
+                request.outlook.then(|| state.outlook()),
+            )
+        });
+        let outlook = outlook.map(|it| serde_json::to_string(&Input { now_ms: unix_ms(), ..it }));
+        let outlook = outlook.transpose().map_err(|error| Status::internal(error.to_string()))?;
+        let broken = broken.iter().map(Rule::to_string).collect();
+        Ok(proto::ShowPlacementReply {
+            answered_by,
+            applied,
+            rules,
+            broken,
+            outlook: outlook.unwrap_or_default(),
+        })
+    }
+
+    /// Refuses to drain a node if rules that hold now could not hold without it.
+    pub(super) async fn check_rules_without(&self, node: NodeId) -> Result<(), Status> {
+        let (mut input, broken) =
+            self.node.consensus.read(|state| (state.outlook(), state.broken_rules()));
+        input.rules.retain(|rule| !broken.contains(rule));
+        if input.rules.is_empty() {
+            return Ok(());
+        }
+        input.nodes.entry(node).or_default().state = NodeState::Draining;
+        let plan = solve(move || Plan::change(&input, &input.owned_by(node))).await?;
+        plan.map(drop).map_err(|why| {
+            Status::failed_precondition(format!(
+                "without node {node}, {why}; next: change the placement"
+            ))
+        })
+    }
+
+    async fn constrain(
+        &self,
+        asked: &Vouched<proto::SetPlacementRequest>,
+    ) -> Result<proto::SetPlacementReply, Status> {
+        let asker = self.asker(asked)?;
+        let missing =
+            || Status::invalid_argument("expected a placement; an empty one takes all rules back");
+        let placement = asked.request.placement.as_ref().ok_or_else(missing)?;
+        let constraints = read(placement)?;
+        self.catch_up().await?;
+        let now = |state: &Ownership| {
+            let pins = placement.rules.iter().filter_map(|rule| rule.node);
+            let mut nodes = placement.nodes.iter().map(|node| node.id).chain(pins).map(NodeId);
+            match nodes.find(|node| !state.nodes().contains_key(node)) {
+                Some(unknown) => Err(Refusal::UnknownNode(unknown)),
+                None => Ok((state.constraints().clone(), state.outlook().under(&constraints))),
+            }
+        };
+        let (before, input) = self.look(now).await?;
+        let plan = solve(|| input.clone().check().map(|()| Plan::repair(input))).await?;
+        let plan = plan.map_err(|why| Status::failed_precondition(why.to_string()))?;
+        let (added, removed) =
+            (sentences(&beyond(&constraints, &before)), sentences(&beyond(&before, &constraints)));
+        let same = (sentences(&constraints).len() - added.len()) as u64;
+        if !asked.request.dry_run && constraints != before {
+            let reason = asker.reason.clone();
+            self.propose(asker, Op::Constrain { constraints, reason }).await?;
+        }
+        Ok(proto::SetPlacementReply {
+            added,
+            removed,
+            same,
+            moves: plan.moves.into_iter().map(move_of).collect(),
+        })
+    }
+}
+
+/// Runs the solver where it keeps no other request waiting.
+async fn solve<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))
+}
+
+fn move_of(Move { dpid, from, to, reason }: Move) -> proto::GroupMove {
+    let source = from.map(|node| node.0);
+    proto::GroupMove { dpid: dpid.to_string(), to: to.0, reason, source, owner: source }
+}
+
+/// Returns what `one` says and `other` does not.
+fn beyond(one: &Constraints, other: &Constraints) -> Constraints {
+    let mut more = one.clone();
+    more.regions.retain(|node, region| other.regions.get(node) != Some(region));
+    more.rules.retain(|rule| !other.rules.contains(rule));
+    more
+}
+
+fn sentences(constraints: &Constraints) -> Vec<String> {
+    let regions =
+        constraints.regions.iter().map(|(node, it)| format!("node {node} stands in region {it}"));
+    regions.chain(constraints.rules.iter().map(Rule::to_string)).collect()
+}
+
+fn read(placement: &proto::Placement) -> Result<Constraints, Status> {
+    let (mut constraints, mut rules) = (Constraints::default(), BTreeSet::new());
+    for proto::NodePlacement { id, region, max_switches, max_packet_ins } in &placement.nodes {
+        let node = NodeId(*id);
+        if !region.is_empty() {
+            constraints.regions.insert(node, text("region", region, MAX_REGION)?.to_lowercase());
+        }
+        rules.extend(max_switches.map(|most| Rule::Room { node, most: most as usize }));
+        rules.extend(
+            max_packet_ins.map(|most| Rule::Capacity { node, load: u64::from(most) * LOAD_OF_ONE }),
+        );
+    }
+    for (rule, number) in placement.rules.iter().zip(1..) {
+        let wrong = |why| Status::invalid_argument(format!("rule {number}: {why}"));
+        rules.extend(rules_of(rule, &constraints).map_err(wrong)?);
+    }
+    Ok(Constraints { rules: rules.into_iter().collect(), ..constraints })
+}
+
+fn rules_of(rule: &proto::PlacementRule, known: &Constraints) -> Result<Vec<Rule>, String> {
+    let proto::PlacementRule { switches, node, regions, keep, tenant, max_per_node } = rule;
+    let switch = |name: &String| {
+        config::switch(name)
+            .ok_or_else(|| format!("{:?} is no switch; expected s1, or a datapath id", clip(name)))
+    };
+    let switches: BTreeSet<_> = switches.iter().map(switch).collect::<Result<_, _>>()?;
+    let regions: BTreeSet<_> = regions.iter().map(|region| region.to_lowercase()).collect();
+    if let Some(unknown) =
+        regions.iter().find(|it| known.regions.values().all(|known| known != *it))
+    {
+        return Err(format!("no node stands in region {:?}", clip(unknown)));
+    }
+    let mut rules = match keep.to_lowercase().as_str() {
+        "" => vec![],
+        "together" => vec![Rule::Together { switches: switches.clone() }],
+        "apart" => vec![Rule::Apart { switches: switches.clone() }],
+        _ => return Err(format!("keep: expected together or apart, not {:?}", clip(keep))),
+    };
+    rules.extend(
+        switches.iter().filter_map(|&dpid| Some(Rule::Pin { dpid, node: NodeId((*node)?) })),
+    );
+    rules.extend(
+        (!regions.is_empty()).then(|| Rule::Region { switches: switches.clone(), regions }),
+    );
+    match max_per_node {
+        None if tenant.is_empty() && !switches.is_empty() && !rules.is_empty() => Ok(rules),
+        Some(most)
+            if is_tenant(tenant) && switches.is_empty() && rules.is_empty() && node.is_none() =>
+        {
+            Ok(vec![Rule::Spread { tenant: tenant.clone(), most: *most as usize }])
+        }
+        _ => Err("expected switches with node, regions or keep; or a tenant with max_per_node"
+            .to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rule_that_says_nothing_or_would_be_half_ignored_is_refused() {
+        for (rule, why) in [
+            ("{switches: [s1]}", "expected switches with"),
+            ("{node: 1}", "expected switches with"),
+            ("{tenant: a, max_per_node: 1, node: 1}", "expected switches with"),
+            ("{tenant: a, switches: [s1], node: 1}", "expected switches with"),
+            ("{switches: [s1, s2], keep: close}", "together or apart"),
+            ("{switches: [x1], node: 1}", "is no switch"),
+            ("{switches: [s1], regions: [mars]}", "no node stands in region"),
+        ] {
+            let error =
+                read(&serde_norway::from_str(&format!("rules: [{rule}]")).unwrap()).unwrap_err();
+            assert!(error.message().contains(why), "{rule}: {error}");
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! The state of the cluster, as one node sees it.
+
+use super::Operations;
+use super::balance::balancer_of;
+use super::convert::alarm_of;
+use super::migrations::records;
+use super::unready::unready;
+use baton_node::config::Named;
+use baton_node::health::{Health, Problem, Verdict, judge, unconnected};
+use baton_pki::utc::unix_ms;
+use baton_proto::admin::{StatusReply, StatusRequest};
+use migration::NodeId;
+use migration::ownership::{Alarm, Declarations, Details, NodeState, Ownership};
+use openflow::{FlowMod, ofctl};
+use std::collections::BTreeMap;
+use tonic::Status;
+
+impl Operations {
+    /// Returns how the cluster is, as this node sees it.
+    pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
+        let StatusRequest { digest, ask_down, brief } = request;
+        let health = Health::of(&self.node.consensus);
+        let least = StatusReply {
+            answered_by: self.node.id.0,
+            quorum: health.lease_valid,
+            leader: health.leader.map(|leader| leader.0),
+            ..StatusReply::default()
+        };
+        if brief {
+            return Ok(least);
+        }
+        let (guests, guest_notes) = self.guests().await;
+        let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
+        let reply = self.node.consensus.read_applied(|state, applied| {
+            let alarms = self.alarms(state);
+            let (verdict, problems) = self.judge(&health, state, &alarms);
+            StatusReply {
+                applied,
+                digest: if digest {
+                    format!("{:016x}", consensus::digest(state))
+                } else {
+                    String::new()
+                },
+                verdict: verdict.name().to_owned(),
+                problems: problems.iter().map(|problem| explained(problem, &why)).collect(),
+                term: health.term,
+                committed: health.committed,
+                nodes: self.nodes(state),
+                switches: state.switches().len() as u64,
+                orphans: state.orphans().map(|(dpid, _)| dpid.to_string()).collect(),
+                unreachable: unconnected(state).map(|dpid| dpid.to_string()).collect(),
+                migrations: records(state, |_, migration| !migration.state.is_final()),
+                level: state.level().0,
+                alarms: alarms.iter().map(alarm_of).collect(),
+                at_ms: unix_ms(),
+                disk_free_bytes: Some(self.node.consensus.free_bytes()),
+                notes: [self.notes(state), guest_notes].concat(),
+                balancer: balancer_of(state),
+                guests,
+                ..least
+            }
+        });
+        Ok(reply)
+    }
+
+    /// Returns at which switches a declared flow has taken the place of Baton's own.
+    fn notes(&self, state: &Ownership) -> Vec<String> {
+        let takes_all = |dpid, declared: &Declarations| {
+            let place = FlowMod::add().with_priority(0).with_table(self.node.flow_tables.of(dpid));
+            let place = ofctl::flow(&place.with_actions([])).to_string();
+            let place = place.split("actions=").next().unwrap_or_default();
+            declared.objects.values().any(|object| object.spec.starts_with(place))
+        };
+        let note = |dpid| {
+            format!(
+                "switch {}: a declared flow has the place of Baton's own, so Baton forwards nothing there and finds no links",
+                Named(dpid)
+            )
+        };
+        let all = state.declared().iter();
+        all.filter(|(dpid, it)| takes_all(**dpid, it)).map(|(dpid, _)| note(*dpid)).collect()
+    }
+
+    /// Returns what is wrong in the eyes of this node, the worst first.
+    pub(crate) fn judge(
+        &self,
+        health: &Health,
+        state: &Ownership,
+        alarms: &BTreeMap<Alarm, Details>,
+    ) -> (Verdict, Vec<Problem>) {
+        let texts = alarms.iter().map(|(alarm, it)| (alarm.subject.clone(), it.text.clone()));
+        judge(self.node.id, health, state, texts)
+    }
+
+    /// Returns what nodes say is wrong; of this node also what the log does not know yet.
+    pub(crate) fn alarms(&self, state: &Ownership) -> BTreeMap<Alarm, Details> {
+        let node = self.node.id;
+        let own = self.node.alarms.raised().into_iter();
+        let mut alarms: BTreeMap<Alarm, Details> = own
+            .map(|(subject, kind, text)| {
+                (Alarm { node, subject, kind }, Details { text, at_ms: 0 })
+            })
+            .collect();
+        let told = state.alarms().iter().map(|(alarm, details)| (alarm.clone(), details.clone()));
+        alarms.extend(told);
+        alarms
+    }
+
+    /// Asks every node that is down what it is waiting for, all at once; most are not there to answer.
+    async fn why_down(&self) -> BTreeMap<NodeId, String> {
+        let down = self.node.consensus.read(|state| {
+            let down = state.nodes().iter().filter(|(_, record)| record.state() == NodeState::Down);
+            down.map(|(&id, record)| (id, record.addresses.http.clone())).collect::<Vec<_>>()
+        });
+        let asked = down.into_iter().map(|(id, http)| (id, tokio::spawn(unready(http))));
+        let mut why = BTreeMap::new();
+        for (id, asking) in asked.collect::<Vec<_>>() {
+            why.extend(asking.await.ok().flatten().map(|why| (id, why)));
+        }
+        why
+    }
+}
+
+fn explained(problem: &Problem, why: &BTreeMap<NodeId, String>) -> String {
+    match problem {
+        Problem::NodeDown(node) => {
+            let why = why.get(node).map(|why| format!(": {why}"));
+            format!("{problem}{}", why.unwrap_or_default())
+        }
+        problem => problem.to_string(),
+    }
+}

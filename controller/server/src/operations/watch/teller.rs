@@ -1,0 +1,119 @@
+//! Puts into words what entries of the log have changed.
+
+use super::super::convert::{Marks, alarm_of, declared_of, node_of, record_of, switch_of};
+use super::super::hosts::link_of;
+use baton_proto::admin as proto;
+use consensus::Revision;
+use migration::ownership::{Alarm, Changes, Details, ObjectKind, Ownership};
+use network::Link;
+use openflow::Dpid;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What was told last of alarms and links: the log says of these only that they have changed.
+#[derive(Debug, Default)]
+pub(crate) struct Teller {
+    alarms: BTreeMap<Alarm, Details>,
+    cables: BTreeSet<Link>,
+    /// Links with bridges of others in between.
+    bridged: BTreeSet<Link>,
+}
+
+impl Teller {
+    /// Returns a teller of what changes from `state` on.
+    pub(crate) fn new(state: &Ownership) -> Self {
+        let (cables, bridged) = (state.links().clone(), state.paths().clone());
+        Self { alarms: state.alarms().clone(), cables, bridged }
+    }
+
+    /// Returns what an entry has changed; nothing if that concerns nobody.
+    pub(crate) fn tell(
+        &mut self,
+        state: &Ownership,
+        changes: &Changes,
+        revision: Revision,
+    ) -> Option<proto::WatchReply> {
+        let mut reply = proto::WatchReply {
+            revision: revision.index,
+            at_ms: revision.at_ms,
+            links: changes.links.then(|| links_of(state)),
+            declared: changes.declared.iter().map(|it| declarations_of(state, it)).collect(),
+            ..Default::default()
+        };
+        if changes.links {
+            self.tell_links(state, &mut reply);
+        }
+        for &id in &changes.nodes {
+            match state.nodes().get(&id) {
+                Some(node) => reply.nodes.push(node_of(id, Some(node))),
+                None => reply.gone_nodes.push(id.0),
+            }
+        }
+        for &dpid in &changes.switches {
+            match state.switches().get(&dpid) {
+                Some(switch) => reply.switches.push(switch_of(state, dpid, switch)),
+                None => reply.gone_switches.push(dpid.to_string()),
+            }
+        }
+        // One that is gone is only too old to be kept.
+        let migrations = changes.migrations.iter();
+        let known = migrations.filter_map(|id| state.migrations().get_key_value(id));
+        reply.migrations = known.map(|(&id, it)| record_of(id, it, Marks::Without)).collect();
+        // Those of a node's earlier runs go when it starts anew.
+        if changes.alarms || !changes.nodes.is_empty() {
+            self.tell_alarms(state.alarms(), &mut reply);
+        }
+        let nothing = proto::WatchReply {
+            revision: reply.revision,
+            at_ms: reply.at_ms,
+            ..Default::default()
+        };
+        (reply != nothing).then_some(reply)
+    }
+
+    fn tell_links(&mut self, state: &Ownership, reply: &mut proto::WatchReply) {
+        for (now, before, bridged) in
+            [(state.links(), &mut self.cables, false), (state.paths(), &mut self.bridged, true)]
+        {
+            let told = |links: &mut dyn Iterator<Item = &Link>| {
+                links.map(|&link| link_of(link, bridged)).collect::<Vec<_>>()
+            };
+            reply.new_links.extend(told(&mut now.difference(before)));
+            reply.gone_links.extend(told(&mut before.difference(now)));
+            before.clone_from(now);
+        }
+    }
+
+    fn tell_alarms(&mut self, now: &BTreeMap<Alarm, Details>, reply: &mut proto::WatchReply) {
+        let missing = |all: &BTreeMap<Alarm, Details>, from: &BTreeMap<Alarm, Details>| {
+            let missing = all.iter().filter(|(alarm, _)| !from.contains_key(alarm));
+            missing.map(alarm_of).collect::<Vec<_>>()
+        };
+        (reply.raised, reply.cleared) = (missing(now, &self.alarms), missing(&self.alarms, now));
+        if !reply.raised.is_empty() || !reply.cleared.is_empty() {
+            self.alarms.clone_from(now);
+        }
+    }
+}
+
+pub(super) fn links_of(state: &Ownership) -> proto::LinkCount {
+    proto::LinkCount { cables: state.links().len() as u64, paths: state.paths().len() as u64 }
+}
+
+/// Returns these objects as they are now.
+fn declarations_of(
+    state: &Ownership,
+    (dpid, keys): (&Dpid, &BTreeSet<(ObjectKind, String)>),
+) -> proto::DeclaredChange {
+    let mut told = proto::DeclaredChange { dpid: dpid.to_string(), ..Default::default() };
+    let known = state.declared().get(dpid).map(|declared| &declared.objects);
+    for key in keys {
+        match known.and_then(|objects| objects.get(key)) {
+            Some(object) => told.objects.push(declared_of(key, object)),
+            None => {
+                let (kind, name) = (key.0.name().to_owned(), key.1.clone());
+                told.gone.push(proto::Declared { kind, name, ..Default::default() });
+            }
+        }
+    }
+    told
+}

@@ -1,0 +1,145 @@
+//! The web page: its files, and the port that shows it to anybody.
+//!
+//! ```text
+//!   GET /ui/           index.html, and its files beside it: the same everywhere
+//!   GET /ui/page.json  what the page may do there
+//!   GET /ui/v1/…       REST, with the rights of whoever serves the page
+//! ```
+//!
+//! A node shows the page on its HTTP port, to look at. [`crate::cli`] serves it to one person, who can then do with it what
+//! the person's certificate allows.
+
+use super::Node;
+use super::grpc::Service;
+use super::operations::Operations;
+use super::rest::{self, Rest};
+use axum::Router;
+use axum::extract::Request;
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::middleware::{Next, from_fn, map_response};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use baton_node::transport::grpc::Caller;
+use baton_pki::certificate::{Identity, Role};
+use serde::Serialize;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+/// What the page may do where it is served.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Powers {
+    /// Whether it may change anything.
+    pub controls: bool,
+    /// Who looks at it, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// That person's role.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
+}
+
+/// Returns the page's files.
+pub fn files(powers: Powers) -> Router {
+    let powers = serde_json::to_string(&powers).unwrap_or_default();
+    let about = [(header::CONTENT_TYPE, "application/json")];
+    let mut router = Router::new()
+        .route("/ui", get(|| async { Redirect::permanent("/ui/") }))
+        .route("/ui/page.json", get(async move || (about, powers)));
+    for &(name, content_type, text) in FILES {
+        let about = [(header::CONTENT_TYPE, content_type)];
+        let path = if name == "index.html" { "" } else { name };
+        router = router.route(&format!("/ui/{path}"), get(async move || (about, text)));
+    }
+    router.layer(map_response(protect))
+}
+
+/// Returns the page as a node shows it to anybody.
+///
+/// Where people need certificates, it shows nothing: this port asks for none.
+pub(super) fn to_look_at(node: Node) -> Router {
+    if node.security.people().is_some() {
+        let why = "This cluster asks for certificates. To see the page, type: baton web\n";
+        return Router::new().route("/ui/", get(async move || (StatusCode::FORBIDDEN, why)));
+    }
+    let audit = node.audit.clone();
+    let rest = rest::router(Rest { service: Arc::new(Service(Operations::new(node))), audit });
+    files(Powers::default()).nest("/ui", rest.layer(from_fn(only_look)))
+}
+
+/// Answers GET only, with the rights of a viewer.
+async fn only_look(mut request: Request, next: Next) -> Response {
+    if request.method() != Method::GET {
+        return StatusCode::METHOD_NOT_ALLOWED.into_response();
+    }
+    let identity =
+        Identity::Person { name: "anybody".to_owned(), role: Role::Viewer, tenant: None };
+    let address = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
+    request.extensions_mut().insert(Caller { address, identity: Some(identity) });
+    next.run(request).await
+}
+
+/// Has browsers load nothing from elsewhere, and show the page in no other.
+async fn protect(mut response: Response) -> Response {
+    let headers = response.headers_mut();
+    for (name, value) in [
+        (header::CONTENT_SECURITY_POLICY, "default-src 'self'; frame-ancestors 'none'"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::REFERRER_POLICY, "no-referrer"),
+        // A node that was upgraded has other files.
+        (header::CACHE_CONTROL, "no-cache"),
+    ] {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+const HTML: &str = "text/html; charset=utf-8";
+const CSS: &str = "text/css; charset=utf-8";
+const JS: &str = "text/javascript; charset=utf-8";
+const SVG: &str = "image/svg+xml";
+
+macro_rules! files {
+    ($($name:literal $kind:ident,)*) => {
+        /// Every file of the page, its kind and its text.
+        const FILES: &[(&str, &str, &str)] = &[$(($name, $kind, include_str!(concat!("page/", $name))),)*];
+    };
+}
+
+files! {
+    "api.js" JS,
+    "cluster.js" JS,
+    "controls.js" JS,
+    "dom.js" JS,
+    "drag.js" JS,
+    "health.js" JS,
+    "icon.svg" SVG,
+    "index.html" HTML,
+    "layout.js" JS,
+    "marks.js" JS,
+    "migrations.js" JS,
+    "nodes.js" JS,
+    "owner.js" JS,
+    "page.css" CSS,
+    "page.js" JS,
+    "picture.js" JS,
+    "question.js" JS,
+    "story.js" JS,
+    "switches.js" JS,
+    "view.js" JS,
+    "words.js" JS,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn every_file_of_the_page_is_served() {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/page");
+        let names = fs::read_dir(folder).unwrap().map(|file| file.unwrap().file_name());
+        let mut names: Vec<_> = names.map(|name| name.into_string().unwrap()).collect();
+        names.sort_unstable();
+        assert_eq!(FILES.iter().map(|(name, ..)| *name).collect::<Vec<_>>(), names);
+    }
+}

@@ -1,0 +1,91 @@
+//! The admin port: gRPC and REST, with the same certificates and limits.
+//!
+//! ```text
+//!   TLS, both speak HTTP/2  ──> the server speaks first, which tells a client that its certificate counts
+//!   anything else           ──> the server listens first: HTTP/1.1 or HTTP/2
+//! ```
+
+use super::ofctl::{self, Ofctl};
+use super::operations::Operations;
+use super::rest::{self, Rest};
+use super::{Node, grpc as service};
+use baton_node::config::Port;
+use baton_node::transport::grpc::{self, Guarded};
+use baton_node::transport::listener::{Bounds, Door};
+use std::convert::Infallible;
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, watch};
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::{Stream, StreamExt};
+use tonic::service::Routes;
+use tonic::transport::Error;
+
+/// Answers operators and their programs on `listener` until `stop` resolves, and then for half a second more.
+pub async fn serve(
+    listener: TcpListener,
+    node: Node,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Error> {
+    let security = node.security.clone();
+    let bounds = Bounds::with_places(MAX_CONNECTIONS);
+    let door = Door::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
+    let incoming = grpc::incoming(door, listener, move || security.people(), &node.doors);
+    let audit = node.audit.clone();
+    let service = Arc::new(service::Service(Operations::new(node)));
+    let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });
+    let ofctl = ofctl::router(Ofctl { service: Arc::clone(&service), audit: audit.clone() });
+    let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
+
+    let (stopping, _) = watch::channel(());
+    let answer = |connections: mpsc::Receiver<Guarded>, listens_first: bool| {
+        let mut stopped = stopping.subscribe();
+        grpc::server(MAX_STREAMS)
+            .timeout(REQUEST_TIMEOUT)
+            .concurrency_limit_per_connection(MAX_STREAMS as usize)
+            .accept_http1(listens_first)
+            .add_routes(routes.clone())
+            .serve_with_incoming_shutdown(
+                ReceiverStream::new(connections).map(Ok::<_, Infallible>),
+                async move { while stopped.changed().await.is_ok() {} },
+            )
+    };
+    let ((http2, speaks), (any, listens)) = (mpsc::channel(1), mpsc::channel(1));
+    let (speaks, listens) = (answer(speaks, false), answer(listens, true));
+    let sorted = async {
+        sort(incoming, http2, any).await;
+        Ok(())
+    };
+    tokio::select! {
+        served = async { tokio::try_join!(speaks, listens, sorted) } => served.map(drop),
+        // Watchers would keep the servers up for ever.
+        () = async {
+            stop.await;
+            drop(stopping);
+            tokio::time::sleep(GRACE).await;
+        } => Ok(()),
+    }
+}
+
+/// Hands each connection to the server that it is for.
+async fn sort(
+    mut incoming: impl Stream<Item = Result<Guarded, Infallible>> + Unpin,
+    http2: mpsc::Sender<Guarded>,
+    any: mpsc::Sender<Guarded>,
+) {
+    while let Some(Ok(connection)) = incoming.next().await {
+        let server = if connection.agreed_on_http2() { &http2 } else { &any };
+        if server.send(connection).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Time that clients have to take their leave once the node stops.
+const GRACE: Duration = Duration::from_millis(500);
+/// Connections of people and programs at once.
+const MAX_CONNECTIONS: usize = 256;
+const MAX_STREAMS: u32 = 64;
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,0 +1,111 @@
+//! REST under `/v1/…`: the requests of the admin service as resources, with the same roles and the same audit trail.
+//!
+//! ```text
+//!   path, query, JSON body ──> message of proto/admin.proto ──> Admin ──> message ──> JSON, as `-o json` prints it
+//! ```
+//!
+//! [`routes`] has every route. Errors are `application/problem+json` (RFC 9457).
+
+mod list;
+mod openapi;
+mod origin;
+mod problem;
+mod request;
+mod routes;
+mod streams;
+
+pub use origin::is_same_origin;
+pub use problem::of as problem;
+pub(super) use routes::router;
+
+use super::grpc::{Service, permit};
+use super::operations::asked;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use baton_node::audit::Audit;
+use baton_node::transport::grpc::Caller;
+use list::Page;
+use prost::Message;
+use request::Asked;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::sync::Arc;
+use tonic::Status;
+
+impl Route {
+    /// Returns the fields that a request has where nobody says otherwise, as on the command line.
+    fn defaults(self) -> &'static [(&'static str, &'static str)] {
+        match self.method {
+            "Migrate" => &[("protocol", "erc"), ("rule", "first"), ("deadline_ms", "10000")],
+            "MigrateGroup" => &[("parallel", "4")],
+            "DrainNode" => &[("parallel", "4"), ("deadline_ms", "60000")],
+            _ => &[],
+        }
+    }
+}
+
+/// What the routes share.
+#[derive(Clone)]
+pub(super) struct Rest {
+    pub(super) service: Arc<Service>,
+    pub(super) audit: Audit,
+}
+
+/// One route: a method of the admin service, by HTTP.
+#[derive(Clone, Copy, Debug)]
+struct Route {
+    /// GET, POST, PUT or DELETE.
+    verb: &'static str,
+    /// The path, with the request's fields in braces.
+    path: &'static str,
+    /// The method's name in `proto/admin.proto`.
+    method: &'static str,
+}
+
+impl Rest {
+    /// Reads a request and lets it through if whoever asks may.
+    async fn take<Q>(
+        &self,
+        route: Route,
+        request: axum::extract::Request,
+    ) -> Result<(tonic::Request<Q>, Page), Status>
+    where
+        Q: DeserializeOwned + Serialize + Message + Default,
+    {
+        origin::check(&request)?;
+        let caller = request.extensions().get::<Caller>().cloned();
+        let read = Asked::<Q>::read(route, request).await;
+        let told = read.as_ref().map(|read| read.message.encode_to_vec()).unwrap_or_default();
+        let asked = || asked(route.method, &told).unwrap_or_default();
+        permit(&self.audit, caller.as_ref(), route.method, asked)?;
+        let Asked { message, page } = read?;
+        let mut request = tonic::Request::new(message);
+        if let Some(caller) = caller {
+            request.extensions_mut().insert(caller);
+        }
+        Ok((request, page))
+    }
+
+    /// Answers a request with one message.
+    async fn answer<Q, R, F>(
+        self,
+        route: Route,
+        request: axum::extract::Request,
+        call: impl FnOnce(Arc<Service>, tonic::Request<Q>) -> F,
+    ) -> Response
+    where
+        Q: DeserializeOwned + Serialize + Message + Default,
+        R: Serialize,
+        F: Future<Output = Result<tonic::Response<R>, Status>>,
+    {
+        let answer = async {
+            let (request, page) = self.take(route, request).await?;
+            let reply = call(self.service, request).await?.into_inner();
+            page.of(&reply)
+        };
+        match answer.await {
+            Ok(text) => ([(header::CONTENT_TYPE, "application/json")], text).into_response(),
+            Err(status) => problem::of(&status),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The OpenAPI document: made of the table of routes and of `proto/admin.proto`, so that it says what the server does.
+
+use super::Route;
+use super::routes::ROUTES;
+use serde_json::{Map, Value, json};
+use std::sync::LazyLock;
+
+/// Returns the document, in OpenAPI 3.1.
+pub(super) fn document() -> &'static str {
+    static DOCUMENT: LazyLock<String> = LazyLock::new(|| describe(ROUTES).to_string());
+    &DOCUMENT
+}
+
+/// Schemas and methods of the admin service; `build/schemas.rs` writes them.
+const SERVICE: &str = baton_proto::ADMIN_SCHEMAS;
+
+fn describe(routes: &[Route]) -> Value {
+    let service: Value = serde_json::from_str(SERVICE).expect("the build has written it");
+    let mut paths = Map::new();
+    for route in routes {
+        let path = paths.entry(route.path).or_insert_with(|| json!({}));
+        if let Some(path) = path.as_object_mut() {
+            path.insert(route.verb.to_owned(), operation(route, &service));
+        }
+    }
+    json!({
+        "openapi": "3.1.0",
+        "info": {
+            "title": "Baton",
+            "version": env!("CARGO_PKG_VERSION"),
+            "description": "Requests and answers are those of `baton -o json`.",
+        },
+        "paths": paths,
+        "components": { "schemas": service["schemas"] },
+    })
+}
+
+fn operation(route: &Route, service: &Value) -> Value {
+    let method = &service["methods"][route.method];
+    let schema = |name: &Value| json!({ "$ref": format!("#/components/schemas/{}", name.as_str().unwrap_or_default()) });
+    let fields =
+        service["schemas"][method["input"].as_str().unwrap_or_default()]["properties"].as_object();
+    let has_body = matches!(route.verb, "post" | "put" | "delete");
+    let parameters: Vec<Value> = fields
+        .into_iter()
+        .flatten()
+        .filter_map(|(name, schema)| {
+            let in_path = route.path.contains(&format!("{{{name}}}"));
+            let place = if in_path { "path" } else { "query" };
+            // A body has the rest.
+            (in_path || !has_body).then(
+                || json!({ "name": name, "in": place, "required": in_path, "schema": schema }),
+            )
+        })
+        .collect();
+    let kind = match route.method {
+        "Watch" => "text/event-stream",
+        "SaveSnapshot" => "application/octet-stream",
+        _ => "application/json",
+    };
+    let reply = match route.method {
+        // All parts of the stream in one answer.
+        "ListDeclared" => json!({
+            "type": "object",
+            "properties": { "switches": { "type": "array", "items": schema(&method["output"]) } },
+        }),
+        _ => schema(&method["output"]),
+    };
+    let problem = json!({ "description": "What failed and why.", "content": { "application/problem+json": {} } });
+    let mut operation = json!({
+        "operationId": route.method,
+        "summary": method["description"],
+        "parameters": parameters,
+        "responses": {
+            "200": { "description": "Done.", "content": { kind: { "schema": reply } } },
+            "default": problem,
+        },
+    });
+    if has_body {
+        let body =
+            json!({ "content": { "application/json": { "schema": schema(&method["input"]) } } });
+        operation["requestBody"] = body;
+    }
+    operation
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_method_of_the_service_has_a_route_and_every_route_a_method() {
+        let service: Value = serde_json::from_str(SERVICE).unwrap();
+        let mut methods: Vec<&str> =
+            service["methods"].as_object().unwrap().keys().map(String::as_str).collect();
+        // `/v1/watch` tells the same.
+        methods.retain(|method| *method != "WatchMigrations");
+        let mut routes: Vec<&str> = ROUTES.iter().map(|route| route.method).collect();
+        routes.sort_unstable();
+        assert_eq!(routes, methods);
+    }
+
+    #[test]
+    fn parameters_and_references_are_there() {
+        let document: Value = serde_json::from_str(document()).unwrap();
+        let drain = &document["paths"]["/v1/nodes/{node}/drain"]["post"];
+        assert_eq!(drain["parameters"][0]["name"], "node");
+        assert_eq!(drain["parameters"].as_array().unwrap().len(), 1);
+        let schemas = document["components"]["schemas"].as_object().unwrap();
+        let text = document.to_string();
+        for reference in text.split("#/components/schemas/").skip(1) {
+            let name = reference.split('"').next().unwrap();
+            assert!(schemas.contains_key(name), "{name}");
+        }
+        assert!(drain["summary"].as_str().unwrap().len() > 10, "{drain}");
+    }
+}

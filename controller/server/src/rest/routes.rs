@@ -1,0 +1,101 @@
+//! Every route, and the method of the admin service that answers it.
+
+use super::{Rest, Route, openapi, problem};
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{any, delete, get, post, put};
+use baton_proto::admin::admin_server::Admin;
+use tonic::Status;
+
+macro_rules! routes {
+    (
+        messages { $($verb:ident $path:literal $method:ident, $call:ident;)* }
+        streams { $($stream_verb:ident $stream_path:literal $stream_method:ident, $stream:ident;)* }
+    ) => {
+        /// Every route, for the description and the tests.
+        pub(super) const ROUTES: &[Route] = &[
+            $(Route { verb: stringify!($verb), path: $path, method: stringify!($method) },)*
+            $(Route { verb: stringify!($stream_verb), path: $stream_path, method: stringify!($stream_method) },)*
+        ];
+
+        /// Returns the routes under `/v1/`.
+        pub(crate) fn router(rest: Rest) -> Router {
+            let router = Router::new();
+            $(
+                let route = Route { verb: stringify!($verb), path: $path, method: stringify!($method) };
+                let answer = async move |State(rest): State<Rest>, request: Request| {
+                    rest.answer(route, request, async |service, request| service.$call(request).await).await
+                };
+                let router = router.route($path, $verb(answer));
+            )*
+            $(
+                let route =
+                    Route { verb: stringify!($stream_verb), path: $stream_path, method: stringify!($stream_method) };
+                let answer = async move |State(rest): State<Rest>, request: Request| {
+                    rest.$stream(route, request).await
+                };
+                let router = router.route($stream_path, $stream_verb(answer));
+            )*
+            router
+                .route("/v1/openapi.json", get(describe))
+                .route("/v1/{*unknown}", any(nowhere))
+                .with_state(rest)
+        }
+    };
+}
+
+routes! {
+    messages {
+        get "/v1/status" Status, status;
+        get "/v1/nodes" ListNodes, list_nodes;
+        post "/v1/nodes" AddNode, add_node;
+        get "/v1/nodes/{node}" ShowNode, show_node;
+        delete "/v1/nodes/{node}" RemoveNode, remove_node;
+        post "/v1/nodes/{node}/cordon" CordonNode, cordon_node;
+        post "/v1/nodes/{node}/uncordon" UncordonNode, uncordon_node;
+        post "/v1/nodes/{node}/drain" DrainNode, drain_node;
+        put "/v1/nodes/{node}/log-level" SetLogLevel, set_log_level;
+        get "/v1/switches" ListSwitches, list_switches;
+        get "/v1/switches/{dpid}" ShowSwitch, show_switch;
+        delete "/v1/switches/{dpid}" ForgetSwitch, forget_switch;
+        get "/v1/switches/{dpid}/history" History, history;
+        get "/v1/switches/{dpid}/counters/{what}" DumpSwitch, dump_switch;
+        put "/v1/switches/{dpid}/tenant" LabelSwitch, label_switch;
+        put "/v1/switches/{dpid}/pin" PinSwitch, pin_switch;
+        post "/v1/switches/{dpid}/declared" Declare, declare;
+        post "/v1/switches/{dpid}/remove-flows" RemoveFlows, remove_flows;
+        get "/v1/connections" ListConnections, list_connections;
+        post "/v1/connections" ConnectHosts, connect_hosts;
+        get "/v1/loads" ListLoads, list_loads;
+        put "/v1/balance" Balance, balance;
+        get "/v1/placement" ShowPlacement, show_placement;
+        put "/v1/placement" SetPlacement, set_placement;
+        post "/v1/group-migrations" MigrateGroup, migrate_group;
+        get "/v1/group-migrations/{id}" ShowGroupMigration, show_group_migration;
+        get "/v1/hosts" ListHosts, list_hosts;
+        get "/v1/links" ListLinks, list_links;
+        get "/v1/paths" ShowPaths, show_paths;
+        get "/v1/why" Why, why;
+        get "/v1/migrations" ListMigrations, list_migrations;
+        get "/v1/migrations/{id}" ShowMigration, show_migration;
+        delete "/v1/migrations/{id}" CancelMigration, cancel_migration;
+        get "/v1/audit" ListAudit, list_audit;
+    }
+    streams {
+        get "/v1/watch" Watch, watch;
+        post "/v1/migrations" Migrate, migrate;
+        get "/v1/declared" ListDeclared, declared;
+        post "/v1/snapshot" SaveSnapshot, snapshot;
+    }
+}
+
+async fn nowhere(request: Request) -> Response {
+    let why = format!("there is no {}; every path is in /v1/openapi.json", request.uri().path());
+    problem::of(&Status::not_found(why))
+}
+
+async fn describe() -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, "application/json")], openapi::document())
+}

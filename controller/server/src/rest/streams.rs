@@ -1,0 +1,107 @@
+//! Answers that come in parts: what happens, the end of a migration, what is declared, and a snapshot.
+
+use super::{Rest, Route, problem};
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::header;
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse, Response};
+use baton_proto::admin::admin_server::Admin;
+use baton_proto::admin::{self as proto};
+use serde::Serialize;
+use std::convert::Infallible;
+use tokio_stream::{Stream, StreamExt};
+use tonic::Status;
+
+/// Everything that is declared.
+#[derive(Serialize)]
+struct Declared {
+    switches: Vec<proto::ListDeclaredReply>,
+}
+
+impl Rest {
+    /// Tells everything that happens, as server-sent events whose ids are revisions: a client that loses its node goes on at another.
+    pub(super) async fn watch(self, route: Route, request: Request) -> Response {
+        let last = request.headers().get("last-event-id").cloned();
+        let events = async {
+            let last = last.as_ref().map(|id| {
+                let revision = id.to_str().ok().and_then(|id| id.parse::<u64>().ok());
+                let wrong = || Status::invalid_argument("Last-Event-ID: expected a revision");
+                revision.ok_or_else(wrong)
+            });
+            let last = last.transpose()?;
+            let (mut request, _) = self.take::<proto::WatchRequest>(route, request).await?;
+            let asked = request.get_mut();
+            asked.since = last.or(asked.since);
+            Ok::<_, Status>(self.service.watch(request).await?.into_inner())
+        };
+        match events.await {
+            Ok(events) => Sse::new(told(events)).keep_alive(KeepAlive::default()).into_response(),
+            Err(status) => problem::of(&status),
+        }
+    }
+
+    /// Moves a switch, and answers with the migration's record once it has ended.
+    pub(super) async fn migrate(self, route: Route, request: Request) -> Response {
+        let last = async |service: std::sync::Arc<super::Service>, request| {
+            let mut records = service.migrate(request).await?.into_inner();
+            let mut last = None;
+            while let Some(record) = records.next().await {
+                last = Some(record?);
+            }
+            last.map(tonic::Response::new)
+                .ok_or_else(|| Status::internal("a migration without a record"))
+        };
+        self.answer(route, request, last).await
+    }
+
+    /// Lists what is declared, each switch once.
+    pub(super) async fn declared(self, route: Route, request: Request) -> Response {
+        let all = async |service: std::sync::Arc<super::Service>, request| {
+            let mut parts = service.list_declared(request).await?.into_inner();
+            let mut switches: Vec<proto::ListDeclaredReply> = Vec::new();
+            while let Some(part) = parts.next().await {
+                let part = part?;
+                match switches.last_mut() {
+                    Some(last) if last.dpid == part.dpid => last.objects.extend(part.objects),
+                    Some(_) | None => switches.push(part),
+                }
+            }
+            Ok(tonic::Response::new(Declared { switches }))
+        };
+        self.answer(route, request, all).await
+    }
+
+    /// Sends the file that `baton snapshot` reads.
+    pub(super) async fn snapshot(self, route: Route, request: Request) -> Response {
+        let chunks = async {
+            let (request, _) = self.take::<proto::SaveSnapshotRequest>(route, request).await?;
+            Ok::<_, Status>(self.service.save_snapshot(request).await?.into_inner())
+        };
+        match chunks.await {
+            Ok(chunks) => {
+                let data = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
+                let about = [(header::CONTENT_TYPE, "application/octet-stream")];
+                (about, Body::from_stream(data)).into_response()
+            }
+            Err(status) => problem::of(&status),
+        }
+    }
+}
+
+fn told(
+    events: impl Stream<Item = Result<proto::WatchReply, Status>>,
+) -> impl Stream<Item = Result<Event, Infallible>> {
+    events.map(|event| {
+        let event = match event {
+            Ok(event) => {
+                let text = serde_json::to_string(&event).unwrap_or_default();
+                Event::default().id(event.revision.to_string()).data(text)
+            }
+            Err(status) => {
+                Event::default().event("error").data(status.message().replace(['\n', '\r'], " "))
+            }
+        };
+        Ok(event)
+    })
+}

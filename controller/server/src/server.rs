@@ -1,0 +1,62 @@
+//! Connects the servers of this crate to a running node.
+
+use crate::{Chronicle, Node, http, port};
+use baton_node::metrics::Metrics;
+use baton_node::node::{Api, Handles, Serving};
+use consensus::{News, Revision};
+use migration::ownership::Ownership;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::sync::oneshot;
+
+/// Baton's API, for [`baton_node::node::run`].
+#[derive(Debug, Default)]
+pub struct Server {
+    events: Arc<Chronicle>,
+}
+
+impl Server {
+    fn node(&self, handles: Handles) -> Node {
+        Node {
+            id: handles.config.node,
+            consensus: handles.consensus,
+            registry: handles.registry,
+            security: handles.security,
+            doors: handles.handshakes,
+            metrics: handles.metrics,
+            audit: handles.audit,
+            alarms: handles.alarms,
+            releases: handles.releases,
+            unsafe_protocols: handles.config.unsafe_protocols,
+            flow_tables: handles.config.flow_tables,
+            feed: handles.feed,
+            chronicle: Arc::clone(&self.events),
+        }
+    }
+}
+
+impl Api for Server {
+    fn observe(&self, state: &Ownership, news: &News, revision: Revision) {
+        self.events.note(state, news, revision);
+    }
+
+    fn serve_admin(
+        &self,
+        listener: TcpListener,
+        node: Handles,
+        stop: oneshot::Receiver<()>,
+    ) -> Serving {
+        let server = port::serve(listener, self.node(node), async { stop.await.unwrap_or(()) });
+        Box::pin(async { Ok(server.await?) })
+    }
+
+    fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving {
+        let (metrics, node) = (node.metrics.clone(), self.node(node));
+        Box::pin(async { Ok(http::serve(listener, node, metrics).await?) })
+    }
+
+    fn serve_waiting(&self, listener: TcpListener, dir: PathBuf, metrics: Metrics) -> Serving {
+        Box::pin(async { Ok(http::serve_waiting(listener, dir, metrics).await?) })
+    }
+}
