@@ -3,8 +3,11 @@
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::thread::{CpuSet, Pid, gettid, sched_getaffinity, sched_setaffinity};
 use rustix::time::{self, ClockId, Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags};
+use std::ffi::OsStr;
 use std::io;
 use std::os::fd::OwnedFd;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use tokio::io::Interest;
@@ -18,6 +21,14 @@ pub fn uptime() -> Duration {
 /// Swaps two folders atomically (`renameat2`). Both must exist.
 pub fn exchange(new: &Path, old: &Path) -> io::Result<()> {
     Ok(renameat_with(CWD, new, CWD, old, RenameFlags::EXCHANGE)?)
+}
+
+/// Returns the address of a Unix socket. A leading `@` means the abstract namespace, as in systemd.
+pub fn socket_address(name: &OsStr) -> io::Result<SocketAddr> {
+    match name.as_encoded_bytes() {
+        [b'@', name @ ..] => SocketAddr::from_abstract_name(name),
+        _ => SocketAddr::from_pathname(name),
+    }
 }
 
 /// A timer with the kernel's resolution (`timerfd`). tokio's own timers count milliseconds.

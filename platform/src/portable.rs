@@ -2,6 +2,8 @@
 
 use rustix::process::Pid;
 use rustix::time::{ClockId, clock_gettime};
+use std::ffi::OsStr;
+use std::os::unix::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io, thread};
@@ -9,6 +11,11 @@ use std::{fs, io, thread};
 /// Returns `CLOCK_MONOTONIC`. Whether it includes the time in suspend depends on the system.
 pub fn uptime() -> Duration {
     clock_gettime(ClockId::Monotonic).try_into().expect("the clock is not negative")
+}
+
+/// Returns the address of a Unix socket. There is no abstract namespace.
+pub fn socket_address(name: &OsStr) -> io::Result<SocketAddr> {
+    SocketAddr::from_pathname(name)
 }
 
 /// Swaps two folders in three steps. `old` is briefly missing, and a crash can leave it as `OLD.swap`.

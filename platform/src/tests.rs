@@ -40,3 +40,10 @@ fn affinity_is_set_or_refused() {
     assert!(linux::set_affinity(&[usize::MAX]).is_err());
     assert!(portable::set_affinity(&[usize::MAX]).is_err());
 }
+
+#[test]
+fn only_linux_has_abstract_sockets() {
+    assert!(linux::socket_address("a".as_ref()).unwrap().as_pathname().is_some());
+    assert!(linux::socket_address("@a".as_ref()).unwrap().as_pathname().is_none());
+    assert!(portable::socket_address("@a".as_ref()).unwrap().as_pathname().is_some());
+}
