@@ -30,13 +30,14 @@ done
 here=$PWD
 mount -t tmpfs tmpfs /run
 mkdir /run/tmp /run/lock /run/netns
-mount --bind /tmp /run/tmp
+# Recursive: in a nested sandbox the kept paths are mounts themselves, with empty files below them.
+mount --rbind /tmp /run/tmp
 mount -t tmpfs tmpfs /tmp
 for path in "${kept[@]}"; do
     if [ -d "/run$path" ]; then mkdir -p "$path"; elif [ ! -e "$path" ]; then install -D /dev/null "$path"; fi
     mount --bind "/run$path" "$path"
 done
-umount /run/tmp
+umount --lazy /run/tmp
 # Mininet empties the last of these, too.
 for folder in /etc/openvswitch /var/lib/openvswitch /var/log/openvswitch ~/.ssh/mn; do
     [ ! -d "$folder" ] || mount -t tmpfs tmpfs "$folder"
