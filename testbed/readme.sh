@@ -1,75 +1,50 @@
 #!/usr/bin/env bash
-# Runs the README: its configuration, its cluster, and every command of its blocks, as they stand there.
-# What it does not run, `make` targets, is what runs it.
+# Runs the commands of the README and of the operator's pages as they are written, except for `make` targets.
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/sandbox.sh" "$0" "$@"
-cd "$(dirname "$0")/.."
-root=$PWD
-export PATH="$root/target/debug:/usr/bin:$PATH"
+. "$(dirname "$0")/common.sh"
+cd "$root"
+export PATH="${BATON%/*}:/usr/bin:$PATH"
 
-work=$(mktemp -d)
-pids=()
-cleanup() {
-    for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null || true; done
-    rm -rf "$work"
-}
-trap cleanup EXIT
+expect 0 'Results: 0% dropped' "$(grep '^mn ' README.md)"
 
-# Prints the code blocks of language $1, one a file, into $work/$1.N.
-blocks() {
-    awk -v lang="$1" -v out="$work/$1" '
-        $0 == "```" lang { inside = 1; n++; next }
-        $0 == "```" { inside = 0 }
-        inside { print > (out "." n) }' README.md
-}
-blocks toml
-blocks sh
+switch_has() { baton switch list -o json | jq -e ".switches[0] | $1" >/dev/null; }
 
-# Waits up to $1 seconds until the rest of the line succeeds.
-wait_until() {
-    local deadline=$((SECONDS + $1))
-    shift
-    until "$@" >/dev/null 2>&1; do
-        [ $SECONDS -lt $deadline ] || { echo "error: waited in vain for: $*" >&2; exit 1; }
-        read -rt 0.1 <> <(:) || true
-    done
-}
-
-/usr/share/openvswitch/scripts/ovs-ctl start --system-id=random >/dev/null
-# The data directories are in the home directory.
-export HOME=$work
-cp "$work/toml.1" "$work/node.toml"
-loop=$(grep -l '^for id in' "$work"/sh.*)
-(cd "$work" && bash -euo pipefail "$loop" >/dev/null)
-rm "$loop"
-for id in 1 2 3; do
-    baton run --config "$work/node$id.toml" 2>"$work/node$id.log" &
-    pids+=($!)
-done
-export BATON_ADMIN=127.0.0.1:6655
-wait_until 15 baton status
-
-cd "$work"
-ran=0
-for file in "$work"/sh.*; do
+# Runs the page docs/$1, or its chapter $2. What runs in the background ends with the sandbox.
+run() {
+    local command line before=$ran
     while read -r command; do
+        while [[ $command == for\ * && $command != *done ]] && read -r line; do command+=$'\n'$line; done
         case $command in
-            '' | make\ * | mn\ * | 'baton run'* | 'baton config check'*) continue ;;
+            '#'* | make\ * | 'export PATH'*) continue ;;
+            'baton run'*) command+=' &>>nodes.log &' nodes=$((nodes + 1)) ;;
             'baton migrate'*)
-                wait_until 15 sh -c 'baton switch list -o json | grep -q "\"connected\":\[1,2,3\]"'
-                # The switch may be node 2's already: then it has to go elsewhere first.
-                if [[ $command == *'--to 2'* ]]; then
-                    baton migrate s1 --to 3 >/dev/null 2>&1 || true
-                fi
-                wait_until 15 sh -c 'baton switch list -o json | grep -q "\"migration\":null"'
+                wait_until 30 switch_has "(.connected | length) == $nodes and .migration == null"
+                # These examples begin with the switch at node 1.
+                [[ ! $command =~ --(to|candidates)\ 2 ]] || switch_has '.owner == 1' || baton migrate s1 --to 1 &>output
                 ;;
         esac
         echo "\$ $command"
-        eval "$command" >"$work/output" 2>&1 || { cat "$work/output"; exit 1; }
-        [ -s "$work/output" ] || [[ $command =~ ^(export|ovs-vsctl|baton\ wait) ]] || { echo "error: it printed nothing" >&2; exit 1; }
+        eval "$command" &>output </dev/null || fail "$(cat output)"
+        [[ -s output || $command =~ ^(export|sed|source|ovs-vsctl|baton\ (wait|run)) ]] || fail "it printed nothing"
         ran=$((ran + 1))
-    done <"$file"
-done
-echo "$ran commands of the README work"
-[ "$ran" -ge 13 ]
+    done < <(code_blocks sh "docs/$1" "${2-}")
+    [ "$ran" -gt "$before" ] || fail "no command in $*"
+}
+
+ran=0 nodes=0
+HOME=$(mktemp -d)
+cd
+# No node fails here, and other tests share the machine.
+export BATON_TIMING__LEASE_MS=3000 BATON_TIMING__DETECT_MS=3600 BATON_TIMING__ELECTION_MIN_MS=700 BATON_TIMING__ELECTION_MAX_MS=1000
+start_open_vswitch
+code_blocks toml docs/cluster.md >node.toml
+run cluster.md
 [ "$(ovs-vsctl get-fail-mode s1)" = secure ]
+for page in migrations switches upgrades configuration; do run $page.md; done
+run durability.md 'Comparing replicas'
+run maintenance.md 'Drain a node'
+run membership.md 'Remove a node'
+for chapter in 'Make them' 'Replace them' 'Revoke them'; do run certificates.md "$chapter"; done
+run install.md Completion
+echo "$ran commands of the documentation work"

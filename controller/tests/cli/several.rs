@@ -146,7 +146,11 @@ async fn each_switch_has_a_target_of_its_own() {
 
 /// Returns the commands of some chapters of the operator's document.
 pub(super) fn commands_of(chapters: &[&str]) -> String {
-    let document = include_str!("../../../docs/operations.md");
+    let document = concat!(
+        include_str!("../../../docs/cli.md"),
+        include_str!("../../../docs/maintenance.md"),
+        include_str!("../../../docs/troubleshooting.md"),
+    );
     let chapter = |title: &&str| {
         let (_, text) = document.split_once(&format!("\n## {title}\n")).unwrap();
         text.split("\n## ").next().unwrap()
