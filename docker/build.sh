@@ -5,10 +5,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-binary=${1:-target/release/baton}
+binary=${1:-target/dist/baton}
 tag=${2:-baton}
 if [ ! -x "$binary" ]; then
-    echo "error: there is no $binary; no image was made. Next: cargo build --locked --release -p baton" >&2
+    echo "error: there is no $binary; no image was made. Next: make image" >&2
     exit 1
 fi
 

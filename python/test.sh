@@ -10,14 +10,8 @@ BATON=$(command -v "${BATON:-baton}") || {
 }
 export BATON
 
-python3 -c 'import ensurepip' 2>/dev/null || ../testbed/install.sh python3-venv
+../testbed/setup.sh python
 place=$PWD/../target/python
-if ! cmp --quiet requirements.txt "$place/installed"; then
-    echo "installing requirements.txt into target/python" >&2
-    python3 -m venv --clear "$place"
-    "$place/bin/pip" install --quiet --disable-pip-version-check --requirement requirements.txt
-    cp requirements.txt "$place/installed"
-fi
 
 "$place/bin/ruff" format --quiet --no-cache --check .
 "$place/bin/ruff" check --quiet --no-cache .

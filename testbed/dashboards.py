@@ -23,7 +23,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCKER = ROOT / "docker"
-BUILD = ROOT / "target/debug"
+BATON = Path(os.environ.get("BATON", ROOT / "target/debug/baton"))
+TESTBED = BATON.with_name("testbed")
 PROMETHEUS = ROOT / "target/promtool/usr/bin"
 # The ports are free, since a sandbox has its own.
 HTTP = {1: 6656, 2: 7656, 3: 8656}
@@ -35,10 +36,9 @@ BORN_LATER = re.compile(r"baton_(switch_owned|switch_flows|switch_load_[a-z_]+|p
 
 
 def main():
-    missing = [it for it in (PROMETHEUS / "prometheus", BUILD / "baton", BUILD / "testbed") if not it.exists()]
+    missing = [it for it in (PROMETHEUS / "prometheus", BATON, TESTBED) if not it.exists()]
     if missing:
-        print(f"SKIPPED: dashboards and alerts; there is no {missing[0]}. Next: testbed/promtool.sh && make build")
-        sys.exit("CI must not skip this" if "CI" in os.environ else 0)
+        sys.exit(f"error: there is no {missing[0]}; nothing was run. Next: testbed/promtool.sh && make build")
     if not Path("/run/sandbox").exists():
         sys.exit(f"error: this needs a sandbox; nothing was run. Next: sudo testbed/sandbox.sh {sys.argv[0]}")
     check_rules()
@@ -63,16 +63,17 @@ def check_dashboards(work):
     start_prometheus(work)
     began = time.time()
     controllers = ",".join(f"127.0.0.1:{port - 3}" for port in HTTP.values())
-    start(work / "switches.log", BUILD / "testbed", "switches", "--controllers", controllers, "--rate", "20")
-    baton = [BUILD / "baton", "--admin", ",".join(f"127.0.0.1:{port - 1}" for port in HTTP.values())]
+    start(work / "switches.log", TESTBED, "switches", "--controllers", controllers, "--rate", "20")
+    baton = [BATON, "--admin", ",".join(f"127.0.0.1:{port - 1}" for port in HTTP.values())]
     baton += ["--tls", work / "pki/person-ann", "--timeout", "30s"]
     wait_until("three switches with sessions at every node", lambda: connected(baton) == 3)
+    run(*baton, "wait", "--for", "healthy", "--for", "switches=3")
     # An increase() needs a scrape before the event.
     wait_until("a scrape of every node", lambda: value("sum(baton_sessions)") == 9)
     assert value("sum(baton_failover_seconds_count)") == 0, "the first owner of a switch counts as a failover"
     for number in range(9):
-        # On a busy machine a node may lose its lease for a moment, and refuse.
-        wait_until("a migration", lambda dpid=f"{number % 3 + 1:016x}": moves(baton, dpid))
+        dpid = f"{number % 3 + 1:016x}"
+        run(*baton, "migrate", dpid, "--to", owner(baton, dpid) % len(HTTP) + 1)
     victim = next(switch["owner"] for switch in switches(baton))
     say(f"9 migrations are done; killing node {victim}")
     nodes[victim].kill()
@@ -95,12 +96,12 @@ def check_dashboards(work):
 def start_nodes(work):
     """Starts three nodes with certificates, and returns their processes once they are ready."""
     pki = work / "pki"
-    run(BUILD / "baton", "pki", "init", pki)
-    run(BUILD / "baton", "pki", "issue", "person", "ann", "--role", "operator", "--dir", pki)
+    run(BATON, "pki", "init", pki)
+    run(BATON, "pki", "issue", "person", "ann", "--role", "operator", "--dir", pki)
     members = ", ".join(f'{node} = "127.0.0.1:{port - 2}"' for node, port in HTTP.items())
     nodes = {}
     for node, port in HTTP.items():
-        run(BUILD / "baton", "pki", "issue", "node", node, "--host", "127.0.0.1", "--dir", pki)
+        run(BATON, "pki", "issue", "node", node, "--host", "127.0.0.1", "--dir", pki)
         ports = zip(("openflow", "peer", "admin", "http"), range(port - 3, port + 1))
         listen = "\n".join(f'{name} = "127.0.0.1:{port}"' for name, port in ports)
         config = work / f"node{node}.toml"
@@ -110,13 +111,13 @@ def start_nodes(work):
             f'[tls]\ndir = "{pki}/node-{node}"\nplain = ["openflow"]\n[cluster]\nmembers = {{ {members} }}\n'
             f"[timing]\n{TIMING}"
         )
-        nodes[node] = start(work / f"node{node}.log", BUILD / "baton", "run", "--config", config)
+        nodes[node] = start(work / f"node{node}.log", BATON, "run", "--config", config)
     wait_until("three ready nodes", lambda: all(map(is_ready, HTTP.values())))
     return nodes
 
 
 def is_ready(port):
-    return succeeds(BUILD / "baton", "ready", "--http", f"127.0.0.1:{port}")
+    return succeeds(BATON, "ready", "--http", f"127.0.0.1:{port}")
 
 
 def start_prometheus(work):
@@ -135,7 +136,8 @@ def start_prometheus(work):
         f"--storage.tsdb.path={work}/prometheus",
         "--web.listen-address=127.0.0.1:9090",
     )
-    wait_until("Prometheus", lambda: value("sum(up)") == len(HTTP))
+    wait_until("Prometheus", lambda: "Server is ready" in (work / "prometheus.log").read_text())
+    wait_until("the first scrapes", lambda: value("sum(up)") == len(HTTP))
 
 
 def series(node):
@@ -147,11 +149,6 @@ def series(node):
 def connected(baton):
     """Returns how many switches have a session with every node."""
     return sum(len(switch["connected"]) == len(HTTP) for switch in switches(baton))
-
-
-def moves(baton, dpid):
-    """Moves a switch to the next node, and returns whether it is there."""
-    return succeeds(*baton, "migrate", dpid, "--to", owner(baton, dpid) % len(HTTP) + 1)
 
 
 def owner(baton, dpid):
@@ -219,16 +216,9 @@ def succeeds(*command):
 
 def wait_until(what, condition, seconds=60, or_tell=list):
     deadline = time.monotonic() + seconds
-    while True:
-        try:
-            if condition():
-                return
-            trouble = ""
-        except OSError as error:
-            # It does not answer yet, or has no time to.
-            trouble = f": {error}"
+    while not condition():
         if time.monotonic() > deadline:
-            sys.exit("\n  ".join([f"error: waited {seconds} s in vain for {what}{trouble}", *or_tell()]))
+            sys.exit("\n  ".join([f"error: waited {seconds} s in vain for {what}", *or_tell()]))
         time.sleep(0.1)
 
 

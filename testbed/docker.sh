@@ -7,7 +7,8 @@
 # Docker comes from Debian, below target/: installing it would start it on this machine. No image can be pulled in a sandbox, so
 # Debian's Prometheus stands in for the images of Prometheus and Grafana.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+. "$(dirname "$0")/common.sh"
+cd "$root"
 
 place=$PWD/target/docker
 if [ ! -e /run/sandbox ]; then
@@ -26,7 +27,7 @@ if [ ! -e /run/sandbox ]; then
     exec testbed/sandbox.sh testbed/docker.sh "$@"
 fi
 
-binary=${1:-target/debug/baton}
+binary=${1:-$BATON}
 export PATH="$place/usr/bin:$place/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
 export LD_LIBRARY_PATH="$place/usr/lib/x86_64-linux-gnu"
 export XTABLES_LIBDIR="$LD_LIBRARY_PATH/xtables" PYTHONPATH="$place/usr/lib/python3/dist-packages"
@@ -34,20 +35,6 @@ data=$(mktemp -d "$place/data.XXXXXX")
 # Debian's Compose is a program of its own.
 docker() {
     if [ "$1" = compose ]; then docker-compose "${@:2}"; else command docker "$@"; fi
-}
-
-fail() {
-    echo "error: $*" >&2
-    exit 1
-}
-# Waits up to $1 seconds until the rest of the line succeeds.
-wait_until() {
-    local deadline=$((SECONDS + $1))
-    shift
-    until "$@" >/dev/null 2>&1; do
-        [ $SECONDS -lt $deadline ] || fail "waited in vain for: $*"
-        sleep 0.2
-    done
 }
 
 binary=$(realpath "$binary")
@@ -79,7 +66,7 @@ sed -n 's/^    image: \(.*:.*\)/\1/p' docker/compose.yaml | while read -r image;
 done
 
 # Certificates of this test do not belong into the checkout.
-cp -r docker docs "$work"
+cp -r docker "$work"
 rm -rf "$work/docker/pki" "$work/docker/.env"
 cd "$work"
 # As on this machine, by the ports that are published.
@@ -88,31 +75,24 @@ container() { docker ps --all --quiet --filter name="$1"; }
 are_healthy() { [ "$(docker ps --quiet --filter health=healthy | wc -l)" = 3 ]; }
 owner_is() { baton switch list -o json | grep -q "\"owner\":$1,.*\"connected\":\[1,2,3\]"; }
 
-is_at_node_1() { owner_is 1 || baton migrate 1 --to 1; }
-succeeds() { eval "$command" >output 2>&1 </dev/null; }
-
 ran=0
 while read -r command; do
     echo "\$ $command"
     case $command in
         'make image') command="docker/build.sh $binary" ;;
-        *'run --rm cli status') wait_until 300 are_healthy ;;
+        *'run --rm cli status') wait_until 300 are_healthy && baton wait --for healthy ;;
         'ovs-vsctl set-fail-mode'*)
-            /usr/share/openvswitch/scripts/ovs-ctl start --system-id=random >/dev/null
+            start_open_vswitch
             ovs-vsctl add-br s1 -- set bridge s1 datapath_type=netdev other-config:datapath-id=0000000000000001
             # The command that the step before has printed.
             eval "$(grep -o 'ovs-vsctl set-ssl .*' output)"
             ;;
         *'stop node1')
             wait_until 300 owner_is '[123]'
-            wait_until 300 is_at_node_1
+            owner_is 1 || baton migrate 1 --to 1
             ;;
     esac
-    case $command in
-        # On a busy machine nodes may need more than one try to answer in time.
-        *status) wait_until 300 succeeds ;;
-        *) succeeds || fail "it has failed: $(cat output)" ;;
-    esac
+    eval "$command" >output 2>&1 </dev/null || fail "it has failed: $(cat output)"
     case $command in
         *'stop node1')
             state=$(docker inspect --format '{{.State.ExitCode}}' "$(container node1)")
@@ -122,7 +102,7 @@ while read -r command; do
             ;;
     esac
     ran=$((ran + 1))
-done < <(awk '$0 == "```sh" { inside = 1; next } $0 == "```" { inside = 0 } inside' docs/docker.md)
+done < <(code_blocks sh docs/docker.md)
 [ "$ran" -ge 9 ] || fail "the commands of docs/docker.md were run: $ran"
 
 wait_until 300 are_healthy

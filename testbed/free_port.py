@@ -1,6 +1,10 @@
-"""Prints the first port of a free range for three nodes of `baton lab`, whose ports are 10 apart."""
+"""Prints the first port of a free range for three nodes of `baton lab`, whose ports are 10 apart.
+
+The argument is where the search begins. Suites that run side by side choose different ones.
+"""
 
 import socket
+import sys
 
 
 def is_free(port):
@@ -13,4 +17,5 @@ def is_free(port):
     return True
 
 
-print(next(first for first in range(24_000, 25_000, 50) if all(map(is_free, range(first, first + 30)))))
+start = int(sys.argv[1])
+print(next(first for first in range(start, start + 500, 50) if all(map(is_free, range(first, first + 30)))))

@@ -11,4 +11,4 @@ fi
 echo "installing $*" >&2
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -qq
-apt-get install -qq -y --no-install-recommends "$@"
+apt-get install -qq -y -o DPkg::Lock::Timeout=600 --no-install-recommends "$@"

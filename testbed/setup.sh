@@ -1,14 +1,59 @@
 #!/usr/bin/env bash
-# Installs what the tests on real switches need, where it is missing, from Debian: Open vSwitch and Mininet, and those
-# that judge certificates and metrics, OpenSSL and promtool.
+# Installs the tools that tests need, if they are missing: Debian packages, and Python environments below target/.
+#
+#     testbed/setup.sh            Open vSwitch, Mininet, OpenSSL and promtool
+#     testbed/setup.sh SUITE...   the tools of some suites
+#     testbed/setup.sh --all      the tools of all suites
 set -euo pipefail
+cd "$(dirname "$0")/.."
+
+ALL=(lint mininet interop guests page openapi python)
+suites=("${@:-mininet}")
+[ "${1-}" != --all ] || suites=("${ALL[@]}")
 
 missing=()
-command -v ovs-vsctl >/dev/null || missing+=(openvswitch-switch)
-command -v mn >/dev/null || missing+=(mininet)
-command -v ping >/dev/null || missing+=(iputils-ping)
-command -v curl >/dev/null || missing+=(curl)
-command -v ip >/dev/null || missing+=(iproute2)
-command -v openssl >/dev/null || missing+=(openssl)
-"$(dirname "$0")/install.sh" "${missing[@]}"
-"$(dirname "$0")/promtool.sh"
+# Adds the package $2, or else $1, to the missing ones unless the program $1 exists.
+need() { command -v "$1" >/dev/null || missing+=("${2:-$1}"); }
+
+# Installs the requirements on standard input into the virtual environment target/$1.
+venv() {
+    local place=target/$1 wanted
+    wanted=$(cat)
+    [ "$(cat "$place/installed" 2>/dev/null)" != "$wanted" ] || return 0
+    echo "installing Python packages into $place" >&2
+    python3 -m venv --clear "$place"
+    "$place/bin/pip" install --quiet --disable-pip-version-check --requirement /dev/stdin <<<"$wanted"
+    echo "$wanted" >"$place/installed"
+}
+
+for suite in "${suites[@]}"; do
+    case $suite in
+        mininet)
+            need ovs-vsctl openvswitch-switch; need mn mininet; need ping iputils-ping; need ip iproute2
+            need curl; need jq; need openssl
+            ;;
+        interop) need tshark; need ovs-ofctl openvswitch-common ;;
+        guests)
+            need gcc; need /usr/bin/python3-config python3-dev
+            /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
+            ;;
+        page) need /usr/bin/chromium chromium; need /usr/bin/chromedriver chromium-driver ;;
+        openapi) need curl ;;
+        lint | python | os-ken) ;;
+        *) echo "error: unknown suite $suite; nothing was installed. Next: name --all, or one of ${ALL[*]}" >&2; exit 2 ;;
+    esac
+    [ "$suite" = mininet ] || python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
+done
+testbed/install.sh "${missing[@]}"
+
+for suite in "${suites[@]}"; do
+    case $suite in
+        mininet) testbed/promtool.sh ;;
+        interop | os-ken) venv rivals/os-ken <<<os-ken==4.2.2 ;;
+        guests) testbed/guests/setup.sh ;;
+        page) venv page <<<selenium==4.51.0 ;;
+        openapi) venv openapi <<<$'openapi-python-client==0.29.1\nschemathesis==4.32.5' ;;
+        lint) venv lint <<<$'mypy==2.4.1\nruff==0.17.7' ;;
+        python) venv python <python/requirements.txt ;;
+    esac
+done

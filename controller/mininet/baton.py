@@ -594,7 +594,7 @@ def clean_environment() -> dict[str, str]:
 def reserve_ports(count: int) -> tuple[socket.socket, list[int]]:
     """Returns a listener that locks a block of ports, and the first `count` ports of the block.
 
-    They lie below the range of outgoing connections, as those of the testbed do (testbed/src/ports.rs): a
+    They lie below the range of outgoing connections, as those of the testbed do: a
     switch that dials a node that is down can not be given the node's own port.
     """
     for base in range(12_000, 32_480, 64):

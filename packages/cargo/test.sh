@@ -34,6 +34,6 @@ END
 
 cd "$work"
 # The profile only saves time.
-cargo install --quiet --locked --git "file://$root" baton --profile demo --root "$work"
+cargo install --quiet --locked --git "file://$root" baton --debug --root "$work"
 XDG_STATE_HOME=$work/state "$root/testbed/sandbox.sh" sh -c 'bin/baton run & bin/baton wait --for healthy'
 echo "cargo installs a baton that runs"

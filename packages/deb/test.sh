@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Installs, upgrades and removes the Debian package in a container that boots systemd and has no network.
 #
-#     packages/deb/test.sh [BINARY]        target/debug/baton, if none is named; `testbed` is beside it
+#     packages/deb/test.sh [BINARY]        by default $BATON, or target/debug/baton; `testbed` is beside it
 #
 # The container's Debian is kept below target/, and no run changes it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-binary=${1:-target/debug/baton}
+binary=${1:-${BATON:-target/debug/baton}}
 
 skip() {
     echo "skipped: the Debian package was not tested: $*" >&2

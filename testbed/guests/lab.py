@@ -11,8 +11,8 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "mininet"))
 
 import baton as plugin
 import sandbox
-from acceptance import percentiles, say
 from baton import Failure, wait_until
+from harness import percentiles, say
 
 __all__ = ["Failure", "percentiles", "plugin", "say", "wait_until"]
 

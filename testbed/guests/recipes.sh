@@ -4,15 +4,13 @@
 #     sudo testbed/guests/recipes.sh [POX_FOLDER FLOODLIGHT_FOLDER]
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
-root=$(realpath "$(dirname "$0")/../..")
-page=$root/docs/guests.md
-BATON=$(realpath "${BATON:-$root/target/debug/baton}")
-export BATON PATH="$root/target/guests/bin:/usr/bin:$PATH"
+. "$(dirname "$0")/../common.sh"
+export PATH="$root/target/guests/bin:/usr/bin:$PATH"
 unset PYTHONDONTWRITEBYTECODE
 
 work=$(mktemp -d)
 ln -s "$root/testbed/mininet/baton.py" "$root/target/guests/apps/simple_switch_13.py" "$work"
-recipes=$(grep '^mn ' "$page")
+recipes=$(grep '^mn ' "$root/docs/guests.md")
 if [ $# -eq 2 ]; then
     PATH=$(realpath "$1"):$PATH
     ln -s "$(realpath "$2")/target/floodlight.jar" "$work"
@@ -21,18 +19,7 @@ else
     recipes=$(grep -Ev 'guest=(pox|floodlight)' <<<"$recipes")
 fi
 cd "$work"
-/usr/share/openvswitch/scripts/ovs-ctl start --system-id=random >/dev/null
-
-# Runs the command $3, which must end with the exit code $1 and print $2.
-expect() {
-    local said code=0
-    echo "\$ $3"
-    said=$(bash -c "$3" 2>&1 </dev/null) || code=$?
-    if [[ $code != "$1" || $said != *"$2"* ]]; then
-        printf '%s\nerror: expected exit code %s and "%s", got exit code %s\n' "$said" "$1" "$2" "$code" >&2
-        exit 1
-    fi
-}
+start_open_vswitch
 
 while read -r recipe; do
     expect 0 'Results: 0% dropped' "$recipe"

@@ -26,7 +26,8 @@ pip() {
 
 install_guests() {
     echo "installing Ryu, os-ken and Faucet into $place" >&2
-    from_debian python3-venv python3-dev gcc
+    "$python" -c 'import ensurepip' 2>/dev/null || from_debian python3-venv
+    from_debian python3-dev gcc
     "$python" -m venv --clear --system-site-packages "$place"
     # Ryu does not build with a later setuptools.
     pip install setuptools==66.1.1 wheel==0.45.1 pbr==7.1.3 packaging==26.4

@@ -2,7 +2,7 @@
 """Acceptance on real Open vSwitch: every switch of tree,2 is moved about under numbered traffic, by every
 protocol that is exact, to one node or with several racing.
 
-    sudo python3 testbed/mininet/acceptance.py              in less than three minutes
+    sudo python3 testbed/mininet/acceptance.py              60 moves
     sudo python3 testbed/mininet/acceptance.py --full       120 moves, more than 100,000 packet-ins
     sudo python3 testbed/mininet/acceptance.py --rounds 334 more than 1,000 moves
 
@@ -13,6 +13,7 @@ pingall must lose nothing before, during and after. Ends with one JSON object; e
 """
 
 import argparse
+import itertools
 import json
 import os
 import select
@@ -21,26 +22,18 @@ import struct
 import subprocess
 import sys
 import time
-import traceback
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
+from baton import controller_roles
+from harness import LONG_LEASES, Net, percentiles, roles, say, vsctl
+from mininet.topolib import TreeTopo
 
 ETHERTYPE = 0x88B6
 MAGIC = b"NUMBERED"
 UNKNOWN_HOST = bytes.fromhex("02fffffffffe")
 SO_RCVBUFFORCE = 33
 RECEIVE_BUFFER = 64 << 20
-# Nothing fails here, but the machine may stand still for longer than a lease of 320 ms lasts, and a node that
-# loses its lease aborts its migrations. It is failover.py that keeps the default timing.
-PATIENT = """[timing]
-lease_ms = 3000
-detect_ms = 3600
-election_min_ms = 700
-election_max_ms = 1000
-"""
+STATS_INTERVALS_MS = itertools.cycle([5001, 5000])
 
 
 def main():
@@ -72,8 +65,6 @@ def parse_arguments():
     parser.add_argument("--interface", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     arguments.rounds = arguments.rounds or (40 if arguments.full else 20)
-    # Open vSwitch writes roles to its database every five seconds only.
-    arguments.look_every = 1 if arguments.rounds <= 40 else 20
     arguments.frames = arguments.frames or (36_000 if arguments.full else 2_000)
     return arguments
 
@@ -169,30 +160,8 @@ class Agent:
 
 
 def accept(arguments):
-    # Only here: a host's agent needs none of it.
-    from functools import partial
-
-    from baton import BatonCluster, BatonSwitch
-    from mininet.log import setLogLevel
-    from mininet.net import Mininet
-    from mininet.topolib import TreeTopo
-
-    setLogLevel("warning")
-    cluster = BatonCluster("c0", 3, extra=PATIENT)
-    topology = TreeTopo(depth=2, fanout=2)
-    switch = partial(BatonSwitch, protocols=arguments.protocols)
-    net = Mininet(topo=topology, switch=switch, controller=cluster, waitConnected=True)
-    try:
-        net.start()
-        result = run(net, cluster.cluster, arguments)
-    except Exception:  # noqa: BLE001 it is shown, and is the result
-        # At once: what ends with the network has much to say too.
-        traceback.print_exc()
-        for node in cluster.cluster.processes:
-            say(f"the end of node {node}'s log:\n{cluster.cluster.tail(node)}")
-        return 1
-    finally:
-        net.stop()
+    with Net(TreeTopo(depth=2, fanout=2), LONG_LEASES, wait_for_hosts=False, protocols=arguments.protocols) as net:
+        result = run(net, net.cluster, arguments)
     print(json.dumps(result), flush=True)
     good = not (result["lost"] or result["twice"] or result["disagreements"] or any(result["ping_loss"]))
     return 0 if good and result["migrations"] == arguments.rounds * 3 else 1
@@ -209,14 +178,13 @@ def run(net, cluster, arguments):
     for number in range(arguments.rounds):
         for switch in net.switches:
             moves.append(move(cluster, switch, number, arguments.protocols))
-            disagreements += disagreement(cluster, switch, at_switch=arguments.full)
-        for switch in net.switches if number % arguments.look_every == 0 else []:
-            disagreements += disagreement(cluster, switch, at_switch=True)
+            disagreements += disagreement(cluster, switch)
         if number == arguments.rounds // 2:
             ping_loss.append(net.pingAll())
         say(f"round {number + 1} of {arguments.rounds}, {receivers[0].count()} frames")
     while receivers[0].count() < arguments.frames:
         time.sleep(0.2)
+    disagreements += [view for switch in net.switches for view in disagreement(cluster, switch)]
     sent = sender.finish()["sent"]
     seconds = time.monotonic() - start
     wait_for_all(receivers, sent)
@@ -292,36 +260,24 @@ def move(cluster, switch, number, protocols):
     return migrated
 
 
-def disagreement(cluster, switch, at_switch):
-    """Compares the log's and the nodes' view of a switch, and returns what differs.
-
-    With `at_switch`, Open vSwitch's own view too. It writes roles to its database every five seconds only,
-    which is why the short run looks there once a round, and at what the switch told each node after every
-    move.
-    """
-    from baton import controller_roles
-
+def disagreement(cluster, switch):
+    """Waits until the log, the nodes and Open vSwitch agree on the roles at a switch; returns their views if they do not."""
     node_of = {port: node for node, port in cluster.openflow_ports()}
-    views = []
-    for _ in range(RETRIES):
+    start = time.monotonic()
+    while True:
+        # Open vSwitch writes roles to its database every five seconds, and at once when this interval changes.
+        vsctl("set", "Open_vSwitch", ".", f"other_config:stats-update-interval={next(STATS_INTERVALS_MS)}")
         record = cluster.switches()[switch.dpid]
-        owner, equals = record["owner"], record.get("equals", [])
-        shown = cluster.ask("switch", "show", switch.dpid)
-        seats = {seat["node"]: (seat.get("session") or {}).get("role") for seat in shown["seats"]}
-        wanted = {node: "slave" for node in node_of.values()}
-        wanted |= {owner: "master"} | {node: "equal" for node in equals}
-        roles = controller_roles(switch.name) if at_switch else None
+        in_log = dict.fromkeys(node_of.values(), "slave") | {record["owner"]: "master"}
+        in_log |= dict.fromkeys(record.get("equals", []), "equal")
+        at_nodes = roles(cluster, switch.dpid)
         # Open vSwitch's word for EQUAL is "other".
-        there = {node: "other" if role == "equal" else role for node, role in wanted.items()}
-        told = {node_of[port]: role for port, role in roles.items()} if at_switch else there
-        if told == there and seats == wanted:
+        at_switch = {node_of[port]: "equal" if it == "other" else it for port, it in controller_roles(switch.name).items()}
+        if at_switch == at_nodes == in_log:
             return []
-        views = [f"{switch.name}: Open vSwitch {told}, log {owner}, nodes {seats}"]
-        time.sleep(0.5 if seats == wanted else 0.05)
-    return views
-
-
-RETRIES = 40
+        if time.monotonic() - start > (20 if at_nodes == in_log else 4):
+            return [f"{switch.name}: Open vSwitch {at_switch}, log {in_log}, nodes {at_nodes}"]
+        time.sleep(0.05)
 
 
 def wait_for_all(receivers, sent):
@@ -330,16 +286,6 @@ def wait_for_all(receivers, sent):
         time.sleep(0.1)
     # For what comes twice, and late.
     time.sleep(1)
-
-
-def percentiles(values):
-    ordered = sorted(values)
-    at = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1}
-    return {name: ordered[max(0, round(q * len(ordered)) - 1)] for name, q in at.items()}
-
-
-def say(line):
-    print(line, file=sys.stderr, flush=True)
 
 
 if __name__ == "__main__":

@@ -11,15 +11,11 @@ must have the owner that it had, and no older token. Ends with one JSON object; 
 import json
 import sys
 import time
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
-from acceptance import Agent, say
-from baton import BatonCluster, BatonSwitch, wait_until
-from mininet.log import setLogLevel
-from mininet.net import Mininet
+from acceptance import Agent
+from baton import wait_until
+from harness import Net, kill, roles, say
 from mininet.topolib import TreeTopo
 
 RATE = 200
@@ -27,16 +23,8 @@ RATE = 200
 
 def main():
     sandbox.enter()
-    setLogLevel("warning")
-    controller = BatonCluster("c0", 3)
-    net = Mininet(
-        topo=TreeTopo(depth=2, fanout=2), switch=BatonSwitch, controller=controller, waitConnected=True
-    )
-    try:
-        net.start()
-        result = {**kill_an_owner(net, controller.cluster), **kill_all(net, controller.cluster)}
-    finally:
-        net.stop()
+    with Net(TreeTopo(depth=2, fanout=2), wait_for_hosts=False) as net:
+        result = {**kill_an_owner(net, net.cluster), **kill_all(net, net.cluster)}
     print(json.dumps(result), flush=True)
     sys.exit(1 if any(result["ping_loss"]) or result["owners_changed"] else 0)
 
@@ -77,8 +65,8 @@ def kill_all(net, cluster):
     for node in range(1, cluster.size + 1):
         cluster.start_node(node)
     wait_until("a healthy cluster", cluster.is_healthy)
-    roles = lambda: {role for node in range(1, cluster.size + 1) for role in seats(cluster, node)}
-    wait_until("every session again", lambda: roles() == {"master", "slave"})
+    all_roles = lambda: {role for node in range(1, cluster.size + 1) for role in seats(cluster, node)}
+    wait_until("every session again", lambda: all_roles() == {"master", "slave"})
     after = cluster.switches()
     changed = [
         f"{dpid}: {seen['owner']}/{seen['token']} -> {after[dpid]['owner']}/{after[dpid]['token']}"
@@ -90,24 +78,9 @@ def kill_all(net, cluster):
     return {"owners_changed": changed}
 
 
-def kill(cluster, nodes):
-    """Ends nodes without a warning, all at once; their ports are free when this returns."""
-    processes = [cluster.processes.pop(node) for node in nodes]
-    for process in processes:
-        process.kill()
-    for process in processes:
-        process.wait()
-
-
 def seats(cluster, node):
     """Returns the roles that `node` has at the switches, as the switches told it; None without a session."""
-    shown = [cluster.ask("switch", "show", dpid)["seats"] for dpid in cluster.owners()]
-    return {
-        (seat.get("session") or {}).get("role")
-        for one in shown
-        for seat in one
-        if seat["node"] == node
-    }
+    return {roles(cluster, dpid).get(node) for dpid in cluster.owners()}
 
 
 if __name__ == "__main__":

@@ -14,14 +14,13 @@ import re
 import statistics
 import subprocess
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import sandbox
 from baton import wait_until
-
-from network import Line, Net, Ping, lost, sh
+from harness import LONG_LEASES, Line, Net, Ping, kill, lost, metric, ofctl, sh
 
 DECLARED = "cookie=0xba01000000000000/0xffff000000000000"
 LONG_S = 300
@@ -57,7 +56,7 @@ def try_many(options):
             began = time.monotonic()
             installed(cluster, names[:1])
             confirmed.append(time.monotonic() - began)
-        assert flow_mods(cluster) - before < options.flows, "a new owner has sent the flows again"
+        assert before and flow_mods(cluster) - before < options.flows, "a new owner has sent the flows again"
         result["confirmed_s"] = round(statistics.median(confirmed), 2)
         result["migrate_ratio"] = round(statistics.median(waited[names[0]]) / statistics.median(waited[plain]), 2)
         result["broken_off"] = die_during_apply(net, {name: [it.replace("tcp", "udp") for it in flows] for name in names[:2]})
@@ -75,7 +74,8 @@ def die_during_apply(net, tables):
         while declared() == before:
             assert not attempt.done(), attempt.result()
         cluster.processes[1].kill()
-    wait_until("a second attempt", lambda: cluster.call(*command)[0] == 0)
+    wait_until("a leader among the others", lambda: cluster.call("status")[1]["leader"] in (2, 3))
+    cluster.ask(*command)
     wait_until("the tables of the file", lambda: are_equal(tables), LONG_S)
     return attempt.result()[0]
 
@@ -111,8 +111,7 @@ def move(cluster, name):
 def fail_over(cluster, switch):
     """Kills the owner of a switch, and starts it again once another node has confirmed the flows."""
     owner = cluster.owners()[switch.dpid]
-    cluster.processes[owner].kill()
-    cluster.processes[owner].wait()
+    kill(cluster, [owner])
     wait_until("another owner", lambda: cluster.owners()[switch.dpid] != owner)
     installed(cluster, [switch.name])
     cluster.start_node(owner)
@@ -131,15 +130,16 @@ def restart(tables):
 
 def try_corpus(options):
     """Declares Open vSwitch's own example flows at one bridge, adds them by `ovs-ofctl` to another, and compares the dumps."""
-    with Net(Line(2)) as net:
-        sh("ovs-vsctl add-br plain -- set bridge plain datapath_type=netdev fail_mode=secure")
+    with Net(Line(2), LONG_LEASES) as net:
+        sh("ovs-vsctl add-br plain -- set bridge plain datapath_type=netdev fail_mode=secure protocols=OpenFlow14")
         lines = [line for line in CORPUS.read_text().splitlines() if not line.startswith("#")][: options.flows]
         for priority, line in enumerate(lines, 1):
             # Each flow gets a place of its own, outside table 0, where a catch-all is refused. The cookie is Baton's.
             fields, actions = re.split(r"\bactions?=", line, maxsplit=1)
             fields = re.sub(r"\b(priority|cookie|table|idle_timeout|hard_timeout)[=:][^, ]+", "", fields)
             flow = f"table=1,priority={priority},{fields},actions={actions}"
-            if ofctl("add-flow", "plain", flow).returncode == 0:
+            with suppress(subprocess.CalledProcessError):
+                ofctl("add-flow", "plain", flow, stderr=subprocess.DEVNULL)
                 net.cluster.ask("flow", "add", "s1", flow)
         installed(net.cluster, ["s1"])
         ours, theirs = dump("s1", DECLARED), dump("plain")
@@ -149,13 +149,8 @@ def try_corpus(options):
 
 def dump(*which):
     """Returns the flows of a bridge, without the cookie and the flags that Baton chooses."""
-    said = ofctl("--no-stats", "dump-flows", *which).stdout
+    said = ofctl("--no-stats", "dump-flows", *which)
     return set(re.sub(r"cookie=\w+, |(send_flow_rem|reset_counts|check_overlap) ", "", said).splitlines())
-
-
-def ofctl(*arguments):
-    command = ["ovs-ofctl", "-O", "OpenFlow14", "--no-names", *arguments]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 def apply(cluster, tables):
@@ -176,7 +171,7 @@ def are_equal(tables):
     """Returns whether Open vSwitch itself shows these declared flows, and no others."""
 
     def shown(name):
-        said = ofctl("dump-flows", name, DECLARED).stdout
+        said = ofctl("dump-flows", name, DECLARED)
         return {flow.replace(" ", ",") for flow in re.findall(r"priority=.*", said)}
 
     return all(shown(name) == set(flows) for name, flows in tables.items())
@@ -184,11 +179,8 @@ def are_equal(tables):
 
 def flow_mods(cluster):
     """Returns how many changes of flows all nodes have sent."""
-    count = 0
-    for ports in cluster.ports:
-        with urllib.request.urlopen(f"http://127.0.0.1:{ports['http']}/metrics") as answer:
-            count += int(re.search(r'type="OFPT_FLOW_MOD",direction="out"} (\d+)', answer.read().decode())[1])
-    return count
+    series = 'baton_openflow_messages_total{type="OFPT_FLOW_MOD",direction="out"}'
+    return sum(metric(cluster, node, series) for node in cluster.processes)
 
 
 def memory_mib(cluster):

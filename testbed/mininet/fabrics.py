@@ -14,10 +14,9 @@ import time
 
 import sandbox
 from baton import wait_until
+from harness import LONG_LEASES, Clos, Net, Ping, lost, sent, set_link
 from mininet.topo import Topo
 from mininet.topolib import TorusTopo
-
-from network import Clos, Net, Ping, lost, sent, sh
 
 # Links that are down at the same time.
 MOST_DOWN = 3
@@ -55,7 +54,7 @@ def main():
 
 
 def try_out(topo, options):
-    with Net(topo) as net:
+    with Net(topo, LONG_LEASES) as net:
         whole(net)
         learnt, connected = [[net.hosts[len(net.hosts) * eighth // 8] for eighth in ends] for ends in ((0, 5), (2, 7))]
         net.cluster.ask("connect", *(host.IP() for host in connected))
@@ -98,10 +97,10 @@ def cut(net, pair):
     ping = Ping(pair[0], pair[1].IP())
     is_reached = lambda: not lost(pair[0], pair[1].IP(), 10)
     wait_until("pings", is_reached)
-    turn(link, "down")
+    set_link(link, "down")
     wait_until(f"a way around {link}", is_reached)
     gone = ping.stop()
-    turn(link, "up")
+    set_link(link, "up")
     return round(gone * ping.every_ms)
 
 
@@ -114,21 +113,17 @@ def fail_at_random(net, pairs, options):
     end = time.monotonic() + options.seconds
     while time.monotonic() < end:
         if len(down) > chance.randrange(MOST_DOWN):
-            turn(down.pop(chance.randrange(len(down))), "up")
+            set_link(down.pop(chance.randrange(len(down))), "up")
         else:
             down.append(chance.choice([link for link in net.cables() if link not in down]))
-            turn(down[-1], "down")
+            set_link(down[-1], "down")
         changes += 1
         # The time between two failures, which waits for nothing.
         time.sleep(chance.uniform(0.05, 1))
     for link in down:
-        turn(link, "up")
+        set_link(link, "up")
     gone = [ping.stop() for ping in pings]
     return {"changes": changes, "pings": [it.sent for it in pings], "lost": gone, "twice": [it.twice for it in pings]}
-
-
-def turn(link, state):
-    sh(*(f"ip link set {intf} {state}" for intf in (link.intf1, link.intf2)))
 
 
 if __name__ == "__main__":

@@ -15,7 +15,6 @@ answered each time, and none but the killed one lost a switch.
 import argparse
 import collections
 import json
-import re
 import select
 import socket
 import struct
@@ -23,10 +22,6 @@ import subprocess
 import sys
 import threading
 import time
-import urllib.request
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
 from acceptance import (
@@ -35,10 +30,11 @@ from acceptance import (
     RECEIVE_BUFFER,
     SO_RCVBUFFORCE,
     UNKNOWN_HOST,
-    percentiles,
     raw_socket,
-    say,
 )
+from baton import wait_until
+from harness import Net, kill, metric, percentiles, reconnect_quickly, roles, say
+from mininet.topo import SingleSwitchTopo
 
 STAGES = ("detection", "take-over")
 LOOK_S = 0.005
@@ -100,22 +96,9 @@ def receive(interface):
 
 
 def measure(arguments):
-    from baton import BatonCluster, BatonSwitch
-    from mininet.log import setLogLevel
-    from mininet.net import Mininet
-    from mininet.topo import SingleSwitchTopo
-
-    setLogLevel("warning")
     threading.Thread(target=watch_the_machine, daemon=True).start()
-    controller = BatonCluster("c0", 3)
-    net = Mininet(
-        topo=SingleSwitchTopo(2), switch=BatonSwitch, controller=controller, waitConnected=True
-    )
-    try:
-        net.start()
-        kills = run(net, controller.cluster, arguments)
-    finally:
-        net.stop()
+    with Net(SingleSwitchTopo(2)) as net:
+        kills = run(net, net.cluster, arguments)
     leaders = [one["recovery_us"] for one in kills if one["led"]]
     others = [one["recovery_us"] for one in kills if not one["led"]]
     result = {
@@ -132,20 +115,14 @@ def measure(arguments):
 
 
 def run(net, cluster, arguments):
-    from baton import wait_until
-
-    # A node that was killed is to be back soon: by default Open vSwitch dials it every 8 s only.
-    for controller in subprocess.check_output(
-        ["ovs-vsctl", "--bare", "--columns=_uuid", "list", "controller"], text=True
-    ).split():
-        subprocess.check_call(["ovs-vsctl", "set", "controller", controller, "max_backoff=1000"])
+    reconnect_quickly()
     source, target = net.hosts
     receiver = agent(target, "receive")
     sender = agent(source, "send", "--rate", str(arguments.rate))
     switch = net.switches[0].dpid
     kills = []
-    nodes = set(range(1, cluster.size + 1))
-    ready = lambda: is_well(cluster) and seats(cluster, switch) == dict.fromkeys(nodes, True)
+    granted = lambda: sum(role in ("master", "slave", "equal") for role in roles(cluster, switch).values())
+    ready = lambda: cluster.is_healthy() and granted() == cluster.size
     for number in range(arguments.times):
         wait_until("every node at the switch", ready)
         time.sleep(SETTLED_S)
@@ -165,10 +142,8 @@ def kill_owner(cluster, switch, receiver):
     boots = {node["id"]: node["boot"] for node in status["nodes"]}
     while select.select([receiver.stdout], [], [], 0)[0]:
         receiver.stdout.readline()
-    process = cluster.processes.pop(victim)
     killed_at = time.monotonic_ns()
-    process.kill()
-    process.wait()
+    kill(cluster, [victim])
     while True:
         if not select.select([receiver.stdout], [], [], 30)[0]:
             raise AssertionError("nobody answers 30 s after the owner was killed")
@@ -192,13 +167,9 @@ def kill_owner(cluster, switch, receiver):
         "recovery_us": (gap["to"] - killed_at) // 1000,
         "stood_still_us": max((took for at, took in STALLS if killed_at < at < gap["to"]), default=0) // 1000,
         **stages,
-        # Who is taken for dead and lives registers as a new run.
+        # A live node that was declared dead registers with a new boot number.
         "false_evictions": sum(boot != now[node] for node, boot in boots.items() if node != victim),
     }
-
-
-def is_well(cluster):
-    return cluster.call("status")[0] == 0
 
 
 def watch_the_machine():
@@ -213,27 +184,8 @@ def watch_the_machine():
 
 def measured(cluster, node):
     """Returns count and sum of each stage, as a node's metrics tell."""
-    port = cluster.ports[node - 1]["http"]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=5) as reply:
-        text = reply.read().decode()
-    found = {}
-    for stage in STAGES:
-        value = rf'^baton_failover_seconds_%s{{stage="{stage}"}} (\S+)'
-        count, total = (re.search(value % what, text, re.MULTILINE) for what in ("count", "sum"))
-        found[stage] = (int(count[1]), float(total[1])) if count else (0, 0.0)
-    return found
-
-
-def seats(cluster, switch):
-    """Returns for each connected node whether the switch has told it a role."""
-    from baton import Failure
-
-    try:
-        shown = cluster.ask("switch", "show", switch)["seats"]
-    except Failure as failure:  # A node is on its way up.
-        return str(failure)
-    known = ("master", "slave", "equal")
-    return {one["node"]: (one.get("session") or {}).get("role") in known for one in shown}
+    value = lambda part, stage: metric(cluster, node, f'baton_failover_seconds_{part}{{stage="{stage}"}}')
+    return {stage: (value("count", stage), value("sum", stage)) for stage in STAGES}
 
 
 def agent(host, role, *more):

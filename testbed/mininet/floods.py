@@ -12,17 +12,12 @@ all is well.
 import json
 import re
 import socket
-import subprocess
-import sys
 import threading
 import time
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
-from baton import Cluster, start_open_vswitch, wait_until
-from strangers import metric_of, vsctl
+from baton import wait_until
+from harness import add_bridge, metric, ofctl, running_cluster, sh
 
 BRIDGE = "floods"
 DPID = "00000000000000f1"
@@ -32,24 +27,12 @@ EXTRA = f"[admission]\nswitch_rate = {RATE}\nswitch_burst = 100\nwaiting_packets
 
 def main():
     sandbox.enter()
-    start_open_vswitch()
-    cluster = Cluster(3, EXTRA, tls=True)
-    vsctl("--if-exists", "del-br", BRIDGE)
-    try:
-        cluster.start()
-        vsctl(
-            "add-br", BRIDGE, "--", "set", "bridge", BRIDGE, "datapath_type=netdev",
-            f"other_config:datapath-id={DPID}", "fail_mode=secure", "protocols=OpenFlow13",
-            "--", "set-controller", BRIDGE, *(f"ssl:127.0.0.1:{port}" for _, port in cluster.openflow_ports()),
-        )  # fmt: skip
-        subprocess.run(["ip", "link", "set", BRIDGE, "up"], check=True)
+    with running_cluster(3, EXTRA, tls=True) as cluster:
+        add_bridge(BRIDGE, DPID, cluster=cluster)
+        sh(f"ip link set {BRIDGE} up")
         wait_until("an owner", lambda: cluster.owners().get(DPID))
-        wait_until("the flow that asks", lambda: "CONTROLLER" in ofctl("dump-flows"))
-        result = flood(cluster)
-    finally:
-        vsctl("--if-exists", "del-br", BRIDGE)
-        cluster.stop()
-    print(json.dumps(result), flush=True)
+        wait_until("the flow that asks", lambda: "CONTROLLER" in ofctl("dump-flows", BRIDGE))
+        print(json.dumps(flood(cluster)), flush=True)
 
 
 def flood(cluster):
@@ -57,7 +40,7 @@ def flood(cluster):
     flooding = Flood()
     wait_until("packet-ins to be shed", lambda: shed(cluster, owner) > 0)
     wait_until("a meter", lambda: meters() and "meter:" in miss())
-    assert metric_of(cluster, owner, "baton_switches_metered") == 1
+    assert metric(cluster, owner, "baton_switches_metered") == 1
     # Its burst, and what was on its way, go first.
     time.sleep(1)
     before, offered, started = answered(cluster, owner), flooding.frames, time.monotonic()
@@ -71,7 +54,7 @@ def flood(cluster):
     wait_until("another owner", lambda: cluster.owners().get(DPID) not in (None, owner))
     assert meters(), "the meter of the dead is still there"
     wait_until("no meter", lambda: not meters() and "meter:" not in miss())
-    flows = ofctl("dump-flows")
+    flows = ofctl("dump-flows", BRIDGE)
     assert "dl_type=0x88cc" not in flows, flows
     assert "CONTROLLER" in miss(), "it asks as before"
     return {"offered": round(offered), "let_through": round(rate), "meter": RATE}
@@ -103,28 +86,21 @@ class Flood:
 
 def answered(cluster, node):
     """Returns how many packet-ins a node has received and not shed."""
-    return metric_of(cluster, node, 'baton_openflow_messages_total{type="OFPT_PACKET_IN",direction="in"}')
+    return metric(cluster, node, 'baton_openflow_messages_total{type="OFPT_PACKET_IN",direction="in"}')
 
 
 def shed(cluster, node):
-    return metric_of(cluster, node, 'baton_packet_ins_shed_total{reason="switch"}')
+    return metric(cluster, node, 'baton_packet_ins_shed_total{reason="switch"}')
 
 
 def meters():
-    return re.findall(r"meter=\d+", ofctl("dump-meters"))
+    return re.findall(r"meter=\d+", ofctl("dump-meters", BRIDGE))
 
 
 def miss():
     """Returns the flow that asks about everything."""
-    flows = [line for line in ofctl("dump-flows").splitlines() if "priority=0" in line]
+    flows = [line for line in ofctl("dump-flows", BRIDGE).splitlines() if "priority=0" in line]
     return flows[0] if flows else ""
-
-
-def ofctl(command):
-    done = subprocess.run(
-        ["ovs-ofctl", "-O", "OpenFlow13", command, BRIDGE], check=True, capture_output=True, text=True
-    )
-    return done.stdout
 
 
 if __name__ == "__main__":

@@ -11,11 +11,8 @@ is wrong, and leave the machine as it was. Then the test that needs checksums, i
 import os
 import signal
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
 from baton import find_baton, open_vswitch_key, start_open_vswitch, vsctl, wait_until

@@ -6,45 +6,48 @@ cd "$(dirname "$0")/../.."
 
 # Debian's Mininet belongs to Debian's Python, whatever else is first in the path.
 export PATH="/usr/bin:$PATH"
-# Switches, nodes and whoever calls `baton` show their certificates.
+# Switches, nodes and the command line use certificates.
 export MININET_TLS=1
 
-# Runs the commands of a list two at a time, each in a sandbox of its own, and shows what each said once it has ended.
-two_at_a_time() {
-    xargs --delimiter='\n' --max-procs=2 --replace=COMMAND bash -c '
-        said=$(testbed/sandbox.sh COMMAND 2>&1) && ended= || ended=": exit code $?"
-        printf "== %s%s\n%s\n" "COMMAND" "$ended" "$said"
-        [ -z "$ended" ] || exit 255'
+# Runs the commands on standard input, $1 at a time, each in its own sandbox. Prints the output of each when it ends.
+at_a_time() {
+    xargs --delimiter='\n' --max-procs="$1" --replace=COMMAND bash -c '
+        output=$(testbed/sandbox.sh COMMAND 2>&1) && failure= || failure=": exit code $?"
+        printf "== %s (%s s)%s\n%s\n" "COMMAND" "$SECONDS" "$failure" "$output"
+        [ -z "$failure" ] && [ -n "$output" ]'
 }
 
-# Runs a command that measures time, or has none to lose, with the machine to itself.
-alone() {
-    echo "== $*"
-    "$@"
-}
-
-two_at_a_time <<'LIST'
-testbed/mininet/acceptance.py --protocols OpenFlow10 --rounds 12 --frames 1000
-testbed/mininet/acceptance.py --protocols OpenFlow15 --rounds 12 --frames 1000
+# These mostly wait for timers of Open vSwitch and of the nodes. The longest come first.
+at_a_time 4 <<LIST
 env MININET_TLS=0 testbed/mininet/harmless.py
-env MININET_TLS=0 testbed/mininet/pingall.sh tree,2
+testbed/mininet/site.py
+env MININET_TLS=0 testbed/mininet/flows.py
+env MININET_TLS=0 testbed/readme.sh
+testbed/mininet/network.py filtered
+testbed/mininet/acceptance.py $*
+testbed/mininet/network.py plain_bridge vlans
+testbed/mininet/acceptance.py --protocols OpenFlow10 --rounds 12 --frames 1000
+testbed/mininet/strangers.py
+testbed/mininet/acceptance.py --protocols OpenFlow15 --rounds 12 --frames 1000
+env MININET_TLS=0 testbed/mininet/newcomer.sh
+testbed/mininet/declared.py corpus --flows 100
+testbed/mininet/pingall.sh torus,3,3
 testbed/mininet/pingall.sh single,3
 testbed/mininet/pingall.sh linear,4
 testbed/mininet/pingall.sh tree,2
-testbed/mininet/pingall.sh torus,3,3
-testbed/mininet/strangers.py
-env MININET_TLS=0 testbed/mininet/flows.py
-testbed/mininet/site.py
-testbed/mininet/declared.py corpus --flows 100
-testbed/readme.sh
-env MININET_TLS=0 testbed/mininet/newcomer.sh
 LIST
 
-alone testbed/mininet/floods.py
-alone testbed/mininet/network.py
-alone testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
-alone testbed/mininet/declared.py many --switches 2 --flows 1000
-alone testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1
-alone testbed/mininet/crashes.py
-alone testbed/mininet/failover.py --times 3
-alone testbed/mininet/acceptance.py "$@"
+# These kill nodes that have the default timing, so each needs a processor.
+at_a_time 2 <<LIST
+testbed/mininet/floods.py
+testbed/mininet/failover.py --times 3
+testbed/mininet/crashes.py
+testbed/mininet/declared.py many --switches 2 --flows 1000
+LIST
+
+# These count lost pings, and need the machine to themselves.
+at_a_time 1 <<LIST
+testbed/mininet/network.py silent_move mends
+testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
+testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1
+LIST

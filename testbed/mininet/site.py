@@ -11,11 +11,9 @@ import re
 import subprocess
 
 import sandbox
-from baton import BatonCluster, BatonSwitch, wait_until
-from mininet.net import Mininet
+from baton import wait_until
+from harness import LONG_LEASES, Net, lost
 from mininet.topo import Topo
-
-from network import lost
 
 RULES = {
     "switches": {"s1": None, "s2": None},
@@ -46,14 +44,8 @@ class Pair(Topo):
 
 def main():
     sandbox.enter()
-    net = Mininet(topo=Pair(), switch=BatonSwitch, controller=None, autoSetMacs=True, build=False)
-    cluster = net.addController(BatonCluster("c0", nodes=3, extra="[openflow]\ntable = 1\n")).cluster
-    net.build()
-    net.start()
-    try:
-        result = {"followed": try_rules(net, cluster), "vlans": try_vlans(net, cluster)}
-    finally:
-        net.stop()
+    with Net(Pair(), LONG_LEASES + "[openflow]\ntable = 1\n", wait_for_hosts=False) as net:
+        result = {"followed": try_rules(net, net.cluster), "vlans": try_vlans(net, net.cluster)}
     print(json.dumps(result), flush=True)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Who is not let in on the port for switches, with real Open vSwitch over TLS.
+"""Connections that the OpenFlow port refuses, with real Open vSwitch over TLS.
 
     sudo python3 testbed/mininet/strangers.py
 
@@ -10,15 +10,10 @@ it. Ends with one JSON object; exits 0 only if all is well.
 """
 
 import json
-import subprocess
-import sys
-import urllib.request
-from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import sandbox
-from baton import Cluster, start_open_vswitch, wait_until
+from baton import wait_until
+from harness import add_bridge, metric, reconnect_quickly, running_cluster, vsctl
 
 BRIDGE = "strangers"
 DPID = "00000000000000b1"
@@ -26,30 +21,19 @@ DPID = "00000000000000b1"
 
 def main():
     sandbox.enter()
-    start_open_vswitch()
-    cluster = Cluster(1, tls=True)
-    vsctl("--if-exists", "del-br", BRIDGE)
-    try:
-        cluster.start()
-        vsctl(
-            "add-br", BRIDGE, "--", "set", "bridge", BRIDGE, "datapath_type=netdev",
-            f"other_config:datapath-id={DPID}", "fail_mode=secure", "protocols=OpenFlow13",
-        )  # fmt: skip
-        result = come_as_others(cluster)
-    finally:
-        vsctl("--if-exists", "del-br", BRIDGE)
-        cluster.stop()
-    print(json.dumps(result), flush=True)
+    with running_cluster(1, tls=True) as cluster:
+        add_bridge(BRIDGE, DPID)
+        print(json.dumps(try_credentials(cluster)), flush=True)
 
 
-def come_as_others(cluster):
+def try_credentials(cluster):
     cluster.pki("issue", "switch", "bound", "--dpid", DPID)
     cluster.pki("issue", "switch", "other", "--dpid", "b2")
     cluster.pki("init", str(cluster.directory / "elsewhere"))
     cluster.pki("issue", "switch", "bound", "--dpid", DPID, "--dir", str(cluster.directory / "elsewhere"))
     ours = cluster.directory / "pki"
     bound, node = ours / "switch-bound", ours / "node-1"
-    come(cluster, bound)
+    reconnect(cluster, bound)
     wait_until("the switch", lambda: cluster.owners().get(DPID) == 1)
     refused = {}
     for name, folder, protocol, reason in [
@@ -59,12 +43,12 @@ def come_as_others(cluster):
         ("plain text", bound, "tcp", "handshake"),
     ]:
         enough = count(cluster, reason) + 2
-        come(cluster, folder, protocol)
+        reconnect(cluster, folder, protocol)
         is_refused = lambda reason=reason, enough=enough: count(cluster, reason) >= enough
         wait_until(f"{name} to be refused", is_refused)
         wait_until("no session", lambda: not sessions(cluster))
         refused[name] = reason
-    come(cluster, bound)
+    reconnect(cluster, bound)
     wait_until("the switch again", lambda: sessions(cluster) == 1)
     refused["a certificate that the datapath id is not pinned to"] = pin(cluster)
     wait_until("the audit trail", lambda: pinned_in_trail(cluster))
@@ -87,40 +71,23 @@ def pin(cluster):
     return "pinned"
 
 
-def come(cluster, folder, protocol="ssl"):
-    """Has the bridge connect anew, with the key and the certificate of `folder`."""
+def reconnect(cluster, folder, protocol="ssl"):
+    """Connects the bridge again, with the key and the certificate of `folder`. Its fail mode stays secure."""
     vsctl("del-controller", BRIDGE)
     authority = cluster.directory / "pki" / "switch-open-vswitch" / "ca.pem"
     vsctl("set-ssl", str(folder / "key.pem"), str(folder / "cert.pem"), str(authority))
     vsctl("set-controller", BRIDGE, f"{protocol}:127.0.0.1:{cluster.openflow_port(1)}")
-    controller = vsctl("get", "bridge", BRIDGE, "controller").strip("[]")
-    vsctl("set", "controller", controller, "max_backoff=1000")
+    reconnect_quickly()
 
 
 def count(cluster, reason):
     """Returns how many connections node 1 has refused for that reason."""
-    at_the_door = metric(cluster, f'baton_connections_refused_total{{port="openflow",reason="{reason}"}}')
-    return at_the_door + metric(cluster, f'baton_switches_refused_total{{reason="{reason}"}}')
+    by_listener = metric(cluster, 1, f'baton_connections_refused_total{{port="openflow",reason="{reason}"}}')
+    return by_listener + metric(cluster, 1, f'baton_switches_refused_total{{reason="{reason}"}}')
 
 
 def sessions(cluster):
-    return metric(cluster, "baton_sessions")
-
-
-def metric(cluster, name):
-    return metric_of(cluster, 1, name)
-
-
-def metric_of(cluster, node, name):
-    """Returns the value of a metric of whole numbers at a node, 0 if it has none."""
-    url = f"http://127.0.0.1:{cluster.ports[node - 1]['http']}/metrics"
-    lines = urllib.request.urlopen(url, timeout=5).read().decode().splitlines()
-    return sum(int(line.rsplit(" ", 1)[1]) for line in lines if line.startswith(f"{name} "))
-
-
-def vsctl(*arguments):
-    done = subprocess.run(["ovs-vsctl", "-t", "10", *arguments], check=True, capture_output=True, text=True)
-    return done.stdout.strip()
+    return metric(cluster, 1, "baton_sessions")
 
 
 if __name__ == "__main__":

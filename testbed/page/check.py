@@ -40,17 +40,9 @@ def shows_names_as_text(page, *_):
 
 
 def sees_migrations_at_once(page, cluster, _):
-    """A busy machine may delay some, so this waits for one that is not delayed."""
-    delays = []
-
-    def is_fast():
-        delays.append(delay_of_a_migration(page, cluster))
-        return delays[-1] <= AT_ONCE_MS
-
-    try:
-        wait_until(f"a migration on the screen within {AT_ONCE_MS} ms", is_fast, within_s=30)
-    finally:
-        say(f"migrations were on the screen after {', '.join(map(str, delays))} ms")
+    delays = sorted(delay_of_a_migration(page, cluster) for _ in range(9))
+    say(f"migrations were on the screen after {delays} ms")
+    assert delays[4] <= AT_ONCE_MS, f"the median is above {AT_ONCE_MS} ms"
 
 
 def delay_of_a_migration(page, cluster):
@@ -113,7 +105,8 @@ def survives_its_node(page, cluster, proxy):
     wait_until("the page says that its node is lost", lambda: "No connection to the node" in page.text("#lost"))
     wait_until("the page has its node again", lambda: page.text("#connection") == "live", within_s=30)
     assert all(proxy.watches), proxy.watches
-    wait_until("another migration", lambda: delay_of_a_migration(page, cluster), within_s=30)
+    cluster.ask("wait", "--for", "healthy", "--timeout", "30s")
+    delay_of_a_migration(page, cluster)
 
 
 def begins_anew_after_a_gap(page, cluster, proxy):
@@ -174,15 +167,9 @@ def answer(page, button, reason):
 
 
 def finish_question(page):
-    """Waits for the answer. On a busy machine a cluster may have no leader for a moment: then this asks again."""
-
-    def is_answered():
-        if page.text("dialog .error"):
-            say(f"asking again: {page.text('dialog .error')}")
-            page.find("dialog [value=do]:enabled").click()
-        return not page.all("dialog[open]")
-
-    wait_until("the end of the question", is_answered)
+    """Waits for the cluster's answer, which must not be an error."""
+    wait_until("the answer", lambda: page.text("dialog[open] .error") or not page.all("dialog[open]"))
+    assert not page.all("dialog[open]"), page.text("dialog .error")
 
 
 def drag(page, number, node):

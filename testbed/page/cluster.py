@@ -9,8 +9,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-from browser import wait_until
-
 NODES = 3
 FREE_PORT = Path(__file__).resolve().parents[1] / "free_port.py"
 
@@ -19,13 +17,15 @@ class Cluster:
     """Three nodes with some switches, until the `with` block ends."""
 
     def __init__(self, switches):
-        self.baton = os.environ.get("BATON", "target/debug/baton")
-        port = int(subprocess.check_output([sys.executable, FREE_PORT]))
+        self.baton = os.environ["BATON"]
+        port = int(subprocess.check_output([sys.executable, FREE_PORT, "24000"]))
         self.admin = f"127.0.0.1:{port + 2}"
         self.output = Path(tempfile.mkstemp(prefix="baton-page-")[1])
         lab = ["lab", "--nodes", NODES, "--switches", switches, "--rate", 2, "--port", port, "--admin", self.admin]
         with self.output.open("w") as output:
             self.process = subprocess.Popen([self.baton, *map(str, lab)], stdout=output, stderr=output)
+        # The browser inherits this. At the same priority its threads can delay the nodes for longer than a lease.
+        os.nice(10)
 
     def __enter__(self):
         return self
@@ -41,14 +41,9 @@ class Cluster:
         return "are up" in self.output.read_text()
 
     def ask(self, *command):
-        """Returns what the command line prints, from JSON. On a busy machine a cluster may have no leader for a moment."""
+        """Returns what the command line prints, from JSON."""
         command = [self.baton, "--admin", self.admin, "-o", "json", *map(str, command)]
-
-        def answer():
-            output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-            return [json.loads(line) for line in output.splitlines()]
-
-        return wait_until(" ".join(command), answer)
+        return [json.loads(line) for line in subprocess.check_output(command, text=True).splitlines()]
 
     def kill_first_node(self):
         """Kills the node that the page asks. The lab starts it again."""

@@ -6,4 +6,4 @@ cd "$(dirname "$0")/../.."
 
 # The test controller's service is not wanted, only its program: RUNLEVEL keeps services from being started.
 command -v ovs-testcontroller >/dev/null || RUNLEVEL=1 testbed/install.sh openvswitch-testcontroller
-testbed/rivals/os_ken.sh
+testbed/setup.sh os-ken

@@ -1,0 +1,234 @@
+"""What the tests on Open vSwitch share: networks, pings, and calls of its tools."""
+
+import json
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from contextlib import contextmanager
+from functools import partial
+
+from baton import BatonCluster, BatonSwitch, Cluster, start_open_vswitch, wait_until
+from mininet.log import setLogLevel
+from mininet.net import Mininet
+from mininet.topo import Topo
+
+# For tests in which no node fails. A shared machine can stall for longer than the default lease of 320 ms, and a node
+# without a lease answers no packet-in and aborts its migrations.
+LONG_LEASES = "[timing]\nlease_ms = 3000\ndetect_ms = 3600\nelection_min_ms = 700\nelection_max_ms = 1000\n"
+
+
+class Net(Mininet):
+    """A network with three nodes, whose configuration ends with `extra`. It runs for the length of a `with` block."""
+
+    def __init__(self, topo, extra="", wait_for_hosts=True, **switch_options):
+        setLogLevel("warning")
+        controller = BatonCluster("c0", 3, extra)
+        self.cluster, self.wait_for_hosts = controller.cluster, wait_for_hosts
+        super().__init__(topo, partial(BatonSwitch, **switch_options), controller=controller, autoSetMacs=True)
+
+    def __enter__(self):
+        self.start()
+        if self.wait_for_hosts:
+            wait_until("every host", lambda: self.missing() == [])
+        return self
+
+    def __exit__(self, failure, *_):
+        for node in self.cluster.processes if failure else []:
+            say(f"the end of node {node}'s log:\n{self.cluster.tail(node)}")
+        self.stop()
+
+    def problems(self):
+        """What `baton status` says."""
+        return json.dumps(self.cluster.call("status")[1])
+
+    def missing(self):
+        """Hosts that the first one does not reach."""
+        first, *others = self.hosts
+        return [host.name for host in others if lost(first, host.IP(), 1)]
+
+    def assert_reachable(self):
+        for host in self.hosts:
+            others = [other for other in self.hosts if other is not host]
+            missing = [other.name for other in others if lost(host, other.IP(), 2)]
+            assert not missing, f"{host.name} does not reach {missing}"
+
+    def assert_quiet(self):
+        """One broadcast, and a while in which nobody sends."""
+        first, second = self.hosts[:2]
+        first.cmd("ping -c 1 -W 1 10.0.0.77")
+        before = received(second)
+        time.sleep(2)
+        frames = received(second) - before
+        assert frames < 40, f"{frames} frames in 2 s in which nobody sends"
+
+    def cables(self):
+        """The links between switches."""
+        return [link for link in self.links if link.intf1.node in self.switches and link.intf2.node in self.switches]
+
+    def busiest(self, pairs):
+        """The link between switches that most pings go along."""
+        links = self.cables()
+        before = {link: sent(link) for link in links}
+        pings = [Ping(a, b.IP()) for a, b in pairs]
+        time.sleep(0.4)
+        losses = [ping.stop() for ping in pings]
+        assert not any(losses), f"{losses} pings were lost while nothing changed"
+        return max(links, key=lambda link: sent(link) - before[link])
+
+    def cost(self, pairs, link, state):
+        """How many pings are lost when a link goes down or up."""
+        pings = [Ping(a, b.IP()) for a, b in pairs]
+        time.sleep(0.2)
+        set_link(link, state)
+        time.sleep(1.3)
+        return max(ping.stop() for ping in pings)
+
+
+class Line(Topo):
+    """Switches in a line, with a host each."""
+
+    def build(self, switches=3, ring=False):
+        for n in range(1, switches + 1):
+            self.addLink(self.addHost(f"h{n}"), self.addSwitch(f"s{n}"))
+            if n > 1:
+                self.addLink(f"s{n - 1}", f"s{n}")
+        if ring:
+            self.addLink(f"s{switches}", "s1")
+
+
+class Clos(Topo):
+    """Four spines, and four leaves with a host each."""
+
+    def build(self):
+        spines = [self.addSwitch(f"s{n}") for n in range(1, 5)]
+        for n in range(5, 9):
+            self.addLink(self.addHost(f"h{n}"), self.addSwitch(f"s{n}"))
+            for spine in spines:
+                self.addLink(spine, f"s{n}")
+
+
+class Ping:
+    """A hundred pings a second."""
+
+    ON_THE_WAY = 10
+
+    def __init__(self, host, address, every_s=0.01):
+        command = ["ping", "-n", "-b", "-i", str(every_s), "-W", "1", address]
+        # A pipe would be full after ten seconds, and stop it.
+        self.output = tempfile.TemporaryFile("w+")  # noqa: SIM115
+        self.process = host.popen(command, stdout=self.output, stderr=subprocess.STDOUT)
+
+    def stop(self):
+        """Ends it; returns how many got no answer."""
+        self.process.send_signal(subprocess.signal.SIGINT)
+        self.process.wait(10)
+        with self.output:
+            self.output.seek(0)
+            output = self.output.read()
+        self.sent = int(re.search(r"(\d+) packets transmitted", output)[1])
+        # Ping rounds its pauses up to ticks of the kernel.
+        self.every_ms = int(re.search(r", time (\d+)ms", output)[1]) / max(self.sent - 1, 1)
+        answers = [0]
+        for number in map(int, re.findall(r"icmp_seq=(\d+) ttl", output)):
+            # The numbers have 16 bits.
+            answers.append(answers[-1] + (number - answers[-1] + 0x8000) % 0x10000 - 0x8000)
+        answered = set(answers[1:])
+        self.twice = len(answers) - 1 - len(answered)
+        newest = max(answered, default=0)
+        # The last ones may be on their way.
+        return newest - len(answered) + max(0, self.sent - newest - self.ON_THE_WAY)
+
+
+@contextmanager
+def running_cluster(size, extra="", tls=False):
+    """Runs Open vSwitch and a cluster without Mininet."""
+    start_open_vswitch()
+    cluster = Cluster(size, extra, tls)
+    try:
+        cluster.start()
+        yield cluster
+    finally:
+        cluster.stop()
+
+
+def add_bridge(name, dpid, version="OpenFlow13", cluster=None):
+    """Adds a bridge, with the nodes of `cluster` as its controllers."""
+    settings = ["datapath_type=netdev", f"other_config:datapath-id={dpid}", "fail_mode=secure", f"protocols={version}"]
+    vsctl("add-br", name, "--", "set", "bridge", name, *settings)
+    if cluster:
+        scheme = "ssl" if cluster.tls else "tcp"
+        vsctl("set-controller", name, *(f"{scheme}:127.0.0.1:{port}" for _, port in cluster.openflow_ports()))
+
+
+def reconnect_quickly():
+    """Makes Open vSwitch try a lost controller every second; its default pause grows to 8 s."""
+    for controller in vsctl("--bare", "--columns=_uuid", "list", "controller").split():
+        vsctl("set", "controller", controller, "max_backoff=1000")
+
+
+def metric(cluster, node, series):
+    """Returns the value of a series at a node, 0 if it has none."""
+    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports[node - 1]['http']}/metrics", timeout=5) as reply:
+        lines = reply.read().decode().splitlines()
+    return sum(float(line.rsplit(" ", 1)[1]) for line in lines if line.startswith(f"{series} "))
+
+
+def roles(cluster, dpid):
+    """Returns the role that a switch has granted to each node; `None` without a session."""
+    seats = cluster.ask("switch", "show", dpid)["seats"]
+    return {seat["node"]: (seat.get("session") or {}).get("role") for seat in seats}
+
+
+def kill(cluster, nodes):
+    """Ends nodes without a warning, all at once; their ports are free when this returns."""
+    processes = [cluster.processes.pop(node) for node in nodes]
+    for process in processes:
+        process.kill()
+    for process in processes:
+        process.wait()
+
+
+def lost(host, address, count):
+    """Whether any ping is lost."""
+    return " 0% packet loss" not in host.cmd(f"ping -n -c {count} -i 0.05 -W 1 {address}")
+
+
+def received(host):
+    return int(host.cmd(f"cat /sys/class/net/{host.defaultIntf()}/statistics/rx_packets"))
+
+
+def sent(link):
+    shown = subprocess.run(["ip", "-s", "-j", "link", "show", str(link.intf1)], capture_output=True, check=True)
+    return json.loads(shown.stdout)[0]["stats64"]["tx"]["packets"]
+
+
+def set_link(link, state):
+    sh(*(f"ip link set {intf} {state}" for intf in (link.intf1, link.intf2)))
+
+
+def vsctl(*arguments):
+    return subprocess.check_output(["ovs-vsctl", "-t", "10", *arguments], text=True).strip()
+
+
+def ofctl(*arguments, **options):
+    """Runs `ovs-ofctl` with the newest version of OpenFlow that the bridge allows, and returns its output."""
+    command = ["ovs-ofctl", "-O", "OpenFlow10,OpenFlow13,OpenFlow14,OpenFlow15", "--no-names", *arguments]
+    return subprocess.check_output(command, text=True, **options)
+
+
+def sh(*commands):
+    for command in commands:
+        subprocess.run(command, shell=True, check=True)
+
+
+def percentiles(values):
+    ordered = sorted(values)
+    at = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1}
+    return {name: ordered[max(0, round(q * len(ordered)) - 1)] for name, q in at.items()}
+
+
+def say(line):
+    print(line, file=sys.stderr, flush=True)
