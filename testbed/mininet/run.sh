@@ -18,7 +18,7 @@ at_a_time() {
 }
 
 # These mostly wait for timers of Open vSwitch and of the nodes. The longest come first.
-at_a_time 4 <<LIST
+at_a_time 3 <<LIST
 env MININET_TLS=0 testbed/mininet/harmless.py
 testbed/mininet/site.py
 env MININET_TLS=0 testbed/mininet/flows.py

@@ -1,4 +1,4 @@
-"""Serves the page of `controller/src/api/page/` in front of a cluster, as `baton web` does: with controls.
+"""Serves the page of `controller/server/src/page/` in front of a cluster, as `baton web` does: with controls.
 
     testbed/page/proxy.py 127.0.0.1:6655 8080
 
@@ -14,7 +14,7 @@ import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parents[2] / "controller/src/api/page"
+PAGE = Path(__file__).resolve().parents[2] / "controller/server/src/page"
 PREFIX = "/clusters/a"
 PASSED = ("content-type", "last-event-id", "sec-fetch-site", "origin")
 
