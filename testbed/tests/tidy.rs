@@ -13,7 +13,8 @@ use std::process::Command;
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 const DEPENDENCIES: [(&str, &[&str]); 11] = [
     // `serde` is optional there: it prints messages for `baton decode` and is no part of the codec.
-    ("openflow", &["bitflags", "bytes", "serde", "smallvec", "thiserror"]),
+    // `criterion` is optional too, and only the benchmark uses it.
+    ("openflow", &["bitflags", "bytes", "criterion", "serde", "smallvec", "thiserror"]),
     // `uzers` reads the user database, which rustix does not.
     ("platform", &["rustix", "tokio", "uzers"]),
     ("vswitch", &["openflow", "bytes"]),

@@ -16,6 +16,7 @@ use crate::{encoded, hex, messages, to_hex};
 use Version::{V1_0, V1_3, V1_4, V1_5};
 
 #[test]
+#[ignore = "test-all: needs os-ken"]
 fn os_ken_reads_what_we_say_as_we_mean_it_and_writes_it_again() {
     let messages = messages();
     let lines: Vec<String> = messages.iter().map(|message| to_hex(&message.bytes)).collect();
@@ -45,6 +46,7 @@ fn os_ken_reads_what_we_say_as_we_mean_it_and_writes_it_again() {
 }
 
 #[test]
+#[ignore = "test-all: needs os-ken"]
 fn what_os_ken_says_is_read_as_it_means_it_and_written_again() {
     let mut meant: BTreeMap<(Version, &str), Message> = said();
     let output = peer(&["say"]);

@@ -15,6 +15,7 @@ use crate::{Judged, messages};
 use Version::{V1_0, V1_3, V1_4, V1_5};
 
 #[test]
+#[ignore = "test-all: needs Wireshark"]
 fn wireshark_reads_what_we_say_as_we_mean_it() {
     let messages = messages();
     let mut docket = Docket::new("tshark", EXCUSES);

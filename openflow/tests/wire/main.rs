@@ -3,6 +3,7 @@
 // The lint knows test functions, but not what helps them.
 #![allow(clippy::unwrap_used)]
 
+mod allocations;
 mod annotated;
 mod corpus;
 mod documented;

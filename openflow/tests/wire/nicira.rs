@@ -9,7 +9,6 @@ use openflow::{
     Xid, key, nxm,
 };
 
-use crate::open_vswitch::ofctl;
 use crate::vectors::nicira::actions;
 use crate::vectors::vectors;
 use crate::{encoded, hex, to_hex};
@@ -47,8 +46,8 @@ fn is_known(action: &Action) -> bool {
 }
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_switch_reads_every_action_as_we_mean_it() {
-    let Some(ofctl) = ofctl() else { return };
     let mut wrong = Vec::new();
     for (_, action, text) in actions() {
         if text.is_empty() {
@@ -57,7 +56,8 @@ fn a_switch_reads_every_action_as_we_mean_it() {
         let message = PacketOut::new(vec![Action::Nicira(Box::new(action))], Bytes::new());
         let message = Message::PacketOut(message);
         let bytes = encoded(&Frame { version: Version::V1_3, xid: Xid(7), message });
-        let output = Command::new(ofctl).args(["ofp-print", &to_hex(&bytes)]).output().unwrap();
+        let output =
+            Command::new("ovs-ofctl").args(["ofp-print", &to_hex(&bytes)]).output().unwrap();
         let expected = format!(
             "OFPT_PACKET_OUT (OF1.3) (xid=0x7): in_port=CONTROLLER actions={text} data_len=0"
         );
@@ -71,8 +71,8 @@ fn a_switch_reads_every_action_as_we_mean_it() {
 
 /// Messages are known to Open vSwitch by the same names.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_switch_reads_every_message_as_we_mean_it() {
-    let Some(ofctl) = ofctl() else { return };
     let mut read = 0;
     for vector in vectors() {
         let Message::Nicira(message) = &vector.frame.message else { continue };
@@ -84,7 +84,7 @@ fn a_switch_reads_every_message_as_we_mean_it() {
         if not_here || exotic {
             continue;
         }
-        let output = Command::new(ofctl).args(["ofp-print", &to_hex(&vector.bytes)]).output();
+        let output = Command::new("ovs-ofctl").args(["ofp-print", &to_hex(&vector.bytes)]).output();
         let printed = String::from_utf8(output.unwrap().stdout).unwrap();
         let version = match vector.frame.version {
             Version::V1_0 => String::new(),

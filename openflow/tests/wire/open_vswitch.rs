@@ -40,13 +40,14 @@ fn what_a_switch_said_is_read_and_written_again() {
 }
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_switch_reads_what_we_say_as_we_mean_it() {
-    let Some(ofctl) = ofctl() else { return };
     let sayings = sayings().into_iter().chain(commands::sayings()).chain(multipart::sayings());
     let sayings = sayings.chain(version_1_0::sayings());
     for (version, message, text) in sayings {
         let bytes = encoded(&Frame { version, xid: Xid(7), message });
-        let output = Command::new(ofctl).args(["ofp-print", &to_hex(&bytes)]).output().unwrap();
+        let output =
+            Command::new("ovs-ofctl").args(["ofp-print", &to_hex(&bytes)]).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), text);
     }
 }
@@ -216,10 +217,10 @@ fn role_status() -> Message {
 
 /// `ovs-ofctl` takes us for a switch and installs flows.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn what_a_controller_says_is_read_and_written_again() {
-    let Some(ofctl) = ofctl() else { return };
     for (version, option) in [(V1_3, "OpenFlow13"), (V1_4, "OpenFlow14"), (V1_5, "OpenFlow15")] {
-        let added = said_by(ofctl, version, &["-O", option, "add-flows"], FLOWS);
+        let added = said_by(version, &["-O", option, "add-flows"], FLOWS);
         let flows: Vec<FlowMod> = added.into_iter().filter_map(flow_mod).collect();
         assert_eq!(flows.len(), FLOWS.lines().count());
         let FlowMod { fields, instructions, priority, flags, .. } = &flows[0];
@@ -261,11 +262,11 @@ fn flow_mod(message: Message) -> Option<FlowMod> {
 }
 
 /// Serves one connection of a command of `ovs-ofctl` and returns what it said.
-fn said_by(ofctl: &str, version: Version, command: &[&str], input: &str) -> Vec<Message> {
+fn said_by(version: Version, command: &[&str], input: &str) -> Vec<Message> {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let switch = std::thread::spawn(move || serve(listener.accept().unwrap().0, version));
-    let mut child = Command::new(ofctl)
+    let mut child = Command::new("ovs-ofctl")
         .args(["-t", "20", "--no-names"])
         .args(command)
         .args([&format!("tcp:{address}"), "-"])
@@ -312,14 +313,4 @@ fn serve(mut stream: TcpStream, version: Version) -> Vec<Message> {
             said.push(frame.message);
         }
     }
-}
-
-pub(crate) fn ofctl() -> Option<&'static str> {
-    let version = Command::new("ovs-ofctl").arg("--version").stdout(Stdio::null()).status();
-    if version.is_ok() {
-        return Some("ovs-ofctl");
-    }
-    assert!(std::env::var_os("CI").is_none(), "CI must have ovs-ofctl");
-    eprintln!("SKIPPED: there is no ovs-ofctl here");
-    None
 }

@@ -1,10 +1,7 @@
 //! What the fuzzer starts from: the vectors, lists of everything, whole conversations, and flows as text.
 
-use std::fs;
-
 use openflow::Version;
 
-use crate::corpus::folder;
 use crate::lengths::lists;
 use crate::nested::NESTED;
 use crate::vectors::vectors;
@@ -87,12 +84,14 @@ const ECHO: u8 = 3;
 const ANSWER: u8 = 4;
 const MESSAGE: u8 = 5;
 
-#[test]
-#[ignore = "writes the seeds of the fuzz targets: docs/fuzzing.md"]
-fn write_the_seeds() {
-    for (target, name, bytes) in seeds() {
-        let folder = folder(target);
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join(format!("seed-{name}")), bytes).unwrap();
+mod manual {
+    #[test]
+    #[ignore = "writes the seeds of the fuzz targets: docs/fuzzing.md"]
+    fn write_the_seeds() {
+        for (target, name, bytes) in super::seeds() {
+            let folder = crate::corpus::folder(target);
+            std::fs::create_dir_all(&folder).unwrap();
+            std::fs::write(folder.join(format!("seed-{name}")), bytes).unwrap();
+        }
     }
 }

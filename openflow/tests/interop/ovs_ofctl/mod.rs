@@ -19,6 +19,7 @@ const FLOWS: &str = include_str!("../../ofctl/flows.txt");
 const ERRORS: &str = include_str!("../../ofctl/errors.txt");
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_flow_is_the_message_that_ovs_ofctl_sends() {
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("flows.txt");
     fs::write(&file, FLOWS).unwrap();
@@ -34,6 +35,7 @@ fn a_flow_is_the_message_that_ovs_ofctl_sends() {
 }
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_flow_prints_as_ovs_ofctl_prints_it() {
     let flows: Vec<FlowStats> = flows().into_iter().map(|(_, flow)| reported(flow)).collect();
     for (counters, options) in [(false, &["--no-stats"][..]), (true, &[])] {
@@ -52,6 +54,7 @@ fn a_flow_prints_as_ovs_ofctl_prints_it() {
 
 /// What we refuse, `ovs-ofctl` refuses, but for what `STRICTER` names.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn ovs_ofctl_refuses_what_we_refuse() {
     let texts = ERRORS.lines().filter(|line| !line.starts_with(['#', ' ']));
     let taken: BTreeSet<&str> = texts
@@ -93,6 +96,7 @@ const REFUSED: &str = "the switch refuses the flow";
 const CUT: &str = "the flow takes other packets than it says: high or low bits are cut";
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_group_is_the_message_that_ovs_ofctl_sends() {
     for text in GROUPS {
         let (output, heard) = talk(V1_3, &["add-group", text], vec![]);
@@ -122,6 +126,7 @@ const GROUPS: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_meter_is_the_message_that_ovs_ofctl_sends() {
     for text in METERS {
         let (output, heard) = talk(V1_3, &["add-meter", text], vec![]);

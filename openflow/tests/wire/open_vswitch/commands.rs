@@ -8,7 +8,7 @@ use openflow::{
     TableProperty, TableReason, TableStatus, Version, Xid,
 };
 
-use super::{ofctl, said_by};
+use super::said_by;
 
 use Version::{V1_3, V1_4, V1_5};
 
@@ -176,15 +176,15 @@ fn bundles() -> Vec<(Version, Message, &'static str)> {
 
 /// `ovs-ofctl` takes us for a switch and adds groups, and flows in a bundle.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn what_a_controller_changes_is_read_and_written_again() {
-    let Some(ofctl) = ofctl() else { return };
     for (version, option) in [(V1_3, "OpenFlow13"), (V1_4, "OpenFlow14"), (V1_5, "OpenFlow15")] {
-        let said = said_by(ofctl, version, &["-O", option, "add-groups"], GROUPS);
+        let said = said_by(version, &["-O", option, "add-groups"], GROUPS);
         let groups: Vec<&GroupMod> = said.iter().filter_map(group_mod).collect();
         assert_eq!(groups.len(), GROUPS.lines().count(), "{said:?}");
         assert_eq!(*groups[0], GroupMod::add(GroupType::All, GroupId(1), flood()));
 
-        let said = said_by(ofctl, version, &["-O", option, "--bundle", "add-flows"], BUNDLED);
+        let said = said_by(version, &["-O", option, "--bundle", "add-flows"], BUNDLED);
         let added: Vec<&BundleAdd> = said.iter().filter_map(bundle_add).collect();
         assert_eq!(added.len(), BUNDLED.lines().count(), "{said:?}");
         assert!(added.iter().all(|add| matches!(*add.message, Message::FlowMod(_))));

@@ -13,7 +13,7 @@ use openflow::{
     QueueStats, Role, RoleRequest, TP_SRC, TableId, Text, Version, key,
 };
 
-use super::{flow_mod, ofctl, said_by};
+use super::{flow_mod, said_by};
 use crate::to_hex;
 use crate::vectors::nicira_flows;
 
@@ -222,12 +222,12 @@ fn others() -> Vec<(Message, &'static str)> {
 /// The byte vectors of what OpenFlow 1.0 has by Nicira alone, and how `ovs-ofctl ofp-print` begins to print
 /// them.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn a_switch_reads_nicira_s_flows_groups_and_statistics_as_we_mean_them() {
-    let Some(ofctl) = ofctl() else { return };
     let vectors = nicira_flows::vectors();
     assert_eq!(vectors.len(), IN_NICIRA_S_FORMS.len());
     for (vector, text) in vectors.iter().zip(IN_NICIRA_S_FORMS) {
-        let output = Command::new(ofctl).args(["ofp-print", &to_hex(&vector.bytes)]).output();
+        let output = Command::new("ovs-ofctl").args(["ofp-print", &to_hex(&vector.bytes)]).output();
         let printed = String::from_utf8(output.unwrap().stdout).unwrap();
         assert!(printed.starts_with(text), "{printed}, not {text}");
     }
@@ -269,10 +269,10 @@ const IN_NICIRA_S_FORMS: [&str; 20] = [
 
 /// `ovs-ofctl` takes us for a switch and installs flows with fields that OpenFlow 1.0 does not have.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn what_a_controller_says_with_nicira_s_fields_is_read_and_written_again() {
-    let Some(ofctl) = ofctl() else { return };
     let command = ["-O", "OpenFlow10", "-F", "NXM+table_id", "add-flows"];
-    let added = said_by(ofctl, V1_0, &command, NICIRA_S_FLOWS);
+    let added = said_by(V1_0, &command, NICIRA_S_FLOWS);
     let flows: Vec<FlowMod> = added
         .into_iter()
         .filter_map(|message| match message {
@@ -312,9 +312,9 @@ delete_strict table=3,cookie=0x12/-1,in_port=1
 
 /// `ovs-ofctl` takes us for a switch and installs flows.
 #[test]
+#[ignore = "test-all: needs Open vSwitch"]
 fn what_a_controller_says_is_read_and_written_again() {
-    let Some(ofctl) = ofctl() else { return };
-    let added = said_by(ofctl, V1_0, &["-O", "OpenFlow10", "add-flows"], FLOWS);
+    let added = said_by(V1_0, &["-O", "OpenFlow10", "add-flows"], FLOWS);
     let flows: Vec<FlowMod> = added.into_iter().filter_map(flow_mod).collect();
     assert_eq!(flows.len(), FLOWS.lines().count());
     let FlowMod { fields, instructions, .. } = &flows[0];

@@ -2,13 +2,13 @@
 
 use openflow::{Frame, Message, Version, ofctl};
 
-use crate::lines;
+use super::lines;
 
 /// What is printed is read as the same, and prints the same.
 #[test]
 fn every_flow_is_read_printed_and_read_again() {
     let mut count = 0;
-    for text in lines(include_str!("flows.txt")) {
+    for text in lines(include_str!("../../ofctl/flows.txt")) {
         let flow = ofctl::parse_flow(text, &()).unwrap_or_else(|error| panic!("{text}: {error}"));
         let printed = ofctl::flow(&flow).to_string();
         let again = ofctl::parse_flow(&printed, &());
@@ -23,7 +23,7 @@ fn every_flow_is_read_printed_and_read_again() {
 #[test]
 fn a_flow_is_the_message_that_ovs_ofctl_sends() {
     let files =
-        [include_str!("../wire/nicira_flows.txt"), include_str!("../wire/masked_flows.txt")];
+        [include_str!("../../wire/nicira_flows.txt"), include_str!("../../wire/masked_flows.txt")];
     let mut count = 0;
     for file in files {
         let mut lines = lines(file);

@@ -1,6 +1,6 @@
 //! The channel under arbitrary events: it never panics, and what it promises always holds.
 
-#[path = "fuzz/driver.rs"]
+#[path = "../fuzz/driver.rs"]
 mod driver;
 
 use bytes::{Bytes, BytesMut};

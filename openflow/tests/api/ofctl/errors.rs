@@ -2,12 +2,12 @@
 
 use openflow::ofctl;
 
-use crate::lines;
+use super::lines;
 
 /// `errors.txt` has a wrong flow and the answer to it, in turn.
 #[test]
 fn every_error_names_the_part_and_what_would_be_right() {
-    let mut lines = lines(include_str!("errors.txt"));
+    let mut lines = lines(include_str!("../../ofctl/errors.txt"));
     let mut wrong = vec![];
     while let (Some(text), Some(expected)) = (lines.next(), lines.next()) {
         let error = ofctl::parse_flow(text, &()).expect_err(text);

@@ -1,15 +1,12 @@
 //! What the busiest messages cost: neither decoding a packet-in nor answering it allocates anything.
 
-#[path = "fuzz/counting.rs"]
-mod counting;
-
 use bytes::{Bytes, BytesMut};
 use openflow::{
     Action, BufferId, FlowMod, Frame, MacAddr, Match, Message, PacketIn, PacketInReason, PacketOut,
     PortNo, TableId, Version, Xid, framing, key,
 };
 
-use counting::counted;
+use crate::fuzz::counting::counted;
 
 fn packet_in(length: usize) -> Vec<u8> {
     let message = Message::PacketIn(PacketIn {

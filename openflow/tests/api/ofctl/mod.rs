@@ -2,12 +2,9 @@
 //!
 //! `tests/interop/ovs_ofctl` asks the tool itself.
 
-// The lint knows test functions, but not what helps them.
-#![allow(clippy::unwrap_used)]
-
 mod errors;
 mod flows;
-#[path = "../fuzz/ofctl.rs"]
+#[path = "../../fuzz/ofctl.rs"]
 mod fuzz;
 mod groups;
 mod random;

@@ -11,7 +11,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::{fuzz, lines};
+use super::{fuzz, lines};
 
 proptest! {
     #[test]
@@ -34,7 +34,7 @@ proptest! {
 
 /// A part of a flow that somebody wrote.
 fn piece() -> impl Strategy<Value = &'static str> {
-    let texts: Vec<&str> = lines(include_str!("flows.txt")).collect();
+    let texts: Vec<&str> = lines(include_str!("../../ofctl/flows.txt")).collect();
     (select(texts), any::<prop::sample::Index>(), any::<prop::sample::Index>()).prop_map(
         |(text, from, to)| {
             let (from, to) = (from.index(text.len() + 1), to.index(text.len() + 1));
