@@ -1,4 +1,4 @@
-//! Holds the types that are stored or sent to what releases have made of them.
+//! Checks the types that are stored or sent against the released formats.
 //!
 //! Records are written by position (postcard): a field that is added, removed or moved makes them unreadable. So the shape of
 //! each type lies in a file beside the crate that owns it, one file for each cluster level:
@@ -87,15 +87,14 @@ fn unreadable(old: &BTreeMap<String, Shapes>, new: &BTreeMap<String, Shapes>) ->
 }
 
 #[cfg(test)]
+#[allow(dead_code, reason = "only the shapes of the types are used")]
 mod tests {
     use super::*;
 
     mod old {
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) struct Pair(pub(super) u8, pub(super) Kind);
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) enum Kind {
             One,
             Two(u8),
@@ -104,10 +103,8 @@ mod tests {
 
     mod grown {
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) struct Pair(pub(super) u8, pub(super) Kind);
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) enum Kind {
             One,
             Two(u8),
@@ -117,10 +114,8 @@ mod tests {
 
     mod moved {
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) struct Pair(pub(super) u8, pub(super) Kind);
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) enum Kind {
             Two(u8),
             One,
@@ -129,12 +124,11 @@ mod tests {
 
     mod longer {
         #[derive(serde::Deserialize)]
-        #[allow(dead_code)]
         pub(super) struct Pair(pub(super) u8, pub(super) super::old::Kind, pub(super) bool);
     }
 
     #[test]
-    fn a_variant_at_the_end_is_all_that_may_come() {
+    fn only_appending_a_variant_is_compatible() {
         let old = Formats::default().with::<old::Pair>("pair").0;
         let reads = |new: Formats| unreadable(&old, &new.0).is_empty();
         assert!(reads(Formats::default().with::<old::Pair>("pair")));
@@ -142,8 +136,5 @@ mod tests {
         assert!(!reads(Formats::default().with::<moved::Pair>("pair")));
         assert!(!reads(Formats::default().with::<longer::Pair>("pair")));
         assert!(!reads(Formats::default()), "the type is gone");
-        let _used = [old::Kind::One, old::Kind::Two(1)].len()
-            + [grown::Kind::One, grown::Kind::Two(1), grown::Kind::Three].len();
-        let _used = [moved::Kind::One, moved::Kind::Two(1)];
     }
 }

@@ -3,6 +3,9 @@
 //! A type that is read by position asks for its parts one after the other. The tracer writes down what is asked for, and answers
 //! with zeros, empty texts and lists of one element. An enumeration asks for a number: the type is read again for each variant, with the
 //! choices on the way to it repeated.
+//!
+//! serde-reflection cannot do this. It identifies a type by its bare name, and a log entry holds two enumerations named `Rule`.
+//! It also needs a separate call for each nested enumeration.
 
 use serde::de::{
     self, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor,
