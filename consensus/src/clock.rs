@@ -1,4 +1,4 @@
-//! The clock that leases are counted on: it goes on while the machine is suspended.
+//! The clock of leases, which keeps running while the machine is suspended.
 //!
 //! [`std::time::Instant`] stands still meanwhile (`CLOCK_MONOTONIC`). A laptop or a virtual machine that wakes up after an
 //! hour would find a lease of 320 ms still valid, and would write to switches that others have served since.
@@ -11,7 +11,7 @@ use std::time::Duration;
 pub struct Instant(Duration);
 
 impl Instant {
-    /// Returns the present.
+    /// Returns the current time.
     pub fn now() -> Self {
         Self(platform::uptime())
     }
@@ -85,11 +85,12 @@ mod tests {
         let slept = Command::new("unshare")
             .args(["--user", "--map-root-user", "--time", "--boottime", &day, "--fork"])
             .arg(this)
-            .args(["--exact", test])
+            .args(["--ignored", "--exact", test])
             .env(AFTER_SLEEP, "1")
             .output()
             .expect("unshare of util-linux");
-        let said = String::from_utf8_lossy(&slept.stdout) + String::from_utf8_lossy(&slept.stderr);
-        assert!(slept.status.success() && said.contains("1 passed"), "{said}");
+        let output =
+            String::from_utf8_lossy(&slept.stdout) + String::from_utf8_lossy(&slept.stderr);
+        assert!(slept.status.success() && output.contains("1 passed"), "{output}");
     }
 }

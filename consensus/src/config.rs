@@ -1,4 +1,4 @@
-//! What a node is told at its start, checked before anything is opened.
+//! A node's configuration, validated before anything is opened.
 
 use migration::NodeId;
 use std::collections::BTreeMap;
@@ -16,33 +16,33 @@ pub struct Config {
     pub node: NodeId,
     /// Where the log, the snapshot and the node's identity live; created if absent.
     pub data_dir: PathBuf,
-    /// First members of the cluster with their peer addresses (`host:port`), the same at each of them.
-    /// A node that is not among them waits until [`crate::Consensus::add_node`] lets it in.
+    /// Initial members with their peer addresses (`host:port`), identical at each of them. Any other node waits for
+    /// [`crate::Consensus::add_node`].
     pub members: BTreeMap<NodeId, String>,
-    /// Where this node listens for others (`host:port`), if it is to notice that the log knows another address.
+    /// This node's peer address (`host:port`). If set, the node detects that the log has a different one.
     pub address: Option<String>,
-    /// Whether a first member with an empty disk does nothing before [`crate::Consensus::found`] is called: the first day of a
-    /// cluster and the loss of a disk look alike to it.
+    /// Whether an initial member with an empty disk waits for [`crate::Consensus::found`]. The node itself cannot distinguish a
+    /// new cluster from a lost disk.
     pub asks_first: bool,
-    /// Periods and limits of time.
+    /// Intervals and timeouts.
     pub timing: Timing,
     /// Entries of the log between two snapshots.
     pub snapshot_every: u64,
     /// How peers are reached.
     pub dial: Dial,
-    /// Who speaks in whose name.
-    pub vouch: Vouch,
+    /// Authenticates the sender of each message.
+    pub vouch: Authenticator,
 }
 
 impl Config {
     /// Returns the configuration of a node with every default.
     pub fn new(node: NodeId, data_dir: PathBuf, members: BTreeMap<NodeId, String>) -> Self {
-        let (timing, dial, vouch) = (Timing::default(), Dial::default(), Vouch::default());
+        let (timing, dial, vouch) = (Timing::default(), Dial::default(), Authenticator::default());
         let (address, asks_first, snapshot_every) = (None, false, 5_000);
         Self { node, data_dir, members, address, asks_first, timing, snapshot_every, dial, vouch }
     }
 
-    /// Checks what could not work, naming the key at fault.
+    /// Returns an error that names the first invalid key.
     pub(crate) fn validate(&self) -> Result<(), ConfigError> {
         if self.snapshot_every == 0 {
             return Err(ConfigError { key: "snapshot_every", rule: "must be at least 1".into() });
@@ -62,8 +62,7 @@ impl Config {
             election_timeout_min: millis(wait_min),
             election_timeout_max: millis(vote_lease),
             enable_pre_vote: Some(true),
-            // A restarted leader stands for election like everyone else: a lease's proof counts from
-            // the start of a leadership, which a silent restart would blur.
+            // A restarted leader must be elected again, because the proof of a lease counts from the start of a leadership.
             enable_leader_restore: Some(false),
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             // Followers less far behind than this are still served from the log.
@@ -78,16 +77,16 @@ impl Config {
     }
 }
 
-/// Periods and limits of time. No wall clock is ever read.
+/// Intervals and timeouts. None depends on the wall clock.
 #[derive(Clone, Debug)]
 pub struct Timing {
     /// Period of the leader's heartbeats.
     pub heartbeat: Duration,
-    /// Least silence of the leader after which a follower stands for election.
+    /// Minimum election timeout: the leader's silence after which a follower starts an election.
     pub election_min: Duration,
-    /// Greatest such silence; each follower draws its own in between.
+    /// Maximum election timeout. Each follower picks a random value in the range.
     pub election_max: Duration,
-    /// How long contact with a majority counts as contact.
+    /// How long a lease lasts after contact with a majority.
     pub lease: Duration,
     /// What a failure detector adds to `lease`: covers clock drift and a writer that is slow to stop.
     pub margin: Duration,
@@ -109,7 +108,7 @@ impl Default for Timing {
 }
 
 impl Timing {
-    /// Returns the silence after which a leader may hold another node's lease for lapsed.
+    /// Returns the silence after which a leader may assume that a node's lease has expired.
     pub fn detection(&self) -> Duration {
         self.lease + self.margin
     }
@@ -146,9 +145,9 @@ impl Timing {
     }
 }
 
-/// How a channel to a peer is made of an endpoint that already carries address and time-outs.
+/// Creates the channel to a peer from an endpoint that has its address and timeouts set.
 ///
-/// The default speaks plain TCP. A cluster with TLS gives a connector of its own.
+/// The default uses plain TCP. A cluster with TLS supplies its own connector.
 #[derive(Clone)]
 pub struct Dial(Arc<dyn Fn(NodeId, Endpoint) -> Channel + Send + Sync>);
 
@@ -175,45 +174,44 @@ impl fmt::Debug for Dial {
     }
 }
 
-/// Whether whoever made a connection may speak as the node that a message names as its sender.
+/// Checks that a connection belongs to the node that a message names as its sender.
 ///
-/// The default takes everybody's word. A cluster with TLS looks at the certificate, which the layer below has put among
-/// the request's extensions.
+/// The default accepts all. With TLS, it checks the certificate that the transport put in the request's extensions.
 #[derive(Clone)]
-pub struct Vouch(Arc<MaySpeakAs>);
+pub struct Authenticator(Arc<Check>);
 
-type MaySpeakAs = dyn Fn(&Extensions, NodeId) -> bool + Send + Sync;
+type Check = dyn Fn(&Extensions, NodeId) -> bool + Send + Sync;
 
-impl Vouch {
-    /// Returns one that asks `vouch`, at every message: it must not wait. Whom it refuses, it is to count.
-    pub fn new(vouch: impl Fn(&Extensions, NodeId) -> bool + Send + Sync + 'static) -> Self {
-        Self(Arc::new(vouch))
+impl Authenticator {
+    /// Calls `check` for every message. It must not block, and it counts its own refusals.
+    pub fn new(check: impl Fn(&Extensions, NodeId) -> bool + Send + Sync + 'static) -> Self {
+        Self(Arc::new(check))
     }
 
-    pub(crate) fn is_taken(&self, connection: &Extensions, sender: NodeId) -> bool {
+    pub(crate) fn accepts(&self, connection: &Extensions, sender: NodeId) -> bool {
         (self.0)(connection, sender)
     }
 }
 
-impl Default for Vouch {
+impl Default for Authenticator {
     fn default() -> Self {
         Self::new(|_, _| true)
     }
 }
 
-impl fmt::Debug for Vouch {
+impl fmt::Debug for Authenticator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Vouch")
+        f.write_str("Authenticator")
     }
 }
 
-/// A key of the configuration that cannot be.
+/// An invalid configuration key.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{key} {rule}")]
 pub struct ConfigError {
     /// The key.
     pub key: &'static str,
-    /// What holds for it.
+    /// The rule that it breaks.
     pub rule: String,
 }
 

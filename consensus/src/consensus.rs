@@ -1,23 +1,22 @@
-//! A running node, as the rest of the controller holds it.
+//! The public handle of a running node.
 
+use crate::client::{Network, Peers};
 use crate::clock;
 use crate::config::{Config, ConfigError};
 use crate::core::Core;
 use crate::lease::Lease;
-use crate::membership::{Admitted, Newcomer};
+use crate::membership::Admitted;
 use crate::metrics::Metrics;
-use crate::net::wire::{Answer, Ask};
-use crate::net::{Network, Peers, Service};
+use crate::net::service::Service;
 use crate::propose::ProposeError;
 use crate::proto::consensus_server::ConsensusServer;
-use crate::runs::Runs;
 use crate::status::{Leader, Status};
 use crate::store::{
-    Archive, DirLock, Identity, IdentityError, Observer, Origin, Reached, Space, Store, StoreError,
-    WriterThread,
+    Archive, DataLevel, DirLock, Identity, IdentityError, Observer, Origin, Space, Store,
+    StoreError, WriterThread,
 };
 use crate::support::Support;
-use crate::types::Raft;
+use crate::wire::{Answer, Ask, Newcomer};
 use crate::{pace, renewal};
 use migration::NodeId;
 use migration::ownership::{Command, Ownership, Reply};
@@ -39,7 +38,7 @@ pub struct Consensus {
     space: Space,
 }
 
-/// What ends with the node.
+/// Resources that are released at shutdown.
 struct Running {
     renewal: JoinHandle<()>,
     pace: JoinHandle<()>,
@@ -51,34 +50,34 @@ struct Running {
 pub type PeerService = ConsensusServer<Service>;
 
 impl Consensus {
-    /// Opens the data directory and joins the cluster: a new one is formed by its first members without
-    /// further ado, unless they are to [ask first](Config::asks_first); an existing one is resumed.
+    /// Opens the data directory and resumes the cluster. Initial members form a new one, unless [`Config::asks_first`] is set.
     ///
-    /// `observer` hears of every change in order, the snapshot that the node starts from included. Peers
-    /// reach this node once the returned service is mounted.
+    /// `observer` receives every change in order, including the initial snapshot. Peers reach this node once the returned
+    /// service is mounted.
     pub async fn start(
         config: Config,
         observer: Observer,
     ) -> Result<(Self, PeerService), StartError> {
         config.validate()?;
         let openraft_config = config.for_openraft().map_err(StartError::openraft)?;
-        // Before anything is touched that an older program could not read.
-        Reached::open(&config.data_dir)?;
+        // Refuse the data of a newer release before changing anything.
+        DataLevel::open(&config.data_dir)?;
         let lock = DirLock::take(&config.data_dir)?;
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
         let (dir, counted) = (config.data_dir.clone(), metrics.clone());
         let opened = tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted));
-        let Store { log, replica, writer, space, reached } =
+        let Store { log, replica, writer, space, data_level } =
             opened.await.map_err(StartError::openraft)??;
 
         let state = replica.state();
-        let peers = Peers::new(identity.clone(), reached, &config);
+        let peers = Peers::new(identity.clone(), data_level, &config);
         let network = Network::new(config.node, peers.clone());
         let id = config.node.0;
-        let raft = Raft::new(id, Arc::new(openraft_config), network, log.clone(), replica)
-            .await
-            .map_err(StartError::openraft)?;
+        let raft =
+            openraft::Raft::new(id, Arc::new(openraft_config), network, log.clone(), replica)
+                .await
+                .map_err(StartError::openraft)?;
         let core = Arc::new(Core {
             node: config.node,
             timing: config.timing.clone(),
@@ -90,13 +89,13 @@ impl Consensus {
             peers,
             lease: Lease::lapsed(),
             metrics,
-            under_way: Semaphore::new(MAX_UNDER_WAY),
+            in_flight: Semaphore::new(MAX_IN_FLIGHT),
             leader: watch::Sender::default(),
             tenure: Mutex::default(),
             support: Mutex::new(Support::new(clock::Instant::now())),
-            runs: Mutex::<Runs>::default(),
+            runs: Mutex::default(),
             address: config.address,
-            led_at: Mutex::default(),
+            leader_seen_at: Mutex::default(),
             beat: Notify::new(),
             started: clock::Instant::now(),
             waits_for: Mutex::default(),
@@ -117,13 +116,12 @@ impl Consensus {
         applied(self.core.ask(Ask::Propose(command)).await?)
     }
 
-    /// The same, but only if this node leads: what a leader decides by what it has seen nobody else may carry out,
-    /// nor it itself at another time.
+    /// Proposes only if this node leads. A decision based on the leader's observations must not be forwarded or retried.
     pub async fn propose_as_leader(&self, command: Command) -> Result<Reply, ProposeError> {
         applied(self.core.ask_here(Ask::Propose(command)).await?)
     }
 
-    /// Lets a node in: it catches up first, then votes.
+    /// Adds a node, which catches up before it votes.
     pub async fn add_node(&self, newcomer: Newcomer) -> Result<Admitted, ProposeError> {
         match self.core.ask(Ask::AddNode(newcomer)).await? {
             Answer::Changed => Ok(Admitted::Voter),
@@ -132,7 +130,7 @@ impl Consensus {
         }
     }
 
-    /// Takes a node out for good, or only checks whether that could be done: its id must not be used again.
+    /// Removes a node permanently, or only checks the removal. Its id must not be reused.
     pub async fn remove_node(&self, node: NodeId, dry_run: bool) -> Result<(), ProposeError> {
         self.core.ask(Ask::RemoveNode { node, dry_run }).await.map(drop)
     }
@@ -142,19 +140,18 @@ impl Consensus {
         self.core.identity.cluster() != 0
     }
 
-    /// Returns whether this node is a first member whose disk is empty, and waits for [`Self::found`].
+    /// Returns whether this node is an initial member with an empty disk that waits for [`Self::found`].
     pub fn may_found(&self) -> bool {
         self.core.identity.may_found()
     }
 
-    /// Has it found the cluster with the other first members.
+    /// Founds the cluster with the other initial members.
     pub async fn found(&self) -> Result<(), StartError> {
         self.core.identity.found()?;
         self.core.form().await
     }
 
-    /// Has this node take nothing from any other until it is [let in](Self::let_in), if its disk is empty: whoever
-    /// lost the disk on which it voted must not vote again.
+    /// Refuses all peer messages until [`Self::let_in`], if the disk is empty. A node that lost its votes must not vote again.
     pub fn hold_back(&self) {
         self.core.identity.hold_back(true);
     }
@@ -164,7 +161,7 @@ impl Consensus {
         self.core.identity.is_held_back()
     }
 
-    /// Ends that: the cluster has said that this node's number has never voted.
+    /// Accepts peer messages again, after the cluster has confirmed that this node id never voted.
     pub fn let_in(&self) {
         self.core.identity.hold_back(false);
     }
@@ -174,7 +171,7 @@ impl Consensus {
         self.core.resign().await;
     }
 
-    /// Gives this node's lease up for ever: nothing that it says to a switch leaves the process any more.
+    /// Gives up this node's lease permanently, which stops all its writes to switches.
     pub fn renounce(&self) {
         self.core.lease.renounce();
     }
@@ -204,8 +201,7 @@ impl Consensus {
         applied.map(drop).map_err(|_| ProposeError::Behind(index, limit))
     }
 
-    /// Returns the state with everything that any node acknowledged before this call, to be kept outside of the
-    /// cluster.
+    /// Returns a backup of the state, with everything that any node acknowledged before this call.
     pub async fn archive(&self, saved_at_ms: u64) -> Result<Archive, ProposeError> {
         self.read_linearizable().await?;
         let applied = self.core.state.read();
@@ -216,7 +212,7 @@ impl Consensus {
         Ok(Archive { origin, state: applied.state.clone() })
     }
 
-    /// Returns the lease, which every write to a switch must ask.
+    /// Returns the lease, which must be checked before every write to a switch.
     pub fn lease(&self) -> Lease {
         self.core.lease.clone()
     }
@@ -226,15 +222,15 @@ impl Consensus {
         self.core.status()
     }
 
-    /// As the leader, grants `nodes` no lease any more, until [`Self::pardon`] or another leader: what decides that they are
-    /// dead must not be overtaken by a lease. Returns those of them that were silent for [`crate::Timing::detection`] until now.
-    pub fn condemn(&self, nodes: &[NodeId]) -> Vec<NodeId> {
-        self.core.condemn(nodes, self.core.timing.detection())
+    /// As the leader, returns those of `nodes` that have been silent for [`crate::Timing::detection`], and denies them leases
+    /// until [`Self::resume_leases`] or a leader change. They thus get no lease while the log declares them dead.
+    pub fn deny_leases(&self, nodes: &[NodeId]) -> Vec<NodeId> {
+        self.core.deny_leases(nodes, self.core.timing.detection())
     }
 
-    /// Grants leases to everybody again, once it is in the log who is dead: whoever lives will have to read that first.
-    pub fn pardon(&self) {
-        self.core.pardon();
+    /// Grants leases again, once the log names the dead nodes. A node that is alive must apply that entry first.
+    pub fn resume_leases(&self) {
+        self.core.resume_leases();
     }
 
     /// Waits for about `period`, and ends with a heartbeat if it can: the node is awake then anyway.
@@ -242,12 +238,12 @@ impl Consensus {
         self.core.rest(period).await;
     }
 
-    /// Returns who leads, and every change of it.
+    /// Subscribes to leader changes.
     pub fn leader(&self) -> watch::Receiver<Leader> {
         self.core.leader.subscribe()
     }
 
-    /// Has [`Self::status`] say what this node waits for before it takes part; `None` once it does not.
+    /// Sets what [`Self::status`] reports this node to be waiting for; `None` clears it.
     pub fn wait_for(&self, what: Option<String>) {
         let mut waits_for = self.core.waits_for();
         if *waits_for != what {
@@ -258,12 +254,12 @@ impl Consensus {
         }
     }
 
-    /// Returns the mark of this node's cluster; 0 while it has none.
+    /// Returns the id of this node's cluster; 0 while it has none.
     pub fn cluster(&self) -> u64 {
         self.core.identity.cluster()
     }
 
-    /// Returns the mark of the cluster that this node is configured to found; 0 if there is none.
+    /// Returns the id of the cluster that this node is configured to found; 0 if there is none.
     pub fn founds(&self) -> u64 {
         self.core.identity.founds()
     }
@@ -273,19 +269,19 @@ impl Consensus {
         &self.core.metrics
     }
 
-    /// Returns how many bytes can be written where this node keeps its data; 0 if that cannot be asked.
+    /// Returns the free bytes on the data directory's disk; 0 if unknown.
     pub fn free_bytes(&self) -> u64 {
         self.space.free_bytes().unwrap_or_default()
     }
 
-    /// Returns whether a write of this node has failed for want of room.
+    /// Returns whether a write of this node has failed because the disk is full.
     pub fn is_disk_full(&self) -> bool {
         self.space.is_exhausted()
     }
 
-    /// Waits until this node cannot go on, and says why: the disk is full or failed, or it was shut down.
+    /// Waits until this node cannot continue, and returns the reason.
     ///
-    /// Nothing that it acknowledged is lost by ending the process then, and a restart is the only cure.
+    /// Ending the process then loses nothing that was acknowledged. Only a restart recovers the node.
     pub async fn failed(&self) -> Failed {
         let mut too_old = self.core.too_old.subscribe();
         let too_old = async {
@@ -300,15 +296,15 @@ impl Consensus {
                 false => Failed::Other(why),
             },
             why = too_old => Failed::TooOld(why),
-            why = self.core.peers.double() => Failed::Double(why),
+            why = self.core.peers.duplicate() => Failed::Double(why),
         };
-        // A lease that is left would only let this node write what it can no longer answer for.
+        // A failed node must not write to switches for the rest of its lease.
         self.core.lease.renounce();
         failed
     }
 
     async fn raft_failed(&self) -> String {
-        // These change now and then, and end with openraft; all its metrics change at every tick.
+        // Server metrics change rarely and close when openraft stops. The full metrics change at every tick.
         let mut changes = self.core.raft.server_metrics();
         while changes.changed().await.is_ok() {}
         match &self.core.raft.metrics().borrow_watched().running_state {
@@ -345,7 +341,7 @@ impl fmt::Debug for Consensus {
 /// Why a node cannot go on.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Failed {
-    /// There is no room on the disk; once there is some, a restart goes on where this run ended.
+    /// The disk is full. Once there is space, a restart continues where this run ended.
     DiskFull(String),
     /// The cluster is at a level that this build does not support.
     TooOld(String),
@@ -365,7 +361,7 @@ impl fmt::Display for Failed {
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The configuration cannot be.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The data directory is not this node's, or is in use.
@@ -380,7 +376,7 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Returns whether there was no room on the disk.
+    /// Returns whether the disk was full.
     pub fn is_disk_full(&self) -> bool {
         match self {
             Self::Store(error) => error.is_full(),
@@ -403,8 +399,7 @@ impl StartError {
 }
 
 impl Core {
-    /// Writes the first membership into an empty log. Every founder does: the same entry, so that it does not
-    /// matter whose is elected.
+    /// Writes the initial membership into an empty log. All founders write the same entry, so any of them can be elected.
     async fn form(&self) -> Result<(), StartError> {
         if !self.founders.contains_key(&self.node) {
             return Ok(());
@@ -434,5 +429,5 @@ fn unexpected(answer: &Answer) -> ProposeError {
     ProposeError::Unknown(format!("the leader answered another question: {answer:?}"))
 }
 
-/// Proposals that may be on their way through the log at once; more wait.
-const MAX_UNDER_WAY: usize = 1_024;
+/// Limit of proposals in flight; further ones wait.
+const MAX_IN_FLIGHT: usize = 1_024;

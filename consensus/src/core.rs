@@ -1,17 +1,17 @@
-//! What the parts of a running node share.
+//! State shared by the tasks of a running node.
 
+use crate::client::Peers;
 use crate::clock::Instant;
 use crate::config::Timing;
 use crate::lease::Lease;
 use crate::metrics::Metrics;
-use crate::net::Peers;
-use crate::net::wire::{Renew, Renewed};
 use crate::runs::Runs;
 use crate::status::{Leader, Member, Status};
-use crate::store::{Identity, Log, SharedState};
+use crate::store::{Identity, Log, Replica, SharedState};
 use crate::support::Support;
 use crate::tenure::{Claimant, Tenure};
-use crate::types::{LeaderId, Raft, StoredMembership, TypeConfig};
+use crate::types::{LeaderId, StoredMembership, TypeConfig};
+use crate::wire::{Renew, Renewed};
 use migration::NodeId;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -27,28 +27,28 @@ pub(crate) struct Core {
     pub(crate) node: NodeId,
     pub(crate) timing: Timing,
     pub(crate) identity: Arc<Identity>,
-    /// First members of the cluster, if this node is told of them.
+    /// Initial members of the cluster, if configured.
     pub(crate) founders: BTreeMap<NodeId, String>,
-    pub(crate) raft: Raft,
+    pub(crate) raft: openraft::Raft<TypeConfig, Replica>,
     pub(crate) log: Log,
     pub(crate) state: SharedState,
     pub(crate) peers: Peers,
     pub(crate) lease: Lease,
     pub(crate) metrics: Arc<Metrics>,
-    /// Proposals that may be on their way through the log at once.
-    pub(crate) under_way: Semaphore,
+    /// Limits the proposals in flight.
+    pub(crate) in_flight: Semaphore,
     pub(crate) leader: watch::Sender<Leader>,
     pub(crate) tenure: Mutex<Option<Tenure>>,
     pub(crate) support: Mutex<Support>,
-    /// Why this build can take part no longer, once another node has told.
+    /// Set when a peer reports a cluster level that this build does not support.
     pub(crate) too_old: watch::Sender<Option<String>>,
-    /// Which processes speak for the other nodes.
+    /// The current process of each other node.
     pub(crate) runs: Mutex<Runs>,
-    /// Where this node listens for others, if it is told; the log may know another address.
+    /// This node's peer address, if configured. The log may have a different one.
     pub(crate) address: Option<String>,
-    /// When a leader last spoke to this node; `None` if none ever has in this run.
-    pub(crate) led_at: Mutex<Option<Instant>>,
-    /// Rings when this node hears a leader, or sends heartbeats.
+    /// When this process last received a message from a leader.
+    pub(crate) leader_seen_at: Mutex<Option<Instant>>,
+    /// Notified when this node receives a leader's message or sends heartbeats.
     pub(crate) beat: Notify,
     /// When this process began.
     pub(crate) started: Instant,
@@ -59,64 +59,64 @@ pub(crate) struct Core {
 impl Core {
     /// Returns where this node listens, if the log knows it at another address and it is not reached there.
     ///
-    /// An address that works is left alone: behind a translation of addresses the others know better.
+    /// A working address stays, because behind NAT it differs from the local one.
     pub(crate) fn moved_to(&self) -> Option<&str> {
         let server = self.server();
         let known = &server.membership_config.get_node(&self.node.0)?.addr;
         let here = self.address.as_deref().filter(|here| here != known)?;
         let led_for = self.tenure().as_ref().map(|tenure| tenure.since().elapsed());
         let is_lost = match led_for {
-            // Those who ask a leader for leases have to reach it.
+            // A leader gets a lease only if its followers can reach it.
             Some(led_for) => {
                 only_voter(self.node, &server.membership_config)
                     || (led_for >= MOVED_AFTER && !self.lease.is_valid())
             }
-            None => self.hears_no_leader(MOVED_AFTER),
+            None => self.is_leaderless_for(MOVED_AFTER),
         };
         is_lost.then_some(here)
     }
 
-    /// Returns whether no leader has spoken to this node for at least `time`, nor ever in this run.
-    fn hears_no_leader(&self, time: Duration) -> bool {
-        self.led_at().is_none_or(|at| at.elapsed() >= time)
+    /// Returns whether this process has received nothing from a leader within `time`.
+    fn is_leaderless_for(&self, time: Duration) -> bool {
+        self.leader_seen_at().is_none_or(|at| at.elapsed() >= time)
     }
 
-    /// Returns whether this node may ask for a lease: not while it gets nothing of the log, for it would act on what it knew
-    /// long ago. Its switches are given to others then.
+    /// Returns whether this node may request a lease. Without the log it would act on stale state, so it lets its switches fail
+    /// over.
     pub(crate) fn may_ask_for_lease(&self) -> bool {
-        let is_young = self.started.elapsed() < UNHEARD_FOR;
-        self.moved_to().is_none() && (is_young || !self.hears_no_leader(UNHEARD_FOR))
+        let is_young = self.started.elapsed() < LEADER_TIMEOUT;
+        self.moved_to().is_none() && (is_young || !self.is_leaderless_for(LEADER_TIMEOUT))
     }
 
-    /// Returns for how long no leader has spoken to this node, counted from the start of the process at most.
+    /// Returns the time since the last message from a leader, or since the process started.
     pub(crate) fn unled_for(&self) -> Duration {
-        self.led_at().unwrap_or(self.started).elapsed()
+        self.leader_seen_at().unwrap_or(self.started).elapsed()
     }
 
-    /// Takes note that a leader spoke to this node.
-    pub(crate) fn hear_leader(&self) {
-        *self.led_at() = Some(Instant::now());
+    /// Records a message from a leader.
+    pub(crate) fn note_leader_contact(&self) {
+        *self.leader_seen_at() = Some(Instant::now());
         self.beat.notify_waiters();
     }
 
-    /// Takes note of a message; returns whether another process has its sender's number.
-    pub(crate) fn is_double(&self, node: NodeId, run: u64) -> bool {
+    /// Records a message, and returns whether another process has the sender's node id.
+    pub(crate) fn is_duplicate(&self, node: NodeId, run: u64) -> bool {
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        runs.is_double(node, run, Instant::now())
+        runs.is_duplicate(node, run, Instant::now())
     }
 
-    /// Returns whether a node may ask for something as a member: the log's leader knows who is one.
+    /// Returns whether `node` may forward requests. Only the leader checks the membership.
     pub(crate) fn may_ask(&self, node: NodeId) -> bool {
         let server = self.server();
         let leads = self.leadership(&server).is_some();
         !leads || server.membership_config.get_node(&node.0).is_some()
     }
 
-    fn led_at(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.led_at.lock().unwrap_or_else(PoisonError::into_inner)
+    fn leader_seen_at(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.leader_seen_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes note of who leads now: opens and closes this node's tenure, and tells those who watch.
+    /// Records the current leader, starts or ends this node's tenure, and notifies subscribers.
     pub(crate) fn note_leadership(&self) {
         let now = Instant::now();
         let server = self.server();
@@ -131,9 +131,8 @@ impl Core {
         }
         let alone = only_voter(self.node, &server.membership_config);
         match mine {
-            Some(leader) if alone && self.has_applied_own(leader) => self.lease.extend_for_good(),
-            // The second voter cannot be elected by itself, so that this node was faithful to itself
-            // until now is proof enough.
+            Some(leader) if alone && self.has_applied_own(leader) => self.lease.extend_unlimited(),
+            // A second voter cannot win an election alone, so this node's own vote proves its leadership until now.
             Some(_) => self.lease.limit(now + self.timing.lease),
             None => self.lease.limit(now),
         }
@@ -152,7 +151,7 @@ impl Core {
         });
     }
 
-    /// Takes note of a stamp of `leader`'s, which this node may echo.
+    /// Records a stamp of `leader`'s, which this node may echo.
     pub(crate) fn supports(&self, leader: LeaderId) {
         self.support().note(leader, Instant::now());
     }
@@ -164,7 +163,7 @@ impl Core {
         u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// Takes note that this node supports itself, if it leads: to be called before its own vote is read.
+    /// Records that a leader supports itself. Call it before reading the node's own vote.
     fn supports_itself(&self, server: &RaftServerMetrics<TypeConfig>, now: Instant) {
         if server.state == ServerState::Leader {
             self.support().note(server.vote.leader_id, now);
@@ -181,7 +180,7 @@ impl Core {
         let Some(leader) = self.leadership(&server) else {
             return Renewed::NotLeader(server.current_leader.map(NodeId));
         };
-        // Nobody would miss a node that is no member, and its switches would be given to others under its lease.
+        // Failure detection ignores non-members, so their switches could be reassigned during their lease.
         if server.membership_config.get_node(&from.0).is_none() {
             return Renewed::NotLeader(None);
         }
@@ -193,7 +192,7 @@ impl Core {
         let others = tenure.others_until(self.node, own, &voters);
         let is_holder = tenure.admits(claimant, others, now, self.timing.detection());
         let echo = ask.echo.filter(|_| is_holder && ask.promise == Some(leader));
-        tenure.heard(from, now, echo.and_then(|stamp| self.lease.instant(stamp)));
+        tenure.renewed(from, now, echo.and_then(|stamp| self.lease.instant(stamp)));
         if is_holder && ask.promise == Some(leader) {
             let ago = Duration::from_nanos(ask.since_others_ns);
             tenure.released(from, now.checked_sub(ago).unwrap_or(now));
@@ -204,7 +203,7 @@ impl Core {
         if let Some(until) = until {
             self.lease.extend(until);
         }
-        let until = until.filter(|_| is_holder && !tenure.is_condemned(from));
+        let until = until.filter(|_| is_holder && !tenure.is_denied(from));
         let remaining = until.map_or(Duration::ZERO, |until| until.saturating_duration_since(now));
         let remaining_ns = u64::try_from(remaining.as_nanos()).unwrap_or(0);
         let committed = self.raft.metrics().borrow_watched().local_committed.map(|id| id.index);
@@ -254,9 +253,9 @@ impl Core {
     /// Returns this node's leadership, if openraft says that it leads and it voted for no other since.
     fn leadership(&self, server: &RaftServerMetrics<TypeConfig>) -> Option<LeaderId> {
         let leads = server.state == ServerState::Leader && server.vote.committed;
-        let faithful = self.log.promise() == Some(server.vote);
+        let confirmed = self.log.promise() == Some(server.vote);
         let leader = server.vote.leader_id;
-        (leads && faithful && leader.node_id == self.node.0).then_some(leader)
+        (leads && confirmed && leader.node_id == self.node.0).then_some(leader)
     }
 
     /// Returns whether a leader has applied an entry of its own leadership, and so everything that was ever
@@ -274,19 +273,19 @@ impl Core {
         }
     }
 
-    /// As the leader, grants `nodes` no lease any more; returns those that were silent for `silence` until now.
-    pub(crate) fn condemn(&self, nodes: &[NodeId], silence: Duration) -> Vec<NodeId> {
+    /// As the leader, denies leases to those of `nodes` that have been silent for `silence`, and returns them.
+    pub(crate) fn deny_leases(&self, nodes: &[NodeId], silence: Duration) -> Vec<NodeId> {
         let membership = self.server().membership_config;
         let mut tenure = self.tenure();
         let Some(tenure) = tenure.as_mut() else { return vec![] };
         let silent = self.silence(tenure, nodes.iter().copied(), &membership, Instant::now());
         let long = silent.into_iter().filter(|(_, it)| *it >= silence);
-        let condemned: Vec<NodeId> = long.map(|(node, _)| node).collect();
-        tenure.condemn(&condemned);
-        condemned
+        let denied: Vec<NodeId> = long.map(|(node, _)| node).collect();
+        tenure.deny_leases(&denied);
+        denied
     }
 
-    /// Returns for how long nobody can have granted each of `nodes` a lease.
+    /// Returns, for each of `nodes`, the minimum time since any leader granted it a lease.
     fn silence(
         &self,
         tenure: &Tenure,
@@ -299,10 +298,10 @@ impl Core {
         tenure.silence(nodes, others, now)
     }
 
-    /// As the leader, grants leases to everybody again.
-    pub(crate) fn pardon(&self) {
+    /// As the leader, grants leases to all members again.
+    pub(crate) fn resume_leases(&self) {
         if let Some(tenure) = self.tenure().as_mut() {
-            tenure.pardon();
+            tenure.resume_leases();
         }
     }
 
@@ -320,10 +319,10 @@ impl Core {
     }
 }
 
-/// Silence of every leader after which a node whose address differs from the log's says where it is.
+/// Time without a leader after which a node announces an address that differs from the log's.
 const MOVED_AFTER: Duration = Duration::from_secs(1);
-/// Silence of every leader after which a node asks for no lease: longer than any election that succeeds.
-const UNHEARD_FOR: Duration = Duration::from_secs(3);
+/// Time without a leader after which a node stops requesting leases. It exceeds any successful election.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 
 fn voters_of(membership: &StoredMembership) -> Vec<BTreeSet<u64>> {
     membership.get_joint_config().clone()

@@ -1,12 +1,11 @@
-//! A short name for a state, so that anybody can compare replicas.
+//! A checksum of the state, for comparing replicas.
 //!
-//! CRC-64/XZ over the state's bytes. Nodes that applied the same entries have the same bytes, whatever their releases, since
-//! the cluster's level decides on the form and the state holds ordered maps only. It finds differences that happen, not those that are made:
-//! it is no signature.
+//! CRC-64/XZ over the encoded state. Nodes that applied the same entries have the same bytes in any release, because the
+//! cluster level sets the encoding and all maps are ordered. It detects accidents, but not tampering.
 
 use migration::ownership::Ownership;
 
-/// Returns the digest of a state. It reads all of it: to be asked for, not to be kept up to date.
+/// Returns the digest of a state. It reads the whole state, so compute it only on demand.
 pub fn digest(state: &Ownership) -> u64 {
     let encoded = state.to_bytes().expect("a state is made of what postcard encodes");
     crc64(&encoded)
@@ -49,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn it_names_the_state_and_not_the_way_there() {
+    fn the_digest_depends_only_on_the_state() {
         let register = |node| {
             let op = Op::Register { node: NodeId(node), boot: 1, addresses: Addresses::default() };
             Command { actor: "test".to_owned(), at_ms: 0, origin: None, op }

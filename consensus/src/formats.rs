@@ -1,7 +1,7 @@
-//! Holds what this crate stores and sends to what releases have made of it.
+//! Checks the types that this crate stores and sends against the released formats.
 
-use crate::net::wire::{Answer, Ask, Refusal, Renew, Renewed, SnapshotHead};
 use crate::types::{Entry, LogId, SnapshotMeta, TypeConfig, Vote};
+use crate::wire::{Ask, Refusal, Renew, Renewed, SnapshotHead};
 use formats::Formats;
 use migration::ownership::{Level, Reply};
 use openraft::raft::{
@@ -30,6 +30,5 @@ fn formats() {
         .with::<Ask>("ask")
         .with::<Reply>("reply")
         .with::<Refusal>("refusal");
-    let _ = std::any::type_name::<Answer>();
     sent.check(&Path::new(env!("CARGO_MANIFEST_DIR")).join("formats"), Level::NEWEST.0);
 }

@@ -1,25 +1,24 @@
-//! Whether this node is in touch with a majority, for whoever is about to write to a switch.
+//! The lease: proof of recent contact with a majority, required for every write to a switch.
 
 use crate::clock::Instant;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-/// This node's lease: a cheap handle that always tells the present.
+/// A cheap handle to this node's current lease.
 ///
-/// While it is valid, no other node can have waited long enough ([`crate::Timing::detection`]) to hold this
-/// one for dead.
+/// While it is valid, no other node can have waited long enough ([`crate::Timing::detection`]) to declare this one dead.
 #[derive(Clone, Debug)]
 pub struct Lease(Arc<Inner>);
 
-/// What the clock of a lease showed.
+/// A reading of the lease's clock.
 #[derive(Clone, Copy, Debug)]
 pub struct Moment(u64);
 
 #[derive(Debug)]
 struct Inner {
     base: Instant,
-    /// Nanoseconds after `base`; [`FOR_GOOD`] for the only voter.
+    /// Nanoseconds after `base`; [`UNLIMITED`] for the only voter.
     until_ns: AtomicU64,
     /// Whether it has been given up for ever.
     renounced: AtomicBool,
@@ -39,12 +38,12 @@ impl Lease {
         self.is_valid_at(self.read_clock())
     }
 
-    /// Reads the clock, for several looks at the lease.
+    /// Reads the clock once for several checks of the lease.
     pub fn read_clock(&self) -> Moment {
         Moment(self.stamp(Instant::now()))
     }
 
-    /// Returns whether this node may act, for whoever has just read the clock.
+    /// Returns whether this node may act at `now`, which must be a fresh reading.
     pub fn is_valid_at(&self, now: Moment) -> bool {
         self.0.until_ns.load(Ordering::Acquire) > now.0
     }
@@ -58,7 +57,7 @@ impl Lease {
     /// Returns `instant` as nanoseconds of this process.
     pub(crate) fn stamp(&self, instant: Instant) -> u64 {
         let since = instant.saturating_duration_since(self.0.base);
-        u64::try_from(since.as_nanos()).unwrap_or(FOR_GOOD - 1)
+        u64::try_from(since.as_nanos()).unwrap_or(UNLIMITED - 1)
     }
 
     /// Returns the instant of a stamp.
@@ -73,25 +72,25 @@ impl Lease {
     }
 
     /// Makes the lease last until [`Self::limit`] or [`Self::renounce`].
-    pub(crate) fn extend_for_good(&self) {
-        self.0.until_ns.store(FOR_GOOD, Ordering::SeqCst);
+    pub(crate) fn extend_unlimited(&self) {
+        self.0.until_ns.store(UNLIMITED, Ordering::SeqCst);
         self.stay_renounced();
     }
 
-    /// Makes a lease that was for good end at `instant`; any other runs out by itself.
+    /// Makes an unlimited lease end at `instant`. Any other lease is unchanged.
     pub(crate) fn limit(&self, instant: Instant) {
         let (acquired, seen) = (Ordering::AcqRel, Ordering::Acquire);
         let until = self.stamp(instant);
-        let _ = self.0.until_ns.compare_exchange(FOR_GOOD, until, acquired, seen);
+        let _ = self.0.until_ns.compare_exchange(UNLIMITED, until, acquired, seen);
     }
 
-    /// Ends the lease, whatever is left of it, and for ever.
+    /// Ends the lease now and permanently.
     pub(crate) fn renounce(&self) {
         self.0.renounced.store(true, Ordering::SeqCst);
         self.0.until_ns.store(0, Ordering::SeqCst);
     }
 
-    /// Undoes an extension by somebody who has not heard yet that the lease was renounced.
+    /// Undoes an extension that raced with [`Self::renounce`].
     fn stay_renounced(&self) {
         if self.0.renounced.load(Ordering::SeqCst) {
             self.0.until_ns.store(0, Ordering::SeqCst);
@@ -99,7 +98,7 @@ impl Lease {
     }
 }
 
-const FOR_GOOD: u64 = u64::MAX;
+const UNLIMITED: u64 = u64::MAX;
 
 #[cfg(test)]
 mod tests {
@@ -119,9 +118,9 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_for_good_ends_when_there_are_others_to_ask() {
+    fn an_unlimited_lease_can_be_limited_or_renounced() {
         let lease = Lease::lapsed();
-        lease.extend_for_good();
+        lease.extend_unlimited();
         lease.extend(Instant::now());
         assert!(lease.is_valid());
         lease.limit(Instant::now());
@@ -129,10 +128,10 @@ mod tests {
 
         lease.extend(Instant::now() + Duration::from_secs(60));
         lease.limit(Instant::now());
-        assert!(lease.is_valid(), "it was not for good");
+        assert!(lease.is_valid(), "it was not unlimited");
         lease.renounce();
         assert!(!lease.is_valid());
-        lease.extend_for_good();
+        lease.extend_unlimited();
         lease.extend(Instant::now() + Duration::from_secs(60));
         assert!(!lease.is_valid(), "it is given up for ever");
     }

@@ -7,14 +7,16 @@
 //!
 //! - [`Consensus::propose`] works at every node; an error says whether the outcome is unknown.
 //! - [`Consensus::read`] sees what this node has applied; [`Consensus::read_linearizable`] catches up first.
-//! - [`Lease`] says whether this node was in touch with a majority a moment ago. A node whose lease has lapsed
-//!   must leave switches alone; a leader holds another node for dead only after
-//!   [`Timing::detection`] of silence in [`Status::silence`], when that node's lease has surely lapsed.
+//! - [`Lease`] says whether this node had recent contact with a majority. Without it a node must not write to switches.
+//!   A leader declares a node dead only after [`Timing::detection`] in [`Status::silence`], when its lease has expired.
 //!
 //! A proposal is acknowledged once a majority has it on disk, by fdatasync. Heartbeats and leases never wait
 //! for the disk.
 
+mod audit;
+mod client;
 mod clock;
+mod compat;
 mod config;
 mod consensus;
 mod core;
@@ -24,7 +26,6 @@ mod formats;
 mod lease;
 mod membership;
 mod metrics;
-mod net;
 mod pace;
 mod propose;
 mod renewal;
@@ -34,6 +35,12 @@ mod store;
 mod support;
 mod tenure;
 mod types;
+mod wire;
+
+/// The server side of `client`. Log filters name this path.
+mod net {
+    pub(crate) mod service;
+}
 
 /// Messages and services of `proto/raft.proto`.
 mod proto {
@@ -41,17 +48,20 @@ mod proto {
     tonic::include_proto!("baton.consensus.v1");
 }
 
+pub use audit::Audit;
 pub use clock::Instant;
-pub use config::{Config, ConfigError, Dial, Timing, Vouch};
+pub use compat::*;
+pub use config::{Authenticator, Config, ConfigError, Dial, Timing};
 pub use consensus::{Consensus, Failed, PeerService, StartError};
 pub use digest::digest;
 pub use lease::{Lease, Moment};
-pub use membership::{Admitted, Newcomer};
+pub use membership::Admitted;
 pub use metrics::{Counter, Histogram, HistogramSnapshot, Metrics};
-pub use net::Service;
+pub use net::service::Service;
 pub use propose::{MAX_COMMAND_BYTES, ProposeError};
 pub use status::{Leader, Member, Status};
 pub use store::{
-    Archive, ArchiveError, Audit, Damage, Flaw, IdentityError, News, Observer, Origin,
-    RESERVE_BYTES, RestoreError, Revision, StoreError, check_restore, free_bytes, restore,
+    Archive, ArchiveError, Damage, Flaw, IdentityError, Observer, Origin, RESERVE_BYTES,
+    RestoreError, Revision, StateChange, StoreError, check_restore, free_bytes, restore,
 };
+pub use wire::Newcomer;

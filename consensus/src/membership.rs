@@ -2,38 +2,21 @@
 //!
 //! ```text
 //!  unknown ---- learner: gets the log, has no vote ---- voter ---- unknown, for ever
-//!             (catches up, and is in contact)       (in one step with whom it replaces)
+//!             (catches up, and is in contact)       (in one step with the voter it replaces)
 //! ```
 //!
-//! Each step may be asked for again: what is done already is not done twice. No change may leave voters of which
-//! a majority is not in contact, since nothing could be changed after it.
+//! Every step is idempotent. A majority of the new voters must be in contact, or no further change could commit.
 
 use crate::core::Core;
-use crate::net::wire::{Answer, Refusal};
 use crate::propose::write_refusal;
 use crate::status::Member;
+use crate::wire::{Answer, Newcomer, Refusal};
 use migration::NodeId;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{BasicNode, ChangeMembers};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
-
-/// A node that is to be let in.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct Newcomer {
-    /// Its number, which no other node ever had.
-    pub node: NodeId,
-    /// Its peer address (`host:port`).
-    pub address: String,
-    /// The voter whose place it takes, in the same step.
-    pub replaces: Option<NodeId>,
-    /// Whether its disk holds all that it has ever voted for, if that is known.
-    pub remembers: Option<bool>,
-    /// Only checks whether it could be let in.
-    pub dry_run: bool,
-}
 
 /// How far a newcomer has come.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -50,7 +33,7 @@ pub enum Admitted {
 type Voters = BTreeSet<u64>;
 
 impl Core {
-    /// Lets a node in: it catches up first, then votes.
+    /// Adds a node, which catches up before it votes.
     pub(crate) async fn add_node(&self, newcomer: Newcomer) -> Result<Answer, Refusal> {
         let Newcomer { node, address, replaces, dry_run, .. } = newcomer.clone();
         self.must_lead()?;
@@ -90,7 +73,7 @@ impl Core {
         Ok(Answer::Changed)
     }
 
-    /// Refuses a newcomer that is somebody else, or that has forgotten what it voted for.
+    /// Refuses a newcomer whose id or address is in use, or that has lost its votes.
     fn check_newcomer(&self, newcomer: &Newcomer) -> Result<(), Refusal> {
         let Newcomer { node, address, replaces, remembers, .. } = newcomer;
         let status = self.status();
@@ -102,7 +85,7 @@ impl Core {
             )));
         }
         let is_there = || match *node == self.node {
-            // Nobody knows better where a leader is than itself.
+            // The leader knows its own address.
             true => self.moved_to() != Some(address.as_str()),
             // A member that asks for leases from another address is in contact, too, but gets nothing of the log.
             false => self.in_contact(*node) && !status.unreachable.contains_key(node),
@@ -130,7 +113,7 @@ impl Core {
         Ok(())
     }
 
-    /// Takes a node out for good.
+    /// Removes a node permanently.
     pub(crate) async fn remove_node(&self, node: NodeId, dry_run: bool) -> Result<Answer, Refusal> {
         self.must_lead()?;
         let configs = self.configs();
@@ -146,7 +129,7 @@ impl Core {
         }
         if node == self.node {
             self.resign().await;
-            // Whoever leads now is asked next.
+            // The caller retries at the new leader.
             return Err(Refusal::NotLeader(self.leader.borrow().node.filter(|&it| it != node)));
         }
         let change = if votes {
@@ -183,9 +166,9 @@ impl Core {
 
     /// Refuses voters of which a majority is not in contact; `sure` is in contact in any case.
     fn keeps_quorum(&self, target: &Voters, sure: Option<NodeId>) -> Result<(), Refusal> {
-        let well = |id: &&u64| Some(NodeId(**id)) == sure || self.in_contact(NodeId(**id));
-        let (well, needed) = (target.iter().filter(well).count(), target.len() / 2 + 1);
-        if well >= needed {
+        let reachable = |id: &&u64| Some(NodeId(**id)) == sure || self.in_contact(NodeId(**id));
+        let (reachable, needed) = (target.iter().filter(reachable).count(), target.len() / 2 + 1);
+        if reachable >= needed {
             return Ok(());
         }
         let names: Vec<String> = target.iter().map(ToString::to_string).collect();
@@ -193,24 +176,24 @@ impl Core {
             "it is the only voter: the cluster would be gone".to_owned()
         } else {
             format!(
-                "the quorum would be lost: of the voters {} then {well} would be in contact, and a majority is \
+                "the quorum would be lost: of the voters {} then {reachable} would be in contact, and a majority is \
                  {needed}; start the others first, or remove the dead ones before",
                 names.join(", ")
             )
         }))
     }
 
-    /// Returns whether a member's lease may be valid: by the rule by which it is taken for dead.
+    /// Returns whether a member's lease may be valid, by the rule of failure detection.
     fn may_have_a_lease(&self, node: NodeId) -> bool {
         self.is_recent(node, &self.status().silence)
     }
 
-    /// Returns whether a member has been heard of lately, or may be yet by a leader that is new.
+    /// Returns whether a member was in contact recently. A new leader assumes so.
     fn in_contact(&self, node: NodeId) -> bool {
         self.is_recent(node, &self.status().contact)
     }
 
-    /// Returns whether a member is this one, or was last heard of before less than it takes to be taken for dead.
+    /// Returns whether `node` is this node, or its entry in `ago` is below the detection time.
     fn is_recent(&self, node: NodeId, ago: &BTreeMap<NodeId, Duration>) -> bool {
         node == self.node || ago.get(&node).is_some_and(|ago| *ago < self.timing.detection())
     }
@@ -225,17 +208,17 @@ impl Core {
             let matched = matched.and_then(|id| id.as_ref()).map_or(0, |id| id.index);
             let behind = metrics.last_log_index.unwrap_or_default().saturating_sub(matched);
             let counts = self.tenure().as_ref().is_some_and(|tenure| tenure.counts(node));
-            if matched > 0 && behind <= CLOSE && counts && self.in_contact(node) {
+            if matched > 0 && behind <= MAX_LAG && counts && self.in_contact(node) {
                 return None;
             }
             if started.elapsed() >= self.timing.request / 2 {
                 return Some(behind.max(1));
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
 /// Entries that a new voter may lack: they are on their way.
-const CLOSE: u64 = 100;
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const MAX_LAG: u64 = 100;
+const POLL_INTERVAL: Duration = Duration::from_millis(20);

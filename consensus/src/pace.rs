@@ -1,9 +1,9 @@
-//! The task that lets openraft rest: it looks at its timers several times in each heartbeat, also while nothing is due.
+//! Pauses openraft's ticker, which otherwise wakes several times per heartbeat even when nothing is due.
 //!
 //! ```text
-//!   leader                           its clock stands still; this task has it send each heartbeat
-//!   follower that hears its leader   its clock stands still: no election can be due
-//!   any other node                   its clock runs
+//!   leader                           ticker paused; this task triggers each heartbeat
+//!   follower with a live leader      ticker paused: no election can be due
+//!   any other node                   ticker runs
 //! ```
 //!
 //! While the log does not grow, heartbeats come as often as leases are renewed, but at least half as often as configured. Other
@@ -22,12 +22,12 @@ pub(crate) async fn run(core: Arc<Core>) {
     let (mut changes, mut last_entry) = (core.raft.server_metrics(), None);
     loop {
         let leads = changes.borrow_watched().state == ServerState::Leader;
-        let patience = (heartbeat * SILENT_AFTER).saturating_sub(core.unled_for());
-        core.raft.runtime_config().tick(!leads && patience.is_zero());
+        let delay = (heartbeat * SILENT_AFTER).saturating_sub(core.unled_for());
+        core.raft.runtime_config().tick(!leads && delay.is_zero());
         if !leads {
             tokio::select! {
                 () = core.beat.notified() => {}
-                () = sleep(patience), if !patience.is_zero() => {}
+                () = sleep(delay), if !delay.is_zero() => {}
                 changed = changes.changed() => if changed.is_err() { return },
             }
             continue;
@@ -51,11 +51,11 @@ impl Core {
                 self.beat.notified().await;
             }
         };
-        // Either ends the rest.
+        // A timeout is no error here.
         let _ = timeout(period + period / 16, beat).await;
     }
 }
 
-/// Heartbeats without a word of the leader after which a follower's clock runs. An election is due after
-/// more than four: [`Timing`](crate::config::Timing) sees to that.
+/// Missed heartbeats after which a follower's ticker runs. [`Timing`](crate::config::Timing) ensures that an election needs
+/// more than four.
 const SILENT_AFTER: u32 = 3;

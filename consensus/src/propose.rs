@@ -1,12 +1,11 @@
 //! Requests that only the leader can carry out, from any node.
 //!
-//! A request is tried again only while it is certain that nothing was done: once a leader may have taken it,
-//! the caller hears that the outcome is unknown. Asking to read is always harmless.
+//! A request is retried only if it certainly had no effect, or is a read. Otherwise its outcome is reported as unknown.
 
+use crate::client::{self, Lane};
 use crate::core::Core;
-use crate::net::wire::{Answer, Ask, Refusal};
-use crate::net::{self, Lane};
 use crate::types::{Proposal, TypeConfig};
+use crate::wire::{Answer, Ask, Refusal};
 use migration::NodeId;
 use migration::ownership::{Op, Reply};
 use openraft::ReadPolicy;
@@ -42,7 +41,7 @@ impl ProposeError {
 }
 
 impl Core {
-    /// Finds the leader and has it answer, within the time that a request has.
+    /// Sends a request to the leader, within the request timeout.
     pub(crate) async fn ask(&self, ask: Ask) -> Result<Answer, ProposeError> {
         // The leader may run a release that could not even read it.
         if let Ask::Propose(command) = &ask
@@ -72,13 +71,13 @@ impl Core {
                 Refusal::NotLeader(Some(other)) if Some(other) != known => hint = Some(other),
                 Refusal::NotLeader(Some(_)) => {}
             }
-            // Whoever is asked next, the answer changes with the leader or not at once.
+            // An immediate retry helps only after a leader change.
             let _ = timeout(RETRY, leaders.changed()).await;
         }
         Err(ProposeError::NoLeader(limit))
     }
 
-    /// Answers as the leader, at once or not at all.
+    /// Handles a request at this node, without forwarding or retrying.
     pub(crate) async fn ask_here(&self, ask: Ask) -> Result<Answer, ProposeError> {
         let limit = self.timing.request;
         match self.ask_node(self.node, ask, Instant::now() + limit).await {
@@ -113,9 +112,9 @@ impl Core {
         let unsent = |status: tonic::Status| Refusal::Never(status.message().to_owned());
         let mut peer = self.peers.to(leader, &address, Lane::Log).map_err(unsent)?;
         let sealed = peer.seal(ask).map_err(unsent)?;
-        match peer.client.forward(sealed).await.and_then(net::open) {
+        match peer.client.forward(sealed).await.and_then(client::open) {
             Ok(answer) => answer,
-            Err(status) if net::never_sent(&status) => Err(nobody()),
+            Err(status) if client::never_sent(&status) => Err(nobody()),
             // Another node answers at this address, and said so before it looked at the request.
             Err(status) if status.code() == Code::FailedPrecondition => Err(nobody()),
             Err(status) => Err(Refusal::Unknown(format!("node {leader}: {}", status.message()))),
@@ -150,7 +149,7 @@ impl Core {
             return Err(Refusal::Never(rule));
         }
         let start = Instant::now();
-        let Ok(_permit) = self.under_way.acquire().await else {
+        let Ok(_permit) = self.in_flight.acquire().await else {
             return Err(Refusal::NotLeader(None));
         };
         let written = self.raft.client_write(proposal).await.map_err(write_refusal)?;

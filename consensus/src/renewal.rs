@@ -1,16 +1,15 @@
-//! The task that keeps this node's lease alive: it asks the leader, or is the leader.
+//! The task that renews this node's lease at the leader.
 //!
-//! It is also the first to notice that the leader's process has ended: the machine refuses connections then. Nobody has to wait
-//! for the usual silence in that case, so the node stands for election as soon as the others may vote, which is before most
-//! leases lapse. Each voter waits a heartbeat longer than the one before it, so that they do not compete.
+//! A refused connection shows that the leader's process has ended. The node then skips the election timeout and campaigns as
+//! soon as the others may vote, before most leases expire. Voters start a heartbeat apart, so that they do not compete.
 
+use crate::client::{self, Lane, RequestStream, Topic};
 use crate::clock::Instant;
 use crate::config::Timing;
 use crate::core::Core;
-use crate::net::wire::{Renew, Renewed};
-use crate::net::{self, Lane, Line, Topic};
 use crate::status::Leader;
 use crate::types::LeaderId;
+use crate::wire::{Renew, Renewed};
 use migration::NodeId;
 use migration::ownership::Level;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -21,33 +20,33 @@ use tonic::Status;
 
 /// Runs until openraft stops.
 pub(crate) async fn run(core: Arc<Core>) {
-    let mut asker = Asker { core, line: None, echo: None, hint: None, stood: None };
-    let mut changes = asker.core.raft.server_metrics();
+    let mut renewer = Renewer { core, stream: None, echo: None, hint: None, campaigned: None };
+    let mut changes = renewer.core.raft.server_metrics();
     loop {
-        asker.core.note_leadership();
-        let pause = asker.ask().await;
+        renewer.core.note_leadership();
+        let pause = renewer.ask().await;
         tokio::select! {
-            () = asker.core.rest(pause) => {}
+            () = renewer.core.rest(pause) => {}
             changed = changes.changed() => if changed.is_err() {
-                return asker.core.lease.limit(Instant::now());
+                return renewer.core.lease.limit(Instant::now());
             },
         }
     }
 }
 
-/// A node that asks for its lease.
-struct Asker {
+/// State of the renewal task.
+struct Renewer {
     core: Arc<Core>,
-    line: Option<Line>,
+    stream: Option<RequestStream>,
     /// Stamp of the last answer, and the leadership that gave it.
     echo: Option<(LeaderId, u64)>,
     /// Leader that another node named.
     hint: Option<NodeId>,
-    /// The last leader whose end this node noticed, and when it stood for election for that.
-    stood: Option<(Leader, Instant)>,
+    /// The last leader whose process ended, and when this node campaigned to replace it.
+    campaigned: Option<(Leader, Instant)>,
 }
 
-impl Asker {
+impl Renewer {
     /// Asks the leader, if it is another node, and returns how long to wait before asking again.
     async fn ask(&mut self) -> Duration {
         let period = self.core.timing.renewal();
@@ -66,7 +65,7 @@ impl Asker {
             Ok(Ok(Renewed::Granted { leader, stamp, remaining_ns, committed })) => {
                 self.core.supports(leader);
                 self.echo = Some((leader, stamp));
-                // Without a gap nothing was decided over this node's head, and no disk is waited for.
+                // While the lease is valid, this node cannot have been declared dead, so it need not wait for the log.
                 if self.core.lease.is_valid() || self.catches_up(committed).await {
                     self.core.lease.extend(sent + Duration::from_nanos(remaining_ns));
                 }
@@ -78,9 +77,9 @@ impl Asker {
                 self.hint = hint.filter(|&hint| hint != leader);
                 if self.hint.is_some() { Duration::ZERO } else { period }
             }
-            Ok(Err(error)) if net::is_refused(&error) => {
+            Ok(Err(error)) if client::is_refused(&error) => {
                 self.missed(leader, &error);
-                self.stand_in(known).await
+                self.campaign(known).await
             }
             Ok(Err(error)) => self.missed(leader, &error),
             Err(_) => self.missed(leader, &Status::deadline_exceeded("no answer")),
@@ -104,18 +103,18 @@ impl Asker {
         let since_others_ns = self.core.since_others_ns(promise);
         let renew = Renew { promise, echo, since_others_ns };
         if self.core.state.read().state.level() >= Level::SECOND {
-            let (renewed, line) =
-                Line::ask(self.line.take(), peer, Topic::Renewals, &renew).await?;
-            self.line = Some(line);
+            let (renewed, stream) =
+                RequestStream::ask(self.stream.take(), peer, Topic::Renewals, &renew).await?;
+            self.stream = Some(stream);
             return Ok(renewed);
         }
         let sealed = peer.seal(&renew)?;
         let answer = peer.client.renew(sealed).await;
         peer.note(answer.as_ref());
-        answer.and_then(net::open)
+        answer.and_then(client::open)
     }
 
-    /// Has the leader know from now on that this process has held a lease: see [`crate::tenure`].
+    /// Marks later messages as coming from a process that has held a lease: see [`crate::tenure`].
     fn note_lease(&self) {
         if self.core.lease.is_valid() {
             self.core.peers.hold_lease();
@@ -123,26 +122,26 @@ impl Asker {
     }
 
     /// Stands for election if the leader's process has ended; returns how long to wait before looking again.
-    async fn stand_in(&mut self, leader: Leader) -> Duration {
+    async fn campaign(&mut self, leader: Leader) -> Duration {
         let Timing { election_max, heartbeat, .. } = self.core.timing;
         let (period, silence) = (self.core.timing.renewal(), self.core.unled_for());
         let voters = self.core.configs().pop().unwrap_or_default();
         let before = |id: &&u64| Some(NodeId(**id)) != leader.node && **id < self.core.node.0;
         let rank = u32::try_from(voters.iter().filter(before).count()).unwrap_or(u32::MAX);
         // openraft's voters grant no vote for half of `election_max` after the last heartbeat.
-        let patience = election_max / 2 + heartbeat / 5 + heartbeat.saturating_mul(rank);
+        let delay = election_max / 2 + heartbeat / 5 + heartbeat.saturating_mul(rank);
         if silence >= 2 * election_max {
             // A majority is missing. The usual elections go on.
             return period;
         }
-        if silence < patience {
-            return (patience - silence).min(period);
+        if silence < delay {
+            return (delay - silence).min(period);
         }
-        let has_stood = |&(of, at): &(Leader, Instant)| of == leader && at.elapsed() < period;
-        if self.stood.as_ref().is_some_and(has_stood) {
+        let has_campaigned = |&(of, at): &(Leader, Instant)| of == leader && at.elapsed() < period;
+        if self.campaigned.as_ref().is_some_and(has_campaigned) {
             return heartbeat / 5;
         }
-        self.stood = Some((leader, Instant::now()));
+        self.campaigned = Some((leader, Instant::now()));
         tracing::info!(leader = ?leader.node, "the leader's process has ended: standing for election");
         let _ = self.core.raft.trigger().elect(true).await;
         heartbeat / 5

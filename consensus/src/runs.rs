@@ -1,12 +1,11 @@
-//! Which process speaks for each node.
+//! Detects two processes with the same node id.
 //!
-//! A machine that is cloned with its data, or a container that is started twice, makes two processes with one number. Each
-//! would vote, and each would be given a lease for the same switches. So every process draws a number of its own, its *run*, and
-//! says it with every message:
+//! A cloned machine or a container started twice gives two processes one id. Both would vote and get a lease for the same
+//! switches. So each process picks a unique number, its *run*, and sends it with every message:
 //!
 //! ```text
 //!  run A of node 3 ---- message --->|  A has the number
-//!  run B of node 3 ---- message --->|  B may be the next run of a process that has just ended: it is heard
+//!  run B of node 3 ---- message --->|  B may be the next run of a process that has just ended: accepted
 //!  run A of node 3 ---- message --->|  A still lives, more than a second after B began: there are two
 //!  run B of node 3 ---- message --->|  refused, and B ends
 //! ```
@@ -18,57 +17,57 @@ use migration::NodeId;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The runs of other nodes that this one has heard lately.
+/// The recently seen runs of other nodes.
 #[derive(Debug, Default)]
-pub(crate) struct Runs(BTreeMap<NodeId, Seat>);
+pub(crate) struct Runs(BTreeMap<NodeId, Claims>);
 
-/// One node's number.
+/// The runs that claim one node id.
 #[derive(Debug)]
-struct Seat {
+struct Claims {
     holder: u64,
-    heard: Instant,
-    rival: Option<Rival>,
+    seen: Instant,
+    contender: Option<Contender>,
 }
 
 /// Another run that claims the number.
 #[derive(Debug)]
-struct Rival {
+struct Contender {
     run: u64,
     since: Instant,
-    /// Whether the holder was heard so long after it began that both must live.
-    is_double: bool,
+    /// Whether the holder sent a message so long after this run began that both must be alive.
+    is_duplicate: bool,
 }
 
 impl Runs {
-    /// Takes note of a message of `run` of `node`; returns whether another process has that number.
-    pub(crate) fn is_double(&mut self, node: NodeId, run: u64, now: Instant) -> bool {
-        let new = || Seat { holder: run, heard: now, rival: None };
-        let seat = self.0.entry(node).or_insert_with(new);
-        if seat.holder == run {
-            seat.heard = now;
-            if let Some(rival) = &mut seat.rival {
-                rival.is_double |= now - rival.since >= BOTH_LIVE;
+    /// Records a message of `run` of `node`; returns whether another process has that number.
+    pub(crate) fn is_duplicate(&mut self, node: NodeId, run: u64, now: Instant) -> bool {
+        let new = || Claims { holder: run, seen: now, contender: None };
+        let claims = self.0.entry(node).or_insert_with(new);
+        if claims.holder == run {
+            claims.seen = now;
+            if let Some(contender) = &mut claims.contender {
+                contender.is_duplicate |= now - contender.since >= MAX_TRANSIT;
             }
             return false;
         }
-        if now - seat.heard >= HOLDER_ENDED {
-            *seat = new();
+        if now - claims.seen >= HOLDER_TIMEOUT {
+            *claims = new();
             return false;
         }
-        match &seat.rival {
-            Some(rival) if rival.run == run => rival.is_double,
+        match &claims.contender {
+            Some(contender) if contender.run == run => contender.is_duplicate,
             Some(_) | None => {
-                seat.rival = Some(Rival { run, since: now, is_double: false });
+                claims.contender = Some(Contender { run, since: now, is_duplicate: false });
                 false
             }
         }
     }
 }
 
-/// A process that has ended is heard no longer than this: what it sent last may still be on its way.
-const BOTH_LIVE: Duration = Duration::from_secs(1);
-/// A run that was silent for so long has given the number up: nodes that are in contact speak many times a second.
-const HOLDER_ENDED: Duration = Duration::from_secs(2);
+/// How long messages of an ended process may still be in transit.
+const MAX_TRANSIT: Duration = Duration::from_secs(1);
+/// Silence after which a run loses its node id. Nodes in contact send many messages a second.
+const HOLDER_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[cfg(test)]
 mod tests {
@@ -78,11 +77,11 @@ mod tests {
     const OLD: u64 = 1;
     const NEW: u64 = 2;
 
-    /// Hears runs at given milliseconds, and returns which of them were refused.
-    fn refused(heard: &[(u64, u64)]) -> Vec<(u64, u64)> {
+    /// Receives messages as (millisecond, run), and returns the refused ones.
+    fn refused(seen: &[(u64, u64)]) -> Vec<(u64, u64)> {
         let (mut runs, start) = (Runs::default(), Instant::now());
         let at = |ms| start + Duration::from_millis(ms);
-        heard.iter().copied().filter(|&(ms, run)| runs.is_double(NODE, run, at(ms))).collect()
+        seen.iter().copied().filter(|&(ms, run)| runs.is_duplicate(NODE, run, at(ms))).collect()
     }
 
     #[test]
@@ -94,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_process_is_heard_at_once_even_if_late_words_of_the_last_run_arrive() {
+    fn a_restarted_process_is_accepted_despite_late_messages_of_the_last_run() {
         assert_eq!(refused(&[(0, OLD), (100, NEW), (900, OLD), (1_500, NEW), (9_000, NEW)]), []);
         // It has the number by then, and a clone of it is refused in turn.
         let cloned = [(0, OLD), (100, NEW), (2_100, NEW), (2_200, OLD), (3_300, NEW), (3_400, OLD)];
@@ -102,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn each_restart_is_a_new_rival() {
+    fn each_restart_is_a_new_contender() {
         assert_eq!(refused(&[(0, OLD), (100, NEW), (900, 3), (1_200, OLD), (1_300, 3)]), []);
     }
 }

@@ -1,4 +1,4 @@
-//! What a node says of itself and of the cluster.
+//! A node's report on itself and the cluster.
 
 use migration::NodeId;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::time::Duration;
 pub struct Status {
     /// This node.
     pub node: NodeId,
-    /// Who leads, as far as this node knows, and since which term.
+    /// The leader and the term, as far as this node knows.
     pub leader: Leader,
     /// How long this node has led; `None` if it does not.
     pub leader_for: Option<Duration>,
@@ -29,10 +29,9 @@ pub struct Status {
     /// At the leader: for how long no lease can have been granted to each other member, by this leader or an earlier
     /// one. Once this exceeds [`crate::Timing::detection`], that member's lease has lapsed.
     pub silence: BTreeMap<NodeId, Duration>,
-    /// Members that this node has asked in vain for two seconds, and why each does not answer. From a leader these get nothing
-    /// of the log.
+    /// Members that have not answered for two seconds, each with the reason. A leader cannot replicate to them.
     pub unreachable: BTreeMap<NodeId, String>,
-    /// For how long no leader has spoken to this node.
+    /// Time since the last message from a leader.
     pub unled_for: Duration,
     /// Where this node listens, if the log knows it at another address and it is not reached there.
     pub moved_to: Option<String>,
@@ -49,7 +48,7 @@ pub struct Member {
     pub voter: bool,
 }
 
-/// Who leads.
+/// The current leader.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Leader {
     /// The leader, if one is known.

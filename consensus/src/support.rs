@@ -1,10 +1,9 @@
-//! Whom this node supported last: what lets a new leader know how old its predecessors' leases are at most.
+//! When this node last supported each leader. A new leader derives from it when its predecessors' leases expire.
 //!
-//! A leader grants leases by proofs that a majority was faithful to it at some instant ([`crate::tenure`]). What this node
-//! can prove is as old as the last stamp that it got from that leader, or, if it leads itself, as its last look at its own
-//! vote: both are noted here before they are used. Once this node has promised itself to leader `L`, it never proves anything
-//! to another, so that it can tell `L` how old its last proof for another is at least: and once a majority has told,
-//! no lease of any predecessor rests on a later instant than the last of them named.
+//! A leader grants leases on proof that a majority followed it at some instant ([`crate::tenure`]). This node's proof dates
+//! from the leader's last stamp or, if it leads, from the last reading of its own vote. Both are recorded here before use.
+//! After voting for leader `L`, the node gives no proof to any other leader, and reports the age of its last such proof to `L`.
+//! Once a majority has reported, no predecessor's lease is based on an instant after the latest one reported.
 
 use crate::clock::Instant;
 use crate::types::LeaderId;
@@ -14,7 +13,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Support {
     last: Option<(LeaderId, Instant)>,
-    /// The latest support of any other; what an earlier run of this process did was before it started.
+    /// The latest support of any other leader. It starts at the process's start, which covers earlier runs.
     others: Instant,
 }
 
@@ -23,7 +22,7 @@ impl Support {
         Self { last: None, others: started }
     }
 
-    /// Takes note of support for `leader`, at an instant not before it is given.
+    /// Records support for `leader`, at an instant not before it is given.
     pub(crate) fn note(&mut self, leader: LeaderId, now: Instant) {
         match &mut self.last {
             Some((known, at)) if *known == leader => *at = now.max(*at),
@@ -54,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_support_of_any_other_is_told() {
+    fn the_last_support_of_another_leader_is_reported() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
         let leader = |term| LeaderId { term, node_id: 1 };

@@ -1,4 +1,4 @@
-//! One leadership, as its leader keeps account of it: whom it heard, and what that proves.
+//! The leader's record of lease renewals during one leadership, and what they prove.
 //!
 //! ```text
 //!  follower F                                        leader L
@@ -13,15 +13,14 @@
 //! than `q`, any successor won its election after `q`. It waits for more than a lease from then on; so
 //! whatever L grants may last until `q` plus a lease and no longer.
 //!
-//! The successor need not wait from its own election on. Whoever has promised itself to it tells when it last
-//! supported another ([`crate::support`]); every majority that a predecessor's `q` rests on has a member in the majority that has
-//! told, and that member's support is no younger than `q`.
+//! The successor need not count from its election. Each of its followers reports when it last supported another leader
+//! ([`crate::support`]). The majority behind any predecessor's `q` shares a member with the majority that has reported, and
+//! that member's last support was no earlier than `q`.
 //!
-//! All this counts nodes, and takes each for one process. After a restart, or where a machine was cloned, two processes of
-//! one node may ask within one lease. So a lease goes to a *holder*: another process of that node gets one only once the
-//! holder has not been granted any for longer than a lease, by this leader's clock. A new leader does not know who holds the
-//! leases of its predecessors; a process that has never held one waits until those have lapsed, by the bound above. What a
-//! process proves that is no holder counts for no majority.
+//! This assumes one process per node. After a restart or with a cloned machine, two processes of a node may ask within one
+//! lease. So a lease goes to a *holder*, and another process gets one only after the holder has had no grant for longer than a
+//! lease, by this leader's clock. A new leader does not know its predecessors' holders, so a process that never held a lease
+//! waits until their leases have expired, by the bound above. Only a holder's proof counts towards a majority.
 
 use crate::clock::Instant;
 use crate::types::LeaderId;
@@ -34,23 +33,23 @@ use std::time::Duration;
 pub(crate) struct Tenure {
     leader: LeaderId,
     since: Instant,
-    /// When each node is known to have been faithful last.
-    faithful: BTreeMap<NodeId, Instant>,
-    /// When each node was heard last.
+    /// The latest instant at which each node provably followed this leader.
+    confirmed: BTreeMap<NodeId, Instant>,
+    /// When each node last requested a lease.
     contact: BTreeMap<NodeId, Instant>,
     /// When each node had supported another leader last.
     released: BTreeMap<NodeId, Instant>,
     /// Which process of each node was granted a lease last, and when.
     holders: BTreeMap<NodeId, (u64, Instant)>,
     /// Nodes that get no lease.
-    condemned: BTreeSet<NodeId>,
+    denied: BTreeSet<NodeId>,
 }
 
-/// Who asks for a lease.
+/// A process that requests a lease.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct Claimant {
     pub(crate) node: NodeId,
-    /// Its process; 0 of a build that does not say.
+    /// Its process; 0 from releases that do not send it.
     pub(crate) run: u64,
     /// Whether that process has held a lease before.
     pub(crate) leased: bool,
@@ -58,8 +57,8 @@ pub(crate) struct Claimant {
 
 impl Tenure {
     pub(crate) fn new(leader: LeaderId, since: Instant) -> Self {
-        let (faithful, contact, released, holders) = Default::default();
-        Self { leader, since, faithful, contact, released, holders, condemned: BTreeSet::new() }
+        let (confirmed, contact, released, holders) = Default::default();
+        Self { leader, since, confirmed, contact, released, holders, denied: BTreeSet::new() }
     }
 
     pub(crate) fn leader(&self) -> LeaderId {
@@ -70,7 +69,7 @@ impl Tenure {
         self.since
     }
 
-    /// Returns whether a process may be granted a lease now, and if so, takes note that it was.
+    /// Returns whether a process may be granted a lease now, and if so, records that it was.
     ///
     /// `others` is the latest instant that a lease of a predecessor can rest on, and `lapse` the time after which a lease
     /// has surely lapsed.
@@ -92,22 +91,22 @@ impl Tenure {
         is_free
     }
 
-    /// Takes note of a renewal, with the instant that it proves the node faithful at.
-    pub(crate) fn heard(&mut self, node: NodeId, now: Instant, faithful_at: Option<Instant>) {
+    /// Records a renewal, and the instant at which it proves that the node followed this leader.
+    pub(crate) fn renewed(&mut self, node: NodeId, now: Instant, confirmed_at: Option<Instant>) {
         self.contact.insert(node, now);
-        // A stamp of the future would be a lie; one older than what is known proves nothing new.
-        if let Some(at) = faithful_at.filter(|&at| at <= now) {
-            let known = self.faithful.entry(node).or_insert(at);
+        // A stamp in the future is invalid, and an older one proves nothing new.
+        if let Some(at) = confirmed_at.filter(|&at| at <= now) {
+            let known = self.confirmed.entry(node).or_insert(at);
             *known = at.max(*known);
         }
     }
 
-    /// Returns whether what `node` says counts for a majority: a new process may have to wait for that.
+    /// Returns whether `node` counts towards a majority. A new process may have to wait for that.
     pub(crate) fn counts(&self, node: NodeId) -> bool {
-        self.faithful.contains_key(&node)
+        self.confirmed.contains_key(&node)
     }
 
-    /// Returns the latest instant at which a majority was certainly faithful; `me` is so `now`.
+    /// Returns the latest instant at which a majority provably followed this leader; `me` does so `now`.
     ///
     /// While the membership changes there are two sets of voters, and it takes a majority of each.
     pub(crate) fn majority_at(
@@ -117,11 +116,11 @@ impl Tenure {
         now: Instant,
     ) -> Option<Instant> {
         let majority_of = |set: &BTreeSet<u64>| {
-            let faithful = |node: NodeId| {
-                if node == me { Some(now) } else { self.faithful.get(&node).copied() }
+            let confirmed = |node: NodeId| {
+                if node == me { Some(now) } else { self.confirmed.get(&node).copied() }
             };
             let mut instants: Vec<_> =
-                set.iter().filter_map(|&node| faithful(NodeId(node))).collect();
+                set.iter().filter_map(|&node| confirmed(NodeId(node))).collect();
             instants.sort_unstable();
             let needed = set.len() / 2 + 1;
             instants.len().checked_sub(needed).map(|nth| instants[nth])
@@ -129,7 +128,7 @@ impl Tenure {
         voters.iter().map(majority_of).min().flatten()
     }
 
-    /// Takes note that `node` supports this leader, and had supported others until `at` at most.
+    /// Records that `node` supports this leader, and had supported others until `at` at most.
     pub(crate) fn released(&mut self, node: NodeId, at: Instant) {
         let known = self.released.entry(node).or_insert(at);
         *known = at.min(*known);
@@ -143,11 +142,11 @@ impl Tenure {
         voters: &[BTreeSet<u64>],
     ) -> Instant {
         let bound_of = |set: &BTreeSet<u64>| {
-            let told = |&id: &u64| match NodeId(id) {
+            let reported = |&id: &u64| match NodeId(id) {
                 node if node == me => Some(own),
                 node => self.released.get(&node).copied(),
             };
-            let mut instants: Vec<_> = set.iter().filter_map(told).collect();
+            let mut instants: Vec<_> = set.iter().filter_map(reported).collect();
             instants.sort_unstable();
             instants.get(set.len() / 2).copied()
         };
@@ -156,7 +155,7 @@ impl Tenure {
         bound.map_or(self.since, |bound| bound.min(self.since))
     }
 
-    /// Returns for how long nobody can have granted each of `members` a lease, if no predecessor has since `others`.
+    /// Returns the minimum time since each of `members` was granted a lease. Predecessors granted none after `others`.
     pub(crate) fn silence(
         &self,
         members: impl Iterator<Item = NodeId>,
@@ -167,26 +166,26 @@ impl Tenure {
         members.map(|node| (node, now.saturating_duration_since(granted(node)))).collect()
     }
 
-    pub(crate) fn condemn(&mut self, nodes: &[NodeId]) {
-        self.condemned.extend(nodes);
+    pub(crate) fn deny_leases(&mut self, nodes: &[NodeId]) {
+        self.denied.extend(nodes);
     }
 
-    pub(crate) fn pardon(&mut self) {
-        self.condemned.clear();
+    pub(crate) fn resume_leases(&mut self) {
+        self.denied.clear();
     }
 
-    pub(crate) fn is_condemned(&self, node: NodeId) -> bool {
-        self.condemned.contains(&node)
+    pub(crate) fn is_denied(&self, node: NodeId) -> bool {
+        self.denied.contains(&node)
     }
 
-    /// Returns how long ago each of `members` was heard, counted from this tenure's start at most.
+    /// Returns the time since each member's last renewal, or since the start of this tenure.
     pub(crate) fn contact(
         &self,
         members: impl Iterator<Item = NodeId>,
         now: Instant,
     ) -> BTreeMap<NodeId, Duration> {
-        let heard = |node| self.contact.get(&node).map_or(self.since, |&at| at);
-        members.map(|node| (node, now.saturating_duration_since(heard(node)))).collect()
+        let seen = |node| self.contact.get(&node).map_or(self.since, |&at| at);
+        members.map(|node| (node, now.saturating_duration_since(seen(node)))).collect()
     }
 }
 
@@ -218,7 +217,7 @@ mod tests {
     #[test]
     fn contact_without_an_echo_proves_nothing() {
         let (mut tenure, start) = tenure();
-        tenure.heard(NodeId(2), start + ms(1), None);
+        tenure.renewed(NodeId(2), start + ms(1), None);
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3])], start + ms(1)), None);
     }
 
@@ -226,8 +225,8 @@ mod tests {
     fn the_majority_is_as_old_as_its_oldest_member() {
         let (mut tenure, start) = tenure();
         let now = start + ms(100);
-        tenure.heard(NodeId(2), now, Some(start + ms(40)));
-        tenure.heard(NodeId(3), now, Some(start + ms(70)));
+        tenure.renewed(NodeId(2), now, Some(start + ms(40)));
+        tenure.renewed(NodeId(3), now, Some(start + ms(70)));
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3])], now), Some(start + ms(70)));
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3, 4])], now), Some(start + ms(40)));
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3, 4, 5])], now), Some(start + ms(40)));
@@ -238,7 +237,7 @@ mod tests {
     fn a_deposed_leader_with_one_follower_of_five_proves_nothing() {
         let (mut tenure, start) = tenure();
         for n in 1..10 {
-            tenure.heard(NodeId(2), start + ms(n), Some(start + ms(n - 1)));
+            tenure.renewed(NodeId(2), start + ms(n), Some(start + ms(n - 1)));
         }
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3, 4, 5])], start + ms(10)), None);
     }
@@ -247,8 +246,8 @@ mod tests {
     fn a_change_of_membership_needs_both_majorities() {
         let (mut tenure, start) = tenure();
         let now = start + ms(100);
-        tenure.heard(NodeId(2), now, Some(start + ms(90)));
-        tenure.heard(NodeId(4), now, Some(start + ms(30)));
+        tenure.renewed(NodeId(2), now, Some(start + ms(90)));
+        tenure.renewed(NodeId(4), now, Some(start + ms(30)));
         let joint = [voters([1, 2, 3]), voters([1, 4, 5])];
         assert_eq!(tenure.majority_at(ME, &joint, now), Some(start + ms(30)));
         let half = [voters([1, 2, 3]), voters([1, 5, 6])];
@@ -258,7 +257,7 @@ mod tests {
     #[test]
     fn a_leader_outside_of_the_voters_does_not_count_itself() {
         let (mut tenure, start) = tenure();
-        tenure.heard(NodeId(2), start + ms(9), Some(start + ms(5)));
+        tenure.renewed(NodeId(2), start + ms(9), Some(start + ms(5)));
         assert_eq!(tenure.majority_at(ME, &[voters([2, 3])], start + ms(9)), None);
     }
 
@@ -266,14 +265,14 @@ mod tests {
     fn old_and_impossible_stamps_change_nothing() {
         let (mut tenure, start) = tenure();
         let now = start + ms(50);
-        tenure.heard(NodeId(2), now, Some(start + ms(40)));
-        tenure.heard(NodeId(2), now, Some(start + ms(10)));
-        tenure.heard(NodeId(2), now, Some(start + ms(51)));
+        tenure.renewed(NodeId(2), now, Some(start + ms(40)));
+        tenure.renewed(NodeId(2), now, Some(start + ms(10)));
+        tenure.renewed(NodeId(2), now, Some(start + ms(51)));
         assert_eq!(tenure.majority_at(ME, &[voters([1, 2, 3])], now), Some(start + ms(40)));
     }
 
     #[test]
-    fn a_majority_that_has_told_bounds_what_predecessors_granted() {
+    fn reports_of_a_majority_bound_the_leases_of_predecessors() {
         let (mut tenure, start) = tenure();
         let ago = |n| start - ms(n);
         let three = [voters([1, 2, 3])];
@@ -291,20 +290,20 @@ mod tests {
     }
 
     #[test]
-    fn who_was_heard_has_been_granted_something_by_this_leader() {
+    fn silence_counts_from_the_last_renewal() {
         let (mut tenure, start) = tenure();
-        tenure.heard(NodeId(2), start + ms(30), None);
+        tenure.renewed(NodeId(2), start + ms(30), None);
         let silent = tenure.silence([NodeId(2)].into_iter(), start - ms(500), start + ms(100));
         assert_eq!(silent, [(NodeId(2), ms(70))].into());
     }
 
     #[test]
-    fn the_condemned_get_nothing_until_they_are_pardoned() {
+    fn leases_are_denied_until_they_are_resumed() {
         let (mut tenure, _) = tenure();
-        tenure.condemn(&[NodeId(2)]);
-        assert!(tenure.is_condemned(NodeId(2)) && !tenure.is_condemned(NodeId(3)));
-        tenure.pardon();
-        assert!(!tenure.is_condemned(NodeId(2)));
+        tenure.deny_leases(&[NodeId(2)]);
+        assert!(tenure.is_denied(NodeId(2)) && !tenure.is_denied(NodeId(3)));
+        tenure.resume_leases();
+        assert!(!tenure.is_denied(NodeId(2)));
     }
 
     #[test]
@@ -337,7 +336,7 @@ mod tests {
     #[test]
     fn silence_counts_from_the_start_of_the_tenure() {
         let (mut tenure, start) = tenure();
-        tenure.heard(NodeId(2), start + ms(30), None);
+        tenure.renewed(NodeId(2), start + ms(30), None);
         let contact = tenure.contact([NodeId(2), NodeId(3)].into_iter(), start + ms(100));
         assert_eq!(contact, [(NodeId(2), ms(70)), (NodeId(3), ms(100))].into());
     }

@@ -1,6 +1,5 @@
 //! The types that openraft is instantiated with.
 
-use crate::store::Replica;
 use migration::ownership::{Command, Reply};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,7 +13,6 @@ openraft::declare_raft_types!(
         Node = openraft::BasicNode,
 );
 
-pub(crate) type Raft = openraft::Raft<TypeConfig, Replica>;
 pub(crate) type Entry = openraft::alias::EntryOf<TypeConfig>;
 pub(crate) type LeaderId = openraft::alias::LeaderIdOf<TypeConfig>;
 pub(crate) type LogId = openraft::alias::LogIdOf<TypeConfig>;
@@ -24,7 +22,7 @@ pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type Vote = openraft::alias::VoteOf<TypeConfig>;
 
-/// A command on its way through the log; openraft wants to print it.
+/// A command in the log, with the `Display` that openraft requires.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(transparent)]
 pub(crate) struct Proposal(pub(crate) Command);

@@ -1,13 +1,13 @@
 //! The other nodes' requests to this one.
 
-use super::peers::MAX_MESSAGE_BYTES;
-use super::wire::{self, Ask, Renew, SnapshotHead};
-use crate::config::Vouch;
+use crate::client::MAX_MESSAGE_BYTES;
+use crate::config::Authenticator;
 use crate::core::Core;
 use crate::proto::consensus_server::{Consensus, ConsensusServer};
 use crate::proto::{Envelope, Payload};
 use crate::tenure::Claimant;
 use crate::types::{Snapshot, TypeConfig, Vote};
+use crate::wire::{self, Ask, Renew, SnapshotHead};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Op};
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -21,15 +21,15 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Extensions, Request, Response, Status, Streaming};
 
-/// The gRPC service that the other nodes speak to.
+/// The gRPC service for the other nodes.
 #[derive(Clone)]
 pub struct Service {
     core: Arc<Core>,
-    vouch: Vouch,
+    authenticator: Authenticator,
 }
 
-/// A message of Raft itself: it names who is, or wants to be, the leader, and nobody else sends it.
-trait Led {
+/// A Raft message. Only the leader or candidate that its vote names may send it.
+trait RaftMessage {
     fn vote(&self) -> &Vote;
 }
 
@@ -37,8 +37,8 @@ type Answer = Result<Response<Payload>, Status>;
 type Answers = Pin<Box<dyn Stream<Item = Result<Payload, Status>> + Send>>;
 
 impl Service {
-    pub(crate) fn server(core: Arc<Core>, vouch: Vouch) -> ConsensusServer<Self> {
-        ConsensusServer::new(Self { core, vouch })
+    pub(crate) fn server(core: Arc<Core>, authenticator: Authenticator) -> ConsensusServer<Self> {
+        ConsensusServer::new(Self { core, authenticator })
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
@@ -57,8 +57,8 @@ impl Service {
         wire::payload(&self.core.renew(Claimant { node: NodeId(from), run, leased }, ask))
     }
 
-    /// Opens what only the node may send that is, or wants to be, the leader.
-    fn open_led<T: DeserializeOwned + Led>(
+    /// Decodes a Raft message, and checks that its vote names the sender.
+    fn open_raft<T: DeserializeOwned + RaftMessage>(
         &self,
         connection: &Extensions,
         envelope: &Envelope,
@@ -66,12 +66,12 @@ impl Service {
         self.check(connection, envelope)?;
         let message: T = wire::decode(&envelope.payload)?;
         let (from, named) = (envelope.from, message.vote().leader_id.node_id);
-        if from == named { Ok(message) } else { Err(not_in_its_name(from, named)) }
+        if from == named { Ok(message) } else { Err(wrong_sender(from, named)) }
     }
 
-    /// Refuses what is said in another's name, or was meant for another node or another cluster.
+    /// Refuses a message with a false sender, or for another node or cluster.
     fn check(&self, connection: &Extensions, envelope: &Envelope) -> Result<(), Status> {
-        if !self.vouch.is_taken(connection, NodeId(envelope.from)) {
+        if !self.authenticator.accepts(connection, NodeId(envelope.from)) {
             let what = format!("the certificate is not of node {}", envelope.from);
             return Err(Status::permission_denied(what));
         }
@@ -111,7 +111,7 @@ impl Service {
     /// Refuses a process whose number another process of this cluster has.
     fn check_run(&self, envelope: &Envelope) -> Result<(), Status> {
         let from = NodeId(envelope.from);
-        if !self.core.is_double(from, envelope.run) {
+        if !self.core.is_duplicate(from, envelope.run) {
             return Ok(());
         }
         Err(Status::already_exists(format!(
@@ -120,7 +120,7 @@ impl Service {
         )))
     }
 
-    /// Refuses what comes from a cluster whose messages this build may not be able to read, and has the node end.
+    /// Refuses a message of an unsupported cluster level, and makes this node fail.
     fn check_level(&self, envelope: &Envelope) -> Result<(), Status> {
         if envelope.level <= Level::NEWEST.0 {
             return Ok(());
@@ -153,12 +153,12 @@ impl Consensus for Service {
         let service = self.clone();
         let connection = request.extensions().clone();
         let requests = request.into_inner().map_while(move |envelope| {
-            let opened = envelope.and_then(|envelope| service.open_led(&connection, &envelope));
+            let opened = envelope.and_then(|envelope| service.open_raft(&connection, &envelope));
             // Heartbeats come this way, too.
             if opened.is_ok() {
-                service.core.hear_leader();
+                service.core.note_leader_contact();
             }
-            // The first one that is refused is the last, so that there is room for it.
+            // The first refusal ends the stream, so the channel has space for it.
             opened.map_err(|status| refuse.try_send(Err(status))).ok()
         });
         let answers = self.core.raft.stream_append(requests).map(|answer| {
@@ -169,22 +169,22 @@ impl Consensus for Service {
     }
 
     async fn append(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_led(request.extensions(), request.get_ref())?;
+        let request = self.open_raft(request.extensions(), request.get_ref())?;
         reply(self.core.raft.append_entries(request).await)
     }
 
     async fn vote(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_led(request.extensions(), request.get_ref())?;
+        let request = self.open_raft(request.extensions(), request.get_ref())?;
         reply(self.core.raft.vote(request).await)
     }
 
     async fn pre_vote(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_led(request.extensions(), request.get_ref())?;
+        let request = self.open_raft(request.extensions(), request.get_ref())?;
         reply(self.core.raft.pre_vote(request).await)
     }
 
     async fn transfer(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_led(request.extensions(), request.get_ref())?;
+        let request = self.open_raft(request.extensions(), request.get_ref())?;
         reply(self.core.raft.handle_transfer_leader(request).await)
     }
 
@@ -193,7 +193,7 @@ impl Consensus for Service {
         let mut chunks = request.into_inner();
         let cut_off = || Status::invalid_argument("the snapshot ends early");
         let first = chunks.message().await?.ok_or_else(cut_off)?;
-        let head: SnapshotHead = self.open_led(&connection, &first)?;
+        let head: SnapshotHead = self.open_raft(&connection, &first)?;
         if head.len > MAX_SNAPSHOT_BYTES {
             return Err(Status::resource_exhausted(format!("a snapshot of {} bytes", head.len)));
         }
@@ -233,7 +233,7 @@ impl Consensus for Service {
     }
 }
 
-/// Returns whether it is the last word of a node that took itself out: it is asked for with the node's own help.
+/// Returns whether a node retires itself, which it does after it has left the membership.
 fn retires(ask: &Ask, from: NodeId) -> bool {
     matches!(ask, Ask::Propose(Command { op: Op::Retire { node, .. }, .. }) if *node == from)
 }
@@ -244,31 +244,31 @@ impl fmt::Debug for Service {
     }
 }
 
-impl Led for AppendEntriesRequest<TypeConfig> {
+impl RaftMessage for AppendEntriesRequest<TypeConfig> {
     fn vote(&self) -> &Vote {
         &self.vote
     }
 }
 
-impl Led for VoteRequest<TypeConfig> {
+impl RaftMessage for VoteRequest<TypeConfig> {
     fn vote(&self) -> &Vote {
         &self.vote
     }
 }
 
-impl Led for TransferLeaderRequest<TypeConfig> {
+impl RaftMessage for TransferLeaderRequest<TypeConfig> {
     fn vote(&self) -> &Vote {
         self.from_leader()
     }
 }
 
-impl Led for SnapshotHead {
+impl RaftMessage for SnapshotHead {
     fn vote(&self) -> &Vote {
         &self.vote
     }
 }
 
-fn not_in_its_name(from: u64, named: u64) -> Status {
+fn wrong_sender(from: u64, named: u64) -> Status {
     tracing::warn!(from, named, "refused a message of Raft in the name of another node");
     Status::permission_denied(format!("node {from} does not speak for node {named}"))
 }
@@ -285,20 +285,24 @@ const MAX_SNAPSHOT_BYTES: u64 = 1 << 30;
 mod tests {
     use super::*;
     use crate::Config;
-    use std::collections::BTreeMap;
     use tonic::Code;
 
-    #[tokio::test]
-    async fn nobody_stands_for_election_or_leads_in_the_name_of_another() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let members = BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
+    async fn start() -> (crate::Consensus, tempfile::TempDir) {
+        let dir = tempfile::tempdir().unwrap();
+        let members = [(NodeId(1), "127.0.0.1:1".to_owned())].into();
         let config = Config::new(NodeId(1), dir.path().to_owned(), members);
-        let started = crate::Consensus::start(config, Box::new(|_, _, _| {})).await;
-        let core = started.expect("starts").0.core.clone();
+        (crate::Consensus::start(config, Box::new(|_, _, _| {})).await.unwrap().0, dir)
+    }
+
+    #[tokio::test]
+    async fn a_vote_with_a_false_sender_is_refused() {
+        let (consensus, _dir) = start().await;
+        let core = consensus.core.clone();
         let cluster = core.identity.cluster();
-        let service = Service { core, vouch: Vouch::new(|_, sender| sender == NodeId(2)) };
+        let service =
+            Service { core, authenticator: Authenticator::new(|_, sender| sender == NodeId(2)) };
         let ask = async |from: u64, candidate: u64| {
-            // Of an old term, so that it is refused in any case: by an answer, if it is heard.
+            // The term is old, so Raft answers an accepted request without granting the vote.
             let vote = Vote::new(0, candidate);
             let payload = wire::encode(&VoteRequest::<TypeConfig>::new(vote, None));
             let payload = payload.expect("encodes");
@@ -313,23 +317,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_that_is_too_old_for_its_cluster_ends_and_names_both_releases() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let members = BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
-        let config = Config::new(NodeId(1), dir.path().to_owned(), members);
-        let started = crate::Consensus::start(config, Box::new(|_, _, _| {})).await;
-        let consensus = started.expect("starts").0;
+        let (consensus, _dir) = start().await;
         let cluster = consensus.core.identity.cluster();
-        let service = Service { core: consensus.core.clone(), vouch: Vouch::new(|_, _| true) };
-        let (level, release) = (Level::NEWEST.0 + 1, "7.8.9".to_owned());
-        let envelope = Envelope {
-            cluster,
-            from: 2,
-            to: 1,
-            payload: vec![],
-            level,
-            release,
-            ..Envelope::default()
+        let service = Service {
+            core: consensus.core.clone(),
+            authenticator: Authenticator::new(|_, _| true),
         };
+        let (level, release) = (Level::NEWEST.0 + 1, "7.8.9".to_owned());
+        let envelope = Envelope { cluster, from: 2, to: 1, level, release, ..Envelope::default() };
         let refused = service.renew(Request::new(envelope)).await.expect_err("too old");
         assert_eq!(refused.code(), Code::FailedPrecondition);
         let failed = consensus.failed().await;
@@ -341,31 +336,28 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_removed_node_and_one_that_is_no_member_ask_for_nothing() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let members = BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
-        let config = Config::new(NodeId(1), dir.path().to_owned(), members);
-        let started = crate::Consensus::start(config, Box::new(|_, _, _| {})).await;
-        let consensus = started.expect("starts").0;
+    async fn requests_of_removed_nodes_and_non_members_are_refused() {
+        let (consensus, _dir) = start().await;
         let retire = |node: u64| {
             let op = Op::Retire { node: NodeId(node), reason: String::new() };
             Command { actor: "test".to_owned(), at_ms: 0, origin: None, op }
         };
         consensus.propose(retire(4)).await.expect("a leader").result.expect("retired");
-        let service = Service { core: consensus.core.clone(), vouch: Vouch::default() };
-        let say = async |from: u64, ask: Ask| {
+        let service =
+            Service { core: consensus.core.clone(), authenticator: Authenticator::default() };
+        let send = async |from: u64, ask: Ask| {
             let payload = wire::encode(&ask).expect("encodes");
             let cluster = service.core.identity.cluster();
             let envelope = Envelope { cluster, from, to: 1, payload, ..Envelope::default() };
             service.forward(Request::new(envelope)).await.map(drop).map_err(|it| it.code())
         };
-        assert_eq!(say(1, Ask::ReadIndex).await, Ok(()));
+        assert_eq!(send(1, Ask::ReadIndex).await, Ok(()));
         let refused = Err(Code::PermissionDenied);
-        assert_eq!(say(4, Ask::ReadIndex).await, refused, "it was removed");
-        assert_eq!(say(5, Ask::ReadIndex).await, refused, "it never was one");
-        assert_eq!(say(5, Ask::Propose(retire(6))).await, refused);
-        // Who is asked to remove itself is no member any more when it says so.
-        assert_eq!(say(5, Ask::Propose(retire(5))).await, Ok(()));
-        assert_eq!(say(5, Ask::Propose(retire(5))).await, refused, "once");
+        assert_eq!(send(4, Ask::ReadIndex).await, refused, "it was removed");
+        assert_eq!(send(5, Ask::ReadIndex).await, refused, "it never was one");
+        assert_eq!(send(5, Ask::Propose(retire(6))).await, refused);
+        // A node that removes itself is no longer a member when it retires.
+        assert_eq!(send(5, Ask::Propose(retire(5))).await, Ok(()));
+        assert_eq!(send(5, Ask::Propose(retire(5))).await, refused, "once");
     }
 }

@@ -4,8 +4,7 @@
 //! "BATONARC" | length of the next record (4, big-endian) | record of the description | state (postcard)
 //! ```
 //!
-//! It has no vote, no membership and no entry of the log: nothing that could make a node of it but a new cluster
-//! ([`restore`](super::restore)).
+//! It holds no vote, membership or log entry, so it can only start a new cluster ([`restore`](super::restore)).
 
 use super::record::{self, Flaw};
 use crate::digest::crc64;
@@ -24,7 +23,7 @@ pub struct Archive {
 /// Where a state comes from.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Origin {
-    /// Mark of the cluster.
+    /// Id of the cluster.
     pub cluster: u64,
     /// Last entry of the log that the state shows.
     pub applied: u64,
@@ -64,11 +63,7 @@ impl Archive {
 
     /// Reads an archive back; an error names the part of the file that is damaged.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, ArchiveError> {
-        let (part, flaw) = match parse(bytes) {
-            Ok(archive) => return Ok(archive),
-            Err(damaged) => damaged,
-        };
-        Err(ArchiveError { part, flaw })
+        parse(bytes).map_err(|(part, flaw)| ArchiveError { part, flaw })
     }
 }
 
@@ -110,6 +105,7 @@ const MAGIC: &[u8] = b"BATONARC";
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
+    use crate::store::tests::assert_damage_is_refused;
     use migration::NodeId;
     use migration::ownership::{Addresses, Command, Op};
     use openflow::{Dpid, GenerationId};
@@ -142,21 +138,14 @@ pub(super) mod tests {
     #[test]
     fn every_flipped_bit_and_every_other_length_is_refused() {
         let whole = archive().to_bytes().unwrap();
-        for bit in 0..whole.len() * 8 {
-            let mut flipped = whole.clone();
-            flipped[bit / 8] ^= 1 << (bit % 8);
-            assert!(Archive::from_bytes(&flipped).is_err(), "bit {bit}");
-        }
-        for len in 0..whole.len() {
-            assert!(Archive::from_bytes(&whole[..len]).is_err(), "{len} bytes");
-        }
+        assert_damage_is_refused(&whole, |bytes| Archive::from_bytes(bytes).is_err());
         let longer = [whole, vec![0]].concat();
         let error = Archive::from_bytes(&longer).unwrap_err().to_string();
         assert!(error.starts_with("the state: it cannot be decoded: it has "), "{error}");
     }
 
     #[test]
-    fn another_file_is_called_so() {
+    fn a_file_of_another_type_is_refused() {
         let error = Archive::from_bytes(b"#!/bin/sh\n").unwrap_err();
         assert_eq!(error.part, "the start of the file");
     }

@@ -1,16 +1,14 @@
 //! Vote, log and marks in sled, the only file that names it.
 //!
-//! What sled 0.34 does not promise is done here. Its `flush` ends in `sync_file_range`, which makes nothing
-//! durable, so that an fdatasync of our own descriptor follows. Its batches cost two more writes, each with a
-//! wait for the disk: what belongs together is handed over one by one, the number of the commit last. sled
-//! recovers a prefix of that order, so that a number that is there vouches for all of its commit. It may open
-//! a damaged file with a shorter log, or panic: every record has a checksum, the log must have no gap, the
-//! number of the last commit must not be behind the [mark](super::mark), and nothing is opened outside of
-//! `catch_unwind`. Values larger than a quarter of a segment would go to files of their own that sled never
-//! syncs: segments are large enough for a leaf full of the largest commands. An fdatasync of a file that grows
-//! waits for the file system's journal, and so for whatever else the machine writes: zeros are written ahead of
-//! sled, from where the file ends to the end of that segment at most. A segment that is zeros from some point on
-//! is nothing new to sled, which makes them itself when it opens a file with free segments.
+//! This file makes up for what sled 0.34 does not guarantee:
+//! - Its `flush` ends in `sync_file_range`, which is not durable. An fdatasync of our own descriptor follows.
+//! - Its batches cost two more synchronous writes. Records are inserted singly, with the commit number last. sled recovers
+//!   a prefix of that order, so a recovered number implies its whole commit.
+//! - It may open a damaged file with a shorter log, or panic. So every record has a checksum, the log must have no gap, the
+//!   last commit must not be behind the [mark](super::mark), and sled is opened inside `catch_unwind`.
+//! - It never syncs values above a quarter of a segment. Segments are sized for a leaf full of the largest commands.
+//! - An fdatasync of a growing file waits for the file system's journal, and thus for other writers. So the file is extended
+//!   with zeros, at most to the end of its last segment. sled writes such zeros itself when it opens a file with free segments.
 //!
 //! | key | value |
 //! |---|---|
@@ -22,7 +20,7 @@
 
 use super::mark::Mark;
 use super::record::{self, Damage, Flaw};
-use super::{Reached, StoreError, file};
+use super::{DataLevel, StoreError, file};
 use crate::types::{Entry, LogId, Vote};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -47,15 +45,15 @@ pub(crate) enum Op {
 }
 
 impl Op {
-    /// Returns whether somebody relies on this change after a power cut.
+    /// Returns whether this change must survive a power cut.
     pub(crate) fn must_be_durable(&self) -> bool {
         !matches!(self, Self::Committed(_))
     }
 }
 
-/// What was found at the start.
+/// The vote and all entries that are not purged. Snapshots limit their number.
 #[derive(Debug, Default)]
-pub(crate) struct Recovered {
+pub(crate) struct LogData {
     pub(crate) vote: Option<Vote>,
     pub(crate) committed: Option<LogId>,
     pub(crate) purged: Option<LogId>,
@@ -67,10 +65,10 @@ pub(crate) struct Disk {
     db: sled::Db,
     /// Our own descriptor of sled's file, for fdatasync and for zeros.
     file: File,
-    /// Bytes of zeros that sled has ahead of it, if it goes on where the file ends.
-    room: u64,
+    /// Preallocated bytes left, assuming that sled appends.
+    preallocated: u64,
     mark: Mark,
-    reached: Reached,
+    data_level: DataLevel,
     commit: u64,
     /// First index that may be present, and the first that is not.
     range: std::ops::Range<u64>,
@@ -78,7 +76,7 @@ pub(crate) struct Disk {
 
 impl Disk {
     /// Opens the log under `dir`, reads all of it, and refuses whatever is not as it was written.
-    pub(crate) fn open(dir: &Path, reached: Reached) -> Result<(Self, Recovered), StoreError> {
+    pub(crate) fn open(dir: &Path, data_level: DataLevel) -> Result<(Self, LogData), StoreError> {
         let path = dir.join("log");
         let (mark, acknowledged) =
             Mark::open(&dir.join("log.mark")).map_err(StoreError::io(&dir.join("log.mark")))?;
@@ -100,30 +98,32 @@ impl Disk {
         }
         let first = recovered.purged.map_or(0, |purged| purged.index + 1);
         let end = recovered.entries.last_key_value().map_or(first, |(&last, _)| last + 1);
-        Ok((Self { db, file, room: 0, mark, reached, commit, range: first..end }, recovered))
+        Ok((
+            Self { db, file, preallocated: 0, mark, data_level, commit, range: first..end },
+            recovered,
+        ))
     }
 
     /// Carries out `ops` in order, and returns once they survive a power cut.
     ///
-    /// A failure leaves no trust in what is on disk: the caller must not try again.
+    /// After a failure the disk's content is unknown, and the caller must not retry.
     pub(crate) fn commit(&mut self, ops: &[Op]) -> io::Result<()> {
         unpanicked(guarded(|| self.commit_unguarded(ops)))?
     }
 
-    /// Writes zeros ahead of sled where few are left, and returns once they survive a power cut. Nobody waits for
-    /// it: [`Self::commit`] does without, only longer.
-    pub(crate) fn make_room(&mut self) -> io::Result<()> {
-        if self.room >= LITTLE_ROOM {
+    /// Durably extends the file with zeros if few are left. This only makes [`Self::commit`] faster.
+    pub(crate) fn preallocate(&mut self) -> io::Result<()> {
+        if self.preallocated >= MIN_PREALLOCATED {
             return Ok(());
         }
         // Once sled has nothing left to write, the end of the file is known, and stays until the next commit.
         unpanicked(guarded(|| self.db.flush()))??;
         let end = self.file.metadata()?.len();
-        let zeros = (end.next_multiple_of(SEGMENT_BYTES as u64) - end).min(ROOM);
+        let zeros = (end.next_multiple_of(SEGMENT_BYTES as u64) - end).min(PREALLOCATE_BYTES);
         if zeros > 0 {
             self.file.write_all_at(&vec![0; zeros as usize], end)?;
             self.file.sync_data()?;
-            self.room += zeros;
+            self.preallocated += zeros;
         }
         Ok(())
     }
@@ -140,7 +140,7 @@ impl Disk {
         self.put(COMMIT, &self.commit)?;
         let flushed = self.db.flush()?;
         self.file.sync_data()?;
-        self.room = self.room.saturating_sub(flushed as u64);
+        self.preallocated = self.preallocated.saturating_sub(flushed as u64);
         self.mark.set(self.commit)?;
         self.remove(old_start..self.range.start)
     }
@@ -180,20 +180,20 @@ impl Disk {
     }
 
     fn put<T: Serialize>(&self, key: &[u8], body: &T) -> io::Result<()> {
-        let record = record::seal(self.reached.level(), key, body).map_err(io::Error::other)?;
+        let record = record::seal(self.data_level.level(), key, body).map_err(io::Error::other)?;
         self.db.insert(key, record)?;
         Ok(())
     }
 }
 
-/// Reads everything back, and believes none of it unchecked.
+/// Reads and verifies all records.
 struct Reader<'a> {
     db: &'a sled::Db,
     path: &'a Path,
 }
 
 impl Reader<'_> {
-    fn recover(&self, acknowledged: u64) -> Result<(Recovered, u64), StoreError> {
+    fn recover(&self, acknowledged: u64) -> Result<(LogData, u64), StoreError> {
         let commit: u64 = self.get(COMMIT)?.unwrap_or(0);
         if commit < acknowledged {
             let record = format!("commit {acknowledged}, after commit {commit},");
@@ -203,7 +203,7 @@ impl Reader<'_> {
         let entries = self.entries(purged)?;
         let vote = self.get(VOTE)?;
         let committed = self.get(COMMITTED)?;
-        Ok((Recovered { vote, committed, purged, entries }, commit))
+        Ok((LogData { vote, committed, purged, entries }, commit))
     }
 
     fn entries(&self, purged: Option<LogId>) -> Result<BTreeMap<u64, Entry>, StoreError> {
@@ -256,7 +256,7 @@ fn open_sled(path: &Path) -> sled::Result<sled::Db> {
     loop {
         match config.open() {
             Err(sled::Error::Io(e))
-                if e.to_string().contains("acquire lock") && start.elapsed() < LOCK_PATIENCE =>
+                if e.to_string().contains("acquire lock") && start.elapsed() < LOCK_TIMEOUT =>
             {
                 std::thread::sleep(LOCK_PAUSE);
             }
@@ -267,7 +267,7 @@ fn open_sled(path: &Path) -> sled::Result<sled::Db> {
 
 fn engine_error(path: &Path, error: sled::Error) -> StoreError {
     match error {
-        // It calls what it cannot read an error of the operating system.
+        // sled reports unreadable data as an I/O error.
         sled::Error::Io(source) if is_damage(&source) => engine_damage(path, source.to_string()),
         sled::Error::Io(source) => StoreError::Io { path: path.to_owned(), source },
         other => engine_damage(path, other.to_string()),
@@ -315,14 +315,14 @@ const COMMITTED: &[u8] = b"m/committed";
 const PURGED: &[u8] = b"m/purged";
 const COMMIT: &[u8] = b"m/commit";
 const CACHE_BYTES: u64 = 8 << 20;
-const LOCK_PATIENCE: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 /// Four times a leaf of 17 of the largest commands, with room to spare.
 const SEGMENT_BYTES: usize = 4 << 20;
 /// Zeros that are written at once.
-const ROOM: u64 = 256 << 10;
-/// With less room than this there is soon none: a commit takes a few hundred bytes, or many commands.
-const LITTLE_ROOM: u64 = 64 << 10;
+const PREALLOCATE_BYTES: u64 = 256 << 10;
+/// Preallocated bytes below which more are written. A commit takes a few hundred bytes, or many commands.
+const MIN_PREALLOCATED: u64 = 64 << 10;
 
 #[cfg(test)]
 mod tests {
@@ -331,8 +331,8 @@ mod tests {
     use migration::ownership::{Command, Level, LinkChange, Op as Asked};
     use openraft::EntryPayload;
 
-    fn open(dir: &Path) -> Result<(Disk, Recovered), StoreError> {
-        Disk::open(dir, Reached::open(dir)?)
+    fn open(dir: &Path) -> Result<(Disk, LogData), StoreError> {
+        Disk::open(dir, DataLevel::open(dir)?)
     }
 
     fn id(term: u64, index: u64) -> LogId {
@@ -353,8 +353,9 @@ mod tests {
     }
 
     /// Makes a log of entries 0 to 49, one commit each, with entries 0 to 9 purged.
-    fn filled(dir: &Path) {
-        let (mut disk, _) = open(dir).unwrap();
+    fn filled() -> tempfile::TempDir {
+        let dir = tempfile::tempdir().unwrap();
+        let (mut disk, _) = open(dir.path()).unwrap();
         let vote = Vote::new_committed(1, 1);
         disk.commit(&[Op::Vote(vote)]).unwrap();
         for index in 0..50 {
@@ -362,9 +363,10 @@ mod tests {
                 .unwrap();
         }
         disk.commit(&[Op::Purge(id(1, 9))]).unwrap();
+        dir
     }
 
-    fn reopened(dir: &Path) -> Recovered {
+    fn reopened(dir: &Path) -> LogData {
         open(dir).unwrap().1
     }
 
@@ -385,8 +387,7 @@ mod tests {
 
     #[test]
     fn what_was_committed_comes_back() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let found = reopened(dir.path());
         assert_eq!(found.vote, Some(Vote::new_committed(1, 1)));
         assert_eq!(found.purged, Some(id(1, 9)));
@@ -402,7 +403,7 @@ mod tests {
         let mut sizes = std::collections::BTreeSet::new();
         for index in 0..50 {
             disk.commit(&[Op::Append(entries(index..index + 1))]).unwrap();
-            disk.make_room().unwrap();
+            disk.preallocate().unwrap();
             sizes.insert(size(dir.path()));
         }
         assert_eq!(sizes.len(), 1, "{sizes:?}");
@@ -420,7 +421,7 @@ mod tests {
             assert_eq!(found.entries.len(), index as usize);
             for _ in 0..40 {
                 disk.commit(&[Op::Append(vec![large(index)])]).unwrap();
-                disk.make_room().unwrap();
+                disk.preallocate().unwrap();
                 index += 1;
             }
         }
@@ -430,8 +431,7 @@ mod tests {
 
     #[test]
     fn a_tail_can_be_replaced_in_one_commit() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let new = Entry { log_id: id(2, 20), payload: EntryPayload::Blank };
         open(dir.path()).unwrap().0.commit(&[Op::Truncate(20), Op::Append(vec![new])]).unwrap();
         let found = reopened(dir.path());
@@ -441,8 +441,7 @@ mod tests {
 
     #[test]
     fn a_snapshot_may_reach_beyond_the_log() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let next = Entry { log_id: id(2, 101), payload: EntryPayload::Blank };
         let (mut disk, _) = open(dir.path()).unwrap();
         disk.commit(&[Op::Purge(id(2, 100))]).unwrap();
@@ -454,8 +453,7 @@ mod tests {
 
     #[test]
     fn a_crash_between_the_mark_and_the_removal_leaves_no_hole() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let old = record::seal(Level::FIRST, &log_key(4), &entries(4..5)[0]).unwrap();
         tamper(dir.path(), |db| drop(db.insert(log_key(4), old).unwrap()));
         assert_eq!(reopened(dir.path()).entries.len(), 40);
@@ -464,8 +462,7 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_in_an_entry_is_refused_by_name() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         tamper(dir.path(), |db| {
             let mut record = db.get(log_key(17)).unwrap().unwrap().to_vec();
             *record.last_mut().unwrap() ^= 1;
@@ -477,8 +474,7 @@ mod tests {
 
     #[test]
     fn a_missing_entry_is_refused_by_name() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         tamper(dir.path(), |db| drop(db.remove(log_key(30)).unwrap()));
         let damage = refused(dir.path());
         assert_eq!((damage.record.as_str(), damage.flaw), ("log entry 30", Flaw::Missing));
@@ -486,8 +482,7 @@ mod tests {
 
     #[test]
     fn an_entry_in_anothers_place_is_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let other = record::seal(Level::FIRST, &log_key(30), &entries(31..32)[0]).unwrap();
         tamper(dir.path(), |db| drop(db.insert(log_key(30), other).unwrap()));
         assert_eq!(refused(dir.path()).flaw, Flaw::Index(31));
@@ -500,8 +495,7 @@ mod tests {
 
     #[test]
     fn a_lost_tail_is_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        filled(dir.path());
+        let dir = filled();
         let kept = tempfile::tempdir().unwrap();
         copy(dir.path(), kept.path());
         open(dir.path()).unwrap().0.commit(&[Op::Append(entries(50..51))]).unwrap();
@@ -512,11 +506,10 @@ mod tests {
         assert_eq!(damage.flaw, Flaw::Missing);
     }
 
-    /// What nobody was told of may be there in part, in the order in which it was written.
+    /// An unacknowledged commit may survive in part, in the order of writing.
     #[test]
     fn a_commit_that_is_cut_off_anywhere_leaves_a_prefix_of_it() {
-        let whole = tempfile::tempdir().unwrap();
-        filled(whole.path());
+        let whole = filled();
         let (mut disk, _) = open(whole.path()).unwrap();
         let path = whole.path().join("log/db");
         let before = std::fs::read(&path).unwrap();
@@ -550,8 +543,7 @@ mod tests {
     /// Damages of the engine's own file are refused, or change nothing: never a shorter or another log.
     #[test]
     fn no_damaged_file_passes_for_a_shorter_log() {
-        let whole = tempfile::tempdir().unwrap();
-        filled(whole.path());
+        let whole = filled();
         let size = std::fs::metadata(whole.path().join("log/db")).unwrap().len();
         let used = std::fs::read(whole.path().join("log/db")).unwrap();
         let used = used.iter().rposition(|&byte| byte != 0).unwrap() as u64 + 1;

@@ -1,4 +1,4 @@
-//! Files that are either the old or the new, whatever happens in between, in a directory that is the node's alone.
+//! Atomic replacement of files, and a private data directory.
 
 use rustix::process::geteuid;
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
@@ -39,7 +39,7 @@ pub(crate) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     }
 }
 
-/// Whose a directory is.
+/// The owner of a directory.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Owner {
     /// This process's user, and nobody else can look into it.
@@ -53,7 +53,7 @@ pub(crate) enum Owner {
     },
 }
 
-/// Makes a directory for this process's user alone, whatever the umask; takes an existing one of theirs from all others.
+/// Creates a directory that only this user can access, whatever the umask, or restricts an existing one.
 pub(crate) fn own_dir(dir: &Path) -> io::Result<Owner> {
     if let Some(parent) = dir.parent() {
         fs::create_dir_all(parent)?;
@@ -67,8 +67,8 @@ pub(crate) fn own_dir(dir: &Path) -> io::Result<Owner> {
         return Ok(Owner::Another { owner, user });
     }
     let is_open = fs::metadata(dir)?.mode() & OTHERS != 0;
-    // Whoever is in a directory of it by now stays there: what is in it is closed too.
-    close(dir).unwrap_or_else(|error| {
+    // Restrict the contents too: another process may already have a subdirectory open.
+    restrict(dir).unwrap_or_else(|error| {
         let dir = dir.display();
         tracing::warn!(%dir, %error, "other users of this machine may be able to read the data directory");
     });
@@ -78,9 +78,9 @@ pub(crate) fn own_dir(dir: &Path) -> io::Result<Owner> {
     Ok(Owner::Us)
 }
 
-/// Takes all permissions of others from `path`, and from everything of ours in it.
-fn close(path: &Path) -> io::Result<()> {
-    // Through a link we would change what is elsewhere; the data directory itself may be one.
+/// Removes group and world permissions from `path`, and from this user's files in it.
+fn restrict(path: &Path) -> io::Result<()> {
+    // The data directory may be a symbolic link. Links inside it are not followed.
     let status = fs::metadata(path)?;
     if status.uid() != geteuid().as_raw() {
         return Ok(());
@@ -95,7 +95,7 @@ fn close(path: &Path) -> io::Result<()> {
     for entry in fs::read_dir(path)? {
         let entry = entry?;
         if !entry.file_type()?.is_symlink() {
-            close(&entry.path())?;
+            restrict(&entry.path())?;
         }
     }
     Ok(())
@@ -103,7 +103,7 @@ fn close(path: &Path) -> io::Result<()> {
 
 const OWNERS_DIR: u32 = 0o700;
 const OWNERS_FILE: u32 = 0o600;
-/// Whatever the group and everybody else may do.
+/// Permissions of group and world.
 const OTHERS: u32 = 0o077;
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
-//! Who a data directory belongs to, and that only one process uses it.
+//! The node and cluster that own a data directory, and its lock.
 //!
-//! The cluster's mark is computed from its first members, so that nobody has to invent a name: two nodes
-//! whose configurations disagree on them refuse to speak to each other.
+//! The cluster id is computed from the initial members, so it needs no setting. Nodes that disagree on them refuse each other.
 
 use super::file::{self, Owner};
 use crate::config::Config;
@@ -18,11 +17,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 pub(crate) struct Identity {
     path: PathBuf,
     node: NodeId,
-    /// 0 until a node that joins has heard from the cluster, or a first member was told to found it.
+    /// 0 until the node receives a message from the cluster, or founds it.
     cluster: AtomicU64,
-    /// The cluster that this node is a first member of; 0 if there is none.
+    /// The cluster that this node is an initial member of; 0 if there is none.
     founded: u64,
-    /// Whether nothing is taken from anybody yet.
+    /// Whether all peer messages are refused.
     held_back: AtomicBool,
 }
 
@@ -33,9 +32,9 @@ impl Identity {
         let io = |source| IdentityError::Io { path: path.clone(), source };
         let stored = file::read(&path).map_err(io)?;
         let founder = config.members.contains_key(&config.node);
-        let founded = if founder { mark_of("", &config.members) } else { 0 };
+        let founded = if founder { cluster_id("", &config.members) } else { 0 };
         let Some(stored) = stored else {
-            // It is written before anything else, so that it was there.
+            // The identity is written first, so it must have been lost.
             if config.data_dir.join("log").exists() || config.data_dir.join("snapshot").exists() {
                 return Err(IdentityError::Unreadable(path));
             }
@@ -67,12 +66,12 @@ impl Identity {
         Self { path, node, cluster: cluster.into(), founded, held_back }
     }
 
-    /// Returns whether this node is a first member that has not been told to found its cluster.
+    /// Returns whether this node is an initial member that has not founded its cluster yet.
     pub(crate) fn may_found(&self) -> bool {
         self.cluster() == 0 && self.founded != 0
     }
 
-    /// Has a first member belong to the cluster that it founds with the others.
+    /// Stores the id of the cluster that this initial member founds.
     pub(crate) fn found(&self) -> Result<(), IdentityError> {
         let io = |source| IdentityError::Io { path: self.path.clone(), source };
         self.belong_to(self.founded).map_err(io)?;
@@ -80,7 +79,7 @@ impl Identity {
         Ok(())
     }
 
-    /// Returns the mark of the cluster that this node is a first member of by its configuration; 0 if there is none.
+    /// Returns the id of the cluster that this node is an initial member of by its configuration; 0 if there is none.
     pub(crate) fn founds(&self) -> u64 {
         self.founded
     }
@@ -99,7 +98,7 @@ impl Identity {
         self.cluster.load(Ordering::Relaxed)
     }
 
-    /// Has a node whose disk is empty take nothing from anybody, or ends that.
+    /// Sets whether a node with an empty disk refuses all peer messages.
     pub(crate) fn hold_back(&self, held_back: bool) {
         let is_empty = self.cluster() == 0;
         self.held_back.store(held_back && is_empty, Ordering::SeqCst);
@@ -124,8 +123,8 @@ impl Identity {
 /// Gives a new directory the identity of a member of a cluster that is restored from a state with this digest.
 pub(crate) fn found(config: &Config, digest: u64, label: &str) -> Result<(), IdentityError> {
     let restored = format!("restored {digest:x} {label}\n");
-    // The bit makes it differ from the mark of every cluster that was not restored.
-    let cluster = mark_of(&restored, &config.members) | 1 << 33;
+    // The bit makes it differ from the id of every cluster that was not restored.
+    let cluster = cluster_id(&restored, &config.members) | 1 << 33;
     Identity::write(config.data_dir.join("identity"), config.node, cluster, 0).map(drop)
 }
 
@@ -175,7 +174,7 @@ pub enum IdentityError {
     Io {
         /// File or directory.
         path: PathBuf,
-        /// What it said.
+        /// The error.
         source: io::Error,
     },
 }
@@ -200,7 +199,7 @@ impl DirLock {
     }
 }
 
-fn mark_of(origin: &str, members: &BTreeMap<NodeId, String>) -> u64 {
+fn cluster_id(origin: &str, members: &BTreeMap<NodeId, String>) -> u64 {
     let mut text = origin.to_owned();
     for (node, address) in members {
         let _ = writeln!(text, "{node} {address}");
@@ -233,6 +232,7 @@ const FORMAT: &str = "2";
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::tests::assert_damage_is_refused;
 
     fn config(dir: &Path, node: u64, members: &[u64]) -> Config {
         let members = members.iter().map(|&n| (NodeId(n), format!("127.0.0.1:{n}"))).collect();
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_joining_node_takes_the_first_cluster_that_it_hears_from_and_no_second() {
+    fn a_joining_node_accepts_only_the_first_cluster() {
         let dir = tempfile::tempdir().unwrap();
         let joining = Identity::open(&config(dir.path(), 4, &[1, 2])).unwrap();
         assert_eq!(joining.cluster(), 0);
@@ -288,19 +288,11 @@ mod tests {
             let opened = Identity::open(&config(dir.path(), 1, &[1]));
             matches!(opened, Err(IdentityError::Unreadable(_)))
         };
-        for bit in 0..whole.len() * 8 {
-            let mut flipped = whole.clone();
-            flipped[bit / 8] ^= 1 << (bit % 8);
-            assert!(refused(&flipped), "bit {bit}");
-        }
-        for len in 0..whole.len() {
-            assert!(refused(&whole[..len]), "{len} bytes");
-        }
-        assert!(!refused(&whole));
+        assert_damage_is_refused(&whole, refused);
     }
 
     #[test]
-    fn two_users_of_one_directory_are_one_too_many() {
+    fn the_directory_lock_is_exclusive() {
         let dir = tempfile::tempdir().unwrap();
         let lock = DirLock::take(dir.path()).unwrap();
         assert!(matches!(DirLock::take(dir.path()), Err(IdentityError::InUse(_))));

@@ -1,12 +1,11 @@
 //! The log as openraft uses it: in memory for reading, queued for the disk.
 
-use super::disk::{Op, Recovered};
+use super::disk::{LogData, Op};
 use super::writer::Queue;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
 use openraft::{OptionalSend, RaftTypeConfig};
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
@@ -15,23 +14,12 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 /// Vote and log of a node; a cheap handle.
 #[derive(Clone, Debug)]
 pub(crate) struct Log {
-    memory: Arc<RwLock<Memory>>,
+    memory: Arc<RwLock<LogData>>,
     disk: Queue,
 }
 
-#[derive(Debug)]
-struct Memory {
-    vote: Option<Vote>,
-    committed: Option<LogId>,
-    purged: Option<LogId>,
-    /// All entries that are not purged. Snapshots bound them.
-    entries: BTreeMap<u64, Entry>,
-}
-
 impl Log {
-    pub(crate) fn new(recovered: Recovered, disk: Queue) -> Self {
-        let Recovered { vote, committed, purged, entries } = recovered;
-        let memory = Memory { vote, committed, purged, entries };
+    pub(crate) fn new(memory: LogData, disk: Queue) -> Self {
         Self { memory: Arc::new(RwLock::new(memory)), disk }
     }
 
@@ -43,12 +31,12 @@ impl Log {
         self.read().vote
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, Memory> {
+    fn read(&self) -> RwLockReadGuard<'_, LogData> {
         // Each critical section leaves the memory whole, even if it panics.
         self.memory.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, Memory> {
+    fn write(&self) -> RwLockWriteGuard<'_, LogData> {
         self.memory.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

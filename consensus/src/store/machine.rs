@@ -1,7 +1,7 @@
 //! The replica of the ownership state that committed entries are applied to.
 
 use super::record::Flaw;
-use super::{Reached, SnapshotFile, StoreError};
+use super::{DataLevel, SnapshotFile, StoreError};
 use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 use migration::ownership::{Changes, Level, Ownership, Reply};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -11,22 +11,22 @@ use std::io;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio_stream::{Stream, StreamExt};
 
-/// What differs in the ownership state.
+/// A change of the ownership state.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum News {
+pub enum StateChange {
     /// What commands have changed.
     Applied(Changes),
     /// Anything may differ: a snapshot took the state's place.
     Anything,
 }
 
-impl News {
-    /// Adds what has happened since.
+impl StateChange {
+    /// Merges a later change into this one.
     pub fn add(&mut self, later: Self) {
         match (self, later) {
             (Self::Applied(changes), Self::Applied(later)) => changes.add(later),
             (Self::Anything, Self::Applied(_)) => {}
-            (news, Self::Anything) => *news = Self::Anything,
+            (change, Self::Anything) => *change = Self::Anything,
         }
     }
 }
@@ -41,13 +41,13 @@ pub struct Revision {
 }
 
 /// Called after every change, in the order of the log, by the task that applies it: must not block.
-pub type Observer = Box<dyn Fn(&Ownership, News, Revision) + Send + Sync>;
+pub type Observer = Box<dyn Fn(&Ownership, StateChange, Revision) + Send + Sync>;
 
-/// The state, shared with those who read it.
+/// The state, shared with its readers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SharedState(Arc<RwLock<Applied>>);
 
-/// The state, and the entry of the log as of which it is so.
+/// The state, and the last log entry applied to it.
 #[derive(Debug, Default)]
 pub(crate) struct Applied {
     pub(crate) state: Ownership,
@@ -70,7 +70,7 @@ pub(crate) struct Replica {
     state: SharedState,
     membership: StoredMembership,
     file: SnapshotFile,
-    reached: Reached,
+    data_level: DataLevel,
     observer: Observer,
 }
 
@@ -78,11 +78,11 @@ impl Replica {
     /// Starts from the snapshot, if there is one; openraft applies what the log holds after it.
     pub(crate) fn open(
         file: SnapshotFile,
-        reached: Reached,
+        data_level: DataLevel,
         observer: Observer,
     ) -> Result<Self, StoreError> {
         let (state, membership) = (SharedState::default(), StoredMembership::default());
-        let mut replica = Self { state, membership, file, reached, observer };
+        let mut replica = Self { state, membership, file, data_level, observer };
         if let Some(Snapshot { meta, snapshot }) = replica.file.load()? {
             let state = read(&snapshot).map_err(|flaw| replica.file.damaged(flaw))?;
             replica.replace(&meta, state);
@@ -98,16 +98,16 @@ impl Replica {
         *self.state.write() = Applied { state, upto: meta.last_log_id };
         self.membership = meta.last_membership.clone();
         let revision = Revision { index: meta.last_log_id.map_or(0, |id| id.index), at_ms: 0 };
-        (self.observer)(&self.state.read().state, News::Anything, revision);
+        (self.observer)(&self.state.read().state, StateChange::Anything, revision);
     }
 
-    /// Takes note of a level before anybody acts on it, or anything is written in its form.
+    /// Records a new level before anything acts on it or is written in its format.
     async fn reach(&self, level: Level) -> io::Result<()> {
-        if level <= self.reached.level() {
+        if level <= self.data_level.level() {
             return Ok(());
         }
-        let reached = self.reached.clone();
-        blocking(move || reached.raise(level)).await?;
+        let data_level = self.data_level.clone();
+        blocking(move || data_level.raise(level)).await?;
         tracing::info!(%level, "the cluster's level: older releases cannot read this node's data any more");
         Ok(())
     }
@@ -150,8 +150,8 @@ impl RaftStateMachine<TypeConfig> for Replica {
             self.reach(level).await?;
             let reply = applied.as_ref().map(Reply::from);
             if let Some(applied) = applied {
-                let news = News::Applied(applied.changes);
-                (self.observer)(&self.state.read().state, news, revision);
+                let change = StateChange::Applied(applied.changes);
+                (self.observer)(&self.state.read().state, change, revision);
             }
             if let Some(responder) = responder {
                 responder.send(reply);

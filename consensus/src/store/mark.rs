@@ -4,7 +4,7 @@
 //! number, and that number comes here once the commit is durable: an engine that opens with a smaller one
 //! has lost its tail. The mark itself is not flushed: after a power cut it may lag, never lead.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -16,11 +16,10 @@ pub(crate) struct Mark {
 }
 
 impl Mark {
-    /// Opens the mark and returns what it says; 0 if it says nothing.
+    /// Opens the mark and returns its commit number; 0 if there is none.
     pub(crate) fn open(path: &Path) -> io::Result<(Self, u64)> {
-        let options =
-            || OpenOptions::new().read(true).write(true).create(true).truncate(false).to_owned();
-        let file = options().open(path)?;
+        let file =
+            File::options().read(true).write(true).create(true).truncate(false).open(path)?;
         let mark = Self { file };
         let newest = (0..2).filter_map(|slot| mark.read(slot)).max().unwrap_or(0);
         Ok((mark, newest))

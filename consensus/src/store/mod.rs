@@ -3,7 +3,7 @@
 //! ```text
 //! DATA_DIR/identity       which node of which cluster this is
 //! DATA_DIR/lock           held by the running process
-//! DATA_DIR/release        which releases can read what is here   (reached)
+//! DATA_DIR/release        which releases can read what is here   (level)
 //! DATA_DIR/log/           vote, log and marks, in sled           (disk, written by one thread: writer)
 //! DATA_DIR/log.mark       how far sled is known to have got      (mark)
 //! DATA_DIR/snapshot       the state machine as of one log entry  (snapshot)
@@ -14,14 +14,13 @@
 //! plus the entries after it.
 
 mod archive;
-mod audit;
 mod disk;
 mod file;
 mod identity;
+mod level;
 mod log;
 mod machine;
 mod mark;
-mod reached;
 mod record;
 mod restore;
 mod snapshot;
@@ -31,13 +30,13 @@ mod tests;
 mod writer;
 
 pub use archive::{Archive, ArchiveError, Origin};
-pub use audit::Audit;
+pub(crate) use disk::{Disk, LogData};
 pub use identity::IdentityError;
 pub(crate) use identity::{DirLock, Identity};
+pub(crate) use level::DataLevel;
 pub(crate) use log::Log;
-pub use machine::{News, Observer, Revision};
+pub use machine::{Observer, Revision, StateChange};
 pub(crate) use machine::{Replica, SharedState};
-pub(crate) use reached::Reached;
 pub use record::{Damage, Flaw};
 pub use restore::{RestoreError, check as check_restore, restore};
 pub(crate) use snapshot::SnapshotFile;
@@ -46,7 +45,6 @@ pub use space::{RESERVE_BYTES, free_bytes};
 pub(crate) use writer::WriterThread;
 
 use crate::metrics::Metrics;
-use disk::Recovered;
 use migration::ownership::Level;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -58,7 +56,7 @@ pub(crate) struct Store {
     pub(crate) replica: Replica,
     pub(crate) writer: WriterThread,
     pub(crate) space: Space,
-    pub(crate) reached: Reached,
+    pub(crate) data_level: DataLevel,
 }
 
 impl Store {
@@ -68,19 +66,23 @@ impl Store {
         observer: Observer,
         metrics: Arc<Metrics>,
     ) -> Result<Self, StoreError> {
-        let (space, reached) = (Space::of(dir), Reached::open(dir)?);
+        let (space, data_level) = (Space::of(dir), DataLevel::open(dir)?);
         let snapshot = SnapshotFile::open(dir, space.clone())?;
-        let (disk, recovered) = disk::Disk::open(dir, reached.clone())?;
+        let (disk, recovered) = Disk::open(dir, data_level.clone())?;
         check_fit(dir, &snapshot, &recovered)?;
         let writer = WriterThread::start(disk, space.clone(), metrics)?;
         let log = Log::new(recovered, writer.queue());
-        let replica = Replica::open(snapshot, reached.clone(), observer)?;
-        Ok(Self { log, replica, writer, space, reached })
+        let replica = Replica::open(snapshot, data_level.clone(), observer)?;
+        Ok(Self { log, replica, writer, space, data_level })
     }
 }
 
 /// Checks that neither the snapshot nor the log is missing beside the other.
-fn check_fit(dir: &Path, snapshot: &SnapshotFile, log: &Recovered) -> Result<(), StoreError> {
+pub(crate) fn check_fit(
+    dir: &Path,
+    snapshot: &SnapshotFile,
+    log: &LogData,
+) -> Result<(), StoreError> {
     let covered = snapshot.covers();
     if let Some(purged) = log.purged
         && covered.is_none_or(|covered| covered.index < purged.index)
@@ -88,7 +90,7 @@ fn check_fit(dir: &Path, snapshot: &SnapshotFile, log: &Recovered) -> Result<(),
         let record = format!("snapshot up to entry {}", purged.index);
         return Err(Damage { path: dir.join("snapshot"), record, flaw: Flaw::Missing }.into());
     }
-    // Nobody takes a snapshot without having voted, or without a log before it.
+    // A snapshot implies a vote or an earlier log.
     let blank = log.vote.is_none() && log.purged.is_none() && log.entries.is_empty();
     if covered.is_some() && blank {
         let record = "the log, with this node's vote,".to_owned();
@@ -134,13 +136,13 @@ pub enum StoreError {
     Io {
         /// File or directory.
         path: PathBuf,
-        /// What it said.
+        /// The error.
         source: io::Error,
     },
 }
 
 impl StoreError {
-    /// Returns whether there was no room on the disk.
+    /// Returns whether the disk was full.
     pub fn is_full(&self) -> bool {
         matches!(self, Self::Io { source, .. } if space::is_full(source))
     }

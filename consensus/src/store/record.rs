@@ -1,4 +1,4 @@
-//! Records, as they lie on disk, and what can be wrong with them.
+//! The format of records on disk, and their defects.
 //!
 //! ```text
 //! crc32c (4, big-endian) | form (1) | body (postcard)
@@ -37,7 +37,7 @@ pub enum Flaw {
     Truncated,
     /// It has a form that this build does not know.
     Version(u8),
-    /// The body says something that cannot be.
+    /// The body cannot be decoded.
     Body(String),
     /// It is not there, although later ones are, or although it was acknowledged.
     Missing,
@@ -78,11 +78,13 @@ pub(crate) fn seal<T: Serialize>(
     key: &[u8],
     body: &T,
 ) -> Result<Vec<u8>, postcard::Error> {
-    let record = postcard::to_extend(body, vec![0, 0, 0, 0, form_of(level)])?;
-    Ok(with_checksum(key, record))
+    let mut record = postcard::to_extend(body, vec![0, 0, 0, 0, form_of(level)])?;
+    let sum = checksum(key, &record[4..]);
+    record[..4].copy_from_slice(&sum.to_be_bytes());
+    Ok(record)
 }
 
-/// Takes a record apart again.
+/// Verifies and decodes a record.
 pub(crate) fn unseal<T: DeserializeOwned>(key: &[u8], record: &[u8]) -> Result<T, Flaw> {
     let (stored, rest) = record.split_first_chunk::<4>().ok_or(Flaw::Truncated)?;
     let (&form, body) = rest.split_first().ok_or(Flaw::Truncated)?;
@@ -105,12 +107,6 @@ pub(crate) fn check_sequence(before: Option<LogId>, index: u64, entry: &Entry) -
         return Err(Flaw::TermBack);
     }
     Ok(())
-}
-
-fn with_checksum(key: &[u8], mut record: Vec<u8>) -> Vec<u8> {
-    let sum = checksum(key, &record[4..]);
-    record[..4].copy_from_slice(&sum.to_be_bytes());
-    record
 }
 
 fn checksum(key: &[u8], rest: &[u8]) -> u32 {

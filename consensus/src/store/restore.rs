@@ -2,7 +2,7 @@
 //!
 //! All members of the new cluster are made of the same archive, each on its own machine, and so must come to the
 //! same state without asking each other. The state becomes a snapshot with the archive's index and term 0: terms
-//! count anew, and the first leader's entries follow it. The cluster's mark is computed from the archive, the
+//! count anew, and the first leader's entries follow it. The cluster's id is computed from the archive, the
 //! members and a label, so that nodes of the old cluster, or of another restore, are refused.
 //!
 //! The parts are written in such an order that a directory whose restore was cut off is refused at the start:
@@ -11,7 +11,7 @@
 use super::archive::Archive;
 use super::disk::{Disk, Op};
 use super::identity::{self, DirLock};
-use super::{IdentityError, Reached, SnapshotFile, Space, StoreError};
+use super::{DataLevel, IdentityError, SnapshotFile, Space, StoreError};
 use crate::config::Config;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 use migration::NodeId;
@@ -34,9 +34,9 @@ pub fn restore(config: &Config, archive: Archive, label: &str) -> Result<(), Res
     let level = state.level();
     let state = state.to_bytes().map_err(RestoreError::not_written(dir))?;
 
-    let reached = Reached::open(dir)?;
-    reached.raise(level).map_err(RestoreError::not_written(dir))?;
-    let (mut disk, _) = Disk::open(dir, reached)?;
+    let data_level = DataLevel::open(dir)?;
+    data_level.raise(level).map_err(RestoreError::not_written(dir))?;
+    let (mut disk, _) = Disk::open(dir, data_level)?;
     disk.commit(&[Op::Purge(id)]).map_err(RestoreError::not_written(dir))?;
     drop(disk);
     identity::found(config, digest, label)?;
@@ -79,7 +79,7 @@ pub enum RestoreError {
     /// The new cluster's members do not include this node.
     #[error("node {0} is not among the members of the new cluster")]
     NotMember(NodeId),
-    /// The directory is used by somebody else.
+    /// The directory belongs to another node, user or process.
     #[error(transparent)]
     Identity(#[from] IdentityError),
     /// Nothing could be read or written there.
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_there_stays() {
+    fn a_refused_restore_changes_nothing() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("precious"), "x").unwrap();
         let refused = restore(&config(dir.path(), 1), archive(), "").unwrap_err();

@@ -58,7 +58,7 @@ impl SnapshotFile {
         self.load()?.map(decode).transpose()
     }
 
-    /// Returns an error for a state that is not one.
+    /// Returns the error for a state that cannot be decoded.
     pub(crate) fn damaged(&self, flaw: Flaw) -> StoreError {
         let (path, record) = (self.path.to_path_buf(), "the snapshot's state".to_owned());
         Damage { path, record, flaw }.into()
@@ -121,6 +121,7 @@ const MAGIC: &[u8] = b"BATONSNP";
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::tests::assert_damage_is_refused;
     use crate::types::LeaderId;
 
     fn meta(index: u64) -> SnapshotMeta {
@@ -156,14 +157,6 @@ mod tests {
                 Err(StoreError::Damaged(_))
             )
         };
-        for bit in 0..whole.len() * 8 {
-            let mut flipped = whole.clone();
-            flipped[bit / 8] ^= 1 << (bit % 8);
-            assert!(refused(&flipped), "bit {bit}");
-        }
-        for len in 0..whole.len() {
-            assert!(refused(&whole[..len]), "{len} bytes");
-        }
-        assert!(!refused(&whole));
+        assert_damage_is_refused(&whole, refused);
     }
 }

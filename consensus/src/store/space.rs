@@ -1,11 +1,9 @@
-//! Room on the disk, kept so that the log never meets a full one unprepared.
+//! Checks for free disk space before each write.
 //!
-//! What fails half-way for want of room is as bad as any other failed write: nobody knows what is on disk, and
-//! trying again would lie. So room is looked for *before* a commit or a snapshot: one `statvfs`, a microsecond.
-//! With less than [`RESERVE_BYTES`] left the write is refused as [`io::ErrorKind::StorageFull`], and the storage
-//! engine is not touched. Somebody else may still fill the disk in between; that write fails in the engine, with
-//! the same kind of error, and nothing of it was acknowledged. Either way this run of the node has ended: whoever
-//! runs it waits until there is room again, and starts it anew.
+//! A write that fails half-way leaves the disk's content unknown, and cannot be retried. So one `statvfs` (a microsecond)
+//! precedes each commit and snapshot. Below [`RESERVE_BYTES`] the write fails with [`io::ErrorKind::StorageFull`] before it
+//! reaches the storage engine. If another process fills the disk in between, the engine fails with the same kind of error, and
+//! nothing of that write is acknowledged. In both cases the node stops, and must be restarted once there is space.
 
 use rustix::fs::statvfs;
 use std::io;
@@ -20,7 +18,7 @@ pub(crate) struct Space(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     dir: PathBuf,
-    /// Set for good by the first write that found no room.
+    /// Set permanently by the first write that finds the disk full.
     exhausted: AtomicBool,
 }
 
@@ -29,7 +27,7 @@ impl Space {
         Self(Arc::new(Inner { dir: dir.to_owned(), exhausted: AtomicBool::new(false) }))
     }
 
-    /// Returns whether a write has failed for want of room.
+    /// Returns whether a write has failed because the disk is full.
     pub(crate) fn is_exhausted(&self) -> bool {
         self.0.exhausted.load(Relaxed)
     }
@@ -39,7 +37,7 @@ impl Space {
         free_bytes(&self.0.dir)
     }
 
-    /// Carries `write` out if `bytes` fit and leave the reserve, and takes note if there was no room after all.
+    /// Runs `write` if `bytes` fit beside the reserve, and records a full disk.
     pub(crate) fn guard<T>(
         &self,
         bytes: u64,
@@ -73,7 +71,7 @@ pub fn free_bytes(dir: &Path) -> io::Result<u64> {
     Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
-/// Returns whether a write failed for want of room.
+/// Returns whether a write failed because the disk is full.
 pub(crate) fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
@@ -99,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn only_want_of_room_is_a_full_disk() {
+    fn only_enospc_and_edquot_mean_a_full_disk() {
         let dir = tempfile::tempdir().unwrap();
         let fails = |errno: i32| {
             let space = Space::of(dir.path());

@@ -34,3 +34,16 @@ fn openrafts_suite_passes() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(Suite::test_all(Builder)).unwrap();
 }
+
+/// Checks that `whole` is accepted, and is refused with any bit flipped or at any shorter length.
+pub(super) fn assert_damage_is_refused(whole: &[u8], refused: impl Fn(&[u8]) -> bool) {
+    for bit in 0..whole.len() * 8 {
+        let mut flipped = whole.to_vec();
+        flipped[bit / 8] ^= 1 << (bit % 8);
+        assert!(refused(&flipped), "bit {bit}");
+    }
+    for len in 0..whole.len() {
+        assert!(refused(&whole[..len]), "{len} bytes");
+    }
+    assert!(!refused(whole));
+}

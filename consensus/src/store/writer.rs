@@ -1,8 +1,8 @@
 //! The one thread that writes the log.
 //!
-//! Whatever waits in the queue when a commit ends goes into the next one: many proposals share one fdatasync.
-//! Heartbeats, votes' answers and leases never pass through here. Once a commit has failed nothing more is
-//! written: after a failed fsync the kernel may have dropped the pages, and trying again would lie.
+//! All queued operations go into the next commit and share one fdatasync. Heartbeats, answers to votes and leases never pass
+//! through here. Nothing is written after a failed commit: the kernel may have dropped the pages, and a second fsync would
+//! falsely succeed.
 
 use super::disk::{Disk, Op};
 use super::{Space, StoreError};
@@ -49,12 +49,12 @@ impl WriterThread {
     }
 }
 
-/// The way to the writer.
+/// The writer's input queue.
 #[derive(Clone, Debug)]
 pub(crate) struct Queue(mpsc::Sender<Job>);
 
 impl Queue {
-    /// Queues `op`, waiting while [`QUEUE`] others are waiting; `done` hears when it is durable.
+    /// Queues `op`, waiting while the queue is full. `done` is notified when it is durable.
     pub(crate) async fn push(&self, op: Op, done: IOFlushed<TypeConfig>) -> io::Result<()> {
         let gone = |_| io::Error::other("the log is closed");
         self.0.send(Job::Write(op, done)).await.map_err(gone)
@@ -98,7 +98,7 @@ impl Writer {
                 done.io_completed(failure.clone().map_or(Ok(()), |e| Err(io::Error::other(e))));
             }
             if failure.is_none() {
-                failure = failed(self.space.guard(0, || self.disk.make_room()));
+                failure = failed(self.space.guard(0, || self.disk.preallocate()));
             }
             if stop {
                 return;
@@ -116,7 +116,7 @@ impl Writer {
     }
 }
 
-/// Returns why there is no going on, if there is none.
+/// Logs a write error and returns its text.
 fn failed(written: io::Result<()>) -> Option<String> {
     let error = written.err()?.to_string();
     tracing::error!(error, "the log could not be written; this node stops");

@@ -3,13 +3,13 @@
 //! Each peer has one channel for each [`Lane`], so that a heartbeat never queues behind log entries or a
 //! snapshot. Channels connect when they are first used and again whenever they broke.
 
-use super::reach::{self, Reach};
-use super::wire;
+use super::reach::{self, Reachability};
 use crate::clock::Instant;
 use crate::config::{Config, Dial};
 use crate::proto::Envelope;
 use crate::proto::consensus_client::ConsensusClient;
-use crate::store::{Identity, Reached};
+use crate::store::{DataLevel, Identity};
+use crate::wire;
 use migration::NodeId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -40,7 +40,7 @@ pub(crate) struct Peers(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     identity: Arc<Identity>,
-    reached: Reached,
+    data_level: DataLevel,
     dial: Dial,
     connect_timeout: Duration,
     channels: Mutex<BTreeMap<(NodeId, Lane), (String, Channel)>>,
@@ -48,13 +48,13 @@ struct Inner {
     addresses: Mutex<BTreeMap<NodeId, String>>,
     /// Where they are as this node's own configuration has it.
     configured: BTreeMap<NodeId, String>,
-    reach: Mutex<Reach>,
-    /// Tells this process from every other that has or had this node's number.
+    reach: Mutex<Reachability>,
+    /// Distinguishes this process from all others with this node id.
     run: u64,
     /// Whether this process has held a lease.
     leased: AtomicBool,
-    /// What others say once they know that another process has this node's number.
-    double: watch::Sender<Option<String>>,
+    /// Set when a peer reports that another process has this node id.
+    duplicate: watch::Sender<Option<String>>,
 }
 
 /// One node, on one lane.
@@ -67,11 +67,11 @@ pub(crate) struct Peer {
 }
 
 impl Peers {
-    pub(crate) fn new(identity: Arc<Identity>, reached: Reached, config: &Config) -> Self {
+    pub(crate) fn new(identity: Arc<Identity>, data_level: DataLevel, config: &Config) -> Self {
         let (dial, connect_timeout) = (config.dial.clone(), config.timing.lease);
         Self(Arc::new(Inner {
             identity,
-            reached,
+            data_level,
             dial,
             connect_timeout,
             channels: Mutex::default(),
@@ -80,11 +80,11 @@ impl Peers {
             reach: Mutex::default(),
             run: new_run(),
             leased: AtomicBool::new(false),
-            double: watch::Sender::default(),
+            duplicate: watch::Sender::default(),
         }))
     }
 
-    /// Returns the way to `node` at `address` (`host:port`), without connecting.
+    /// Returns a client for `node` at `address` (`host:port`), without connecting.
     pub(crate) fn to(&self, node: NodeId, address: &str, lane: Lane) -> Result<Peer, Status> {
         let channel = self.channel(node, address, lane)?;
         let client = ConsensusClient::new(channel)
@@ -93,7 +93,7 @@ impl Peers {
         Ok(Peer { client, peers: self.clone(), node, address: address.to_owned() })
     }
 
-    /// Takes note that this process holds a lease.
+    /// Records that this process holds a lease.
     pub(crate) fn hold_lease(&self) {
         self.0.leased.store(true, Ordering::Relaxed);
     }
@@ -103,24 +103,23 @@ impl Peers {
         self.reach().unreachable(Instant::now())
     }
 
-    /// Waits until others say that another process has this node's number, and returns what they say.
-    pub(crate) async fn double(&self) -> String {
-        let mut told = self.0.double.subscribe();
-        let told = told.wait_for(Option::is_some).await;
+    /// Waits until a peer reports that another process has this node id, and returns its message.
+    pub(crate) async fn duplicate(&self) -> String {
+        let mut reported = self.0.duplicate.subscribe();
+        let reported = reported.wait_for(Option::is_some).await;
         // The sender lives as long as `self`.
-        told.ok().and_then(|told| told.clone()).unwrap_or_default()
+        reported.ok().and_then(|reported| reported.clone()).unwrap_or_default()
     }
 
-    /// Takes note of where the members are now.
+    /// Records where the members are now.
     pub(crate) fn locate(&self, members: impl Iterator<Item = (NodeId, String)>) {
         *self.addresses() = members.collect();
     }
 
     /// Returns where a member is now: openraft's clients outlive a change of its address.
     ///
-    /// While it does not answer, the address in this node's own configuration is tried in turn with that of the log, first the
-    /// one where it answered last: where all members have moved at once, the log cannot learn of it before they have found each
-    /// other, and agreed on a leader.
+    /// While it does not answer, the configured address alternates with the log's, starting with the one that answered last. If
+    /// all members move at once, they must find each other and elect a leader before the log can change.
     pub(crate) fn address_of(&self, node: NodeId) -> Option<String> {
         let known = self.addresses().get(&node).cloned()?;
         let Some(configured) = self.0.configured.get(&node).filter(|it| **it != known) else {
@@ -132,7 +131,7 @@ impl Peers {
         Some(if is_odd == answers { known } else { configured.clone() })
     }
 
-    fn reach(&self) -> MutexGuard<'_, Reach> {
+    fn reach(&self) -> MutexGuard<'_, Reachability> {
         self.0.reach.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -174,26 +173,26 @@ impl Peer {
     }
 
     pub(crate) fn envelope(&self, payload: Vec<u8>) -> Envelope {
-        let Inner { identity, reached, run, leased, .. } = &*self.peers.0;
+        let Inner { identity, data_level, run, leased, .. } = &*self.peers.0;
         Envelope {
             cluster: identity.cluster(),
             from: identity.node().0,
             to: self.node.0,
             payload,
-            level: reached.level().0,
+            level: data_level.level().0,
             release: env!("CARGO_PKG_VERSION").to_owned(),
             run: *run,
             leased: leased.load(Ordering::Relaxed),
         }
     }
 
-    /// Takes note of an answer, or of its absence.
+    /// Records an answer, or of its absence.
     pub(crate) fn note<T>(&self, answer: Result<T, &Status>) {
         let Err(status) = answer else {
             return self.peers.reach().answered(self.node, &self.address);
         };
         if status.code() == Code::AlreadyExists {
-            self.peers.0.double.send_replace(Some(status.message().to_owned()));
+            self.peers.0.duplicate.send_replace(Some(status.message().to_owned()));
         }
         let (why, now) = (reach::why(status), Instant::now());
         self.peers.reach().failed(self.node, &self.address, why, now);
@@ -215,7 +214,7 @@ impl Lane {
     }
 }
 
-/// Takes a reply apart.
+/// Decodes a reply.
 pub(crate) fn open<T: DeserializeOwned>(
     response: Response<crate::proto::Payload>,
 ) -> Result<T, Status> {
@@ -224,35 +223,21 @@ pub(crate) fn open<T: DeserializeOwned>(
 
 /// Returns whether a request certainly never left this node.
 pub(crate) fn never_sent(status: &Status) -> bool {
-    let mut cause = std::error::Error::source(status);
-    while let Some(error) = cause {
-        if error.is::<ConnectError>() {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
+    reach::causes(status).any(|error| error.is::<ConnectError>())
 }
 
 /// Returns a number that no other process of this node has: none starts in the same nanosecond.
 fn new_run() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let nanoseconds = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
-    // 0 stands for builds that do not say.
+    // 0 stands for releases that do not send it.
     nanoseconds.max(1)
 }
 
-/// Returns whether a machine answers there, and says that no process does.
+/// Returns whether the connection was refused: the machine is up, but no process listens.
 pub(crate) fn is_refused(status: &Status) -> bool {
-    let mut cause = std::error::Error::source(status);
-    while let Some(error) = cause {
-        let refused = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-        if error.downcast_ref().is_some_and(refused) {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
+    let refused = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+    reach::causes(status).any(|error| error.downcast_ref().is_some_and(refused))
 }
 
 /// Largest message: a full AppendEntries of the largest commands, or a chunk of a snapshot.

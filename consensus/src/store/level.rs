@@ -18,12 +18,12 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The level of what is written into a data directory; a cheap handle.
 #[derive(Clone, Debug)]
-pub(crate) struct Reached {
+pub(crate) struct DataLevel {
     path: Arc<PathBuf>,
     level: Arc<AtomicU32>,
 }
 
-impl Reached {
+impl DataLevel {
     /// Reads the level of `dir`, and refuses one that this build does not support.
     pub(crate) fn open(dir: &Path) -> Result<Self, StoreError> {
         let path = dir.join("release");
@@ -44,7 +44,7 @@ impl Reached {
         Level(self.level.load(Ordering::Acquire))
     }
 
-    /// Takes note, durably, of a level before anything is written in its form.
+    /// Durably records a level before anything is written in its form.
     pub(crate) fn raise(&self, level: Level) -> io::Result<()> {
         if level > self.level() {
             file::replace(&self.path, &[text(level).as_bytes()])?;
@@ -73,14 +73,14 @@ mod tests {
     #[test]
     fn a_level_is_never_forgotten_and_never_lowered() {
         let dir = tempfile::tempdir().unwrap();
-        let reached = Reached::open(dir.path()).unwrap();
-        assert_eq!(reached.level(), Level::FIRST);
-        reached.raise(Level::FIRST).unwrap();
+        let data_level = DataLevel::open(dir.path()).unwrap();
+        assert_eq!(data_level.level(), Level::FIRST);
+        data_level.raise(Level::FIRST).unwrap();
         assert!(!dir.path().join("release").exists(), "the first release knows of no such file");
-        reached.raise(Level::SECOND).unwrap();
-        reached.raise(Level::FIRST).unwrap();
-        assert_eq!(reached.level(), Level::SECOND);
-        assert_eq!(Reached::open(dir.path()).unwrap().level(), Level::SECOND);
+        data_level.raise(Level::SECOND).unwrap();
+        data_level.raise(Level::FIRST).unwrap();
+        assert_eq!(data_level.level(), Level::SECOND);
+        assert_eq!(DataLevel::open(dir.path()).unwrap().level(), Level::SECOND);
     }
 
     #[test]
@@ -89,7 +89,7 @@ mod tests {
         let next = Level(Level::NEWEST.0 + 1);
         std::fs::write(dir.path().join("release"), format!("level {next}\nbaton 7.8.9\nmore\n"))
             .unwrap();
-        let refused = Reached::open(dir.path()).unwrap_err().to_string();
+        let refused = DataLevel::open(dir.path()).unwrap_err().to_string();
         for part in [
             "Baton 7.8.9",
             &format!("level {next}"),
@@ -99,6 +99,6 @@ mod tests {
             assert!(refused.contains(part), "{part}: {refused}");
         }
         std::fs::write(dir.path().join("release"), "level two").unwrap();
-        assert!(matches!(Reached::open(dir.path()), Err(StoreError::UnknownRelease(_))));
+        assert!(matches!(DataLevel::open(dir.path()), Err(StoreError::UnknownRelease(_))));
     }
 }

@@ -1,9 +1,9 @@
-//! A stream to one node that stays open for small, regular questions: a request of its own would cost more than each of them.
+//! A long-lived stream to one node for small periodic requests, which is cheaper than one RPC each.
 
 use super::peers::Peer;
-use super::wire;
 use crate::proto::consensus_client::ConsensusClient;
 use crate::proto::{Envelope, Payload};
+use crate::wire;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
@@ -13,41 +13,41 @@ use tonic::{Response, Status, Streaming};
 
 /// An open stream on which no answer is outstanding.
 ///
-/// A question consumes the line, and its answer gives it back. A caller that stops waiting thus closes the stream, and no late
-/// answer is taken for that of the next question.
+/// A request consumes the stream, and its answer returns it. A cancelled call thus closes the stream, so a late answer is never
+/// matched to the next request.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct RequestStream {
     peer: Peer,
-    questions: mpsc::Sender<Envelope>,
+    requests: mpsc::Sender<Envelope>,
     answers: Streaming<Payload>,
 }
 
-/// What the questions of a line are.
+/// The kind of requests on a stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Topic {
     Heartbeats,
     Renewals,
 }
 
-impl Line {
-    /// Asks `peer` on `line`, or on a new one if there is none, it leads elsewhere, or it has broken. The question may arrive twice.
+impl RequestStream {
+    /// Sends a request on `stream`, or on a new one if it is absent, broken or leads elsewhere. The request may arrive twice.
     pub(crate) async fn ask<T: DeserializeOwned>(
-        line: Option<Self>,
+        stream: Option<Self>,
         mut peer: Peer,
         topic: Topic,
-        question: &impl Serialize,
+        request: &impl Serialize,
     ) -> Result<(T, Self), Status> {
-        if let Some(line) = line.filter(|line| line.peer.is_at(&peer))
-            && line.questions.try_send(peer.seal(question)?).is_ok()
-            && let Ok(answered) = line.answer().await
+        if let Some(stream) = stream.filter(|stream| stream.peer.is_at(&peer))
+            && stream.requests.try_send(peer.seal(request)?).is_ok()
+            && let Ok(answered) = stream.answer().await
         {
             return Ok(answered);
         }
-        let (questions, asked) = mpsc::channel(1);
-        questions.try_send(peer.seal(question)?).expect("a new channel has room");
+        let (requests, asked) = mpsc::channel(1);
+        requests.try_send(peer.seal(request)?).expect("a new channel has room");
         let opened = topic.open(&mut peer.client, ReceiverStream::new(asked)).await;
         let answers = opened.inspect_err(|status| peer.note::<()>(Err(status)))?.into_inner();
-        Self { peer, questions, answers }.answer().await
+        Self { peer, requests, answers }.answer().await
     }
 
     async fn answer<T: DeserializeOwned>(mut self) -> Result<(T, Self), Status> {
@@ -62,11 +62,11 @@ impl Topic {
     async fn open(
         self,
         client: &mut ConsensusClient<Channel>,
-        questions: ReceiverStream<Envelope>,
+        requests: ReceiverStream<Envelope>,
     ) -> Result<Response<Streaming<Payload>>, Status> {
         match self {
-            Self::Heartbeats => client.replicate(questions).await,
-            Self::Renewals => client.renew_each(questions).await,
+            Self::Heartbeats => client.replicate(requests).await,
+            Self::Renewals => client.renew_each(requests).await,
         }
     }
 }

@@ -1,15 +1,11 @@
-//! Figures, not a test: how much disk a log of many migrations takes, and how long a restart.
-//! `cargo test --workspace --test growth -- --ignored --nocapture`
+//! Measures the disk space of a log of many migrations, and the time of a restart.
 
-mod cluster;
-
-use cluster::Cluster;
+use crate::harness::Cluster;
 use consensus::Consensus;
 use migration::NodeId;
 use migration::ownership::{Addresses, Command, Done, Op, Wish};
 use migration::report::{Mark, Message, Report, What};
 use openflow::{Dpid, GenerationId};
-use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -51,7 +47,7 @@ async fn disk_and_restart_after_many_migrations() {
     cluster.node(1).read_linearizable().await.expect("read");
     let served = again.elapsed();
     assert_eq!(cluster.node(1).read_applied(|state, _| consensus::digest(state)), before.0);
-    let line = format!(
+    print!(
         "{} entries in {took:.0?} ({:.0}/s); disk: most {:.1} MB, at the end {:.1} MB; state {:.2} MB, snapshot \
          as of {:?}; opened in {opened:.0?}, served after {served:.0?}\n",
         before.1,
@@ -61,7 +57,6 @@ async fn disk_and_restart_after_many_migrations() {
         state as f64 / 1e6,
         status.snapshot,
     );
-    let _ = std::io::stdout().write_all(line.as_bytes());
     cluster.stop_all().await;
 }
 

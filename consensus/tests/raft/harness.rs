@@ -1,11 +1,9 @@
 //! Several nodes in one process, over loopback connections that can be cut one by one.
-#![allow(dead_code, unreachable_pub, reason = "each test file uses a part")]
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on panics")]
 
-use consensus::{Config, Consensus, Dial, Observer, PeerService, Status};
+use consensus::{Config, Consensus, Dial, Lease, Observer, PeerService, Timing};
 use migration::NodeId;
 use migration::ownership::{Addresses, Command, Op};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -17,9 +15,13 @@ use tokio::task::JoinHandle;
 use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Endpoint, Server};
 
+/// Factor on all timeouts. The defaults assume an optimised node with its own thread, where one renewal that takes 80 ms
+/// can cost the lease. Here all nodes, proxies and clients share one runtime.
+const SLOWDOWN: u32 = if cfg!(debug_assertions) { 3 } else { 1 };
+
 /// Nodes 1, 2, … with a directory and a way to each other.
-pub struct Cluster {
-    pub nodes: BTreeMap<u64, Node>,
+pub(crate) struct Cluster {
+    pub(crate) nodes: BTreeMap<u64, Node>,
     root: PathBuf,
     /// Where `root` is, unless the caller chose it.
     _temporary: Option<TempDir>,
@@ -29,17 +31,17 @@ pub struct Cluster {
 }
 
 /// A running node.
-pub struct Node {
-    pub consensus: Consensus,
+pub(crate) struct Node {
+    pub(crate) consensus: Consensus,
     server: JoinHandle<()>,
 }
 
 impl Cluster {
-    pub async fn start(size: u64) -> Self {
+    pub(crate) async fn start(size: u64) -> Self {
         Self::tuned(size, |_| {}).await
     }
 
-    pub async fn tuned(size: u64, tune: fn(&mut Config)) -> Self {
+    pub(crate) async fn tuned(size: u64, tune: fn(&mut Config)) -> Self {
         let temporary = tempfile::tempdir().expect("a directory");
         let mut cluster = Self::at(temporary.path(), size, tune).await;
         cluster._temporary = Some(temporary);
@@ -47,7 +49,7 @@ impl Cluster {
     }
 
     /// Starts nodes whose directories are, or will be, under `root`.
-    pub async fn at(root: &Path, size: u64, tune: fn(&mut Config)) -> Self {
+    pub(crate) async fn at(root: &Path, size: u64, tune: fn(&mut Config)) -> Self {
         let (nodes, root, net) = (BTreeMap::new(), root.to_owned(), Arc::default());
         let mut cluster = Self { nodes, root, _temporary: None, net, size, tune };
         for id in 1..=size {
@@ -57,11 +59,11 @@ impl Cluster {
     }
 
     /// Starts node `id`, for the first time or on what it has on disk.
-    pub async fn run(&mut self, id: u64) {
+    pub(crate) async fn run(&mut self, id: u64) {
         self.run_observed(id, Box::new(|_, _, _| {})).await;
     }
 
-    pub async fn run_observed(&mut self, id: u64, observer: Observer) {
+    pub(crate) async fn run_observed(&mut self, id: u64, observer: Observer) {
         let config = self.config(id);
         let (consensus, service) = Consensus::start(config, observer).await.expect("starts");
         let server = serve(&self.net, id, service).await;
@@ -69,20 +71,21 @@ impl Cluster {
         self.nodes.insert(id, Node { consensus, server });
     }
 
-    pub fn config(&mut self, id: u64) -> Config {
+    pub(crate) fn config(&mut self, id: u64) -> Config {
         let members = (1..=self.size).map(|id| (NodeId(id), address(id))).collect();
         let mut config = Config::new(NodeId(id), self.dir(id), members);
         config.dial = self.net.dial(id);
+        slow_down(&mut config);
         (self.tune)(&mut config);
         config
     }
 
-    pub fn dir(&self, id: u64) -> PathBuf {
+    pub(crate) fn dir(&self, id: u64) -> PathBuf {
         self.root.join(format!("node{id}"))
     }
 
     /// Stops node `id` in order; what it had on disk stays.
-    pub async fn stop(&mut self, id: u64) {
+    pub(crate) async fn stop(&mut self, id: u64) {
         let node = self.nodes.remove(&id).expect("runs");
         node.consensus.shutdown().await;
         node.server.abort();
@@ -90,32 +93,34 @@ impl Cluster {
         self.isolate(id, true);
     }
 
-    pub async fn stop_all(&mut self) {
+    pub(crate) async fn stop_all(&mut self) {
         for id in self.nodes.keys().copied().collect::<Vec<_>>() {
             self.stop(id).await;
         }
     }
 
     /// Cuts node `id` off from all others, or heals that.
-    pub fn isolate(&self, id: u64, cut: bool) {
-        for (&(from, to), link) in &*self.net.links.lock().unwrap() {
-            if from == id || to == id {
-                link.send_replace(cut);
-            }
-        }
+    pub(crate) fn isolate(&self, id: u64, cut: bool) {
+        self.net
+            .isolated
+            .send_modify(|nodes| _ = if cut { nodes.insert(id) } else { nodes.remove(&id) });
     }
 
-    /// Returns how often node `id` was dialled, by whomever.
-    pub fn dialled(&self, id: u64) -> u64 {
+    /// Returns how often node `id` was dialled.
+    pub(crate) fn dialled(&self, id: u64) -> u64 {
         self.net.dialled.lock().unwrap().get(&id).copied().unwrap_or(0)
     }
 
-    pub fn node(&self, id: u64) -> &Consensus {
+    pub(crate) fn leases(&self) -> Vec<Lease> {
+        self.nodes.values().map(|node| node.consensus.lease()).collect()
+    }
+
+    pub(crate) fn node(&self, id: u64) -> &Consensus {
         &self.nodes[&id].consensus
     }
 
     /// Waits until all running nodes but `except` follow the same live leader, and returns it.
-    pub async fn leader_except(&self, except: u64) -> u64 {
+    pub(crate) async fn leader_except(&self, except: u64) -> u64 {
         let asked: Vec<_> = self.nodes.iter().filter(|(id, _)| **id != except).collect();
         wait("a leader", || {
             let mut leaders = asked
@@ -129,50 +134,58 @@ impl Cluster {
         .await
     }
 
-    pub async fn leader(&self) -> u64 {
+    /// Waits until all nodes hold a lease, and returns the leader. Before that, a founder may still overtake it.
+    pub(crate) async fn leader(&self) -> u64 {
+        until("leases", || self.leases().iter().all(Lease::is_valid)).await;
         self.leader_except(0).await
     }
 
-    pub async fn follower(&self) -> u64 {
+    pub(crate) async fn follower(&self) -> u64 {
         let leader = self.leader().await;
         *self.nodes.keys().find(|&&id| id != leader).expect("more than one node")
     }
 }
 
-/// Waits until `probe` finds something, at most 20 seconds.
-pub async fn wait<T>(what: &str, mut probe: impl FnMut() -> Option<T>) -> T {
+pub(crate) fn slow_down(config: &mut Config) {
+    let Timing { heartbeat, election_min, election_max, lease, margin, request } =
+        &mut config.timing;
+    for duration in [heartbeat, election_min, election_max, lease, margin, request] {
+        *duration *= SLOWDOWN;
+    }
+}
+
+/// Waits until `probe` finds something, and panics after a time limit.
+pub(crate) async fn wait<T>(what: &str, mut probe: impl FnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
         if let Some(found) = probe() {
             return found;
         }
-        assert!(start.elapsed() < Duration::from_secs(20), "no {what} in time");
+        assert!(start.elapsed() < Duration::from_secs(20) * SLOWDOWN, "no {what} in time");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }
 
+pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    wait(what, || holds().then_some(())).await;
+}
+
 /// A command that leaves a trace: node `n` is known afterwards.
-pub fn numbered(n: u64) -> Command {
-    let [openflow, peer, admin, http] = [const { String::new() }; 4];
-    let addresses = Addresses { openflow, peer, admin, http };
-    let op = Op::Register { node: NodeId(n), boot: 1, addresses };
+pub(crate) fn numbered(n: u64) -> Command {
+    let op = Op::Register { node: NodeId(n), boot: 1, addresses: Addresses::default() };
     Command { actor: "test".to_owned(), at_ms: 0, origin: None, op }
 }
 
 /// Returns whether `numbered(n)` was applied here.
-pub fn has(node: &Consensus, n: u64) -> bool {
+pub(crate) fn has(node: &Consensus, n: u64) -> bool {
     node.read(|state| state.nodes().contains_key(&NodeId(n)))
-}
-
-pub fn applied(status: &Status) -> u64 {
-    status.applied.unwrap_or(0)
 }
 
 /// The links between nodes, each direction a proxy of its own.
 #[derive(Default)]
 struct Net {
     servers: Mutex<BTreeMap<u64, SocketAddr>>,
-    links: Mutex<BTreeMap<(u64, u64), watch::Sender<bool>>>,
+    isolated: watch::Sender<BTreeSet<u64>>,
     proxies: Mutex<BTreeMap<(u64, u64), SocketAddr>>,
     /// How often each node was dialled.
     dialled: Mutex<BTreeMap<u64, u64>>,
@@ -196,32 +209,27 @@ impl Net {
             let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
             listener.set_nonblocking(true).expect("a socket");
             let address = listener.local_addr().expect("bound");
-            let cut = watch::Sender::new(false);
-            tokio::spawn(relay(self.clone(), to, listener, cut.subscribe()));
-            self.links.lock().unwrap().insert((from, to), cut);
+            tokio::spawn(relay(self.clone(), from, to, listener));
             address
         })
     }
 }
 
-async fn relay(
-    net: Arc<Net>,
-    to: u64,
-    listener: std::net::TcpListener,
-    cut: watch::Receiver<bool>,
-) {
+async fn relay(net: Arc<Net>, from: u64, to: u64, listener: std::net::TcpListener) {
+    let is_cut = move |isolated: &BTreeSet<u64>| isolated.contains(&from) || isolated.contains(&to);
     let listener = TcpListener::from_std(listener).expect("a listener");
     while let Ok((mut near, _)) = listener.accept().await {
         *net.dialled.lock().unwrap().entry(to).or_default() += 1;
         let server = net.servers.lock().unwrap().get(&to).copied();
-        let Some(server) = server.filter(|_| !*cut.borrow()) else { continue };
-        let mut cut = cut.clone();
+        let Some(server) = server.filter(|_| !is_cut(&net.isolated.borrow())) else { continue };
+        let mut isolated = net.isolated.subscribe();
         tokio::spawn(async move {
             let Ok(mut far) = TcpStream::connect(server).await else { return };
             let _ = near.set_nodelay(true).and(far.set_nodelay(true));
             tokio::select! {
+                biased;
+                _ = isolated.wait_for(is_cut) => {}
                 _ = tokio::io::copy_bidirectional(&mut near, &mut far) => {}
-                _ = cut.wait_for(|&cut| cut) => {}
             }
         });
     }

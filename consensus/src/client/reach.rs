@@ -1,4 +1,4 @@
-//! Which members answer, and what becomes of the attempts to reach those that do not.
+//! Tracks which members do not answer, and why.
 
 use crate::clock::Instant;
 use migration::NodeId;
@@ -9,7 +9,7 @@ use tonic::Status;
 
 /// How each member was reached lately.
 #[derive(Debug, Default)]
-pub(crate) struct Reach {
+pub(crate) struct Reachability {
     silent: BTreeMap<NodeId, Silence>,
     /// Where each answered last.
     places: BTreeMap<NodeId, String>,
@@ -24,8 +24,8 @@ struct Silence {
     why: String,
 }
 
-impl Reach {
-    /// Takes note of an answer.
+impl Reachability {
+    /// Records an answer.
     pub(crate) fn answered(&mut self, node: NodeId, address: &str) {
         self.silent.remove(&node);
         if self.places.get(&node).is_none_or(|place| place != address) {
@@ -38,12 +38,12 @@ impl Reach {
         self.places.get(&node).map(String::as_str)
     }
 
-    /// Takes note of an attempt that failed.
+    /// Records an attempt that failed.
     pub(crate) fn failed(&mut self, node: NodeId, address: &str, why: String, now: Instant) {
         let new = || Silence { since: now, last: now, address: String::new(), why: String::new() };
         let silence = self.silent.entry(node).or_insert_with(new);
-        // Nobody has asked for a while: that is no silence.
-        if now - silence.last >= FORGOTTEN {
+        // Time without attempts does not count as silence.
+        if now - silence.last >= STALE_AFTER {
             silence.since = now;
         }
         silence.last = now;
@@ -59,7 +59,7 @@ impl Reach {
     /// Returns the members that are asked, and have not answered for some time, with the reason.
     pub(crate) fn unreachable(&self, now: Instant) -> BTreeMap<NodeId, String> {
         let is_silent = |silence: &Silence| {
-            now - silence.last < FORGOTTEN && silence.last - silence.since >= UNREACHABLE_AFTER
+            now - silence.last < STALE_AFTER && silence.last - silence.since >= UNREACHABLE_AFTER
         };
         let silent = self.silent.iter().filter(|(_, silence)| is_silent(silence));
         let reason =
@@ -68,20 +68,19 @@ impl Reach {
     }
 }
 
-/// Returns why there was no answer: what the other side said, or the last cause, since errors of a connection say what is
-/// wrong at the end of their chain.
+/// Returns the root cause of a connection error, or else the peer's message.
 pub(crate) fn why(status: &Status) -> String {
-    let mut cause: Option<&(dyn Error + 'static)> = status.source();
-    while let Some(deeper) = cause.and_then(Error::source) {
-        cause = Some(deeper);
-    }
-    cause.map_or_else(|| status.message().to_owned(), ToString::to_string)
+    causes(status).last().map_or_else(|| status.message().to_owned(), ToString::to_string)
 }
 
-/// Silence that is worth telling of; restarts are shorter.
+pub(crate) fn causes(status: &Status) -> impl Iterator<Item = &(dyn Error + 'static)> {
+    std::iter::successors(status.source(), |&error| error.source())
+}
+
+/// Silence after which a member is reported as unreachable. Restarts are shorter.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(2);
-/// Time without an attempt after which what was known says nothing any more.
-const FORGOTTEN: Duration = Duration::from_secs(5);
+/// Time without an attempt after which earlier failures are ignored.
+const STALE_AFTER: Duration = Duration::from_secs(5);
 
 #[cfg(test)]
 mod tests {
@@ -91,15 +90,16 @@ mod tests {
 
     #[test]
     fn a_member_is_unreachable_after_two_seconds_of_attempts_and_until_it_answers() {
-        let (mut reach, start) = (Reach::default(), Instant::now());
+        let (mut reach, start) = (Reachability::default(), Instant::now());
         let at = |ms| start + Duration::from_millis(ms);
-        let fail = |reach: &mut Reach, ms| reach.failed(NODE, "a:1", "refused".to_owned(), at(ms));
+        let fail =
+            |reach: &mut Reachability, ms| reach.failed(NODE, "a:1", "refused".to_owned(), at(ms));
         fail(&mut reach, 0);
         fail(&mut reach, 1_999);
         assert_eq!(reach.unreachable(at(1_999)), BTreeMap::new());
         fail(&mut reach, 2_000);
-        let told = [(NODE, "a:1 does not answer: refused".to_owned())];
-        assert_eq!(reach.unreachable(at(2_000)), told.into());
+        let reported = [(NODE, "a:1 does not answer: refused".to_owned())];
+        assert_eq!(reach.unreachable(at(2_000)), reported.into());
         assert_eq!(reach.unreachable(at(7_000)), BTreeMap::new(), "nobody asks any more");
         fail(&mut reach, 9_000);
         assert_eq!(reach.silent_for(NODE, at(9_500)), Duration::from_millis(500));

@@ -1,26 +1,23 @@
-//! Reads a data directory as a node would at its start, without being one.
+//! Reads a data directory as a starting node would.
 //!
-//! Two audits of one directory are equal exactly if a node that starts on it has the same identity, has made the
-//! same promises and has the same log and state. What nobody relies on is left out: how far the log was known to
-//! be committed is not made durable on its own.
+//! Two audits are equal exactly if a node would start with the same identity, vote, log and state. The commit index is left
+//! out, because it is not synced on its own and nothing relies on it.
 
-use super::disk::{Disk, Recovered};
-use super::identity::{DirLock, Identity};
-use super::{Reached, SnapshotFile, Space, check_fit};
 use crate::config::Config;
 use crate::consensus::StartError;
 use crate::digest::crc64;
+use crate::store::{DataLevel, DirLock, Disk, Identity, LogData, SnapshotFile, Space, check_fit};
 use crate::types::Entry;
 use migration::ownership::Ownership;
 use openraft::EntryPayload;
 use serde::Serialize;
 
-/// What a data directory says.
+/// A summary of a data directory.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Audit {
-    /// Mark of the cluster that it belongs to.
+    /// Id of the cluster that it belongs to.
     pub cluster: u64,
-    /// Term, node and firmness of the newest vote.
+    /// Term, node and committed flag of the newest vote.
     pub vote: Option<(u64, u64, bool)>,
     /// Last entry of the log that is gone.
     pub purged: Option<u64>,
@@ -35,17 +32,17 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Reads the directory of `config`, with everything that a start refuses.
+    /// Reads the directory of `config`, with the same checks as a start.
     pub fn of(config: &Config) -> Result<Self, StartError> {
         let dir = &config.data_dir;
-        let reached = Reached::open(dir)?;
+        let data_level = DataLevel::open(dir)?;
         let _lock = DirLock::take(dir)?;
         let identity = Identity::open(config)?;
         let file = SnapshotFile::open(dir, Space::of(dir))?;
-        let (_disk, recovered) = Disk::open(dir, reached)?;
+        let (_disk, recovered) = Disk::open(dir, data_level)?;
         check_fit(dir, &file, &recovered)?;
         let snapshot = file.covers().map(|id| id.index);
-        let Recovered { vote, purged, entries, .. } = recovered;
+        let LogData { vote, purged, entries, .. } = recovered;
         let last = entries.last_key_value().map(|(&index, _)| index);
         let entries: Vec<Entry> = entries.into_values().collect();
         let log_digest = crc64(&postcard::to_stdvec(&entries).map_err(StartError::openraft)?);

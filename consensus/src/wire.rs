@@ -1,6 +1,5 @@
 //! Payloads between nodes: a version byte and a postcard record.
 
-use crate::membership::Newcomer;
 use crate::proto;
 use crate::types::{LeaderId, SnapshotMeta, Vote};
 use migration::NodeId;
@@ -14,15 +13,30 @@ use tonic::Status;
 pub(crate) enum Ask {
     /// Put this command into the log.
     Propose(Command),
-    /// Tell the index that a reader must have applied.
+    /// Return the index that a reader must have applied.
     ReadIndex,
-    /// Let a node in.
+    /// Add a node.
     AddNode(Newcomer),
-    /// Take a node out, or only check whether that could be done.
+    /// Remove a node, or only check the removal.
     RemoveNode { node: NodeId, dry_run: bool },
 }
 
-/// What became of an [`Ask`].
+/// A node to add to the cluster.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct Newcomer {
+    /// Its number, which no other node ever had.
+    pub node: NodeId,
+    /// Its peer address (`host:port`).
+    pub address: String,
+    /// The voter whose place it takes, in the same step.
+    pub replaces: Option<NodeId>,
+    /// Whether its disk holds all that it has ever voted for, if that is known.
+    pub remembers: Option<bool>,
+    /// Only checks whether it could be let in.
+    pub dry_run: bool,
+}
+
+/// The result of an [`Ask`].
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) enum Answer {
     Applied(Reply),
@@ -63,8 +77,7 @@ pub(crate) enum Renewed {
         stamp: u64,
         /// What is left of the lease, counted from when the request was sent.
         remaining_ns: u64,
-        /// Index that the node must have applied before the lease counts: a lease says that a node may act
-        /// on what it knows, and so it must know what was decided without it.
+        /// Index that the node must apply before it uses the lease, so that it knows what was decided in its absence.
         committed: Option<u64>,
     },
     NotLeader(Option<NodeId>),

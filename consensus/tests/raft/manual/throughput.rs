@@ -1,9 +1,6 @@
-//! Figures, not a test: `cargo test -p consensus --test throughput -- --ignored --nocapture`.
+//! Measures the rate and latency of proposals.
 
-mod cluster;
-
-use cluster::{Cluster, numbered};
-use std::io::Write;
+use crate::harness::{Cluster, numbered};
 use std::time::{Duration, Instant};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -41,7 +38,7 @@ async fn measure(nodes: u64, writers: u64) {
     latencies.sort_unstable();
     let percentile = |p: usize| latencies[(latencies.len() * p / 100).min(latencies.len() - 1)];
     let fsync = cluster.node(leader).metrics().fsync.snapshot();
-    let line = format!(
+    print!(
         "{nodes} nodes, {writers:2} writers: {rate:6.0}/s  p50 {:?}  p99 {:?}  max {:?}  {} commits of {:.2} ms\n",
         percentile(50),
         percentile(99),
@@ -49,6 +46,5 @@ async fn measure(nodes: u64, writers: u64) {
         fsync.count,
         fsync.sum * 1e3 / fsync.count as f64,
     );
-    let _ = std::io::stdout().write_all(line.as_bytes());
     cluster.stop_all().await;
 }

@@ -1,9 +1,7 @@
-//! A cluster forms, agrees, and goes on agreeing whoever comes and goes.
+//! A cluster forms and stays consistent while nodes join and leave.
 
-mod cluster;
-
-use cluster::{Cluster, applied, has, numbered, wait};
-use consensus::{Admitted, Consensus, Newcomer, News, ProposeError, Revision, StartError};
+use crate::harness::{Cluster, has, numbered, until, wait};
+use consensus::{Admitted, Consensus, Newcomer, ProposeError, Revision, StartError, StateChange};
 use migration::NodeId;
 use migration::ownership::{Command, Done, LinkChange, Op};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +11,7 @@ use std::time::{Duration, Instant};
 #[tokio::test(flavor = "multi_thread")]
 async fn three_nodes_form_a_cluster_and_any_of_them_takes_proposals() {
     let mut cluster = Cluster::start(3).await;
+    let leader = cluster.leader().await;
     for id in 1..=3 {
         let reply = cluster.node(id).propose(numbered(100 + id)).await.unwrap();
         assert_eq!(reply.result, Ok(Done::Applied));
@@ -22,7 +21,6 @@ async fn three_nodes_form_a_cluster_and_any_of_them_takes_proposals() {
         assert!((101..=103).all(|n| has(cluster.node(id), n)), "node {id}");
         assert_eq!(cluster.node(id).status().members.len(), 3);
     }
-    let leader = cluster.leader().await;
     assert!(cluster.node(leader).metrics().commit.snapshot().count >= 3);
     assert!(cluster.node(leader).metrics().fsync.snapshot().count > 0);
     cluster.stop_all().await;
@@ -52,13 +50,13 @@ async fn an_isolated_leader_takes_nothing_and_the_others_elect() {
     let old = cluster.leader().await;
     cluster.isolate(old, true);
     let alone = cluster.node(old).propose(numbered(101));
-    let new = cluster.leader_except(old);
-    let (refused, new) = tokio::join!(alone, new);
-    refused.unwrap_err();
-    cluster.node(new).propose(numbered(102)).await.unwrap();
-
-    // A reader at the old leader is not told the past.
-    cluster.node(old).read_linearizable().await.unwrap_err();
+    let stale_read = async {
+        let new = cluster.leader_except(old).await;
+        cluster.node(new).propose(numbered(102)).await.unwrap();
+        cluster.node(old).read_linearizable().await
+    };
+    let (written, read) = tokio::join!(alone, stale_read);
+    assert!(written.is_err() && read.is_err(), "{written:?}, {read:?}");
     cluster.isolate(old, false);
     cluster.node(old).read_linearizable().await.unwrap();
     assert!(has(cluster.node(old), 102));
@@ -66,7 +64,8 @@ async fn an_isolated_leader_takes_nothing_and_the_others_elect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_is_away_is_not_dialled_without_end_and_catches_up_when_it_is_back() {
+#[ignore = "test-all: slow"]
+async fn an_isolated_node_is_dialled_with_backoff_and_catches_up_later() {
     let mut cluster = Cluster::start(3).await;
     for round in 0..4 {
         let away = cluster.leader().await;
@@ -76,27 +75,22 @@ async fn whoever_is_away_is_not_dialled_without_end_and_catches_up_when_it_is_ba
         for n in 0..500 {
             cluster.node(new).propose(numbered(1_000 * round + n)).await.unwrap();
         }
-        // Heartbeats, elections and leases ask some forty times a second; a loop that does not wait, thousands.
+        // Heartbeats, elections and leases ask up to forty times a second; a loop that does not wait, thousands.
         let per_second = (cluster.dialled(away) - dialled) as f64 / start.elapsed().as_secs_f64();
         assert!(per_second < 300.0, "dialled {per_second:.0} times a second");
 
         cluster.isolate(away, false);
-        wait("catching up", || has(cluster.node(away), 1_000 * round + 499).then_some(())).await;
+        until("catching up", || has(cluster.node(away), 1_000 * round + 499)).await;
     }
     cluster.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leaders_decision_is_nobody_elses_to_carry_out() {
+async fn a_follower_does_not_forward_a_leader_only_proposal() {
     let mut cluster = Cluster::start(3).await;
-    // Who has just been elected may be none any more.
-    let leader = loop {
-        let leader = cluster.leader().await;
-        if let Ok(reply) = cluster.node(leader).propose_as_leader(numbered(101)).await {
-            assert_eq!(reply.result, Ok(Done::Applied));
-            break leader;
-        }
-    };
+    let leader = cluster.leader().await;
+    let reply = cluster.node(leader).propose_as_leader(numbered(101)).await.unwrap();
+    assert_eq!(reply.result, Ok(Done::Applied));
     let follower = (1..=3).find(|&id| id != leader).unwrap();
     let refused = cluster.node(follower).propose_as_leader(numbered(102)).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NoLeader(_)), "{refused}");
@@ -108,6 +102,7 @@ async fn a_leaders_decision_is_nobody_elses_to_carry_out() {
 #[tokio::test(flavor = "multi_thread")]
 async fn everything_acknowledged_is_there_after_a_cold_restart() {
     let mut cluster = Cluster::start(3).await;
+    cluster.leader().await;
     let writes = (0..300).map(|n| {
         let node = cluster.node(n % 3 + 1).clone();
         tokio::spawn(async move { node.propose(numbered(1_000 + n)).await })
@@ -125,7 +120,7 @@ async fn everything_acknowledged_is_there_after_a_cold_restart() {
     for id in 1..=3 {
         cluster.node(id).read_linearizable().await.unwrap();
         assert!((1_000..1_300).all(|n| has(cluster.node(id), n)), "node {id}");
-        assert!(applied(&cluster.node(id).status()) > applied(&status));
+        assert!(cluster.node(id).status().applied > status.applied);
     }
     cluster.stop_all().await;
 }
@@ -151,8 +146,8 @@ async fn a_node_that_lags_behind_the_log_catches_up_by_snapshot() {
     cluster.stop(lagging).await;
     let replaced = Arc::new(AtomicU64::new(0));
     let count = replaced.clone();
-    let observer = Box::new(move |_: &_, news: News, _| {
-        if matches!(news, News::Anything) {
+    let observer = Box::new(move |_: &_, change: StateChange, _| {
+        if matches!(change, StateChange::Anything) {
             count.fetch_add(1, Ordering::Relaxed);
         }
     });
@@ -168,17 +163,18 @@ async fn an_observer_sees_each_change_once_in_order() {
     cluster.stop(1).await;
     let seen = Arc::new(Mutex::new(Vec::new()));
     let log = seen.clone();
-    let observer =
-        Box::new(move |state: &migration::ownership::Ownership, news: News, at: Revision| {
-            assert!(matches!(news, News::Applied(_)));
+    let observer = Box::new(
+        move |state: &migration::ownership::Ownership, change: StateChange, at: Revision| {
+            assert!(matches!(change, StateChange::Applied(_)));
             let mut log = log.lock().unwrap();
             assert!(log.last().is_none_or(|(_, index)| *index < at.index));
             log.push((state.nodes().len(), at.index));
-        });
+        },
+    );
     cluster.run_observed(1, observer).await;
     for n in 0..20 {
         cluster.node(1).propose(numbered(100 + n)).await.unwrap();
-        assert_eq!(seen.lock().unwrap().len() as u64, n + 1, "before the proposer hears");
+        assert_eq!(seen.lock().unwrap().len() as u64, n + 1, "before the proposal returns");
     }
     let numbers: Vec<_> = seen.lock().unwrap().iter().map(|(nodes, _)| *nodes).collect();
     assert_eq!(numbers, (1..=20).collect::<Vec<_>>());
@@ -190,7 +186,7 @@ async fn a_node_joins_votes_and_leaves() {
     let mut cluster = Cluster::start(1).await;
     cluster.node(1).propose(numbered(101)).await.unwrap();
     let lease = cluster.node(1).lease();
-    wait("lease", || lease.is_valid().then_some(())).await;
+    until("lease", || lease.is_valid()).await;
     cluster.run(2).await;
     let node = cluster.node(1).clone();
     let joining = tokio::spawn(async move {
@@ -209,8 +205,9 @@ async fn a_node_joins_votes_and_leaves() {
         (joining.is_finished() && second.is_valid()).then_some(())
     })
     .await;
+    joining.await.unwrap();
     let hour = Duration::from_secs(3_600);
-    wait("end of the lone lease", || (lease.remaining() < hour).then_some(())).await;
+    until("end of the lone lease", || lease.remaining() < hour).await;
     assert!(cluster.node(1).status().members[&NodeId(2)].voter);
     cluster.node(2).read_linearizable().await.unwrap();
     assert!(has(cluster.node(2), 101));
@@ -238,12 +235,10 @@ async fn nodes_that_disagree_on_the_first_members_do_not_mix() {
     cluster.leader().await;
     let mut stranger = cluster.config(2);
     stranger.members = [(NodeId(2), "node-2:1".to_owned()), (NodeId(3), "x:1".to_owned())].into();
-    stranger.timing.request = Duration::from_millis(1_200);
+    let limit = Duration::from_millis(1_500);
+    stranger.timing.request = limit;
     let (other, _service) = Consensus::start(stranger, Box::new(|_, _, _| {})).await.unwrap();
-    assert_eq!(
-        other.propose(numbered(1)).await,
-        Err(ProposeError::NoLeader(Duration::from_millis(1_200)))
-    );
+    assert_eq!(other.propose(numbered(1)).await, Err(ProposeError::NoLeader(limit)));
     other.shutdown().await;
     cluster.stop_all().await;
 }

@@ -3,11 +3,8 @@
 //! A child process, this very test binary, proposes without pause and prints each number once it is
 //! acknowledged. When it is gone, what it left on disk is opened and compared. It is one node, or three: then all
 //! of a cluster die at the same moment.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on panics")]
 
-mod cluster;
-
-use cluster::{Cluster, has, numbered};
+use crate::harness::{Cluster, has, numbered, until, wait};
 use consensus::{Config, Consensus, Failed};
 use migration::NodeId;
 use std::collections::BTreeSet;
@@ -16,7 +13,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 #[test]
+#[ignore = "test-all: slow"]
 fn nothing_acknowledged_is_lost_by_twenty_kills() {
+    if let Ok(dir) = std::env::var(DIR) {
+        return child(&dir);
+    }
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     std::fs::create_dir(&data).unwrap();
@@ -37,6 +38,7 @@ fn nothing_acknowledged_is_lost_by_twenty_kills() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn nothing_acknowledged_is_lost_when_all_nodes_are_killed_at_once() {
     let dir = tempfile::tempdir().unwrap();
     let mut acknowledged = BTreeSet::new();
@@ -50,14 +52,14 @@ fn nothing_acknowledged_is_lost_when_all_nodes_are_killed_at_once() {
     }
     assert!(acknowledged.len() > 1_000, "only {} were acknowledged", acknowledged.len());
     runtime().block_on(async {
-        let mut cluster = Cluster::at(dir.path(), 3, often).await;
+        let mut cluster = Cluster::at(dir.path(), 3, snapshot_often).await;
         for id in 1..=3 {
             cluster.node(id).read_linearizable().await.unwrap();
             let lost: Vec<_> =
                 acknowledged.iter().filter(|&&n| !has(cluster.node(id), n)).collect();
             assert!(lost.is_empty(), "node {id} lost {lost:?}");
         }
-        let states = cluster::wait("replicas that agree", || {
+        let states = wait("replicas that agree", || {
             let states = [1, 2, 3].map(|id| {
                 cluster.node(id).read_applied(|state, applied| (consensus::digest(state), applied))
             });
@@ -68,19 +70,17 @@ fn nothing_acknowledged_is_lost_when_all_nodes_are_killed_at_once() {
     });
 }
 
-/// Unlike `ulimit` it fails as a full disk does. Needs root; skipped loudly without, and fails in CI.
+/// Unlike `ulimit`, a small tmpfs fails exactly as a full disk does.
 #[test]
-fn a_disk_without_room_is_found_before_the_engine_meets_it() {
+#[ignore = "test-all: needs root"]
+fn a_full_disk_is_detected_before_the_engine_writes() {
     let dir = tempfile::tempdir().unwrap();
     let mut mount = Command::new("mount");
     mount.args(["-t", "tmpfs", "-o", "size=40m", "tmpfs"]).arg(dir.path());
-    if !mount.status().is_ok_and(|status| status.success()) {
-        assert!(std::env::var_os("CI").is_none(), "no tmpfs could be mounted");
-        return say("\n*** SKIPPED: a full disk was NOT tested: mounting a tmpfs needs root ***\n");
-    }
+    assert!(mount.status().unwrap().success(), "no tmpfs could be mounted");
     let data = dir.path().join("data");
     let mut acknowledged = BTreeSet::new();
-    let mut last_words = Vec::new();
+    let mut other_lines = Vec::new();
     let itself = Command::new(std::env::current_exe().unwrap());
     spawn_child(itself, &data, 0).for_each_line(|line, _| match number(line) {
         Some(number) => {
@@ -89,10 +89,10 @@ fn a_disk_without_room_is_found_before_the_engine_meets_it() {
                 std::fs::write(dir.path().join("ballast"), vec![1; 26 << 20]).unwrap_or_default();
             }
         }
-        None => last_words.push(line.to_owned()),
+        None => other_lines.push(line.to_owned()),
     });
-    let said = last_words.iter().find(|line| line.starts_with(FAILED));
-    assert!(said.is_some_and(|line| line.contains(FULL)), "{last_words:?}");
+    let output = other_lines.iter().find(|line| line.starts_with(FAILED));
+    assert!(output.is_some_and(|line| line.contains(FULL)), "{other_lines:?}");
     std::fs::remove_file(dir.path().join("ballast")).unwrap();
     let missing = missing_after_restart(&data, &acknowledged);
     let unmounted = Command::new("umount").arg("-l").arg(dir.path()).status();
@@ -101,6 +101,7 @@ fn a_disk_without_room_is_found_before_the_engine_meets_it() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_full_disk_stops_the_node_and_loses_nothing() {
     let dir = tempfile::tempdir().unwrap();
     // Writing beyond the limit fails, as it would on a full disk.
@@ -108,32 +109,30 @@ fn a_full_disk_stops_the_node_and_loses_nothing() {
     limited.args(["-c", r#"trap "" XFSZ; ulimit -f 16384; exec "$0" "$@""#]);
     limited.arg(std::env::current_exe().unwrap());
     let mut acknowledged = BTreeSet::new();
-    let mut last_words = Vec::new();
+    let mut other_lines = Vec::new();
     spawn_child(limited, dir.path(), 0).for_each_line(|line, _| match number(line) {
         Some(number) => drop(acknowledged.insert(number)),
-        None => last_words.push(line.to_owned()),
+        None => other_lines.push(line.to_owned()),
     });
-    assert!(last_words.iter().any(|line| line.starts_with(FAILED)), "{last_words:?}");
+    assert!(other_lines.iter().any(|line| line.starts_with(FAILED)), "{other_lines:?}");
     assert!(acknowledged.len() > 100, "only {} were acknowledged", acknowledged.len());
     assert!(missing_after_restart(dir.path(), &acknowledged).is_empty());
 }
 
-/// The child: not a test of its own.
-#[test]
-fn child() {
-    let (Ok(dir), Ok(first)) = (std::env::var(DIR), std::env::var(FIRST)) else { return };
-    let first: u64 = first.parse().unwrap();
+/// The child process.
+fn child(dir: &str) {
+    let first: u64 = std::env::var(FIRST).unwrap().parse().unwrap();
     runtime().block_on(async {
         if std::env::var(NODES).is_ok() {
-            let cluster = Cluster::at(Path::new(&dir), 3, often).await;
+            let cluster = Cluster::at(Path::new(dir), 3, snapshot_often).await;
             return propose_from(&[1, 2, 3].map(|id| cluster.node(id).clone()), first).await;
         }
-        let node = start(Path::new(&dir)).await;
+        let node = start(Path::new(dir)).await;
         propose_from(std::slice::from_ref(&node), first).await;
         let why = node.failed().await;
-        cluster::wait("end of the lease", || (!node.lease().is_valid()).then_some(())).await;
+        until("end of the lease", || !node.lease().is_valid()).await;
         let full = if matches!(why, Failed::DiskFull(_)) { FULL } else { "" };
-        say(&format!("{FAILED}{full}{why}"));
+        print_line(&format!("{FAILED}{full}{why}"));
     });
 }
 
@@ -146,7 +145,7 @@ async fn propose_from(nodes: &[Consensus], first: u64) {
                 if node.propose(numbered(n)).await.is_err() {
                     return;
                 }
-                say(&format!("{ACKNOWLEDGED}{n}"));
+                print_line(&format!("{ACKNOWLEDGED}{n}"));
             }
         })
     });
@@ -156,7 +155,7 @@ async fn propose_from(nodes: &[Consensus], first: u64) {
 }
 
 /// Prints a line with one write, so that it is whole or absent.
-fn say(line: &str) {
+fn print_line(line: &str) {
     std::io::stdout().write_all(format!("{line}\n").as_bytes()).unwrap();
 }
 
@@ -180,7 +179,7 @@ struct Spawned(Child);
 
 fn spawn_child(mut command: Command, data: &Path, first: u64) -> Spawned {
     let command = command
-        .args(["--exact", "child", "--nocapture"])
+        .args(["--ignored", "--exact", CHILD_TEST, "--nocapture"])
         .env(DIR, data)
         .env(FIRST, first.to_string())
         .stdout(Stdio::piped())
@@ -211,11 +210,11 @@ fn missing_after_restart(data: &Path, acknowledged: &BTreeSet<u64>) -> Vec<u64> 
 async fn start(data: &Path) -> Consensus {
     let members = [(NodeId(1), "127.0.0.1:1".to_owned())].into();
     let mut config = Config::new(NodeId(1), PathBuf::from(data), members);
-    often(&mut config);
+    snapshot_often(&mut config);
     Consensus::start(config, Box::new(|_, _, _| {})).await.unwrap().0
 }
 
-fn often(config: &mut Config) {
+fn snapshot_often(config: &mut Config) {
     config.snapshot_every = 100;
 }
 
@@ -235,6 +234,8 @@ fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
+/// The test that runs [`child`] if [`DIR`] is set.
+const CHILD_TEST: &str = "kill::nothing_acknowledged_is_lost_by_twenty_kills";
 const DIR: &str = "BATON_TEST_KILL_DIR";
 const FIRST: &str = "BATON_TEST_KILL_FIRST";
 const ACKNOWLEDGED: &str = "acknowledged ";

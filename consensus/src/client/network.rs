@@ -1,11 +1,11 @@
 //! openraft's requests to the other nodes.
 
-use super::lend::lend;
-use super::line::{Line, Topic};
 use super::peers::{self, Lane, Peer, Peers};
-use super::wire::{self, SnapshotHead};
-use crate::proto::Payload;
+use super::revocable::revocable;
+use super::stream::{RequestStream, Topic};
+use crate::proto::{Envelope, Payload};
 use crate::types::{Snapshot, TypeConfig, Vote};
+use crate::wire::{self, SnapshotHead};
 use migration::NodeId;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{
@@ -17,15 +17,16 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{BasicNode, OptionalSend};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::future::Future;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Response, Status};
 
+type RpcError = RPCError<TypeConfig>;
 /// Answers to requests to append, in the order of the requests.
-type Appended<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
+type Appended<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RpcError>>;
 
 /// Makes the clients that openraft asks for.
 #[derive(Clone, Debug)]
@@ -47,7 +48,7 @@ impl Network {
             address,
             lane,
             peers,
-            line: Mutex::default(),
+            stream: Mutex::default(),
         }
     }
 }
@@ -68,7 +69,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// One node, as openraft speaks to it.
+/// openraft's client for one node.
 #[derive(Debug)]
 pub(crate) struct Client {
     from: NodeId,
@@ -76,31 +77,37 @@ pub(crate) struct Client {
     address: String,
     lane: Lane,
     peers: Peers,
-    /// For heartbeats. It is never locked: openraft wants a client that threads can share, and a stream is none.
-    line: Mutex<Option<Line>>,
+    /// For heartbeats. The mutex is never locked: it only makes the client `Sync`, as openraft requires.
+    stream: Mutex<Option<RequestStream>>,
 }
 
 impl Client {
-    fn peer(&self, lane: Lane) -> Result<Peer, RPCError<TypeConfig>> {
+    fn peer(&self, lane: Lane) -> Result<Peer, RpcError> {
         let moved = self.peers.address_of(self.target);
         let address = moved.as_deref().unwrap_or(&self.address);
         self.peers.to(self.target, address, lane).map_err(|status| rpc_error(&status))
+    }
+
+    fn prepare(&self, lane: Lane, request: &impl Serialize) -> Result<(Peer, Envelope), RpcError> {
+        let peer = self.peer(lane)?;
+        let sealed = peer.seal(request).map_err(|status| rpc_error(&status))?;
+        Ok((peer, sealed))
     }
 
     /// Sends heartbeats one after the other, until one is refused.
     async fn beat(
         &mut self,
         mut requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
-    ) -> Result<Appended<'static>, RPCError<TypeConfig>> {
+    ) -> Result<Appended<'static>, RpcError> {
         let mut answers = Vec::new();
         while let Some(request) = requests.next().await {
             let peer = self.peer(self.lane)?;
-            let kept = self.line.get_mut().unwrap_or_else(PoisonError::into_inner);
-            let answered = Line::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
-            let (answer, line): (StreamAppendResult<TypeConfig>, _) =
+            let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
+            let answered = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
+            let (answer, stream): (StreamAppendResult<TypeConfig>, _) =
                 answered.map_err(|status| rpc_error(&status))?;
             // The other node ends the stream after a refusal.
-            *kept = answer.is_ok().then_some(line);
+            *kept = answer.is_ok().then_some(stream);
             answers.push(Ok(answer));
             if kept.is_none() {
                 break;
@@ -109,15 +116,15 @@ impl Client {
         Ok(Box::pin(tokio_stream::iter(answers)))
     }
 
-    /// Waits for a reply of `peer` no longer than `limit`.
+    /// Waits for a reply of `peer` within the timeout of `option`.
     async fn within<T: DeserializeOwned>(
         &self,
         peer: &Peer,
         action: RPCTypes,
-        limit: Duration,
+        option: RPCOption,
         call: impl Future<Output = Result<Response<Payload>, Status>>,
-    ) -> Result<T, RPCError<TypeConfig>> {
-        match tokio::time::timeout(limit, call).await {
+    ) -> Result<T, RpcError> {
+        match tokio::time::timeout(option.hard_ttl(), call).await {
             Ok(reply) => {
                 let reply = reply.and_then(peers::open);
                 peer.note(reply.as_ref());
@@ -126,7 +133,7 @@ impl Client {
             Err(_) => {
                 peer.note::<()>(Err(&Status::deadline_exceeded("no answer in time")));
                 let (id, target) = (self.from.0, self.target.0);
-                Err(Timeout { action, id, target, timeout: limit }.into())
+                Err(Timeout { action, id, target, timeout: option.hard_ttl() }.into())
             }
         }
     }
@@ -139,23 +146,20 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let mut peer = self.peer(self.lane)?;
-        let sealed = peer.seal(&request).map_err(|status| rpc_error(&status))?;
-        let noted = peer.clone();
-        let sent = peer.client.append(sealed);
-        self.within(&noted, RPCTypes::AppendEntries, option.hard_ttl(), sent).await
+    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
+        let (peer, sealed) = self.prepare(self.lane, &request)?;
+        self.within(&peer, RPCTypes::AppendEntries, option, peer.client.clone().append(sealed))
+            .await
     }
 
-    /// Sends entries as they come, without waiting for the answers to those before: how far the log is
-    /// committed, which may be all that a follower waits for, does not queue behind that follower's own disk.
+    /// Pipelines entries, so that a new commit index does not queue behind the follower's disk writes.
     ///
     /// Answers may take as long as that disk does. A peer that is gone is found by the connection's keep-alive.
     fn stream_append<'s, S>(
         &'s mut self,
         mut requests: S,
         _: RPCOption,
-    ) -> BoxFuture<'s, Result<Appended<'s>, RPCError<TypeConfig>>>
+    ) -> BoxFuture<'s, Result<Appended<'s>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
@@ -163,23 +167,22 @@ impl RaftNetworkV2<TypeConfig> for Client {
             if self.lane == Lane::Urgent {
                 return Ok(self.beat(requests).await? as Appended<'s>);
             }
-            // Where openraft backs off, it does so in here: to connect before would be to try again at once.
+            // openraft backs off inside this stream. Connecting first would skip the backoff.
             let Some(first) = requests.next().await else {
                 return Ok(Box::pin(tokio_stream::empty()) as Appended<'s>);
             };
             let mut peer = self.peer(self.lane)?;
             let sender = peer.clone();
-            let (loan, requests) = lend(requests);
-            // What cannot be sealed ends the stream: openraft starts over, more and more slowly.
+            let (guard, requests) = revocable(requests);
+            // An encoding error ends the stream, and openraft retries with backoff.
             let sealed = tokio_stream::once(first)
                 .chain(requests)
                 .map_while(move |request| sender.seal(&request).ok());
-            let noted = peer.clone();
             let opened = peer.client.replicate(sealed).await;
-            noted.note(opened.as_ref());
+            peer.note(opened.as_ref());
             let answers = opened.map_err(|status| rpc_error(&status))?.into_inner();
             let opened = answers.map(move |answer| {
-                let _until_the_last = &loan;
+                let _keep_alive = &guard;
                 let answer = answer.and_then(|answer| wire::decode(&answer.payload));
                 answer.map_err(|status| rpc_error(&status))
             });
@@ -191,24 +194,18 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let mut peer = self.peer(Lane::Urgent)?;
-        let sealed = peer.seal(&request).map_err(|status| rpc_error(&status))?;
-        let noted = peer.clone();
-        let sent = peer.client.vote(sealed);
-        self.within(&noted, RPCTypes::Vote, option.hard_ttl(), sent).await
+    ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
+        self.within(&peer, RPCTypes::Vote, option, peer.client.clone().vote(sealed)).await
     }
 
     async fn pre_vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let mut peer = self.peer(Lane::Urgent)?;
-        let sealed = peer.seal(&request).map_err(|status| rpc_error(&status))?;
-        let noted = peer.clone();
-        let sent = peer.client.pre_vote(sealed);
-        self.within(&noted, RPCTypes::Vote, option.hard_ttl(), sent).await
+    ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
+        self.within(&peer, RPCTypes::Vote, option, peer.client.clone().pre_vote(sealed)).await
     }
 
     async fn full_snapshot(
@@ -231,7 +228,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         let sent = peer.client.snapshot(stream);
         tokio::select! {
             closed = cancel => Err(closed.into()),
-            reply = self.within(&noted, RPCTypes::InstallSnapshot, option.hard_ttl(), sent) => Ok(reply?),
+            reply = self.within(&noted, RPCTypes::InstallSnapshot, option, sent) => Ok(reply?),
         }
     }
 
@@ -239,17 +236,15 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let mut peer = self.peer(Lane::Urgent)?;
-        let sealed = peer.seal(&request).map_err(|status| rpc_error(&status))?;
-        let noted = peer.clone();
-        let sent = peer.client.transfer(sealed);
-        self.within(&noted, RPCTypes::TransferLeader, option.hard_ttl(), sent).await
+    ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
+        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
+        self.within(&peer, RPCTypes::TransferLeader, option, peer.client.clone().transfer(sealed))
+            .await
     }
 }
 
 /// Tells openraft whether to try again at once or to back off.
-fn rpc_error(status: &Status) -> RPCError<TypeConfig> {
+fn rpc_error(status: &Status) -> RpcError {
     match status.code() {
         Code::Unavailable
         | Code::FailedPrecondition

@@ -1,0 +1,13 @@
+//! Whole clusters, tested through the public interface.
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on panics")]
+
+mod harness;
+mod kill;
+mod lease;
+mod replication;
+
+/// Measurements: `cargo test --release -p consensus --test raft manual::NAME -- --ignored --nocapture`.
+mod manual {
+    mod growth;
+    mod throughput;
+}
