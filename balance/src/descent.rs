@@ -104,7 +104,7 @@ impl<'a> Descent<'a> {
     }
 
     /// Returns all single moves across a gap, and the best exchanges.
-    fn steps(&self, gap: Gap, shelves: &Shelves) -> impl Iterator<Item = Step> {
+    fn steps(&self, gap: Gap, shelves: &UnitsByNode) -> impl Iterator<Item = Step> {
         let shelf = |node: NodeId| shelves.get(&node).map_or(&[][..], Vec::as_slice);
         let (here, there) = (shelf(gap.from), shelf(gap.to));
         let backs = move |index| {
@@ -148,8 +148,8 @@ impl<'a> Descent<'a> {
     }
 
     /// Returns the free units of each node, the lightest first.
-    fn shelves(&self) -> Shelves {
-        let mut shelves = Shelves::new();
+    fn shelves(&self) -> UnitsByNode {
+        let mut shelves = UnitsByNode::new();
         let is_free = |&index: &usize| self.units[index].is_free && self.units[index].load > 0;
         for index in (0..self.units.len()).filter(is_free) {
             shelves.entry(self.units[index].at).or_default().push(index);
@@ -174,7 +174,7 @@ impl<'a> Descent<'a> {
 }
 
 /// Units by node.
-type Shelves = BTreeMap<NodeId, Vec<usize>>;
+type UnitsByNode = BTreeMap<NodeId, Vec<usize>>;
 
 /// A node with more load than another.
 #[derive(Clone, Copy, Debug)]

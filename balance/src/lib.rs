@@ -60,18 +60,17 @@ mod placement;
 mod plan;
 mod ranking;
 mod repair;
-mod rule;
-mod settings;
 #[cfg(test)]
 mod tests;
 mod unit;
 
 pub use change::{MAX_VARIABLES, Refusal};
 pub use group::Links;
-pub use input::{Input, LOAD_OF_ONE, MAX_LOAD, Moved, Node, NodeId, NodeState, Switch};
+pub use input::{
+    Constraints, Feedback, Input, LOAD_OF_ONE, MAX_LOAD, Moved, Node, NodeId, NodeState, Quiet,
+    Rule, Settings, Switch,
+};
 pub use meter::Meter;
 pub use placement::Placement;
 pub use plan::{Idle, Loads, Move, Oversized, Plan};
-pub use ranking::{Candidate, Feedback};
-pub use rule::{Constraints, Rule};
-pub use settings::{Quiet, Settings};
+pub use ranking::Candidate;

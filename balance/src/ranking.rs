@@ -10,20 +10,16 @@
 //! is the best. Response time alone is a bad measure: all who choose see the same fastest node, and overload it together. The
 //! cube makes a long queue costly, and what is on its way counts before the node itself can feel it.
 
-use crate::{NodeId, Placement, Rule};
+use crate::{Feedback, NodeId, Placement, Rule};
 use openflow::Dpid;
-use serde::{Deserialize, Serialize};
 
-/// What a node says of itself, smoothed.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-#[serde(deny_unknown_fields)]
-pub struct Feedback {
-    /// Time from a question to its answer, in microseconds: *R*.
-    pub response_us: u64,
-    /// Time that it works on one packet-in, in microseconds: 1/µ.
-    pub service_us: u64,
-    /// Packet-ins that wait there.
-    pub queue: u64,
+/// A node that could take a switch.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Candidate {
+    /// The node.
+    pub node: NodeId,
+    /// Rules that it would break. Failover may have no better choice; all others leave such a node out.
+    pub breaks: Vec<Rule>,
 }
 
 impl Feedback {
@@ -34,15 +30,6 @@ impl Feedback {
         let excess = q.saturating_mul(q).saturating_mul(q) - 1;
         excess.saturating_mul(self.service_us.into()).saturating_add(self.response_us.into())
     }
-}
-
-/// A node that could take a switch.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Candidate {
-    /// The node.
-    pub node: NodeId,
-    /// Rules that it would break. Failover may have no better choice; all others leave such a node out.
-    pub breaks: Vec<Rule>,
 }
 
 impl Placement<'_> {

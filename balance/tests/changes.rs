@@ -5,11 +5,8 @@
 mod common;
 
 use balance::{Input, NodeId, NodeState, Plan, Refusal, Rule};
-use common::{Dice, cluster};
-use std::time::{Duration, Instant};
-
-/// Other programs may have the processor meanwhile: by itself, each takes a few milliseconds.
-const SOON: Duration = Duration::from_secs(5);
+use common::{Rng, cluster};
+use std::time::Instant;
 
 /// Plans new places for all switches of a node, or for all there are.
 fn plan(input: &Input, of: Option<NodeId>) -> Result<Plan, Refusal> {
@@ -18,13 +15,14 @@ fn plan(input: &Input, of: Option<NodeId>) -> Result<Plan, Refusal> {
     let started = Instant::now();
     let plan = Plan::change(input, &switches);
     println!("{} switches: {:?}", switches.len(), started.elapsed());
-    assert!(started.elapsed() < SOON);
+    // The margin is wide, as other programs may have the processor meanwhile.
+    assert!(started.elapsed() < 1_500 * common::time_unit());
     plan
 }
 
 /// Returns 12 switches of about the same load at 5 nodes which can carry so much.
-fn narrow(dice: &mut Dice, load: u64, capacity: u64) -> Input {
-    let switches = (0..12).map(|it| (NodeId(it % 5 + 1), load + dice.below(load / 5)));
+fn narrow(rng: &mut Rng, load: u64, capacity: u64) -> Input {
+    let switches = (0..12).map(|it| (NodeId(it % 5 + 1), load + rng.below(load / 5)));
     let mut input = cluster(5, switches);
     input.nodes.values_mut().for_each(|node| node.capacity = Some(capacity));
     input
@@ -33,9 +31,9 @@ fn narrow(dice: &mut Dice, load: u64, capacity: u64) -> Input {
 #[test]
 fn a_node_is_drained_evenly() {
     for seed in 0..20 {
-        let mut dice = Dice(seed);
+        let mut rng = Rng(seed);
         let owners = (0..12).map(|_| NodeId(6)).chain((0..50).map(|it| NodeId(it % 5 + 1)));
-        let owned: Vec<_> = owners.map(|node| (node, 100 + dice.below(100))).collect();
+        let owned: Vec<_> = owners.map(|node| (node, 100 + rng.below(100))).collect();
         let mut input = cluster(6, owned);
         input.nodes.get_mut(&NodeId(6)).unwrap().state = NodeState::Draining;
         let plan = plan(&input, Some(NodeId(6))).unwrap();
@@ -46,7 +44,7 @@ fn a_node_is_drained_evenly() {
 
 #[test]
 fn too_little_capacity_is_proved() {
-    let input = narrow(&mut Dice(1), 700, 1_500);
+    let input = narrow(&mut Rng(1), 700, 1_500);
     let Err(Refusal::Conflict(rules)) = plan(&input, None) else { panic!("there is no room") };
     assert_eq!(rules, Rule::all(&input), "all nodes together have too little");
 }
@@ -55,7 +53,7 @@ fn too_little_capacity_is_proved() {
 #[test]
 fn what_cannot_be_packed_is_refused_soon() {
     for seed in 0..10 {
-        let input = narrow(&mut Dice(seed), 500, 1_450);
+        let input = narrow(&mut Rng(seed), 500, 1_450);
         assert!(plan(&input, None).is_err());
     }
 }

@@ -7,7 +7,7 @@
 mod common;
 
 use balance::{Input, Meter, NodeId, Plan};
-use common::{Dice, carry_out, cluster, farthest, zipf};
+use common::{Rng, carry_out, cluster, farthest, zipf};
 use openflow::Dpid;
 use std::time::{Duration, Instant};
 
@@ -21,7 +21,7 @@ fn in_turns(loads: impl IntoIterator<Item = u64>) -> Input {
 /// Gives the loads of a Zipf distribution to 5 nodes in turns, in any order.
 fn shuffled(seed: u64) -> Input {
     let mut loads = zipf(100, 1.0);
-    Dice(seed).shuffle(&mut loads);
+    Rng(seed).shuffle(&mut loads);
     in_turns(loads)
 }
 
@@ -96,11 +96,11 @@ fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
     let mut worst = 0.0_f64;
     let mut fastest = Duration::MAX;
     for seed in 0..50 {
-        let mut dice = Dice(seed);
-        let uniform = (0..524).map(|_| dice.below(1_000)).collect();
+        let mut rng = Rng(seed);
+        let uniform = (0..524).map(|_| rng.below(1_000)).collect();
         let mut loads = if seed % 2 == 0 { uniform } else { zipf(524, 0.5) };
-        dice.shuffle(&mut loads);
-        let owned = loads.into_iter().map(|load| (NodeId(dice.below(16) + 1), load));
+        rng.shuffle(&mut loads);
+        let owned = loads.into_iter().map(|load| (NodeId(rng.below(16) + 1), load));
         let mut input = cluster(16, owned);
         input.settings.budget = 20;
         let started = Instant::now();
@@ -111,7 +111,7 @@ fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
     println!("the spread is cut to {worst:.3} or less, in {fastest:?}");
     assert!(worst <= 1.0 / 3.0);
     // The fastest, as other programs may have the processor meanwhile.
-    assert!(fastest < Duration::from_millis(500));
+    assert!(fastest < 150 * common::time_unit());
 }
 
 #[test]
@@ -138,13 +138,13 @@ fn nothing_moves_for_ten_minutes_though_loads_are_noisy() {
 fn simulate(seed: u64, noise: u64) -> [usize; 2] {
     let mut input = shuffled(seed);
     let means: Vec<(Dpid, u64)> = input.switches.iter().map(|(&it, s)| (it, s.load)).collect();
-    let (mut dice, mut meter) = (Dice(seed), Meter::new(120_000));
+    let (mut rng, mut meter) = (Rng(seed), Meter::new(120_000));
     let mut totals = vec![0; means.len()];
     let mut moves = [0; 2];
     for round in 0..80 {
         input.now_ms += 10_000;
         for (&(dpid, mean), total) in means.iter().zip(&mut totals) {
-            *total += dice.noisy(mean, noise);
+            *total += rng.noisy(mean, noise);
             meter.count(dpid, NodeId(1), *total, input.now_ms);
             input.switches.get_mut(&dpid).unwrap().load = meter.load(dpid);
         }

@@ -5,7 +5,7 @@
 mod common;
 
 use balance::{Input, NodeId, NodeState, Plan};
-use common::{Dice, carry_out, cluster};
+use common::{Rng, carry_out, cluster};
 use openflow::Dpid;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -14,9 +14,9 @@ const ROUND_MS: u64 = 20_000;
 /// Four hours.
 const ROUNDS: u64 = 720;
 
-fn start(dice: &mut Dice) -> Input {
+fn start(rng: &mut Rng) -> Input {
     let switches: Vec<(NodeId, u64)> =
-        (0..40).map(|_| (NodeId(dice.below(5) + 1), dice.below(1_000))).collect();
+        (0..40).map(|_| (NodeId(rng.below(5) + 1), rng.below(1_000))).collect();
     cluster(5, switches)
 }
 
@@ -25,13 +25,13 @@ proptest! {
 
     #[test]
     fn a_switch_rests_after_each_move_and_does_not_return_whatever_happens(seed: u64) {
-        let mut dice = Dice(seed);
-        let mut input = start(&mut dice);
+        let mut rng = Rng(seed);
+        let mut input = start(&mut rng);
         let mut last: BTreeMap<Dpid, (u64, Option<NodeId>)> = BTreeMap::new();
         let mut moves = 0;
         for _ in 0..ROUNDS {
             input.now_ms += ROUND_MS;
-            disturb(&mut input, &mut dice);
+            disturb(&mut input, &mut rng);
             let plan = Plan::balance(&input);
             for it in &plan.moves {
                 let Some((at, from)) = last.insert(it.dpid, (input.now_ms, it.from)) else { continue };
@@ -48,14 +48,14 @@ proptest! {
 
     #[test]
     fn once_settled_nothing_moves_while_smoothed_loads_vary_a_little(seed: u64) {
-        let mut dice = Dice(seed);
-        let mut input = start(&mut dice);
+        let mut rng = Rng(seed);
+        let mut input = start(&mut rng);
         let means: BTreeMap<Dpid, u64> = input.switches.iter().map(|(&it, s)| (it, s.load)).collect();
         let mut settling = 0;
         for round in 0..ROUNDS {
             input.now_ms += ROUND_MS;
             for (dpid, switch) in &mut input.switches {
-                switch.load = dice.noisy(means[dpid], 5);
+                switch.load = rng.noisy(means[dpid], 5);
             }
             let plan = Plan::balance(&input);
             prop_assert!(plan.moves.is_empty() || round < 3, "round {round}: {:?}", plan.moves);
@@ -67,12 +67,12 @@ proptest! {
 }
 
 /// Has a few switches change their load at once, and now and then a node refuse more switches.
-fn disturb(input: &mut Input, dice: &mut Dice) {
+fn disturb(input: &mut Input, rng: &mut Rng) {
     for switch in input.switches.values_mut() {
-        if dice.below(50) == 0 {
-            switch.load = dice.below(1_000);
+        if rng.below(50) == 0 {
+            switch.load = rng.below(1_000);
         }
     }
-    let node = input.nodes.get_mut(&NodeId(dice.below(5) + 1)).unwrap();
-    node.state = if dice.below(4) == 0 { NodeState::Cordoned } else { NodeState::Up };
+    let node = input.nodes.get_mut(&NodeId(rng.below(5) + 1)).unwrap();
+    node.state = if rng.below(4) == 0 { NodeState::Cordoned } else { NodeState::Up };
 }

@@ -12,16 +12,18 @@
 //! The crate is pure. A [`Relay`] acts through a [`Host`].
 
 mod bundles;
+mod compat;
 mod host;
+mod inventory;
+mod liveness;
 mod place;
-mod pulse;
 mod recent;
 mod relay;
 mod reserved;
-mod survey;
 mod wanted;
 mod xids;
 
+pub use compat::*;
 pub use host::{Count, Host};
-pub use pulse::{Patience, State, TICK_EVERY};
-pub use relay::{Breach, Relay};
+pub use liveness::{State, TICK_EVERY, Timeouts};
+pub use relay::{Relay, Violation};

@@ -18,6 +18,7 @@
 //! `winner` for whoever takes over; in `log` and `steps` for all.
 
 mod candidates;
+mod cost;
 mod event;
 mod keeper;
 mod log;
@@ -26,9 +27,9 @@ mod steps;
 mod tests;
 mod winner;
 
-pub use event::{
-    Action, Barrier, Event, Outcome, PeerMessage, Proposal, Standing, SwitchEvent, Timer,
-};
+pub use crate::protocol::{Barrier, Side};
+pub use cost::{Cost, Hops};
+pub use event::{Action, Event, Outcome, PeerMessage, Proposal, Standing, SwitchEvent, Timer};
 
 use crate::ownership::{
     AbortReason, Migration, MigrationId, NodeId, Protocol, Rule as Choice, Token,
@@ -97,19 +98,6 @@ impl Terms {
         let &Migration { protocol, rule, source, reserved, .. } = migration;
         Self { id, protocol, rule, source, token: reserved }
     }
-}
-
-/// Which table a party runs.
-#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Side {
-    /// Owner at the start.
-    Source,
-    /// Owner in the end, or a candidate for that.
-    Target,
-    /// Owner because another party was lost.
-    Heir,
-    /// Owner at the start, whose switch goes to another than it had chosen.
-    Keeper,
 }
 
 /// A small set of small numbers.

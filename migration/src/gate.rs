@@ -11,7 +11,7 @@
 //! An owner with several candidates shadows from the first marker, and marks the place of each: once it has
 //! chosen, it processes what came before that candidate's marker, and goes on holding the rest.
 
-use crate::NodeId;
+use balance::NodeId;
 use std::collections::VecDeque;
 
 /// Holds packet-ins back, in the switch's order, or lets them through.

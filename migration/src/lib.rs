@@ -10,6 +10,7 @@
 //! - [`seat`] is everything that one node decides at one switch, from those parts.
 //! - [`reconcile`] compares the role seen at the switch with the log, and repairs it.
 
+mod compat;
 pub mod engine;
 pub mod gate;
 pub mod ownership;

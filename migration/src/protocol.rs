@@ -20,18 +20,18 @@
 //! Messages include the `ROLE_STATUS` that a newer switch sends to a demoted master, which ElastiCon's authors
 //! did not have: they count 15. The window is how many hops the target holds packet-ins back for.
 
-mod cost;
 mod direct;
 mod elasticon;
 mod erc;
 mod naive;
+mod name;
 mod variants;
 
-pub use cost::{Cost, Hops};
+pub use crate::compat::protocol::*;
+pub(crate) use name::find;
+pub use name::{Protocol, UnknownName};
 
-use crate::engine::{Barrier, Side};
 use crate::gate::Order;
-use crate::ownership::Protocol;
 
 /// What each party does, and when.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
@@ -174,6 +174,28 @@ pub enum Step {
     Commit,
     /// Tells the log that all is done.
     Finish,
+}
+
+/// Which table a party runs.
+#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub enum Side {
+    /// Owner at the start.
+    Source,
+    /// Owner in the end, or a candidate for that.
+    Target,
+    /// Owner because another party was lost.
+    Heir,
+    /// Owner at the start, whose switch goes to another than it had chosen.
+    Keeper,
+}
+
+/// What a barrier waits for.
+#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub enum Barrier {
+    /// What leads up to the marker.
+    Fence,
+    /// All that this party has sent.
+    Drain,
 }
 
 impl Protocol {

@@ -57,7 +57,7 @@ struct Failures {
 
 /// Failures that still lengthen the pause: the longest is 31 looks.
 const MAX_FAILURES: u8 = 6;
-/// Failures in a row after which even news from the log must wait for the end of the pause.
+/// Failures in a row after which even a change of the log must wait for the end of the pause.
 const HASTE: u8 = 3;
 /// Looks for which an answer may stay out before the request counts as refused.
 const MAX_UNANSWERED: u8 = 4;
@@ -238,7 +238,7 @@ impl Reconciler {
         let mut forgotten = keeps && is_old;
         if forgotten && self.granted.take().is_some() {
             if std::mem::replace(&mut self.forgot, true) {
-                // It took the id and lost it again: that is its habit, and no restart.
+                // It took the id and lost it again: that is a quirk, not a restart.
                 (self.support.generations, forgotten) = (false, false);
             } else {
                 actions.push(Action::Restarted);
@@ -549,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn a_generation_that_is_lost_after_every_claim_is_a_habit_and_one_that_is_lost_once_a_restart()
+    fn a_generation_that_is_lost_after_every_claim_is_a_quirk_and_one_that_is_lost_once_a_restart()
     {
         let mut reconciler = settled(Role::Master, 3);
         let actions = converse(&mut reconciler, 20, |role, token| match role {

@@ -1,6 +1,6 @@
 //! What the parties of a migration measured.
 
-use crate::NodeId;
+use balance::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// Measurements of one finished migration.

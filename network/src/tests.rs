@@ -6,24 +6,27 @@ mod networks;
 mod paths;
 mod vlans;
 
-use super::ethernet::EXPERIMENTAL;
-use super::forwarding::{FAILOVER, FLOOD_BURST};
-use super::hosts::HOST_AGE;
-use super::keyring::tests::Plain;
-use super::keyring::{Reach, Signer};
-use super::probes::{HOLD_DOWN, LINK_AGE};
 use super::*;
+use crate::discovery::keyring::tests::Plain;
+use crate::discovery::keyring::{self, Reach};
+use crate::discovery::{broadcast::BroadcastProbe, lldp};
+use crate::forwarding::probes::{HOLD_DOWN, LINK_AGE};
+use crate::forwarding::{FAILOVER, FLOOD_BURST};
+use crate::hosts::table::HOST_AGE;
+use crate::packet::ethernet::{self, EXPERIMENTAL};
 use bytes::Bytes;
 use openflow::{
-    Action, BufferId, FlowMod, FlowModCommand, Instruction, MacAddr, Match, PacketInReason,
-    PacketOut, Port, PortConfig, PortNo, PortReason, PortState, TableId, Text, key,
+    Action, BufferId, Dpid, FlowMod, FlowModCommand, Instruction, MacAddr, Match, Message,
+    PacketIn, PacketInReason, PacketOut, Port, PortConfig, PortNo, PortReason, PortState,
+    PortStatus, TableId, Text, key,
 };
+use std::time::Duration;
 
 /// What an application has done.
 #[derive(Clone, Debug, PartialEq)]
 enum Command {
     Send(Message),
-    Tell(Finding),
+    Tell(AppEvent),
 }
 
 impl Out for Vec<Command> {
@@ -31,8 +34,8 @@ impl Out for Vec<Command> {
         self.push(Command::Send(message.clone()));
     }
 
-    fn tell(&mut self, finding: Finding) {
-        self.push(Command::Tell(finding));
+    fn tell(&mut self, event: AppEvent) {
+        self.push(Command::Tell(event));
     }
 }
 
@@ -140,13 +143,13 @@ impl Bench {
         self.call(|app, cx, out| app.tick(cx, out))
     }
 
-    fn hear(&mut self, packet: &PacketIn) -> Vec<Command> {
+    fn receive(&mut self, packet: &PacketIn) -> Vec<Command> {
         self.call(|app, cx, out| app.packet_in(cx, packet, out))
     }
 
     /// A frame without much in it comes in; returns what is done about it.
     fn send(&mut self, in_port: u32, src: MacAddr, dst: MacAddr) -> Vec<Command> {
-        self.hear(&packet_in(in_port, frame(dst, src, 0x0800, b"data")))
+        self.receive(&packet_in(in_port, frame(dst, src, 0x0800, b"data")))
     }
 
     fn broadcast(&mut self, in_port: u32, src: u8) -> Vec<Command> {
@@ -156,28 +159,24 @@ impl Bench {
     /// A discovery frame comes in.
     fn probe(&mut self, link: Link) -> Vec<Command> {
         let frame = self.probe_by(&self.keys, link);
-        self.hear(&frame)
+        self.receive(&frame)
     }
 
     /// Returns the discovery frame by which a node with these keys would find `link` now.
     fn probe_by(&self, keys: &Keyring, link: Link) -> PacketIn {
-        let Self { ports, topology, probed, now, vlans, .. } = self;
-        let directory = None;
-        let (dpid, now, probed) = (link.from, *now, *probed);
-        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, keys };
-        let data = lldp::encode(&keys.sign(&cx, link.from_port, Reach::Cable), host(99), 9);
+        let data = lldp::encode(
+            &keys.sign(link.from, link.from_port, Reach::Cable, self.now),
+            host(99),
+            9,
+        );
         packet_in(link.to_port.0, data.into())
     }
 
-    /// A beacon comes in, of a port that takes part in flooding.
-    fn beacon(&mut self, path: Link) -> Vec<Command> {
-        let Self { ports, topology, probed, now, keys, vlans, .. } = &*self;
-        let directory = None;
-        let (dpid, now, probed) = (path.from, *now, *probed);
-        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, keys };
-        let signed = keys.sign(&cx, path.from_port, Reach::Segment);
-        let data = beacon::Beacon { ready: true, signed }.encode();
-        self.hear(&packet_in(path.to_port.0, data.into()))
+    /// A broadcast probe comes in, of a port that takes part in flooding.
+    fn broadcast_probe(&mut self, path: Link) -> Vec<Command> {
+        let signed = self.keys.sign(path.from, path.from_port, Reach::Segment, self.now);
+        let data = BroadcastProbe { ready: true, signed }.encode();
+        self.receive(&packet_in(path.to_port.0, data.into()))
     }
 
     fn set_port(&mut self, number: u32, up: bool) -> Vec<Command> {
@@ -240,9 +239,9 @@ fn an_owner_asks_for_misses_and_probes_every_port() {
     assert_eq!(probes.len(), 4, "again, though it has just probed: the switch may be a new one");
     for (probe, number) in probes.into_iter().zip(1..) {
         assert_eq!(output_ports(&probe.actions), [number]);
-        let lldp::Lldp::Ours(said) = lldp::decode(&probe.data) else { panic!("{probe:?}") };
-        assert_eq!((said.departure.dpid, said.departure.port), (Dpid(SELF), PortNo(number)));
-        assert_eq!(bench.keys.check(&said, Reach::Cable, bench.now), Ok(()));
+        let lldp::Lldp::Ours(signed) = lldp::decode(&probe.data) else { panic!("{probe:?}") };
+        assert_eq!((signed.origin.dpid, signed.origin.port), (Dpid(SELF), PortNo(number)));
+        assert_eq!(bench.keys.check(&signed, Reach::Cable, bench.now), Ok(()));
     }
 }
 
@@ -313,10 +312,10 @@ fn a_buffered_frame_is_sent_from_the_buffer() {
     let data = frame(MacAddr::BROADCAST, host(1), 0x0800, b"");
     let mut packet = packet_in(1, data);
     packet.total_len = 1_500;
-    assert_eq!(bench.hear(&packet), [], "the rest of it is nowhere");
+    assert_eq!(bench.receive(&packet), [], "the rest of it is nowhere");
     assert_eq!(bench.dropped(DropReason::Truncated), 1);
     packet.buffer_id = BufferId(7);
-    let commands = bench.hear(&packet);
+    let commands = bench.receive(&packet);
     let [out] = packet_outs(&commands)[..] else { panic!("{commands:?}") };
     assert_eq!((out.buffer_id, out.data.len(), out.in_port), (BufferId(7), 0, PortNo(1)));
 }
@@ -340,7 +339,7 @@ fn what_must_not_be_forwarded_is_dropped_and_counted() {
     ];
     for (reason, packet) in cases {
         let before = bench.dropped(reason);
-        assert_eq!(packet_outs(&bench.hear(&packet)), Vec::<&PacketOut>::new(), "{reason:?}");
+        assert_eq!(packet_outs(&bench.receive(&packet)), Vec::<&PacketOut>::new(), "{reason:?}");
         assert_eq!(bench.dropped(reason), before + 1, "{reason:?}");
     }
     for number in 2..5 {
@@ -351,7 +350,7 @@ fn what_must_not_be_forwarded_is_dropped_and_counted() {
 }
 
 #[test]
-fn floods_beyond_the_budget_are_refused() {
+fn floods_beyond_the_rate_limit_are_refused() {
     let mut bench = Bench::settled();
     for _ in 0..FLOOD_BURST {
         assert_eq!(packet_outs(&bench.broadcast(1, 1)).len(), 1);
@@ -363,21 +362,21 @@ fn floods_beyond_the_budget_are_refused() {
 }
 
 #[test]
-fn a_link_is_told_until_the_cluster_knows_it_and_blocks_its_port_meanwhile() {
+fn a_link_is_reported_until_the_cluster_knows_it_and_blocks_its_port_meanwhile() {
     let mut bench = Bench::settled();
     let found = link(2, 1, SELF, 3);
     assert_eq!(bench.probe(found), [], "the other end takes part in nothing yet");
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4]);
     bench.pass(HOLD_DOWN);
-    assert!(bench.tick().contains(&Command::Tell(Finding::LinkSeen(found))));
+    assert!(bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))));
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4]);
     bench.pass(Duration::from_secs(3));
     assert!(
-        bench.tick().contains(&Command::Tell(Finding::LinkSeen(found))),
+        bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))),
         "again, as the log does not know it"
     );
     bench.topology = Topology::new([found]);
-    assert!(!bench.probe(found).contains(&Command::Tell(Finding::LinkSeen(found))));
+    assert!(!bench.probe(found).contains(&Command::Tell(AppEvent::LinkSeen(found))));
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "it is in the tree");
     assert_eq!(bench.app.stats().discovered, 2);
 }
@@ -392,7 +391,7 @@ fn a_link_that_the_cluster_does_not_take_blocks_its_port_only_for_so_long() {
 }
 
 #[test]
-fn a_link_out_of_the_tree_neither_floods_nor_teaches() {
+fn a_link_outside_the_tree_neither_floods_nor_learns() {
     let mut bench = Bench::settled();
     bench.topology = Topology::new([link(2, 1, SELF, 3), link(2, 2, SELF, 4)]);
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3]);
@@ -402,7 +401,7 @@ fn a_link_out_of_the_tree_neither_floods_nor_teaches() {
 }
 
 #[test]
-fn a_link_that_falls_silent_is_told_lost() {
+fn a_link_that_falls_silent_is_reported_lost() {
     let mut bench = Bench::settled();
     let (heard, inherited) = (link(2, 1, SELF, 3), link(3, 1, SELF, 4));
     bench.topology = Topology::new([heard, inherited]);
@@ -412,11 +411,11 @@ fn a_link_that_falls_silent_is_told_lost() {
     bench.pass(Duration::from_secs(2));
     bench.probe(heard);
     let lost = |commands: Vec<Command>| -> Vec<_> {
-        commands.into_iter().filter(|c| matches!(c, Command::Tell(Finding::LinkLost(_)))).collect()
+        commands.into_iter().filter(|c| matches!(c, Command::Tell(AppEvent::LinkLost(_)))).collect()
     };
-    assert_eq!(lost(bench.tick()), [Command::Tell(Finding::LinkLost(inherited))]);
+    assert_eq!(lost(bench.tick()), [Command::Tell(AppEvent::LinkLost(inherited))]);
     bench.pass(LINK_AGE + Duration::from_secs(1));
-    assert_eq!(lost(bench.tick()), [Command::Tell(Finding::LinkLost(heard))]);
+    assert_eq!(lost(bench.tick()), [Command::Tell(AppEvent::LinkLost(heard))]);
 }
 
 #[test]
@@ -429,8 +428,8 @@ fn a_port_that_goes_down_takes_its_links_and_addresses_along() {
     let [to, from] = flow_mods(&commands)[..] else { panic!("{commands:?}") };
     assert_eq!((to.command, to.out_port), (FlowModCommand::Delete, PortNo(3)));
     assert_eq!((from.command, from.fields.in_port()), (FlowModCommand::Delete, Some(PortNo(3))));
-    assert!(commands.contains(&Command::Tell(Finding::LinkLost(there))));
-    assert!(commands.contains(&Command::Tell(Finding::LinkLost(there.reversed()))));
+    assert!(commands.contains(&Command::Tell(AppEvent::LinkLost(there))));
+    assert!(commands.contains(&Command::Tell(AppEvent::LinkLost(there.reversed()))));
     assert_eq!(answered(&bench.send(1, host(1), host(9))), [2, 4], "9 is not known");
 }
 
@@ -569,7 +568,7 @@ fn a_standby_holds_down_what_no_owner_had_probed_however_long_it_has_watched() {
 }
 
 #[test]
-fn who_takes_over_holds_down_what_came_up_too_late_to_have_been_probed() {
+fn a_new_owner_holds_down_ports_that_came_up_too_late_to_be_probed() {
     let state = Bench::settled().app.export();
     for (state, long_enough) in [(None, HOLD_DOWN + FAILOVER), (Some(state), HOLD_DOWN)] {
         let take_over = |up_for: Duration| {
@@ -588,7 +587,7 @@ fn who_takes_over_holds_down_what_came_up_too_late_to_have_been_probed() {
 }
 
 #[test]
-fn who_loses_the_switch_forgets_it() {
+fn a_former_owner_forgets_the_switch() {
     let mut bench = Bench::settled();
     bench.broadcast(1, 1);
     let before = bench.app.stats();
@@ -604,17 +603,17 @@ fn a_link_of_another_node_is_found_as_soon_as_its_key_has_come() {
     let mut bench = Bench::new();
     let found = link(2, 1, SELF, 3);
     let frame = bench.probe_by(&Keyring::new(Signer(2), key(2)), found);
-    assert_eq!(bench.hear(&frame), [], "nobody knows whose it is");
+    assert_eq!(bench.receive(&frame), [], "nobody knows whose it is");
     bench.pass(Duration::from_millis(100));
-    assert!(!bench.tick().contains(&Command::Tell(Finding::LinkSeen(found))));
+    assert!(!bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))));
     assert!(bench.keys.hear(Signer(2), key(2), 100, bench.now));
     bench.tick();
     bench.pass(HOLD_DOWN);
     assert!(
-        bench.tick().contains(&Command::Tell(Finding::LinkSeen(found))),
+        bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))),
         "without another frame"
     );
-    assert!(!bench.tick().contains(&Command::Tell(Finding::LinkSeen(found))), "once");
+    assert!(!bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))), "once");
     assert!(DropReason::FALSE_DISCOVERY.iter().all(|reason| bench.dropped(*reason) == 0));
 }
 
@@ -640,12 +639,12 @@ fn a_frame_that_nothing_proves_makes_no_link_and_blocks_no_port() {
         ),
     ] {
         let before = bench.dropped(reason);
-        assert_eq!(bench.hear(&forged), [], "{reason:?}");
+        assert_eq!(bench.receive(&forged), [], "{reason:?}");
         assert_eq!(bench.dropped(reason), before + 1, "{reason:?}");
     }
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "the host's port is one like others");
     bench.pass(keyring::WINDOW + Duration::from_millis(1));
-    assert_eq!(bench.hear(&genuine), [], "kept, and sent again");
+    assert_eq!(bench.receive(&genuine), [], "kept, and sent again");
     assert_eq!(bench.dropped(DropReason::Stale), 1);
     assert_eq!(bench.app.stats().discovered, 0);
 }
@@ -655,9 +654,9 @@ fn a_key_that_never_comes_is_counted_once_a_port_and_window() {
     let mut bench = Bench::settled();
     let stranger = Keyring::new(Signer(9), key(9));
     for _ in 0..=keyring::WINDOW.as_millis() / 100 {
-        // A host that repeats itself waits no longer for it.
+        // Repeating the frame does not extend the wait.
         let frame = bench.probe_by(&stranger, link(2, 1, SELF, 3));
-        bench.hear(&frame);
+        bench.receive(&frame);
         bench.tick();
         bench.pass(Duration::from_millis(100));
     }
@@ -681,10 +680,10 @@ fn an_address_has_a_place_and_flows_in_each_vlan() {
     let mut bench = Bench::settled();
     let tagged = |vlan: u8, dst, src| frame(dst, src, 0x8100, &[0, vlan, 8, 0, b'x']);
     for (port, vlan) in [(1, 10), (2, 20)] {
-        bench.hear(&packet_in(port, tagged(vlan, MacAddr::BROADCAST, host(1))));
+        bench.receive(&packet_in(port, tagged(vlan, MacAddr::BROADCAST, host(1))));
     }
     for (port, vlan) in [(1, 10), (2, 20)] {
-        let commands = bench.hear(&packet_in(3, tagged(vlan, host(1), host(3))));
+        let commands = bench.receive(&packet_in(3, tagged(vlan, host(1), host(3))));
         assert_eq!(answered(&commands), [port]);
         let flow = flow_mods(&commands).last().expect("a flow is added").fields.clone();
         assert_eq!(flow.get(key::VLAN_VID), Some(key::VLAN_PRESENT | u16::from(vlan)));
@@ -729,7 +728,7 @@ fn a_port_that_is_restricted_is_no_link_and_takes_nothing_from_the_switch_behind
         bench.topology = Topology::new([found]);
         bench.tick();
         let commands = bench.change_port(Port { config, ..port(3, true) });
-        assert!(commands.contains(&Command::Tell(Finding::LinkLost(found))), "{config:?}");
+        assert!(commands.contains(&Command::Tell(AppEvent::LinkLost(found))), "{config:?}");
         bench.topology = Topology::new([]);
         bench.probe(found);
         bench.pass(Duration::from_secs(4));
@@ -744,17 +743,17 @@ fn a_port_that_is_restricted_is_no_link_and_takes_nothing_from_the_switch_behind
 }
 
 #[test]
-fn what_was_behind_a_port_that_goes_down_is_told_to_all() {
+fn what_was_behind_a_port_that_goes_down_is_reported_to_all() {
     let mut bench = Bench::settled();
     bench.broadcast(2, 7);
     let gone = vec![Station { vlan: 0, address: host(7) }];
-    assert!(bench.set_port(2, false).contains(&Command::Tell(Finding::Unplugged(gone.clone()))));
+    assert!(bench.set_port(2, false).contains(&Command::Tell(AppEvent::Unplugged(gone.clone()))));
     bench.set_port(2, true);
     assert!(
         !bench
             .set_port(2, false)
             .iter()
-            .any(|it| matches!(it, Command::Tell(Finding::Unplugged(_))))
+            .any(|it| matches!(it, Command::Tell(AppEvent::Unplugged(_))))
     );
     // Another switch hears of it: what is behind a link goes, and what is here stays.
     for (is_link, expected) in [(true, vec![1, 2, 4]), (false, vec![2])] {
@@ -770,19 +769,23 @@ fn what_was_behind_a_port_that_goes_down_is_told_to_all() {
 }
 
 #[test]
-fn beacons_are_sent_and_believed_only_where_all_nodes_know_of_segments() {
+fn broadcast_probes_are_sent_and_accepted_only_where_all_nodes_know_of_segments() {
     let path = link(2, 1, SELF, 3);
     let mut old = Bench::settled();
-    assert_eq!(old.beacon(path), []);
+    assert_eq!(old.broadcast_probe(path), []);
     assert_eq!(old.dropped(DropReason::Reserved), 1);
     let mut new = Bench::settled();
     new.topology = Topology::with_segments([], []);
-    assert_eq!(new.beacon(path), [Command::Tell(Finding::PathSeen(path))]);
+    assert_eq!(new.broadcast_probe(path), [Command::Tell(AppEvent::PathSeen(path))]);
     assert_eq!(answered(&new.broadcast(1, 1)), [2, 4], "until the cluster knows it");
     new.topology = Topology::with_segments([], [path]);
     assert_eq!(answered(&new.broadcast(1, 1)), [2, 3, 4], "the segment joins the two");
     new.pass(Duration::from_secs(3));
-    assert_eq!(packet_outs(&new.tick()).len(), 8, "an LLDP frame and a beacon by each port");
+    assert_eq!(
+        packet_outs(&new.tick()).len(),
+        8,
+        "an LLDP frame and a broadcast probe by each port"
+    );
     new.pass(LINK_AGE);
-    assert!(new.tick().contains(&Command::Tell(Finding::PathLost(path))));
+    assert!(new.tick().contains(&Command::Tell(AppEvent::PathLost(path))));
 }

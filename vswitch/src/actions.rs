@@ -44,7 +44,7 @@ impl Switch {
         self.numbered.check(&packet_out.actions)?;
         let asks_for_packet_in =
             |action: &Action| matches!(action, Action::Output { port: PortNo::CONTROLLER, .. });
-        if self.habits.refuses_markers && packet_out.actions.iter().any(asks_for_packet_in) {
+        if self.quirks.refuses_markers && packet_out.actions.iter().any(asks_for_packet_in) {
             return Err(BAD_OUT_PORT);
         }
         out.push(Output::Changed { by: from, what: Change::PacketOut(packet_out.data.clone()) });
@@ -71,7 +71,7 @@ impl Switch {
 
     fn run_tables(&mut self, in_port: PortNo, data: &Bytes, now: Duration, out: &mut Vec<Output>) {
         let fields = fields(in_port, data);
-        let mut table = self.habits.first_table;
+        let mut table = self.quirks.first_table;
         let mut written = Actions::new();
         loop {
             // "If there is no table-miss flow, packets unmatched are dropped" (OpenFlow 1.3.5 §5.4).
@@ -141,8 +141,8 @@ impl Switch {
 
     fn packet_in(&mut self, packet: &Packet<'_>, max_len: u16, out: &mut Vec<Output>) {
         let (mut buffer_id, mut data) = (BufferId::NO_BUFFER, packet.data.clone());
-        if self.habits.buffers > 0 && max_len != Action::WHOLE_PACKET {
-            buffer_id = self.buffers.keep(packet.in_port, data.clone(), self.habits.buffers);
+        if self.quirks.buffers > 0 && max_len != Action::WHOLE_PACKET {
+            buffer_id = self.buffers.keep(packet.in_port, data.clone(), self.quirks.buffers);
             data.truncate(max_len.into());
         }
         for (&to, connection) in &self.connections {

@@ -11,7 +11,7 @@
 //! master demotes the other master and nobody else; the demoted one is told whatever its masks say; a
 //! restart forgets the generation. Packets are not buffered.
 //!
-//! With [`Switch::with_habits`] it does as other switches do: it has buffers, no roles, or no rules in table 0.
+//! With [`Switch::with_quirks`] it does as other switches do: it has buffers, no roles, or no rules in table 0.
 //!
 //! Unlike there, a flow-removed is sent at once, so it is in order with barriers and packet-ins; and of all
 //! actions there are only `OUTPUT` and `GROUP`. With [`Switch::with_controller_status`] it tells controllers of each other,
@@ -20,21 +20,23 @@
 
 mod actions;
 mod buffers;
+mod compat;
 mod connection;
 mod counters;
 mod flow_table;
-mod habits;
+mod foreign_master;
 mod header;
 mod numbered;
+mod quirks;
 mod replies;
 #[cfg(test)]
 mod tests;
-mod usurper;
 
+pub use compat::*;
 pub use connection::ConnectionId;
 pub use flow_table::Flow;
-pub use habits::{Habits, Roles};
-pub use usurper::USURPER;
+pub use foreign_master::FOREIGN_MASTER;
+pub use quirks::{Quirks, Roles};
 
 use buffers::Buffers;
 use bytes::Bytes;
@@ -69,7 +71,7 @@ pub struct Switch {
     config: SwitchConfig,
     /// Whether it tells controllers of each other.
     tells_controllers: bool,
-    habits: Habits,
+    quirks: Quirks,
 }
 
 /// What the switch does.
@@ -126,7 +128,7 @@ impl Switch {
             buffers: Buffers::default(),
             config: SwitchConfig { flags: 0, miss_send_len: DEFAULT_MISS_SEND_LEN },
             tells_controllers: false,
-            habits: Habits::default(),
+            quirks: Quirks::default(),
         }
     }
 
@@ -152,15 +154,15 @@ impl Switch {
         Self { tells_controllers, ..self }
     }
 
-    /// Returns the same switch with other habits.
+    /// Returns the same switch with other quirks.
     #[must_use]
-    pub fn with_habits(self, habits: Habits) -> Self {
-        Self { habits, ..self }
+    pub fn with_quirks(self, quirks: Quirks) -> Self {
+        Self { quirks, ..self }
     }
 
-    /// Changes the switch's habits from now on.
-    pub fn set_habits(&mut self, habits: Habits) {
-        self.habits = habits;
+    /// Changes the switch's quirks from now on.
+    pub fn set_quirks(&mut self, quirks: Quirks) {
+        self.quirks = quirks;
     }
 
     /// Deletes all flows, as somebody does who types `ovs-ofctl del-flows`.
@@ -365,7 +367,7 @@ impl Switch {
         out: &mut Vec<Output>,
     ) -> Result<Message, ErrorCode> {
         let version = self.connections.get(&from).and_then(|connection| connection.end.version());
-        if let Some(answer) = self.habits.roles.answer(role, version.unwrap_or(Version::V1_3)) {
+        if let Some(answer) = self.quirks.roles.answer(role, version.unwrap_or(Version::V1_3)) {
             return answer;
         }
         // Roles of OpenFlow 1.0 have no generation id.
@@ -430,7 +432,7 @@ impl Switch {
             properties: vec![],
         };
         // OpenFlow 1.0 has no way to say so.
-        if connection.end.version() != Some(Version::V1_0) && !self.habits.demotes_silently {
+        if connection.end.version() != Some(Version::V1_0) && !self.quirks.demotes_silently {
             out.extend(connection.send(master, Message::RoleStatus(status)));
         }
         Some(master)
@@ -453,10 +455,10 @@ impl Switch {
     ) -> Result<(), ErrorCode> {
         actions::check(&flow_mod.instructions, &self.numbered)?;
         if flow_mod.command == FlowModCommand::Add {
-            if flow_mod.table_id < self.habits.first_table {
+            if flow_mod.table_id < self.quirks.first_table {
                 return Err(ErrorCode::FLOW_MOD_TABLE_ID);
             }
-            if self.habits.is_full && !self.flows.replaces(&flow_mod) {
+            if self.quirks.is_full && !self.flows.replaces(&flow_mod) {
                 return Err(ErrorCode::FLOW_MOD_TABLE_FULL);
             }
         }

@@ -2,7 +2,7 @@
 
 use super::counters::port_stats;
 use super::flow_table::{Flow, TABLES};
-use super::{Habits, Switch};
+use super::{Quirks, Switch};
 use openflow::{
     Capabilities, Desc, ErrorCode, Features, FlowStats, FlowStatsRequest, Message, MeterConfig,
     MeterId, MultipartFlags, MultipartReply, MultipartReplyBody, MultipartRequest,
@@ -13,7 +13,7 @@ use std::time::Duration;
 pub(super) fn features(switch: &Switch) -> Message {
     Message::FeaturesReply(Features {
         dpid: switch.dpid,
-        n_buffers: switch.habits.buffers.into(),
+        n_buffers: switch.quirks.buffers.into(),
         n_tables: TABLES,
         auxiliary_id: 0,
         capabilities: Capabilities::FLOW_STATS
@@ -67,7 +67,7 @@ pub(super) fn multipart(
 
 /// Returns what the switch calls itself: who behaves as Open vSwitch does says so.
 fn hardware(switch: &Switch) -> &'static str {
-    if switch.habits == Habits::default() { "Open vSwitch, virtual" } else { "virtual switch" }
+    if switch.quirks == Quirks::default() { "Open vSwitch, virtual" } else { "virtual switch" }
 }
 
 /// Cuts a list into messages that fit into their length fields; an empty list is one empty part.

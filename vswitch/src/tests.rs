@@ -1,8 +1,8 @@
 //! Each test is a sentence about the switch; `Lab` is a switch with controllers that speak to it.
 
 mod flows;
-mod habits;
 mod packets;
+mod quirks;
 mod roles;
 mod told;
 

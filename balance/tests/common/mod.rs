@@ -5,11 +5,12 @@
 use balance::{Input, Moved, Node, NodeId, Plan, Rule, Switch};
 use openflow::Dpid;
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 /// Numbers that look random and are the same in every run (SplitMix64).
-pub(crate) struct Dice(pub(crate) u64);
+pub(crate) struct Rng(pub(crate) u64);
 
-impl Dice {
+impl Rng {
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let number = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -27,6 +28,13 @@ impl Dice {
     pub(crate) fn noisy(&mut self, load: u64, percent: u64) -> u64 {
         load * (1_000 - 10 * percent + self.below(20 * percent + 1)) / 1_000
     }
+}
+
+/// Returns the time of a million random numbers: a unit that scales with the machine and the build.
+pub(crate) fn time_unit() -> Duration {
+    let (started, mut rng) = (Instant::now(), Rng(0));
+    std::hint::black_box((1..=1_000_000).map(|end| rng.below(std::hint::black_box(end))).max());
+    started.elapsed()
 }
 
 /// Returns a cluster of equal nodes, each with a session with every switch.

@@ -9,7 +9,7 @@
 //! pause before the guest's own packet-ins is short: hosts wait, and a mistake only repeats an answer.
 
 use super::{Relay, STALE_AFTER};
-use crate::pulse::Pulse;
+use crate::liveness::Liveness;
 use crate::{Count, Host};
 use bytes::Bytes;
 use migration::seat::{Heard, Say};
@@ -66,7 +66,7 @@ impl Relay {
     pub(super) fn follow_duty(&mut self, host: &mut impl Host) {
         let now = host.now();
         let has_caught_up =
-            self.pulse.as_ref().is_some_and(Pulse::is_answered) && self.waiting.is_empty();
+            self.liveness.as_ref().is_some_and(Liveness::is_answered) && self.waiting.is_empty();
         match (host.say(), self.duty) {
             (_, Duty::Draining { since, .. }) if now >= since + DRAIN_WITHIN => {
                 self.end_pause(host, Duty::On(now))
@@ -139,7 +139,7 @@ impl Relay {
     }
 
     fn give_copy(&mut self, host: &mut impl Host, packet: PacketIn) {
-        if self.pulse.is_some() {
+        if self.liveness.is_some() {
             self.copies.insert(&packet);
             self.give(host, packet, Count::Copied);
         }

@@ -19,7 +19,9 @@ impl Relay {
     ) -> Result<bool, ErrorCode> {
         match request {
             Message::EchoReply(_) if xid == DRAIN_XID => self.handle_drain_echo(host),
-            Message::EchoReply(_) => self.pulse.iter_mut().for_each(|pulse| pulse.answered()),
+            Message::EchoReply(_) => {
+                self.liveness.iter_mut().for_each(|liveness| liveness.answered())
+            }
             Message::RoleRequest(request) => {
                 let reply = self.change_role(request)?;
                 self.wanted.role_requested(host.now());

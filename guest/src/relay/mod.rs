@@ -12,11 +12,11 @@ mod requests;
 mod take_over;
 
 use crate::bundles::Bundles;
-use crate::pulse::Pulse;
+use crate::liveness::Liveness;
 use crate::recent::Recent;
 use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
-use crate::{Count, Host, Patience, State};
+use crate::{Count, Host, State, Timeouts};
 use bytes::Bytes;
 use duty::Duty;
 use migration::seat::{Heard, Say};
@@ -32,9 +32,9 @@ pub struct Relay {
     version: Version,
     end: SwitchEnd,
     opened_at: Duration,
-    patience: Patience,
+    timeouts: Timeouts,
     /// It begins when the guest has the switch's features.
-    pulse: Option<Pulse>,
+    liveness: Option<Liveness>,
     /// What the guest has set for its connection.
     generation: Option<GenerationId>,
     config: Option<SwitchConfig>,
@@ -55,7 +55,7 @@ pub struct Relay {
 
 /// Why the connection to a guest must end.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Breach {
+pub enum Violation {
     /// The guest does not speak the version of the session with the switch.
     #[error("it does not speak OpenFlow {0}, as the switch does")]
     Incompatible(Version),
@@ -71,15 +71,15 @@ const STALE_AFTER: Duration = Duration::from_secs(3);
 
 impl Relay {
     /// Greets a guest in the `version` of the session with the switch.
-    pub fn open(host: &mut impl Host, version: Version, patience: Patience) -> Self {
+    pub fn open(host: &mut impl Host, version: Version, timeouts: Timeouts) -> Self {
         let (end, hello) = SwitchEnd::open(&[version]);
         host.send_to_guest(&hello);
         Self {
             version,
             end,
             opened_at: host.now(),
-            patience,
-            pulse: None,
+            timeouts,
+            liveness: None,
             generation: None,
             config: None,
             xids: Xids::default(),
@@ -96,26 +96,26 @@ impl Relay {
 
     /// Returns how the guest serves the switch. It is down until it has the switch's features.
     pub fn state(&self) -> State {
-        self.pulse.as_ref().map_or(State::Down, Pulse::state)
+        self.liveness.as_ref().map_or(State::Down, Liveness::state)
     }
 
     /// Returns for how long the guest has left an echo request unanswered.
     pub fn behind(&self) -> Duration {
-        self.pulse.as_ref().map_or(Duration::ZERO, Pulse::behind)
+        self.liveness.as_ref().map_or(Duration::ZERO, Liveness::behind)
     }
 
     /// Takes in one whole message of the guest.
-    pub fn handle_guest(&mut self, host: &mut impl Host, bytes: &Bytes) -> Result<(), Breach> {
+    pub fn handle_guest(&mut self, host: &mut impl Host, bytes: &Bytes) -> Result<(), Violation> {
         match self.end.handle(bytes, &[self.version]) {
             Received::Greeted | Received::Taken => {}
             Received::Answered(answer) => host.send_to_guest(&answer),
             Received::Incompatible(error) => {
                 host.send_to_guest(&error);
-                return Err(Breach::Incompatible(self.version));
+                return Err(Violation::Incompatible(self.version));
             }
             Received::Request(Frame { message: Message::Error(error), .. }) => {
                 if error.code == ErrorCode::HELLO_INCOMPATIBLE {
-                    return Err(Breach::Incompatible(self.version));
+                    return Err(Violation::Incompatible(self.version));
                 }
             }
             Received::Request(Frame { xid, message, .. }) => {
@@ -144,17 +144,17 @@ impl Relay {
     }
 
     /// Does what is due; to be called every [`TICK_EVERY`](crate::TICK_EVERY) while the guest's messages are read.
-    pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Breach> {
+    pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Violation> {
         self.follow(host);
         let now = host.now();
-        let Some(pulse) = &mut self.pulse else {
+        let Some(liveness) = &mut self.liveness else {
             return if now < self.opened_at + HANDSHAKE {
                 Ok(())
             } else {
-                Err(Breach::HandshakeTimeout)
+                Err(Violation::HandshakeTimeout)
             };
         };
-        if pulse.tick(matches!(host.say(), Say::Ours | Say::Vacant)) {
+        if liveness.tick(matches!(host.say(), Say::Ours | Say::Vacant)) {
             self.ask_for_echo(host);
         }
         self.copies.expire(now);

@@ -1,7 +1,7 @@
 //! The way from the switch to the guest.
 
 use super::{Relay, Tables};
-use crate::pulse::Pulse;
+use crate::liveness::Liveness;
 use crate::{Count, Host, reserved};
 use migration::seat::Say;
 use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
@@ -56,7 +56,7 @@ impl Relay {
 
     /// Sends a message unasked, if the guest knows the switch and wants the message; returns whether it does.
     fn report(&self, host: &mut impl Host, message: Message) -> bool {
-        let is_wanted = self.pulse.is_some() && self.end.wants(&message);
+        let is_wanted = self.liveness.is_some() && self.end.wants(&message);
         if is_wanted {
             self.tell(host, Xid(0), message);
         }
@@ -64,8 +64,8 @@ impl Relay {
     }
 
     fn handle_answer(&mut self, host: &mut impl Host, frame: &Frame) -> bool {
-        if let Tables::Surveying(survey) = &mut self.tables
-            && survey.hear(frame)
+        if let Tables::Surveying(inventory) = &mut self.tables
+            && inventory.hear(frame)
         {
             self.follow(host);
             return true;
@@ -85,8 +85,8 @@ impl Relay {
             _ => {}
         }
         self.tell(host, xid, answer);
-        if matches!(frame.message, Message::FeaturesReply(_)) && self.pulse.is_none() {
-            self.pulse = Some(Pulse::new(self.patience));
+        if matches!(frame.message, Message::FeaturesReply(_)) && self.liveness.is_none() {
+            self.liveness = Some(Liveness::new(self.timeouts));
             self.ask_for_echo(host);
         }
         true

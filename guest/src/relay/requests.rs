@@ -81,7 +81,7 @@ impl Relay {
             (Say::Theirs(_), _) if self.duty == Duty::Off => Some(Route::Nowhere),
             (Say::Theirs(owner), _) => Some(Route::Owner(owner)),
             _ if self.waiting.len() >= MAX_WAITING => Some(Route::Nowhere),
-            // A survey has a deadline of its own.
+            // An inventory has a deadline of its own.
             (Say::Ours, _) => None,
             (Say::Undecided | Say::Vacant, _) => {
                 (host.now() >= at + STALE_AFTER).then_some(Route::Nowhere)
@@ -136,7 +136,7 @@ impl Relay {
             Route::Owner(_) | Route::Nowhere => {
                 self.note(host, write, Count::Suppressed);
                 self.answer_suppressed(host, write);
-                // A survey that is under way goes on, or a flood would keep it from ending. Its difference includes flow-mods.
+                // An inventory that is under way goes on, or a flood would keep it from ending. Its difference includes flow-mods.
                 let is_routine =
                     matches!(write.message, Message::PacketOut(_) | Message::FlowMod(_));
                 if !(is_routine && matches!(self.tables, Tables::Surveying(_))) {

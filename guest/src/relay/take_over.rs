@@ -7,8 +7,8 @@
 //! The owner takes the same way for a deletion that also selects Baton's objects, since OpenFlow cannot say "all but these".
 
 use super::Relay;
+use crate::inventory::Inventory;
 use crate::reserved::{Reach, reach};
-use crate::survey::Survey;
 use crate::wanted::Request;
 use crate::{Count, Host};
 use migration::seat::Say;
@@ -20,7 +20,7 @@ pub(super) enum Tables {
     /// Another guest has decided, or a write was suppressed.
     Unknown,
     /// The switch is telling what it has.
-    Surveying(Survey),
+    Surveying(Inventory),
     /// Every write of the guest has been sent.
     InLine,
 }
@@ -30,8 +30,8 @@ impl Relay {
         match (host.say(), &self.tables) {
             (Say::Theirs(_) | Say::Vacant, _) => self.tables = Tables::Unknown,
             (Say::Ours, Tables::Unknown) => self.begin_survey(host),
-            (Say::Ours, Tables::Surveying(survey)) if survey.is_over(host.now()) => {
-                let stages = self.wanted.difference(survey);
+            (Say::Ours, Tables::Surveying(inventory)) if inventory.is_over(host.now()) => {
+                let stages = self.wanted.difference(inventory);
                 self.tables = Tables::Unknown;
                 if stages.into_iter().all(|stage| self.replay(host, stage)) {
                     self.wanted.settle();
@@ -47,7 +47,7 @@ impl Relay {
         let now = host.now();
         if self.replay(host, self.wanted.preparation()) {
             self.wanted.prepared();
-            self.tables = Tables::Surveying(Survey::begin(host, self.wanted.questions(), now));
+            self.tables = Tables::Surveying(Inventory::begin(host, self.wanted.questions(), now));
         }
     }
 

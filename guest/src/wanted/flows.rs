@@ -1,9 +1,9 @@
 //! The flows that a guest wants.
 
 use super::{Full, Request};
+use crate::inventory::Inventory;
 use crate::place::{Filter, Place, deletes};
 use crate::reserved;
-use crate::survey::Survey;
 use network::declared::cookie;
 use openflow::{
     Action, BufferId, FlowMod, FlowModCommand, FlowModFlags, FlowRemoved, FlowRemovedReason,
@@ -95,7 +95,7 @@ impl Flows {
         self.entries.retain(|_, entry| !is_gone(&entry.flow));
     }
 
-    /// Forgets a flow that the switch has ended by itself. A deletion is some guest's wish, and may precede this one's addition.
+    /// Forgets a flow that the switch has ended by itself. A deletion is some guest's request, and may precede this one's addition.
     pub(super) fn removed(&mut self, removed: &FlowRemoved) {
         use FlowRemovedReason as Reason;
         if matches!(removed.reason, Reason::IDLE_TIMEOUT | Reason::HARD_TIMEOUT | Reason::EVICTION)
@@ -115,11 +115,15 @@ impl Flows {
     }
 
     /// Returns the additions, and the changes to flows that the guest has not added.
-    pub(super) fn difference(&self, survey: &Survey, claims: bool) -> (Vec<Request>, Vec<Request>) {
-        let now = survey.asked_at;
+    pub(super) fn difference(
+        &self,
+        inventory: &Inventory,
+        claims: bool,
+    ) -> (Vec<Request>, Vec<Request>) {
+        let now = inventory.asked_at;
         let (mut present, mut changes) = (BTreeSet::new(), Vec::new());
-        let cleared_at = self.joined_at.filter(|_| !self.has_same_permanent_flows(survey));
-        for (found, age) in &survey.flows {
+        let cleared_at = self.joined_at.filter(|_| !self.has_same_permanent_flows(inventory));
+        for (found, age) in &inventory.flows {
             let place = Place::of(found);
             match self.entries.get(&place).filter(|entry| entry.is_alive(now)) {
                 Some(entry) => present.extend(does_the_same(&entry.flow, found).then_some(place)),
@@ -199,8 +203,8 @@ impl Flows {
         Ok(())
     }
 
-    fn has_same_permanent_flows(&self, survey: &Survey) -> bool {
-        let mut found = survey.flows.iter().map(|(flow, _)| flow).filter(|flow| {
+    fn has_same_permanent_flows(&self, inventory: &Inventory) -> bool {
+        let mut found = inventory.flows.iter().map(|(flow, _)| flow).filter(|flow| {
             is_permanent(flow) && !reserved::is_flow(flow.cookie, &flow.fields, flow.hard_timeout)
         });
         let wanted = self.entries.values().filter(|entry| is_permanent(&entry.flow));
@@ -276,12 +280,12 @@ pub(super) fn is_permanent(flow: &FlowMod) -> bool {
 
 /// Returns whether one flow can stand for the other. The lengths of timeouts do not count: Faucet chooses them at random.
 fn does_the_same(one: &FlowMod, other: &FlowMod) -> bool {
-    let essence = |flow: &FlowMod| {
+    let state_key = |flow: &FlowMod| {
         let instructions: BTreeSet<_> =
             flow.instructions.iter().cloned().filter_map(plain).collect();
         (flow.cookie, is_permanent(flow), instructions)
     };
-    essence(one) == essence(other)
+    state_key(one) == state_key(other)
 }
 
 /// Returns an instruction without what has no effect, which a switch need not report.

@@ -14,8 +14,8 @@ mod flows;
 mod numbered;
 mod settings;
 
+use crate::inventory::Inventory;
 use crate::place::{Filter, deletes, uses_group, uses_meter};
-use crate::survey::Survey;
 use flows::{Flows, is_permanent};
 use migration::seat::Say;
 use numbered::Numbered;
@@ -152,7 +152,7 @@ impl Wanted {
         self.flows.expire(now);
     }
 
-    /// Returns the writes that come before the survey, because they may change the tables themselves.
+    /// Returns the writes that come before the inventory, because they may change the tables themselves.
     pub(crate) fn preparation(&self) -> Vec<Request> {
         self.settings.replay()
     }
@@ -162,7 +162,7 @@ impl Wanted {
         self.settings.settle();
     }
 
-    /// Returns what the survey must ask.
+    /// Returns what the inventory must ask.
     pub(crate) fn questions(&self) -> Vec<MultipartRequestBody> {
         let mut questions = vec![MultipartRequestBody::Flow(FlowStatsRequest::all())];
         questions
@@ -174,10 +174,10 @@ impl Wanted {
     }
 
     /// Returns the writes that bring the switch in line, in stages. Each stage must take effect before the next.
-    pub(crate) fn difference(&self, survey: &Survey) -> [Vec<Request>; 6] {
-        let (put_meters, drop_meters) = self.meters.difference(&survey.meters);
-        let (put_groups, drop_groups) = self.groups.difference(&survey.groups);
-        let (put_flows, drop_flows) = self.flows.difference(survey, self.claims);
+    pub(crate) fn difference(&self, inventory: &Inventory) -> [Vec<Request>; 6] {
+        let (put_meters, drop_meters) = self.meters.difference(&inventory.meters);
+        let (put_groups, drop_groups) = self.groups.difference(&inventory.groups);
+        let (put_flows, drop_flows) = self.flows.difference(inventory, self.claims);
         // A switch may report a match in a form of its own. Such a flow looks both unwanted and missing, so it goes first.
         [put_meters, put_groups, drop_flows, put_flows, drop_groups, drop_meters]
     }

@@ -1,7 +1,7 @@
 //! What a guest sees of its connection, and what the node sees of the guest.
 
 use super::*;
-use guest::{Breach, State};
+use guest::{State, Violation};
 use migration::seat::Heard;
 use openflow::{
     AsyncConfig, AsyncKind, BundleAdd, BundleControl, BundleControlType, BundleFlags, GenerationId,
@@ -11,12 +11,12 @@ use openflow::{
 #[test]
 fn a_guest_of_another_version_or_without_a_handshake_is_given_up() {
     let mut node = Node::new(STANDBY);
-    let mut relay = Relay::open(&mut node, VERSION, PATIENCE);
+    let mut relay = Relay::open(&mut node, VERSION, TIMEOUTS);
     let greeted = relay.handle_guest(&mut node, &encoded(XID, &hello(Version::V1_3)));
-    assert_eq!(greeted, Err(Breach::Incompatible(VERSION)));
-    let mut relay = Relay::open(&mut node, VERSION, PATIENCE);
+    assert_eq!(greeted, Err(Violation::Incompatible(VERSION)));
+    let mut relay = Relay::open(&mut node, VERSION, TIMEOUTS);
     node.now += Duration::from_secs(5);
-    assert_eq!(relay.tick(&mut node), Err(Breach::HandshakeTimeout));
+    assert_eq!(relay.tick(&mut node), Err(Violation::HandshakeTimeout));
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn a_hung_guest_is_seen_within_a_second_and_must_prove_itself_again() {
     while rig.node.now + TICK_EVERY < deadline {
         rig.tick();
     }
-    assert_eq!((rig.relay.state(), rig.relay.behind()), (State::Behind, PATIENCE.timeout));
+    assert_eq!((rig.relay.state(), rig.relay.behind()), (State::Behind, TIMEOUTS.timeout));
     rig.send(Message::EchoReply(Bytes::new()));
     rig.tick();
     assert_eq!(rig.relay.state(), State::Behind);

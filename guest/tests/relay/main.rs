@@ -9,7 +9,7 @@ mod reserved;
 mod take_over;
 
 use bytes::Bytes;
-use guest::{Count, Host, Patience, Relay, TICK_EVERY};
+use guest::{Count, Host, Relay, TICK_EVERY, Timeouts};
 use migration::NodeId;
 use migration::seat::Say;
 use network::declared::{Declared, Target, cookie};
@@ -43,8 +43,8 @@ struct Node {
 
 const VERSION: Version = Version::V1_4;
 const STANDBY: Say = Say::Theirs(NodeId(2));
-const PATIENCE: Patience =
-    Patience { timeout: Duration::from_millis(600), warm_up: Duration::from_secs(5) };
+const TIMEOUTS: Timeouts =
+    Timeouts { timeout: Duration::from_millis(600), warm_up: Duration::from_secs(5) };
 /// The transaction id of all that the guest sends.
 const XID: Xid = Xid(0xabcd_0000);
 
@@ -52,7 +52,7 @@ impl Rig {
     /// Returns a guest that has finished its handshake.
     fn new(say: Say) -> Self {
         let mut node = Node::new(say);
-        let mut rig = Self { relay: Relay::open(&mut node, VERSION, PATIENCE), node };
+        let mut rig = Self { relay: Relay::open(&mut node, VERSION, TIMEOUTS), node };
         rig.send(hello(VERSION));
         rig.send(Message::FeaturesRequest);
         rig.turn(say);

@@ -2,6 +2,7 @@
 
 use crate::gate::Order;
 use crate::ownership::{AbortReason, Migration, NodeId, State, Token};
+use crate::protocol::Barrier;
 use crate::report::{Message, What};
 use openflow::Role;
 
@@ -112,15 +113,6 @@ pub enum SwitchEvent {
     BarrierReply(Barrier),
     /// The switch told that this node is master no more.
     RoleStatus,
-}
-
-/// What a barrier waits for.
-#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Barrier {
-    /// What leads up to the marker.
-    Fence,
-    /// All that this party has sent.
-    Drain,
 }
 
 /// Timers, by what they wait for; the driver owns their durations.

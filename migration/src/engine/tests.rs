@@ -254,7 +254,7 @@ fn a_source_that_dies_before_the_commit_leaves_the_target_all_that_it_heard() {
 // After the commit: roll forward.
 
 #[test]
-fn a_commit_outlives_the_wish_to_abort() {
+fn a_commit_outlives_the_proposal_to_abort() {
     let mut target = target_after(&[START, MARKER, Event::Overflow]);
     assert_eq!(
         handle(&mut target, COMMITTED),
@@ -389,7 +389,7 @@ fn a_winner_that_dies_leaves_the_switch_to_the_source_which_replays() {
 }
 
 #[test]
-fn a_wish_to_finish_for_a_lost_token_is_forgotten() {
+fn a_proposal_to_finish_for_a_lost_token_is_forgotten() {
     let mut target = target_after(&[START, MARKER, COMMITTED, END, GRANTED]);
     assert!(handle(&mut target, TO_HEIR).contains(&ClearTimer(Timer::Proposal)));
     assert_eq!(handle(&mut target, Event::Timeout(Timer::Proposal)), []);
@@ -397,17 +397,17 @@ fn a_wish_to_finish_for_a_lost_token_is_forgotten() {
 
 #[test]
 fn a_loser_asks_for_slave_with_the_newest_token_lest_the_switch_call_it_stale() {
-    let news = [
+    let cases = [
         (committed(OTHER, RESERVED, Some(S)), RESERVED),
         (TO_OTHER, NEWER),
         (BACK_TO_SOURCE, NEWER),
         (Event::Log(Standing::Done { winner: OTHER, token: NEWER }), NEWER),
         (ABORTED, RESERVED),
     ];
-    for (news, token) in news {
+    for (event, token) in cases {
         let mut target = target_after(&[START, JOINED, MARKER]);
         assert_eq!(
-            handle(&mut target, news),
+            handle(&mut target, event),
             [gate(Order::Drop), ask(Role::Slave, token), Over(Outcome::Lost)]
         );
         assert!(token > OLD && target.is_over());
@@ -605,7 +605,7 @@ fn a_proposal_is_repeated_until_the_log_shows_its_effect() {
 }
 
 #[test]
-fn a_repeated_commit_does_not_stop_the_wish_to_finish() {
+fn a_repeated_commit_does_not_stop_the_proposal_to_finish() {
     let mut target = target_after(&[START, MARKER, COMMITTED, END, GRANTED]);
     assert_eq!(handle(&mut target, COMMITTED), []);
     let again = handle(&mut target, Event::Timeout(Timer::Proposal));
@@ -613,7 +613,7 @@ fn a_repeated_commit_does_not_stop_the_wish_to_finish() {
 }
 
 #[test]
-fn a_wish_to_abort_that_lost_against_the_marker_is_replaced() {
+fn a_proposal_to_abort_that_lost_against_the_marker_is_replaced() {
     let mut source = source_after(&[OPEN, Event::Timeout(Timer::Answer)]);
     assert!(handle(&mut source, MARKER).contains(&commit(T)[0]));
     assert_eq!(handle(&mut source, Event::Timeout(Timer::Proposal)), commit(T));

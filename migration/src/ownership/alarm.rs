@@ -4,7 +4,7 @@
 //! with that run. Each change is an entry of the audit trail.
 
 use super::apply::{Entry, Outcome};
-use super::{Deed, Done, NodeId, Origin, Ownership, Refusal, Verdict};
+use super::{AuditRecord, Done, NodeId, Origin, Ownership, Refusal, Verdict};
 use openflow::{Dpid, PortNo};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -176,7 +176,7 @@ impl Entry<'_> {
     fn tell(&mut self, alarm: &Alarm, action: &str, text: String) {
         self.changes.alarms = true;
         let origin = Origin { node: alarm.node, address: String::new(), certified: false };
-        self.state.trail.append(Deed {
+        self.state.trail.append(AuditRecord {
             at_ms: self.at_ms,
             actor: self.actor.clone(),
             origin,

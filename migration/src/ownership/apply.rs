@@ -2,10 +2,10 @@
 
 use super::ranking::Loads;
 use super::{
-    AbortReason, Applied, Cause, Change, Changes, Command, Deed, Done, KEPT_CHANGES,
+    AbortReason, Applied, AuditRecord, Cause, Change, Changes, Command, Done, KEPT_CHANGES,
     KEPT_MIGRATIONS, Link, LinkChange, MAX_CANDIDATES, MAX_LINKS, MAX_SWITCHES, Migration,
-    MigrationId, Node, NodeId, NodeState, Op, Ownership, Protocol, Refusal, Sighting, State,
-    Switch, Token, Wish,
+    MigrationId, MoveRequest, Node, NodeId, NodeState, Op, Ownership, Protocol, Refusal, Sighting,
+    State, Switch, Token,
 };
 use crate::protocol::Probe;
 use crate::report::Report;
@@ -27,7 +27,7 @@ impl Ownership {
         let result = early.and_then(|()| entry.carry_out(command.op));
         let changes = entry.changes;
         if let Some(deed) = deed {
-            self.trail.append(Deed { outcome: (&result).into(), ..deed });
+            self.trail.append(AuditRecord { outcome: (&result).into(), ..deed });
         }
         Applied { result, changes }
     }
@@ -117,7 +117,7 @@ impl Entry<'_> {
             Op::Connected { node, boot, up, down } => self.connected(node, boot, up, &down),
             Op::NodesDown { nodes } => self.nodes_down(&nodes),
             Op::Assign { dpid, token } => self.assign(dpid, token),
-            Op::Open(wish) => self.open(wish).map(Done::Opened),
+            Op::Open(request) => self.open(request).map(Done::Opened),
             Op::Commit { id, token, winner } => self.commit(id, token, winner),
             Op::Abort { id, reason } => self.abort(id, reason),
             Op::Finish { id, winner, report } => self.finish(id, winner, report),
@@ -130,15 +130,15 @@ impl Entry<'_> {
             Op::Retire { node, reason } => self.retire(node, reason),
             Op::Label { dpid, tenant } => self.label(dpid, tenant),
             Op::Pin { dpid, certificate } => self.pin(dpid, certificate),
-            Op::Note(deeds) => self.note_deeds(deeds),
+            Op::Note(records) => self.note_records(records),
             Op::Raise(level) => self.raise(level),
             Op::Alarms(change) => self.alarms(change),
             Op::Forget { dpid, reason: _ } => self.forget(dpid),
             Op::Paths(change) => self.paths(&change),
             Op::Balance { settings, reason } => self.balance(settings, reason),
             Op::Constrain { constraints, reason: _ } => self.constrain(constraints),
-            Op::OpenEach(wishes) => Ok(Done::OpenedEach(
-                wishes.into_iter().filter_map(|it| self.open(it).ok()).collect(),
+            Op::OpenEach(requests) => Ok(Done::OpenedEach(
+                requests.into_iter().filter_map(|it| self.open(it).ok()).collect(),
             )),
             Op::BeginGroup { order, reason } => self.begin_group(order, reason),
             Op::AdvanceGroup { id, stage, trouble } => self.advance_group(id, stage, trouble),
@@ -244,7 +244,7 @@ impl Entry<'_> {
         }
     }
 
-    /// Takes nodes out of every switch's sessions, and settles the migrations that this upsets.
+    /// Takes nodes out of every switch's sessions, and settles the migrations that this affects.
     pub(super) fn forget_sessions(&mut self, lost: &[NodeId]) {
         let dpids: Vec<Dpid> = self.state.switches.keys().copied().collect();
         for dpid in dpids {
@@ -297,7 +297,7 @@ impl Entry<'_> {
                         let keeper = migration.keeper.and(source).filter(|&source| source != heir);
                         self.hand_to(dpid, id, heir, keeper, Cause::RolledBack(id));
                     }
-                    None if state.follows_upsets() => self.end_deserted(id),
+                    None if state.handles_interference() => self.end_deserted(id),
                     None => {}
                 }
             }
@@ -396,16 +396,16 @@ impl Entry<'_> {
         self.count_move(from, to);
     }
 
-    fn open(&mut self, wish: Wish) -> Result<MigrationId, Refusal> {
-        let dpid = wish.dpid;
-        self.state.check_open(dpid, &wish.candidates, wish.protocol)?;
+    fn open(&mut self, request: MoveRequest) -> Result<MigrationId, Refusal> {
+        let dpid = request.dpid;
+        self.state.check_open(dpid, &request.candidates, request.protocol)?;
         let id = MigrationId(self.state.last_migration.0 + 1);
         let switch = self.state.switches.get_mut(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
         let source = switch.owner.ok_or(Refusal::NoOwner(dpid))?;
         switch.migration = Some(id);
         self.state.last_migration = id;
         let token = switch.token.next();
-        let migration = Migration::open(wish, source, token, self.actor.clone(), self.at_ms);
+        let migration = Migration::open(request, source, token, self.actor.clone(), self.at_ms);
         self.state.migrations.insert(id, migration);
         self.changes.migrations.insert(id);
         self.changes.switches.insert(dpid);

@@ -1,7 +1,7 @@
 //! The audit trail: who did what, why and from where, done or refused, each entry sealing all before it.
 //!
 //! A command that somebody outside asked for gets its entry in the same step as its effect; what never came to a command
-//! (a stranger at the door, a caller without the role) is told by the node that refused it, in an [`Op::Note`](super::Op::Note).
+//! (an unauthenticated client, a caller without the role) is told by the node that refused it, in an [`Op::Note`](super::Op::Note).
 //!
 //! ```text
 //!  anchor ──> entry n ──> entry n+1 ──> … ──> head          hash(n+1) = SHA-256(hash(n) | encoding of n+1)
@@ -28,7 +28,7 @@
 //! | 2 + n, six times | actor, address, action, object, reason, outcome |
 
 use super::apply::{Entry as Carried, Outcome};
-use super::{Deed, Done, MAX_DEEDS, Refusal};
+use super::{AuditRecord, Done, MAX_AUDIT_RECORDS, Refusal};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::VecDeque;
@@ -90,13 +90,13 @@ pub struct Entry {
     /// Its number, one more than that of the entry before.
     pub sequence: u64,
     /// What it tells.
-    pub deed: Deed,
+    pub deed: AuditRecord,
     /// Seals this entry and all before it.
     pub hash: Seal,
 }
 
 impl Entry {
-    pub(super) fn after(before: Place, deed: Deed) -> Self {
+    pub(super) fn after(before: Place, deed: AuditRecord) -> Self {
         let (sequence, deed) = (before.sequence + 1, deed.bounded());
         let hash = seal(before.hash, sequence, &deed);
         Self { sequence, deed, hash }
@@ -108,7 +108,7 @@ impl Entry {
 }
 
 /// Returns the hash of an entry, as the head of this file describes it.
-fn seal(before: Seal, sequence: u64, deed: &Deed) -> Seal {
+fn seal(before: Seal, sequence: u64, deed: &AuditRecord) -> Seal {
     let mut hash = Sha256::new();
     hash.update(MAGIC);
     hash.update(before.0);
@@ -215,7 +215,7 @@ impl Trail {
     }
 
     /// Adds an entry, and forgets the oldest if there is no room for one more.
-    pub(super) fn append(&mut self, deed: Deed) {
+    pub(super) fn append(&mut self, deed: AuditRecord) {
         self.entries.push_back(Entry::after(self.head(), deed));
         if self.entries.len() > KEPT_ENTRIES
             && let Some(oldest) = self.entries.pop_front()
@@ -260,11 +260,11 @@ impl Trail {
 }
 
 impl Carried<'_> {
-    pub(super) fn note_deeds(&mut self, deeds: Vec<Deed>) -> Outcome {
-        if deeds.len() > MAX_DEEDS {
-            return Err(Refusal::TooManyDeeds(deeds.len()));
+    pub(super) fn note_records(&mut self, records: Vec<AuditRecord>) -> Outcome {
+        if records.len() > MAX_AUDIT_RECORDS {
+            return Err(Refusal::TooManyDeeds(records.len()));
         }
-        deeds.into_iter().for_each(|deed| self.state.trail.append(deed));
+        records.into_iter().for_each(|deed| self.state.trail.append(deed));
         Ok(Done::Applied)
     }
 }

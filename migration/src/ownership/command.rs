@@ -1,9 +1,9 @@
 //! What can be asked of [`super::Ownership`], and what it answers.
 
 use super::{
-    AbortReason, Addresses, AlarmChange, Declaration, Deed, DrainId, DrainOrder, GroupId,
-    GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, MAX_CANDIDATES, MAX_CERTIFICATE,
-    MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_DEEDS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
+    AbortReason, Addresses, AlarmChange, AuditRecord, Declaration, DrainId, DrainOrder, GroupId,
+    GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, MAX_AUDIT_RECORDS, MAX_CANDIDATES,
+    MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
     MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind, Origin, Protocol, Rule, Sighting,
     Token,
 };
@@ -45,7 +45,7 @@ pub enum Op {
         node: NodeId,
         /// Run of its process that had those sessions.
         boot: u64,
-        /// Sessions that came, or about which there is news.
+        /// Sessions that are new or have changed.
         up: Vec<Sighting>,
         /// Sessions that went, and did not come back within the grace time.
         down: Vec<Dpid>,
@@ -63,7 +63,7 @@ pub enum Op {
         token: Token,
     },
     /// A switch is to move.
-    Open(Wish),
+    Open(MoveRequest),
     /// The source has seen the winner's marker, or needs none: the point of no return.
     Commit {
         /// The migration.
@@ -147,8 +147,8 @@ pub enum Op {
         /// The name in the certificate.
         certificate: Option<String>,
     },
-    /// A node tells what it did or refused without the log: at most [`MAX_DEEDS`] deeds.
-    Note(Vec<Deed>),
+    /// A node tells what it did or refused without the log: at most [`MAX_AUDIT_RECORDS`] records.
+    Note(Vec<AuditRecord>),
     /// All members support more than the cluster's level: it rises to this one.
     Raise(Level),
     /// A node tells what is wrong at it or at its switches: at most [`super::MAX_ALARM_CHANGES`] changes.
@@ -204,7 +204,7 @@ pub enum Op {
         reason: String,
     },
     /// Several switches are to move, each if it can.
-    OpenEach(Vec<Wish>),
+    OpenEach(Vec<MoveRequest>),
     /// Several switches are to move as one operation.
     BeginGroup {
         /// Which, and how.
@@ -223,9 +223,10 @@ pub enum Op {
     },
 }
 
-/// A switch's move, as it is asked for.
+/// A request to move a switch.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
-pub struct Wish {
+#[serde(rename = "Wish")]
+pub struct MoveRequest {
     /// The switch.
     pub dpid: Dpid,
     /// Nodes that it may move to, the preferred one first.
@@ -457,7 +458,7 @@ pub enum Refusal {
     #[error("the cluster keeps {MAX_SWITCHES} pins and no more")]
     TooManyPins,
     /// One command tells of more than one may.
-    #[error("{0} deeds in one command; {MAX_DEEDS} are the most")]
+    #[error("{0} audit records in one command; the limit is {MAX_AUDIT_RECORDS}")]
     TooManyDeeds(usize),
     /// A bound of the replicated state is reached.
     #[error("the cluster holds its maximum of {MAX_SWITCHES} switches or {MAX_LINKS} links")]

@@ -1,6 +1,7 @@
-//! A migration, as the cluster knows it: one record from the first wish to the result.
+//! A migration, as the cluster knows it: one record from the request to the result.
 
-use super::{NodeId, Token, Wish};
+use super::{MoveRequest, NodeId, Token};
+use crate::protocol::{Protocol, UnknownName, find};
 use crate::report::Report;
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
@@ -65,8 +66,14 @@ pub struct Migration {
 
 impl Migration {
     /// Returns the record of a migration that has just opened.
-    pub fn open(wish: Wish, source: NodeId, token: Token, actor: String, at_ms: u64) -> Self {
-        let Wish { dpid, candidates, protocol, rule, reason, deadline_ms, nonce } = wish;
+    pub fn open(
+        request: MoveRequest,
+        source: NodeId,
+        token: Token,
+        actor: String,
+        at_ms: u64,
+    ) -> Self {
+        let MoveRequest { dpid, candidates, protocol, rule, reason, deadline_ms, nonce } = request;
         Self {
             dpid,
             protocol,
@@ -147,112 +154,6 @@ pub enum AbortReason {
     /// The cluster was restored from a snapshot that shows it unfinished.
     #[error("unfinished in the snapshot that the cluster was restored from")]
     Restored,
-}
-
-/// Which table of [`crate::protocol`] runs the hand-over.
-///
-/// The names of ERC's variants say which roles change: `m2e-s2m` takes the source from master to equal, and
-/// the target from slave to master.
-#[derive(
-    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
-)]
-pub enum Protocol {
-    /// ERC: the source ends as a slave.
-    #[default]
-    Erc,
-    /// ERC whose target answers before it is master.
-    ErcEarly,
-    /// ERC whose source stays as a hot peer.
-    ErcM2eS2m,
-    /// ERC for a group without a master.
-    ErcE2sS2e,
-    /// ERC towards a hot peer.
-    ErcM2sE2m,
-    /// ERC towards a hot peer, whose source stays as one.
-    ErcM2eE2m,
-    /// ElastiCon with a marker that is exact.
-    Elasticon,
-    /// ElastiCon as published.
-    ElasticonFlowRemoved,
-    /// The final role request is the cut.
-    Direct,
-    /// Takes over without a hand-over, and loses answers: for comparison.
-    Naive,
-}
-
-impl Protocol {
-    /// Every protocol, in the order in which help texts list them.
-    pub const ALL: [Self; 10] = [
-        Self::Erc,
-        Self::ErcEarly,
-        Self::ErcM2eS2m,
-        Self::ErcE2sS2e,
-        Self::ErcM2sE2m,
-        Self::ErcM2eE2m,
-        Self::Elasticon,
-        Self::ElasticonFlowRemoved,
-        Self::Direct,
-        Self::Naive,
-    ];
-
-    /// Returns the name that commands and metrics use.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Erc => "erc",
-            Self::ErcEarly => "erc-early",
-            Self::ErcM2eS2m => "erc-m2e-s2m",
-            Self::ErcE2sS2e => "erc-e2s-s2e",
-            Self::ErcM2sE2m => "erc-m2s-e2m",
-            Self::ErcM2eE2m => "erc-m2e-e2m",
-            Self::Elasticon => "elasticon",
-            Self::ElasticonFlowRemoved => "elasticon-flow-removed",
-            Self::Direct => "direct",
-            Self::Naive => "naive",
-        }
-    }
-
-    /// Returns whether every packet-in is answered exactly once when nothing fails.
-    pub fn is_exact(self) -> bool {
-        !matches!(self, Self::ElasticonFlowRemoved | Self::Naive)
-    }
-}
-
-impl fmt::Display for Protocol {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-/// A name that no protocol, or no rule, has.
-#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("unknown {kind} {name:?}; known: {}", known.join(", "))]
-pub struct UnknownName {
-    kind: &'static str,
-    name: String,
-    known: Vec<&'static str>,
-}
-
-impl FromStr for Protocol {
-    type Err = UnknownName;
-
-    fn from_str(name: &str) -> Result<Self, Self::Err> {
-        find("protocol", name, &Self::ALL, Self::name)
-    }
-}
-
-fn find<T: Copy>(
-    kind: &'static str,
-    name: &str,
-    all: &[T],
-    name_of: fn(T) -> &'static str,
-) -> Result<T, UnknownName> {
-    let found = all.iter().copied().find(|&one| name_of(one) == name);
-    let unknown = || UnknownName {
-        kind,
-        name: name.to_owned(),
-        known: all.iter().map(|&one| name_of(one)).collect(),
-    };
-    found.ok_or_else(unknown)
 }
 
 /// How the source chooses among candidates.

@@ -13,16 +13,17 @@ mod alarm;
 mod answers;
 mod apply;
 mod audit;
+mod audit_record;
 mod balancer;
 mod changes;
 mod command;
 mod connections;
 mod declared;
-mod deed;
 mod drain;
 mod encoding;
 mod forget;
 mod group;
+mod interference;
 mod level;
 mod membership;
 mod migration;
@@ -35,26 +36,27 @@ mod switch;
 mod tenancy;
 #[cfg(test)]
 mod tests;
-mod upset;
 
+pub use crate::compat::ownership::*;
+pub use crate::protocol::{Protocol, UnknownName};
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
 };
 pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, Trail};
+pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};
 pub use balance::NodeId;
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
-pub use command::{Command, Done, Kind, LinkChange, Op, Refusal, Reply, Wish};
+pub use command::{Command, Done, Kind, LinkChange, MoveRequest, Op, Refusal, Reply};
 pub use connections::{CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS};
 pub use declared::{Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object};
-pub use deed::{Deed, MAX_DEEDS, Origin, Verdict};
 pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
 };
 pub use encoding::NoState;
 pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KEPT_GROUPS};
 pub use level::Level;
-pub use migration::{AbortReason, Migration, MigrationId, Protocol, Rule, State, UnknownName};
+pub use migration::{AbortReason, Migration, MigrationId, Rule, State};
 pub use network::Link;
 pub use network::declared::Kind as ObjectKind;
 pub use node::{Addresses, Life, Node, NodeState, Note};

@@ -6,6 +6,7 @@ mod drain;
 mod failures;
 mod forget;
 mod group;
+mod interference;
 mod level;
 mod membership;
 mod peers;
@@ -14,7 +15,6 @@ mod ports;
 mod properties;
 mod restore;
 mod tenancy;
-mod upset;
 
 use super::*;
 use crate::report::{MAX_MARKS, Mark, Report, What};
@@ -131,13 +131,13 @@ impl Replica {
     }
 
     fn open_by(&mut self, protocol: Protocol, candidates: &[NodeId]) -> Result<Done, Refusal> {
-        self.apply(Op::Open(Wish {
+        self.apply(Op::Open(MoveRequest {
             dpid: W,
             candidates: candidates.to_vec(),
             protocol,
             reason: "maintenance".to_owned(),
             deadline_ms: 5_000,
-            ..Wish::default()
+            ..MoveRequest::default()
         }))
     }
 

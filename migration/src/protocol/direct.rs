@@ -15,8 +15,7 @@
 //! sends it again, verbatim, before it answers anything of its own.
 
 use super::erc::PUBLISHED;
-use super::{Exchange, Fact, Probe, Rule, Step, Table};
-use crate::engine::Barrier;
+use super::{Barrier, Exchange, Fact, Probe, Rule, Step, Table};
 use crate::gate::Order;
 
 pub(super) const TABLE: Table = Table {

@@ -26,8 +26,7 @@
 //! share. Here it travels with `end_migration`.
 
 use super::erc::{CUT, END, PUBLISHED};
-use super::{Exchange, Fact, Probe, Rule, Step, Table};
-use crate::engine::Barrier;
+use super::{Barrier, Exchange, Fact, Probe, Rule, Step, Table};
 use crate::gate::Order;
 
 pub(super) const FLOW_REMOVED: Table = Table {

@@ -33,8 +33,7 @@
 //! Open vSwitch does not. A packet-in that the target makes itself serves there: it comes to every `EQUAL` and
 //! `MASTER` controller at the same place among all other packet-ins.
 
-use super::{Exchange, Fact, Probe, Rule, Step, Table};
-use crate::engine::{Barrier, Side};
+use super::{Barrier, Exchange, Fact, Probe, Rule, Side, Step, Table};
 use crate::gate::Order;
 
 /// The target processes what it held back once it is master.

@@ -25,8 +25,7 @@
 //! ```
 
 use super::erc::{CUT, END, HAND_OVER, PUBLISHED, READY, SHADOW};
-use super::{Exchange, Fact, Rule, Step, Table};
-use crate::engine::Side;
+use super::{Exchange, Fact, Rule, Side, Step, Table};
 use crate::gate::Order;
 
 pub(super) const M2E_S2M: Table = Table {

@@ -1,9 +1,9 @@
 //! The way out to the switch, for all that may change it: fence, the table of Baton's flows, what a version can say.
 
-use super::upkeep::{self, Upkeep};
-use super::{News, Outside, Right, fence};
+use super::miss_flow::{self, MissFlow};
+use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
-use network::{Finding, Out};
+use network::{AppEvent, Out};
 use openflow::{FlowMod, FlowModCommand, Message, PortNo, TableId, Version};
 
 /// What all that is sent depends on.
@@ -16,7 +16,7 @@ pub(super) struct Exit {
     pub(super) yields_miss: bool,
     /// Whether a guest decides about flows and their tables.
     pub(super) has_guest: bool,
-    pub(super) upkeep: Upkeep,
+    pub(super) miss_flow: MissFlow,
     /// Messages that the fence has stopped.
     pub(super) fenced: u64,
 }
@@ -33,24 +33,31 @@ impl Exit {
     /// Returns the exit to a switch that has just greeted.
     pub(super) fn new(version: Version, table: TableId, has_guest: bool) -> Self {
         let miss = network::miss().with_table(table);
-        Self { version, miss, yields_miss: false, has_guest, upkeep: Upkeep::default(), fenced: 0 }
+        Self {
+            version,
+            miss,
+            yields_miss: false,
+            has_guest,
+            miss_flow: MissFlow::default(),
+            fenced: 0,
+        }
     }
 
     /// Returns whether `message` would put Baton's own flow into the place of a declared one.
     pub(super) fn yields(&self, message: &Message) -> bool {
-        let puts_miss = |flow| upkeep::puts_miss(&self.miss, flow);
+        let puts_miss = |flow| miss_flow::puts_miss(&self.miss, flow);
         self.yields_miss && matches!(message, Message::FlowMod(flow) if puts_miss(flow))
     }
 }
 
-impl<O: Outside> Sending<'_, O> {
+impl<O: Io> Sending<'_, O> {
     /// Returns whether the fence lets `message` through, and counts it if not.
     pub(super) fn lets(&mut self, message: &Message) -> bool {
         let permitted = fence::permits(message, self.right, self.gate, || self.out.had_lease());
         let passes = self.out.obeys_fence(permitted);
         if !passes {
             self.exit.fenced += 1;
-            self.out.report(News::Fenced(message.type_name()));
+            self.out.report(SeatEvent::Fenced(message.type_name()));
         }
         passes
     }
@@ -65,9 +72,9 @@ impl<O: Outside> Sending<'_, O> {
             };
             self.out.send_command(changed.as_ref().unwrap_or(command));
             if let Message::FlowMod(flow) = command
-                && upkeep::puts_miss(&self.exit.miss, flow)
+                && miss_flow::puts_miss(&self.exit.miss, flow)
             {
-                self.exit.upkeep.put(self.out.now());
+                self.exit.miss_flow.put(self.out.now());
             }
         }
         passes
@@ -90,13 +97,13 @@ impl<O: Outside> Sending<'_, O> {
     }
 }
 
-impl<O: Outside> Out for Sending<'_, O> {
+impl<O: Io> Out for Sending<'_, O> {
     fn send(&mut self, message: &Message) {
         self.command(message);
     }
 
-    fn tell(&mut self, finding: Finding) {
-        self.out.tell_cluster(finding);
+    fn tell(&mut self, event: AppEvent) {
+        self.out.tell_cluster(event);
     }
 }
 

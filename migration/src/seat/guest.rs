@@ -3,7 +3,7 @@
 //! The application rests, and the seat keeps no flow at the switch. The switch sends packet-ins to standbys too. Each comes out
 //! of [`Seat::take_heard`] once: to be answered if the gate lets it through, and as a copy if another node answers it.
 
-use super::{Held, Marker, Outside, Reading, Right, Seat};
+use super::{Held, Io, Marker, Reading, Right, Seat};
 use crate::NodeId;
 use crate::gate::{Mode, Order};
 use network::App;
@@ -11,7 +11,7 @@ use openflow::{Message, PacketIn, Role};
 
 /// A packet-in for the guest.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Heard {
+pub enum GuestPacket {
     /// This node's guest answers it.
     Own(PacketIn),
     /// Another node's guest answers it.
@@ -20,7 +20,7 @@ pub enum Heard {
 
 /// Whose guest may change the switch.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Say {
+pub enum Writer {
     /// This node's.
     Ours,
     /// That of another node, which serves the switch.
@@ -33,23 +33,23 @@ pub enum Say {
 
 impl<A: App> Seat<A> {
     /// Returns the packet-ins for the guest since the last call, in the switch's order.
-    pub fn take_heard(&mut self) -> Vec<Heard> {
+    pub fn take_heard(&mut self) -> Vec<GuestPacket> {
         std::mem::take(&mut self.heard)
     }
 
     /// Returns whose guest may change the switch, as of the last look at the clock.
-    pub fn say(&self, out: &impl Outside) -> Say {
+    pub fn say(&self, out: &impl Io) -> Writer {
         match (self.gate.mode(), self.log.owner) {
-            (Mode::Process, _) if out.had_lease() => Say::Ours,
-            (Mode::Process | Mode::Shadow, _) => Say::Undecided,
-            _ if !self.log.is_served => Say::Vacant,
-            (_, Some(owner)) if owner != out.me() => Say::Theirs(owner),
-            (Mode::Buffer | Mode::Discard, _) => Say::Undecided,
+            (Mode::Process, _) if out.had_lease() => Writer::Ours,
+            (Mode::Process | Mode::Shadow, _) => Writer::Undecided,
+            _ if !self.log.is_served => Writer::Vacant,
+            (_, Some(owner)) if owner != out.me() => Writer::Theirs(owner),
+            (Mode::Buffer | Mode::Discard, _) => Writer::Undecided,
         }
     }
 
     /// Returns whether the fence lets a message of a guest through at this moment, and counts it if not.
-    pub fn lets_guest(&mut self, out: &mut impl Outside, message: &Message) -> bool {
+    pub fn lets_guest(&mut self, out: &mut impl Io, message: &Message) -> bool {
         out.look_at_clock();
         self.sending(out, Right::Owner).lets(message)
     }
@@ -58,11 +58,11 @@ impl<A: App> Seat<A> {
     ///
     /// Hand-overs count on a slave hearing nothing, so the gate does not see what comes in that role.
     pub(super) fn overhear(&mut self, packet: &PacketIn) -> bool {
-        let is_slave = self.face.role == Role::Slave && self.face.guarantees.roles;
+        let is_slave = self.status.role == Role::Slave && self.status.guarantees.roles;
         let is_marker = matches!(Marker::read(packet), Reading::Marker(_));
         let is_copy = !is_marker && (is_slave || self.gate.mode() == Mode::Discard);
         if is_copy {
-            self.heard.push(Heard::Copy(packet.clone()));
+            self.heard.push(GuestPacket::Copy(packet.clone()));
         }
         is_copy || is_slave
     }
@@ -70,7 +70,7 @@ impl<A: App> Seat<A> {
     /// Makes copies of the packet-ins that `order` is about to leave to another node.
     pub(super) fn copy_dropped(&mut self, order: Order) {
         self.heard.extend(self.gate.dropped_by(order).filter_map(|held| match held {
-            Held::Packet(packet) => Some(Heard::Copy(packet.clone())),
+            Held::Packet(packet) => Some(GuestPacket::Copy(packet.clone())),
             Held::Marker(_) => None,
         }));
     }

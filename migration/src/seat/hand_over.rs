@@ -1,7 +1,7 @@
 //! A switch's part in a hand-over: joins one, feeds its engine, carries out what that wants, leaves it.
 
 use super::{
-    Account, Body, Forger, HandOver, Held, Marker, News, Outside, Party, Refused, Right, Seat,
+    Account, Body, Forger, HandOver, Held, Io, Marker, Party, Refused, Right, Seat, SeatEvent,
     Timer,
 };
 use crate::engine::{self, Engine, Outcome, PeerMessage, Proposal, Side, Standing, Terms};
@@ -21,7 +21,7 @@ const MAX_WORDS: usize = 32;
 
 impl<A: App> Seat<A> {
     /// Becomes a party of the running migration, if the log wants that of this node.
-    pub(super) fn join_running(&mut self, out: &mut impl Outside) {
+    pub(super) fn join_running(&mut self, out: &mut impl Io) {
         let me = out.me();
         let Some((id, migration)) = self.log.running.clone() else { return };
         if !self.has_lease(out) {
@@ -102,7 +102,7 @@ impl<A: App> Seat<A> {
 
     /// Returns whether this node would answer, but is a slave at the switch.
     fn is_demoted(&self) -> bool {
-        self.gate.mode() == Mode::Process && self.face.role == Role::Slave
+        self.gate.mode() == Mode::Process && self.status.role == Role::Slave
     }
 
     /// Returns whether this node answers for the switch, but for a marker that came before its migration.
@@ -120,7 +120,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Takes in a marker, wherever it came from.
-    pub(super) fn handle_marker(&mut self, out: &mut impl Outside, marker: Marker) {
+    pub(super) fn handle_marker(&mut self, out: &mut impl Io, marker: Marker) {
         match &self.party {
             Some(party) if party.expects(&marker) => {
                 if self.suspended.is_some() {
@@ -132,14 +132,14 @@ impl<A: App> Seat<A> {
                 self.drive(out, engine::Event::Switch(event));
             }
             Some(party) if party.id() == marker.migration => {
-                out.report(News::ForgedMarker(Forger::Controller));
+                out.report(SeatEvent::ForgedMarker(Forger::Controller));
             }
             Some(_) | None => self.let_wait(out, marker),
         }
     }
 
     /// A marker of a migration that this node is no party of yet: it waits in its place.
-    fn let_wait(&mut self, out: &mut impl Outside, marker: Marker) {
+    fn let_wait(&mut self, out: &mut impl Io, marker: Marker) {
         if !self.may_yet_join(marker.migration) {
             return;
         }
@@ -158,12 +158,12 @@ impl<A: App> Seat<A> {
     }
 
     /// The log has not told of the migration whose marker came: it was none.
-    pub(super) fn forget_early(&mut self, out: &mut impl Outside) {
+    pub(super) fn forget_early(&mut self, out: &mut impl Io) {
         if self.party.is_some() {
             return out.set_timer(Timer::Early, EARLY);
         }
         if self.marker_waits() {
-            out.report(News::StrayMarker);
+            out.report(SeatEvent::StrayMarker);
             let all = self.gate.order(Order::Release);
             self.shadow(all.into_iter().filter(|held| matches!(held, Held::Packet(_))));
             self.order(out, Order::Release);
@@ -175,19 +175,19 @@ impl<A: App> Seat<A> {
     /// A switch deals with messages in their order: even its refusal says that it has dealt with all before.
     pub(super) fn is_refused_barrier(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         xid: Xid,
         code: ErrorCode,
     ) -> bool {
         let waited = self.party.as_ref().and_then(|party| party.barrier);
         let Some((_, barrier)) = waited.filter(|(waited, _)| *waited == xid) else { return false };
-        out.report(News::Refused(Refused::Barrier, code));
+        out.report(SeatEvent::Refused(Refused::Barrier, code));
         self.drive(out, engine::Event::Switch(engine::SwitchEvent::BarrierReply(barrier)));
         true
     }
 
     /// Takes in the end of a flow: it may be a marker.
-    pub(super) fn handle_flow_removed(&mut self, out: &mut impl Outside, removed: &FlowRemoved) {
+    pub(super) fn handle_flow_removed(&mut self, out: &mut impl Io, removed: &FlowRemoved) {
         let Some(party) = &self.party else { return };
         if Marker::is_cut(party.nonce, removed) {
             let of = match party.engine.side() {
@@ -202,7 +202,7 @@ impl<A: App> Seat<A> {
     /// Takes in what the switch tells of a controller: it may be a marker.
     pub(super) fn handle_controller_status(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         status: &ControllerStatus,
     ) {
         self.tells_controllers = true;
@@ -214,7 +214,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Takes part as a candidate that was invited; names itself, if the switch is to tell the others of it.
-    fn join_invited(&mut self, out: &mut impl Outside, terms: Terms, nonce: u64) {
+    fn join_invited(&mut self, out: &mut impl Io, terms: Terms, nonce: u64) {
         let me = out.me();
         let mut party = Party::new(Engine::target(terms, me), me, nonce);
         let short_id = party.short_id(me).filter(|_| self.tells_controllers);
@@ -225,14 +225,14 @@ impl<A: App> Seat<A> {
         self.join(out, party);
     }
 
-    fn join(&mut self, out: &mut impl Outside, party: Party) {
-        out.report(News::Joined(&party));
+    fn join(&mut self, out: &mut impl Io, party: Party) {
+        out.report(SeatEvent::Joined(&party));
         self.party = Some(party);
         self.want(out, Wanted::HandsOff);
     }
 
     /// Takes in what another party says.
-    pub fn handle_peer(&mut self, out: &mut impl Outside, message: HandOver) {
+    pub fn handle_peer(&mut self, out: &mut impl Io, message: HandOver) {
         let HandOver { dpid, migration: id, from, body } = message;
         let ours = self.party.as_ref().map(Party::id);
         if let Body::Start { terms, nonce } = body {
@@ -258,7 +258,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Becomes a candidate, as its source asks, or declines.
-    fn take_part(&mut self, out: &mut impl Outside, terms: Terms, nonce: u64) {
+    fn take_part(&mut self, out: &mut impl Io, terms: Terms, nonce: u64) {
         let (id, source) = (terms.id, terms.source);
         match self.may_join(out, &terms) {
             Ok(()) => {
@@ -272,7 +272,7 @@ impl<A: App> Seat<A> {
     }
 
     /// A word of a migration that this node is no party of yet: it will be, once its log tells of it.
-    fn keep_word(&mut self, out: &mut impl Outside, word: HandOver) {
+    fn keep_word(&mut self, out: &mut impl Io, word: HandOver) {
         let HandOver { migration: id, from, .. } = word;
         if matches!(word.body, Body::Collect) && self.party.is_none() {
             self.tell_nothing_kept(out, id, Some(from));
@@ -282,7 +282,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Hears what was said too early, once the time for it has come, and forgets what never will be.
-    pub(super) fn hear_waiting(&mut self, out: &mut impl Outside) {
+    pub(super) fn hear_waiting(&mut self, out: &mut impl Io) {
         let words = std::mem::take(&mut self.words);
         self.words = words.into_iter().filter(|word| self.may_yet_join(word.migration)).collect();
         let is_start = |word: &HandOver| matches!(word.body, Body::Start { .. });
@@ -304,7 +304,7 @@ impl<A: App> Seat<A> {
     /// Takes out what is the driver's; returns what the engine is to hear, if anything.
     fn read_body(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         id: MigrationId,
         from: NodeId,
         body: Body,
@@ -346,28 +346,28 @@ impl<A: App> Seat<A> {
     }
 
     /// Hands the application the state that has come in.
-    fn import(&mut self, out: &mut impl Outside, id: MigrationId) {
+    fn import(&mut self, out: &mut impl Io, id: MigrationId) {
         let Some(party) = &mut self.party else { return };
         let state = party.finish_state();
         if let Err(error) = self.app.import(&state) {
             // Addresses are learnt again from traffic: a hand-over does not fail for want of them.
-            out.report(News::Unreadable(id, &error));
+            out.report(SeatEvent::Unreadable(id, &error));
         }
     }
 
     /// Takes in what another party could not finish.
-    fn keep(&mut self, out: &mut impl Outside, id: MigrationId, frames: Vec<Vec<u8>>) {
+    fn keep(&mut self, out: &mut impl Io, id: MigrationId, frames: Vec<Vec<u8>>) {
         let Some(party) = &mut self.party else { return };
         for bytes in frames {
             match Frame::decode(&bytes.into()).map(|frame| frame.message) {
                 Ok(message) => party.keep(message),
-                Err(refusal) => out.report(News::Unreadable(id, &refusal)),
+                Err(refusal) => out.report(SeatEvent::Unreadable(id, &refusal)),
             }
         }
     }
 
     /// Takes a place for a migration, if one is needed, or says why this node cannot take part.
-    fn may_join(&self, out: &mut impl Outside, terms: &Terms) -> Result<(), String> {
+    fn may_join(&self, out: &mut impl Io, terms: &Terms) -> Result<(), String> {
         let id = terms.id;
         if let Some(party) = &self.party {
             return Err(format!("migration {} of the switch is not over here", party.id()));
@@ -396,13 +396,13 @@ impl<A: App> Seat<A> {
         out.take_place()
     }
 
-    fn refuse(&self, out: &mut impl Outside, id: MigrationId, source: NodeId, reason: String) {
-        out.report(News::Declined(id, &reason));
+    fn refuse(&self, out: &mut impl Io, id: MigrationId, source: NodeId, reason: String) {
+        out.report(SeatEvent::Declined(id, &reason));
         self.tell(out, source, id, Body::Refuse(reason));
     }
 
     /// Feeds the hand-over's engine and carries out what it wants.
-    pub(super) fn drive(&mut self, out: &mut impl Outside, event: engine::Event) {
+    pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
         let Some(party) = &mut self.party else { return };
         for action in party.handle(out, event) {
             self.carry_out(out, action);
@@ -418,11 +418,11 @@ impl<A: App> Seat<A> {
         self.party.as_ref().is_some_and(|party| party.engine.side() == Side::Source)
     }
 
-    pub(super) fn carry_out(&mut self, out: &mut impl Outside, action: engine::Action) {
+    pub(super) fn carry_out(&mut self, out: &mut impl Io, action: engine::Action) {
         if self.comes_too_early(&action) {
             return self.postponed.push(action);
         }
-        out.report(News::Step(&action));
+        out.report(SeatEvent::Step(&action));
         match action {
             // The answer shows on the card, and so the log learns of a newer election.
             engine::Action::AskRole { role: Role::NoChange, token } => self.look(out, token),
@@ -454,13 +454,13 @@ impl<A: App> Seat<A> {
         }
     }
 
-    fn write_marker(&mut self, out: &mut impl Outside, of: NodeId, form: fn(Marker) -> Message) {
+    fn write_marker(&mut self, out: &mut impl Io, of: NodeId, form: fn(Marker) -> Message) {
         if let Some(marker) = self.party.as_ref().map(|party| party.marker(of)) {
             self.write(out, &form(marker), Right::Party);
         }
     }
 
-    fn tell_party(&mut self, out: &mut impl Outside, to: NodeId, message: PeerMessage) {
+    fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
         let Some(party) = &mut self.party else { return };
         let id = party.id();
         let body = match message {
@@ -492,7 +492,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Hands the application's state over, in as many messages as it takes.
-    fn tell_state(&mut self, out: &mut impl Outside, to: NodeId, id: MigrationId) {
+    fn tell_state(&mut self, out: &mut impl Io, to: NodeId, id: MigrationId) {
         if let Some(party) = &mut self.party {
             party.state_told = true;
         }
@@ -510,7 +510,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Hands over what this node could not finish, in as many messages as it takes.
-    fn tell_kept(&self, out: &mut impl Outside, to: NodeId, id: MigrationId) {
+    fn tell_kept(&self, out: &mut impl Io, to: NodeId, id: MigrationId) {
         let refused = self.party.iter().flat_map(|party| party.refused.iter().cloned());
         let held = self.overdue.iter().chain(self.gate.kept()).filter_map(|held| match held {
             Held::Packet(packet) => Some(Message::PacketIn(packet.clone())),
@@ -521,7 +521,7 @@ impl<A: App> Seat<A> {
 
     fn tell_frames(
         &self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         to: NodeId,
         id: MigrationId,
         messages: impl IntoIterator<Item = Message>,
@@ -545,9 +545,9 @@ impl<A: App> Seat<A> {
 
     /// Tells the winner not to wait: a source whose session has ended holds nothing, and nothing of what it sent by
     /// that session is on its way any more. The winner answers all that it heard: nobody knows what took effect.
-    fn tell_nothing_kept(&self, out: &mut impl Outside, id: MigrationId, winner: Option<NodeId>) {
+    fn tell_nothing_kept(&self, out: &mut impl Io, id: MigrationId, winner: Option<NodeId>) {
         let Some(winner) = winner else { return };
-        out.report(News::NothingKept(id));
+        out.report(SeatEvent::NothingKept(id));
         self.tell(out, winner, id, Body::Nothing);
     }
 
@@ -558,12 +558,12 @@ impl<A: App> Seat<A> {
         Account { marks: marks.unwrap_or_default(), shadowed }
     }
 
-    fn tell(&self, out: &mut impl Outside, to: NodeId, migration: MigrationId, body: Body) {
+    fn tell(&self, out: &mut impl Io, to: NodeId, migration: MigrationId, body: Body) {
         let from = out.me();
         out.tell(to, HandOver { dpid: self.dpid, migration, from, body });
     }
 
-    fn propose(&mut self, out: &mut impl Outside, proposal: Proposal) {
+    fn propose(&mut self, out: &mut impl Io, proposal: Proposal) {
         let Some(party) = &self.party else { return };
         let (id, me) = (party.id(), out.me());
         let op = match proposal {
@@ -577,11 +577,11 @@ impl<A: App> Seat<A> {
     }
 
     /// A hand-over is over for this node: back to what the log says.
-    fn leave(&mut self, out: &mut impl Outside, outcome: Outcome) {
+    fn leave(&mut self, out: &mut impl Io, outcome: Outcome) {
         let Some(party) = self.party.take() else { return };
         self.postponed.clear();
         let (record, owner) = (self.log.ours.as_ref(), self.log.owner);
-        out.report(News::Left { party: &party, outcome, record, owner });
+        out.report(SeatEvent::Left { party: &party, outcome, record, owner });
         out.give_place_back();
         for timer in engine::Timer::ALL {
             out.clear_timer(Timer::Engine(timer));

@@ -35,7 +35,7 @@ pub(super) struct Meter {
 
 /// What is to be done at the switch.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Deed {
+pub enum MeterChange {
     /// Have it drop what is more than so many packet-ins a second.
     Set(u32, MeterFlags),
     /// Have it drop at another rate.
@@ -103,7 +103,7 @@ impl Meter {
         elapsed: Duration,
         shed: u64,
         ceiling: Option<u32>,
-    ) -> Option<Deed> {
+    ) -> Option<MeterChange> {
         let over = ceiling.is_some() && shed > self.shed;
         self.shed = shed;
         self.calm_for = if over { Duration::ZERO } else { self.calm_for + elapsed };
@@ -111,16 +111,18 @@ impl Meter {
         self.over_for = if goes_on { self.over_for + elapsed } else { Duration::ZERO };
         if self.set.is_some() && self.calm_for >= LEAVE_AFTER {
             self.set = None;
-            return Some(Deed::Take);
+            return Some(MeterChange::Take);
         }
         let (able, rate) = (self.able?, ceiling?.max(LEAST));
         if !over || self.over_for < AFTER {
             return None;
         }
         match self.set.replace(rate) {
-            None => Some(Deed::Set(rate, able)),
+            None => Some(MeterChange::Set(rate, able)),
             // What is shed still is more than what a ceiling varies by.
-            Some(last) if last > rate + rate / 4 || last == 0 => Some(Deed::Change(rate, able)),
+            Some(last) if last > rate + rate / 4 || last == 0 => {
+                Some(MeterChange::Change(rate, able))
+            }
             Some(last) => {
                 self.set = Some(last);
                 None
@@ -129,7 +131,7 @@ impl Meter {
     }
 }
 
-impl Deed {
+impl MeterChange {
     /// Returns the commands that do it; `miss` is the flow that asks about everything, without a meter.
     pub(super) fn commands(self, miss: FlowMod) -> Vec<Message> {
         let rated = |command, rate, flags| Message::MeterMod(meter(command, rate, flags));
@@ -204,7 +206,7 @@ mod tests {
     }
 
     /// Looks so many times, while this much is shed between looks.
-    fn look(meter: &mut Meter, times: usize, sheds: u64, ceiling: Option<u32>) -> Vec<Deed> {
+    fn look(meter: &mut Meter, times: usize, sheds: u64, ceiling: Option<u32>) -> Vec<MeterChange> {
         let one = |_| {
             let shed = meter.shed + sheds;
             meter.look(TICK, shed, ceiling)
@@ -218,10 +220,10 @@ mod tests {
     fn a_flood_that_goes_on_is_metered_until_it_has_been_over_for_long() {
         let mut meter = able();
         assert_eq!(look(&mut meter, 9, 50, Some(5_000)), []);
-        assert_eq!(look(&mut meter, 9, 50, Some(5_000)), [Deed::Set(5_000, FLAGS)], "once");
+        assert_eq!(look(&mut meter, 9, 50, Some(5_000)), [MeterChange::Set(5_000, FLAGS)], "once");
         assert_eq!(look(&mut meter, 90, 0, None), []);
         assert_eq!(look(&mut meter, 1, 50, Some(5_000)), [], "not over yet");
-        assert_eq!(look(&mut meter, 120, 0, None), [Deed::Take], "once");
+        assert_eq!(look(&mut meter, 120, 0, None), [MeterChange::Take], "once");
         assert!(!meter.is_set());
     }
 
@@ -239,7 +241,7 @@ mod tests {
         let mut meter = able();
         look(&mut meter, 20, 50, Some(5_000));
         assert_eq!(look(&mut meter, 1, 50, Some(4_500)), []);
-        assert_eq!(look(&mut meter, 2, 50, Some(2_000)), [Deed::Change(2_000, FLAGS)]);
+        assert_eq!(look(&mut meter, 2, 50, Some(2_000)), [MeterChange::Change(2_000, FLAGS)]);
     }
 
     #[test]
@@ -248,7 +250,7 @@ mod tests {
         let left = MeterConfig { flags: FLAGS, meter_id: METER, bands: vec![] };
         meter.learn(&MultipartReplyBody::MeterConfig(vec![left]));
         assert!(meter.is_set());
-        assert_eq!(look(&mut meter, 120, 0, None), [Deed::Take]);
+        assert_eq!(look(&mut meter, 120, 0, None), [MeterChange::Take]);
         let other = MeterConfig { flags: FLAGS, meter_id: MeterId(1), bands: vec![] };
         meter.learn(&MultipartReplyBody::MeterConfig(vec![other]));
         assert!(!meter.is_set(), "that is another's");
@@ -272,8 +274,8 @@ mod tests {
     fn no_flow_uses_the_meter_when_it_goes_and_discovery_never_does() {
         let to_controller = [Action::output(PortNo::CONTROLLER)];
         let miss = FlowMod::add().with_cookie(1).with_actions(to_controller);
-        let set = Deed::Set(5_000, FLAGS).commands(miss.clone());
-        let change = Deed::Change(5_000, FLAGS).commands(miss.clone());
+        let set = MeterChange::Set(5_000, FLAGS).commands(miss.clone());
+        let change = MeterChange::Change(5_000, FLAGS).commands(miss.clone());
         assert_eq!(set[1..], change[1..], "somebody may have deleted them");
         let [
             Message::MeterMod(_),
@@ -289,7 +291,7 @@ mod tests {
         for beside in [lldp, beacons] {
             assert_eq!((beside.priority, &beside.instructions), (PRIORITY, &miss.instructions));
         }
-        let take = Deed::Take.commands(miss.clone());
+        let take = MeterChange::Take.commands(miss.clone());
         assert_eq!(take[0], Message::FlowMod(miss), "the same flow without it comes first");
         assert!(matches!(take[2], Message::MeterMod(_)));
     }

@@ -16,40 +16,41 @@
 //! The log decides, and the switch is brought in line with it. Outside of hand-overs the reconciler claims `MASTER` or `SLAVE`.
 //! During one, the [`Party`] decides, and the reconciler does nothing.
 //!
-//! A seat knows no socket and no clock: it acts through [`Outside`]. A node's session, the simulator and the model checker all
+//! A seat knows no socket and no clock: it acts through [`Io`]. A node's session, the simulator and the model checker all
 //! run this code, with any [`App`].
 
 mod declared;
-mod essence;
 mod exit;
 mod fence;
 mod flows;
 mod guarantees;
 mod guest;
 mod hand_over;
+mod io;
 mod marker;
 mod masks;
 mod meter;
 mod metering;
+mod miss_flow;
 mod objections;
-mod outside;
 mod packets;
 mod party;
 mod refused;
 mod rest;
 mod roles;
-mod upkeep;
+mod state_key;
 mod view;
 mod wire;
 
-pub use essence::Essence;
+pub use crate::compat::seat::*;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
-pub use guest::{Heard, Say};
+pub use guest::{GuestPacket, Writer};
+pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};
-pub use meter::Deed;
-pub use outside::{Excess, Face, Fate, Forger, News, Outside, Refused, Timer};
+pub use meter::MeterChange;
 pub use party::Party;
+pub use state_key::StateKey;
 pub use wire::{Account, Body, HandOver, WireError};
 
 use crate::engine::{self, Standing, SwitchEvent};
@@ -60,7 +61,6 @@ use crate::{MigrationId, Token};
 use exit::Exit;
 use masks::masks;
 use meter::Meter;
-use network::declared::Keeper;
 use network::{App, Directory, Keyring, PortTable, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::{
@@ -77,7 +77,7 @@ pub struct Seat<A> {
     dpid: Dpid,
     /// Whether a meter may be set at the switch.
     may_meter: bool,
-    face: Face,
+    status: SwitchStatus,
     gate: Gate<Held>,
     /// What to do with the gate once the lease is back: this node may process, but for that.
     suspended: Option<Order>,
@@ -110,7 +110,7 @@ pub struct Seat<A> {
     markers: [Option<Xid>; 2],
     app: A,
     /// Packet-ins for the guest, which the driver takes after every call.
-    heard: Vec<Heard>,
+    heard: Vec<GuestPacket>,
     ports: PortTable,
     topology: Arc<Topology>,
     /// Where hosts are, if nodes tell each other.
@@ -126,7 +126,7 @@ pub struct Seat<A> {
     /// When this node learnt that the switch is its own, until the switch agrees.
     claimed_at: Option<Duration>,
     exit: Exit,
-    keeper: Keeper,
+    declared: network::declared::Reconciler,
     /// The meter of a flood, and since which token what is known of it holds.
     meter: Meter,
     metered_since: Option<Token>,
@@ -162,17 +162,17 @@ const TICK_EVERY: Duration = Duration::from_millis(100);
 
 impl<A: App> Seat<A> {
     /// Takes the seat at a switch that has just greeted this node.
-    pub fn new(out: &mut impl Outside, info: SwitchInfo, app: A, settings: Settings) -> Self {
+    pub fn new(out: &mut impl Io, info: SwitchInfo, app: A, settings: Settings) -> Self {
         let can_look = info.version > Version::V1_0;
         let reconciler = Reconciler::new(info.role);
-        let face = Face::of(&info);
+        let status = SwitchStatus::of(&info);
         let running = |state: &Ownership| state.switches().get(&info.dpid)?.migration;
         let began_in = out.read(running);
         out.look_at_clock();
         let mut seat = Self {
             dpid: info.dpid,
             may_meter: settings.may_meter && !settings.has_guest && info.version >= Version::V1_3,
-            face,
+            status,
             gate: Gate::new(settings.held),
             suspended: None,
             party: None,
@@ -200,7 +200,7 @@ impl<A: App> Seat<A> {
             log: LogView::default(),
             claimed_at: None,
             exit: Exit::new(info.version, settings.table, settings.has_guest),
-            keeper: Keeper::new(info.version),
+            declared: network::declared::Reconciler::new(info.version),
             meter: Meter::default(),
             metered_since: None,
         };
@@ -219,8 +219,8 @@ impl<A: App> Seat<A> {
     }
 
     /// Returns what others see of the switch.
-    pub fn face(&self) -> Face {
-        self.face
+    pub fn status(&self) -> SwitchStatus {
+        self.status
     }
 
     /// Returns the application.
@@ -265,14 +265,14 @@ impl<A: App> Seat<A> {
     }
 
     /// Looks at what the log says now, and follows.
-    pub fn follow_log(&mut self, out: &mut impl Outside) {
+    pub fn follow_log(&mut self, out: &mut impl Io) {
         let ours = self.party.as_ref().map(Party::id);
         self.topology = out.topology();
         self.log = out.read(|state| LogView::of(state, self.dpid, ours));
         let owns = self.log.owner == Some(out.me());
         self.stood_by |= !owns;
         self.follow_declared(out);
-        out.report(News::Owns(owns.then_some(self.log.token)));
+        out.report(SeatEvent::Owns(owns.then_some(self.log.token)));
         if let Some(migration) = &self.log.ours {
             let standing = Standing::of(migration);
             self.drive(out, engine::Event::Log(standing));
@@ -289,7 +289,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Brings the switch's view of this node in line with who owns it.
-    fn follow_owner(&mut self, out: &mut impl Outside) {
+    fn follow_owner(&mut self, out: &mut impl Io) {
         let me = out.me();
         let owns = self.log.owner == Some(me);
         let (token, equal) = (self.log.token, self.log.equals.contains(&me));
@@ -318,13 +318,13 @@ impl<A: App> Seat<A> {
     }
 
     /// Another node answers for the switch from now on.
-    fn disown(&mut self, out: &mut impl Outside) {
+    fn disown(&mut self, out: &mut impl Io) {
         self.app.disowned();
-        out.report(News::Disowned);
+        out.report(SeatEvent::Disowned);
     }
 
     /// Takes in one message from the switch.
-    pub fn handle_frame(&mut self, out: &mut impl Outside, frame: &Frame) {
+    pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
         match &frame.message {
             Message::PacketIn(packet) => {
                 self.wake(out);
@@ -345,7 +345,7 @@ impl<A: App> Seat<A> {
                 }
             }
             Message::RoleStatus(status) => {
-                self.show(out, |face| face.role = status.role);
+                self.show(out, |shown| shown.role = status.role);
                 self.learn_role_status(out);
                 if self.party.is_some() {
                     self.drive(out, engine::Event::Switch(SwitchEvent::RoleStatus));
@@ -362,7 +362,7 @@ impl<A: App> Seat<A> {
             Message::PortStatus(status) => {
                 self.ports.update(status, out.now());
                 let n_ports = self.ports.len();
-                self.show(out, |face| face.n_ports = n_ports);
+                self.show(out, |status| status.n_ports = n_ports);
                 if self.gate.mode() == Mode::Process {
                     self.with_app(out, |app, cx, commands| app.port_status(cx, status, commands));
                 }
@@ -377,23 +377,23 @@ impl<A: App> Seat<A> {
         }
     }
 
-    fn handle_error(&mut self, out: &mut impl Outside, xid: Xid, error: &ErrorMessage) {
+    fn handle_error(&mut self, out: &mut impl Io, xid: Xid, error: &ErrorMessage) {
         let code = error.code;
         if self.is_refused_barrier(out, xid, code)
             || self.handle_role_refused(out, xid, code)
             || self.handle_marker_refused(out, xid, code)
-            || self.exit.upkeep.is_question(xid)
+            || self.exit.miss_flow.is_question(xid)
             || self.is_declared_refused(out, xid, error)
         {
             return;
         }
         let Some(command) = out.take_back(xid) else {
-            return out.report(News::Refused(Refused::Other, code));
+            return out.report(SeatEvent::Refused(Refused::Other, code));
         };
         if self.handle_flow_refused(out, &command, code) {
             return;
         }
-        out.report(News::Refused(Refused::Command, code));
+        out.report(SeatEvent::Refused(Refused::Command, code));
         if let Some(party) = &mut self.party {
             party.refused.push(command);
         } else if let Some(answer) = refused::without_flow(command) {
@@ -403,7 +403,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Takes in that a timer has run out.
-    pub fn handle_timer(&mut self, out: &mut impl Outside, timer: Timer) {
+    pub fn handle_timer(&mut self, out: &mut impl Io, timer: Timer) {
         match timer {
             Timer::Engine(timer) => self.drive(out, engine::Event::Timeout(timer)),
             Timer::Lease => self.resume(out),
@@ -424,7 +424,7 @@ impl<A: App> Seat<A> {
         }
     }
 
-    fn tick(&mut self, out: &mut impl Outside) {
+    fn tick(&mut self, out: &mut impl Io) {
         self.keys = out.keys();
         let unplugged = out.unplugged();
         if self.gate.mode() != Mode::Process {
@@ -445,27 +445,27 @@ impl<A: App> Seat<A> {
     }
 
     /// Ends the seat: nothing is known of the switch any more.
-    pub fn leave_switch(&mut self, out: &mut impl Outside) {
+    pub fn leave_switch(&mut self, out: &mut impl Io) {
         self.forget_meter(out);
         self.forget_flows(out);
     }
 
     /// Shows whether the application has probed the ports: the log keeps it for the next owner.
-    fn show_probed(&mut self, out: &mut impl Outside) {
+    fn show_probed(&mut self, out: &mut impl Io) {
         let probed = self.app.has_probed();
-        self.show(out, |face| face.probed = probed);
+        self.show(out, |status| status.probed = probed);
     }
 
-    fn show(&mut self, out: &mut impl Outside, change: impl FnOnce(&mut Face)) {
-        let before = self.face;
-        change(&mut self.face);
-        if self.face != before {
-            out.show(&self.face);
+    fn show(&mut self, out: &mut impl Io, change: impl FnOnce(&mut SwitchStatus)) {
+        let before = self.status;
+        change(&mut self.status);
+        if self.status != before {
+            out.show(&self.status);
         }
     }
 }
 
-impl Face {
+impl SwitchStatus {
     /// Returns what a switch shows when it greets.
     pub fn of(info: &SwitchInfo) -> Self {
         Self {

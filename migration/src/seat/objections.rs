@@ -1,6 +1,6 @@
 //! What the switch refuses of a hand-over's own messages: the hand-over ends at once, and says why.
 
-use super::{Body, HandOver, News, Outside, Refused, Seat, refused};
+use super::{Body, HandOver, Io, Refused, Seat, SeatEvent, refused};
 use crate::engine::Side;
 use crate::ownership::{AbortReason, Op};
 use network::App;
@@ -17,7 +17,7 @@ impl<A: App> Seat<A> {
     /// Takes in that the switch refused `xid`, if that was a marker; returns whether it was.
     pub(super) fn handle_marker_refused(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         xid: Xid,
         code: ErrorCode,
     ) -> bool {
@@ -29,7 +29,7 @@ impl<A: App> Seat<A> {
         let (id, me, source) = (party.id(), out.me(), party.engine.terms().source);
         let name = refused::name(code);
         let reason = format!("switch {} refused the marker of the hand-over: {name}", self.dpid);
-        out.report(News::Refused(Refused::Marker, code));
+        out.report(SeatEvent::Refused(Refused::Marker, code));
         match party.engine.side() {
             Side::Source => {
                 let reason = AbortReason::Refused(me, reason);

@@ -1,7 +1,10 @@
 //! The way of a packet-in: gate, application, fence.
 
 use super::exit::Sending;
-use super::{Fate, Forger, Heard, Held, Marker, News, Outside, Party, Reading, Right, Seat, Timer};
+use super::{
+    Disposition, Forger, GuestPacket, Held, Io, Marker, Party, Reading, Right, Seat, SeatEvent,
+    Timer,
+};
 use crate::engine::{self, Side};
 use crate::gate::{Mode, Order, Verdict};
 use network::{App, Context, Out};
@@ -16,7 +19,7 @@ const LEASE_EVERY: Duration = Duration::from_millis(10);
 const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
 
 impl<A: App> Seat<A> {
-    pub(super) fn handle_packet_in(&mut self, out: &mut impl Outside, packet: &PacketIn) {
+    pub(super) fn handle_packet_in(&mut self, out: &mut impl Io, packet: &PacketIn) {
         if self.exit.has_guest && self.overhear(packet) {
             return;
         }
@@ -31,12 +34,12 @@ impl<A: App> Seat<A> {
                 return out.look_at_clock();
             }
             // It is a packet like any other: the application drops what bears that ethertype.
-            Reading::Forged => out.report(News::ForgedMarker(Forger::Host)),
+            Reading::Forged => out.report(SeatEvent::ForgedMarker(Forger::Host)),
         }
         self.packet_ins += 1;
         // What the gate would let through is not copied.
         if self.gate.mode() == Mode::Process {
-            out.report(News::Heard(Fate::Processed));
+            out.report(SeatEvent::Heard(Disposition::Processed));
             if !self.process(out, packet) {
                 // The fence has stopped it.
                 self.hold_again(out, [Held::Packet(packet.clone())]);
@@ -44,32 +47,32 @@ impl<A: App> Seat<A> {
             return;
         }
         let bytes = packet.data.len() + PACKET_OVERHEAD;
-        let fate = match self.gate.offer(Held::Packet(packet.clone()), bytes) {
-            Verdict::Process(_) => Fate::Processed,
-            Verdict::Held => Fate::Held,
-            Verdict::Discarded(_) => Fate::Discarded,
-            Verdict::Overflow(_) => Fate::Overflowed,
+        let disposition = match self.gate.offer(Held::Packet(packet.clone()), bytes) {
+            Verdict::Process(_) => Disposition::Processed,
+            Verdict::Held => Disposition::Held,
+            Verdict::Discarded(_) => Disposition::Discarded,
+            Verdict::Overflow(_) => Disposition::Overflowed,
         };
-        out.report(News::Heard(fate));
-        if fate == Fate::Overflowed {
+        out.report(SeatEvent::Heard(disposition));
+        if disposition == Disposition::Overflowed {
             self.drive(out, engine::Event::Overflow);
         }
     }
 
     /// Has the application answer a packet-in; returns whether the fence let all of the answer through.
-    fn process(&mut self, out: &mut impl Outside, packet: &PacketIn) -> bool {
+    fn process(&mut self, out: &mut impl Io, packet: &PacketIn) -> bool {
         let fenced = self.exit.fenced;
         if self.exit.has_guest {
-            self.heard.push(Heard::Own(packet.clone()));
+            self.heard.push(GuestPacket::Own(packet.clone()));
         } else {
             self.with_app_now(out, |app, cx, commands| app.packet_in(cx, packet, commands));
         }
-        out.report(News::Processed);
+        out.report(SeatEvent::Processed);
         self.exit.fenced == fenced
     }
 
     /// As [`Self::process`], for what was held back.
-    fn process_held(&mut self, out: &mut impl Outside, held: &Held) -> bool {
+    fn process_held(&mut self, out: &mut impl Io, held: &Held) -> bool {
         let Held::Packet(packet) = held else { return true };
         out.look_at_clock();
         self.process(out, packet)
@@ -78,7 +81,7 @@ impl<A: App> Seat<A> {
     /// Processes packet-ins as far as the lease goes, which may lapse at any instruction; returns the rest.
     fn process_while_leased(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         mut packets: VecDeque<Held>,
     ) -> VecDeque<Held> {
         while let Some(held) = packets.pop_front() {
@@ -91,13 +94,13 @@ impl<A: App> Seat<A> {
     }
 
     /// Holds back, as an owner whose lease has lapsed: it may be the owner no more.
-    pub(super) fn suspend(&mut self, out: &mut impl Outside) {
+    pub(super) fn suspend(&mut self, out: &mut impl Io) {
         self.order(out, Order::Shadow);
         self.await_lease(out, Order::Release);
     }
 
-    pub(super) fn await_lease(&mut self, out: &mut impl Outside, then: Order) {
-        out.report(News::LeaseLapsed);
+    pub(super) fn await_lease(&mut self, out: &mut impl Io, then: Order) {
+        out.report(SeatEvent::LeaseLapsed);
         if self.gate.mode() == Mode::Discard {
             drop(self.gate.order(Order::Buffer));
         }
@@ -106,7 +109,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Returns whether this node may act on what it knows; if not, looks again in a moment.
-    pub(super) fn has_lease(&self, out: &mut impl Outside) -> bool {
+    pub(super) fn has_lease(&self, out: &mut impl Io) -> bool {
         let valid = out.has_lease();
         if !valid {
             out.set_timer(Timer::Lease, LEASE_EVERY);
@@ -115,7 +118,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Goes on as owner, if the lease is back and the log still says so.
-    pub(super) fn resume(&mut self, out: &mut impl Outside) {
+    pub(super) fn resume(&mut self, out: &mut impl Io) {
         if !self.has_lease(out) {
             return;
         }
@@ -135,7 +138,7 @@ impl<A: App> Seat<A> {
             }
         }
         if let Some(order) = self.suspended.take() {
-            out.report(News::LeaseBack(self.gate.held()));
+            out.report(SeatEvent::LeaseBack(self.gate.held()));
             self.order(out, order);
             // A migration that opened meanwhile waits for this, and the end of one that this node has won.
             if self.party.is_none() {
@@ -147,7 +150,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Changes what becomes of packet-ins, and processes what is let go.
-    pub(super) fn order(&mut self, out: &mut impl Outside, order: Order) {
+    pub(super) fn order(&mut self, out: &mut impl Io, order: Order) {
         let releases = matches!(order, Order::Release | Order::ReleaseAll);
         if releases && !out.has_lease() {
             // The party may be over by the time that the lease is back.
@@ -161,8 +164,8 @@ impl<A: App> Seat<A> {
         }
         let released = self.gate.order(order);
         let mode = self.gate.mode();
-        self.show(out, |face| face.gate = mode);
-        out.report(News::Gate { order, released: released.len(), held });
+        self.show(out, |status| status.gate = mode);
+        out.report(SeatEvent::Gate { order, released: released.len(), held });
         if !releases {
             return self.answer_before_the_cut(out, released);
         }
@@ -196,7 +199,7 @@ impl<A: App> Seat<A> {
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker
     /// that has waited in the midst of it closes the gate for what comes after.
-    fn pass_all(&mut self, out: &mut impl Outside, mut released: VecDeque<Held>) {
+    fn pass_all(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
         while let Some(held) = released.pop_front() {
             if let Held::Marker(marker) = held {
                 self.handle_marker(out, marker);
@@ -211,7 +214,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Holds back what the fence has stopped, before all that comes, until the lease is back.
-    fn hold_again(&mut self, out: &mut impl Outside, packets: impl IntoIterator<Item = Held>) {
+    fn hold_again(&mut self, out: &mut impl Io, packets: impl IntoIterator<Item = Held>) {
         self.shadow(packets);
         self.await_lease(out, Order::Release);
     }
@@ -226,7 +229,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Answers what a source has held back until it had chosen, and is its own after all.
-    fn answer_before_the_cut(&mut self, out: &mut impl Outside, released: VecDeque<Held>) {
+    fn answer_before_the_cut(&mut self, out: &mut impl Io, released: VecDeque<Held>) {
         if released.is_empty() {
             return;
         }
@@ -246,7 +249,7 @@ impl<A: App> Seat<A> {
     /// Lets the application see something, and does what it wants.
     pub(super) fn with_app(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
         out.look_at_clock();
@@ -258,7 +261,7 @@ impl<A: App> Seat<A> {
     /// As [`Self::with_app`], by the clock as it was last looked at.
     fn with_app_now(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
         let (dpid, now, probed) = (self.dpid, out.now(), self.stood_by && self.log.probed);
@@ -268,24 +271,20 @@ impl<A: App> Seat<A> {
         let (ports, topology, keys) = (&self.ports, &*self.topology, &*self.keys);
         // While any node is too old to tell of its hosts, none does.
         let directory = self.directory.as_deref().filter(|_| topology.has_segments());
-        let vlans = &*self.keeper.target().vlans;
+        let vlans = &*self.declared.target().vlans;
         let cx = Context { dpid, now, ports, probed, topology, directory, vlans, keys };
         let (exit, right, gate) = (&mut self.exit, self.right, self.gate.mode());
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
     }
 
-    pub(super) fn sending<'a, O: Outside>(
-        &'a mut self,
-        out: &'a mut O,
-        right: Right,
-    ) -> Sending<'a, O> {
+    pub(super) fn sending<'a, O: Io>(&'a mut self, out: &'a mut O, right: Right) -> Sending<'a, O> {
         Sending { exit: &mut self.exit, out, right, gate: self.gate.mode() }
     }
 
     /// Sends `message`, if the fence lets it through.
     pub(super) fn write(
         &mut self,
-        out: &mut impl Outside,
+        out: &mut impl Io,
         message: &Message,
         right: Right,
     ) -> Option<Xid> {
@@ -302,12 +301,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Sends a command, which can be taken back, if the fence lets it through; returns whether it does.
-    pub(super) fn command(
-        &mut self,
-        out: &mut impl Outside,
-        command: &Message,
-        right: Right,
-    ) -> bool {
+    pub(super) fn command(&mut self, out: &mut impl Io, command: &Message, right: Right) -> bool {
         self.sending(out, right).command(command)
     }
 }

@@ -2,8 +2,8 @@
 //! know: the nonce, the transaction ids of requests under way, what another party has kept, and what was seen
 //! when.
 
-use super::essence::PartyEssence;
-use super::{Account, Marker, Outside};
+use super::state_key::PartyKey;
+use super::{Account, Io, Marker};
 use crate::engine::{Action, Barrier, Engine, Event};
 use crate::report::{self, Mark, Message as Kind, Report, What};
 use crate::{MigrationId, NodeId};
@@ -56,8 +56,8 @@ impl Party {
         self.engine.id()
     }
 
-    pub(super) fn essence(&self) -> PartyEssence<'_> {
-        PartyEssence {
+    pub(super) fn state_key(&self) -> PartyKey<'_> {
+        PartyKey {
             engine: &self.engine,
             role_request: self.role_request,
             barrier: self.barrier,
@@ -158,7 +158,7 @@ impl Party {
     }
 
     /// Feeds the engine, and records what it saw and does.
-    pub(super) fn handle(&mut self, out: &mut impl Outside, event: Event) -> Vec<Action> {
+    pub(super) fn handle(&mut self, out: &mut impl Io, event: Event) -> Vec<Action> {
         let now_us = out.unix_us();
         if let Some((what, peer)) = event.what() {
             self.note(what, peer, now_us);

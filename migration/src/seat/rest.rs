@@ -2,7 +2,7 @@
 //!
 //! Most switches are idle most of the time, and a node may have thousands.
 
-use super::{Outside, Seat, TICK_EVERY, Timer};
+use super::{Io, Seat, TICK_EVERY, Timer};
 use crate::gate::Mode;
 use network::App;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const STANDBY: Duration = Duration::from_secs(4);
 
 impl<A: App> Seat<A> {
     /// Sets the time of the next tick.
-    pub(super) fn plan_tick(&mut self, out: &mut impl Outside) {
+    pub(super) fn plan_tick(&mut self, out: &mut impl Io) {
         let pause = match self.gate.mode() {
             Mode::Discard => STANDBY,
             _ if self.is_calm(out) => REST,
@@ -25,7 +25,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Ends the rest of a node that answers for the switch.
-    pub(super) fn wake(&mut self, out: &mut impl Outside) {
+    pub(super) fn wake(&mut self, out: &mut impl Io) {
         if self.rests && self.gate.mode() != Mode::Discard {
             self.rests = false;
             out.set_timer(Timer::Tick, TICK_EVERY);
@@ -33,13 +33,13 @@ impl<A: App> Seat<A> {
     }
 
     /// Returns whether nothing needs a tick before a rest would end.
-    pub(super) fn is_calm(&self, out: &impl Outside) -> bool {
+    pub(super) fn is_calm(&self, out: &impl Io) -> bool {
         self.gate.mode() == Mode::Process
             && self.party.is_none()
             && (self.exit.has_guest || self.app.is_calm())
-            && self.keeper.is_owner()
-            && self.keeper.is_idle_at(out.now() + REST)
-            && !self.exit.upkeep.is_missing()
+            && self.declared.is_owner()
+            && self.declared.is_idle_at(out.now() + REST)
+            && !self.exit.miss_flow.is_missing()
             && self.meter.is_calm()
     }
 }

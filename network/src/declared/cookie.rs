@@ -4,8 +4,7 @@
 //! | magic 8 = 0xba | kind 8 = 1 | hash of the name 48 |
 //! ```
 //!
-//! Of names with one hash, each but the first in the order of names takes the next free number. So every node finds the same
-//! cookies for the same names.
+//! On a hash collision, the later name takes the next free number, so every node computes the same cookies.
 
 use siphasher::sip::SipHasher13;
 use std::collections::BTreeSet;
@@ -20,20 +19,20 @@ pub fn is_batons(cookie: u64) -> bool {
     cookie >> 24 == BATON
 }
 
-/// What all cookies of declared flows have in common.
+/// The prefix of all cookies of declared flows.
 pub const FLOW: u64 = 0xba01 << 48;
-/// Where they have it.
+/// The mask of that prefix.
 pub const MASK: u64 = 0xffff << 48;
 /// "baton", which Baton's own cookies start with.
 const BATON: u64 = 0x62_6174_6f6e;
 
-/// Returns which of the declared flows of a switch has a cookie; `names` come in their order.
+/// Returns the name of the declared flow with this cookie; `names` must be sorted.
 pub fn find<'a>(cookie: u64, names: impl Iterator<Item = &'a str> + Clone) -> Option<&'a str> {
     let mut cookies = of_names(names.clone()).into_iter().zip(names);
     cookies.find(|(other, _)| *other == cookie).map(|(_, name)| name)
 }
 
-/// Returns the cookie of each name; they come in their order.
+/// Returns the cookie of each name; `names` must be sorted.
 pub(super) fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<u64> {
     // Without a secret: every node and every release has to find the same cookies.
     let hash = SipHasher13::new();
@@ -73,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn batons_own_flows_are_told_apart() {
+    fn batons_own_flows_are_recognised() {
         let miss = crate::miss().cookie;
         assert!(is_batons(miss) && !is_declared(miss));
         assert!(!is_batons(FLOW | 1) && !is_batons(0));

@@ -1,4 +1,4 @@
-//! One declared object, and how far it is.
+//! One declared object, and the stage of its installation.
 //!
 //! ```text
 //!            not there                 free                     barrier                there
@@ -9,8 +9,7 @@
 //!      └── there, with another content ───────────┴───────────────────────<───────────────────────┘
 //! ```
 //!
-//! The switch has the last word about how it describes an object: what it shows after it took one without an error is
-//! remembered, and not repaired again.
+//! The form that the switch reports after accepting an object is remembered as correct, and is not repaired again.
 
 use super::State;
 use super::normal::Form;
@@ -26,32 +25,32 @@ pub(super) struct Entry {
     pub(super) spec: Spec,
     /// Its normal form, as declared.
     pub(super) form: Form,
-    /// Its place among those of its kind that are sent, the lowest first.
+    /// Sending order within its kind, the lowest first.
     pub(super) rank: u32,
-    /// Whether it replaces what somebody else has in its place.
+    /// Whether it replaces a foreign object in its place.
     pub(super) claims: bool,
-    /// The last list of declared objects that it stood in.
+    /// The last list of declared objects that contained it.
     pub(super) listed: u64,
     stage: Stage,
-    trouble: Option<Trouble>,
-    /// When it is looked at next.
+    failure: Option<Failure>,
+    /// Time of the next attempt.
     not_before: Duration,
     put_at: Duration,
     /// Failures in a row.
     failures: u32,
     /// How the switch describes it, if that is not as declared.
-    told: Option<Form>,
+    reported: Option<Form>,
     /// What the switch had instead when it was sent last.
     before: Option<Form>,
-    /// Whether it was sent again since the switch had the same as before.
-    insisted: bool,
-    /// The last question that was under way when this changed: its answer says nothing of it.
+    /// Whether it was resent because the switch still reported the previous form.
+    resent: bool,
+    /// The last query sent before this changed; its reply is stale for this object.
     changed_in: u32,
-    /// What was seen in the answer to a question.
-    sight: Option<(u32, Sight)>,
+    /// A query's number, and what its reply showed.
+    observed: Option<(u32, Observed)>,
 }
 
-/// How far an object is.
+/// The stage of an object's installation.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Stage {
     /// The switch may have it.
@@ -62,25 +61,25 @@ pub(super) enum Stage {
     Due,
     /// The switch has not answered the barrier behind it.
     Sent,
-    /// The switch took it, and has not shown it yet.
-    Unproven,
+    /// The switch accepted it, and has not reported it yet.
+    Unverified,
     /// The switch has it.
     Settled,
 }
 
 /// Why an object is not there.
 #[derive(Clone, Debug)]
-enum Trouble {
+enum Failure {
     Refused(Box<ErrorMessage>),
     Vanished,
     Taken,
 }
 
-/// What a switch showed of an object.
+/// An object as the switch reported it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sight {
+pub(super) struct Observed {
     pub(super) form: Form,
-    /// For how long it has been there, in seconds and nanoseconds.
+    /// Its age, in seconds and nanoseconds.
     pub(super) age: (u32, u32),
 }
 
@@ -89,19 +88,19 @@ pub(super) struct Sight {
 pub(super) enum Vacancy {
     Unknown,
     Free,
-    /// Somebody else's flow is there.
+    /// A foreign flow is there.
     Taken,
 }
 
 /// The longest pause after failures is two to this power, in seconds.
 const MAX_DOUBLINGS: u32 = 6;
-/// How often a flow that keeps going is put back without a pause.
+/// How often a flow that keeps disappearing is reinstalled without backoff.
 const LOSSES_AT_ONCE: u32 = 4;
-/// For how long an object has to stay until its failures are forgotten.
-const CALM: Duration = Duration::from_secs(60);
+/// How long an object must stay installed before its failures are forgotten.
+const STABLE_AFTER: Duration = Duration::from_secs(60);
 
 impl Entry {
-    /// Returns an object that the switch may have or not.
+    /// Returns an object whose presence at the switch is unknown.
     pub(super) fn new(name: &Arc<str>, spec: Spec, form: Form, claims: bool) -> Self {
         Self {
             name: Arc::clone(name),
@@ -111,48 +110,48 @@ impl Entry {
             claims,
             listed: 0,
             stage: Stage::Unseen,
-            trouble: None,
+            failure: None,
             not_before: Duration::ZERO,
             put_at: Duration::ZERO,
             failures: 0,
-            told: None,
+            reported: None,
             before: None,
-            insisted: false,
+            resent: false,
             changed_in: 0,
-            sight: None,
+            observed: None,
         }
     }
 
-    /// Records that it is declared otherwise now.
-    pub(super) fn declare(&mut self, spec: Spec, form: Form, question: u32) {
+    /// Records a changed declaration.
+    pub(super) fn declare(&mut self, spec: Spec, form: Form, query: u32) {
         let shown = self.shown();
         self.rank = spec.rank();
         (self.spec, self.form) = (spec, form);
-        (self.told, self.trouble, self.insisted) = (None, None, false);
-        (self.not_before, self.failures, self.changed_in) = (Duration::ZERO, 0, question);
+        (self.reported, self.failure, self.resent) = (None, None, false);
+        (self.not_before, self.failures, self.changed_in) = (Duration::ZERO, 0, query);
         match self.stage {
             Stage::Unseen | Stage::Missing => return,
             Stage::Due => {}
-            Stage::Sent | Stage::Unproven | Stage::Settled => self.before = Some(shown),
+            Stage::Sent | Stage::Unverified | Stage::Settled => self.before = Some(shown),
         }
-        // What is in its place is its own.
+        // The object in its place is its own previous form.
         let stays = shown.place == form.place;
         self.stage = if stays { Stage::Due } else { Stage::Missing };
     }
 
     /// Forgets what was known of the switch.
     pub(super) fn forget(&mut self) {
-        (self.stage, self.trouble, self.told) = (Stage::Unseen, None, None);
+        (self.stage, self.failure, self.reported) = (Stage::Unseen, None, None);
         (self.not_before, self.failures) = (Duration::ZERO, 0);
-        (self.before, self.insisted, self.sight) = (None, false, None);
+        (self.before, self.resent, self.observed) = (None, false, None);
     }
 
-    /// Returns how far it is, unless that has to wait.
+    /// Returns the stage, or `None` during backoff.
     pub(super) fn stage(&self, now: Duration) -> Option<Stage> {
         (self.not_before <= now).then_some(self.stage)
     }
 
-    /// Returns when there is something to do, unless there is nothing.
+    /// Returns when work is next due, if ever.
     pub(super) fn wakes_at(&self) -> Option<Duration> {
         (!self.is_settled()).then_some(self.not_before)
     }
@@ -161,60 +160,59 @@ impl Entry {
         self.stage == Stage::Settled
     }
 
-    pub(super) fn is_in_trouble(&self) -> bool {
-        self.trouble.is_some()
+    pub(super) fn has_failed(&self) -> bool {
+        self.failure.is_some()
     }
 
     /// Returns how the switch describes it, as far as is known.
     pub(super) fn shown(&self) -> Form {
-        self.told.unwrap_or(self.form)
+        self.reported.unwrap_or(self.form)
     }
 
-    /// Returns whether what the switch has is changed, and not replaced. A change leaves the timeouts of a flow as they are, so the
-    /// second attempt is another.
+    /// Returns whether to modify rather than add. A modify keeps a flow's timeouts, so the second attempt adds.
     pub(super) fn changes(&self) -> bool {
         let is_in_place = self.before.is_some_and(|before| before.place == self.form.place);
-        is_in_place && !(self.is_flow() && (self.insisted || self.is_in_trouble()))
+        is_in_place && !(self.is_flow() && (self.resent || self.has_failed()))
     }
 
-    /// Returns what has become of it; a `mute` switch does not tell what it has.
-    pub(super) fn state(&self, mute: bool) -> State {
-        match &self.trouble {
-            Some(Trouble::Refused(error)) => State::Refused(ErrorMessage::clone(error)),
-            Some(Trouble::Vanished) => State::Vanished,
-            Some(Trouble::Taken) => State::Taken,
+    /// Returns its state; `no_stats` means that the switch does not report such objects.
+    pub(super) fn state(&self, no_stats: bool) -> State {
+        match &self.failure {
+            Some(Failure::Refused(error)) => State::Refused(ErrorMessage::clone(error)),
+            Some(Failure::Vanished) => State::Vanished,
+            Some(Failure::Taken) => State::Taken,
             None if self.stage != Stage::Settled => State::Pending,
-            None if mute => State::Unknown,
-            None if self.told.is_some() => State::Rewritten,
+            None if no_stats => State::Unknown,
+            None if self.reported.is_some() => State::Rewritten,
             None => State::Installed,
         }
     }
 
-    /// Records that it is on its way.
-    pub(super) fn send(&mut self, question: u32, now: Duration) {
-        (self.stage, self.put_at, self.changed_in) = (Stage::Sent, now, question);
+    /// Records that it was sent.
+    pub(super) fn send(&mut self, query: u32, now: Duration) {
+        (self.stage, self.put_at, self.changed_in) = (Stage::Sent, now, query);
     }
 
-    /// Records that the switch has dealt with what was sent before a barrier; returns whether it took it.
-    pub(super) fn arrive(&mut self, question: u32) -> bool {
+    /// Records the barrier reply; returns whether the switch accepted the object.
+    pub(super) fn acknowledge(&mut self, query: u32) -> bool {
         let is_taken = self.stage == Stage::Sent;
         if is_taken {
-            (self.stage, self.changed_in) = (Stage::Unproven, question);
+            (self.stage, self.changed_in) = (Stage::Unverified, query);
         }
         is_taken
     }
 
-    /// Goes on without an answer, where the switch gives none.
+    /// Advances without confirmation, for a switch that does not reply to queries.
     pub(super) fn assume(&mut self, now: Duration) {
         match self.stage(now) {
             Some(Stage::Unseen | Stage::Missing) => self.stage = Stage::Due,
-            Some(Stage::Unproven) => self.settle(now),
+            Some(Stage::Unverified) => self.settle(now),
             _ => {}
         }
     }
 
     /// Records that the switch refuses it.
-    pub(super) fn refuse(&mut self, error: &ErrorMessage, question: u32, now: Duration) {
+    pub(super) fn refuse(&mut self, error: &ErrorMessage, query: u32, now: Duration) {
         match error.code {
             ErrorCode::GROUP_MOD_EXISTS | ErrorCode::METER_MOD_EXISTS if self.claims => {
                 self.before = Some(self.form);
@@ -224,95 +222,95 @@ impl Entry {
             }
             _ => {}
         }
-        self.changed_in = question;
-        // Who has lost the role is refused everything, and that says nothing of the object.
+        self.changed_in = query;
+        // The switch refuses every write of a slave, so the object is not at fault.
         if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE {
             (self.stage, self.not_before) = (Stage::Unseen, now + pause(1));
         } else {
-            self.fail(Trouble::Refused(Box::new(error.clone())), now);
+            self.fail(Failure::Refused(Box::new(error.clone())), now);
         }
     }
 
-    /// Tries a flow again soon: what it lacked may be there now.
-    pub(super) fn hurry(&mut self) {
-        if self.is_flow() && matches!(self.trouble, Some(Trouble::Refused(_))) {
+    /// Ends the backoff of a refused flow: what it lacked may be there now.
+    pub(super) fn retry_now(&mut self) {
+        if self.is_flow() && matches!(self.failure, Some(Failure::Refused(_))) {
             self.not_before = Duration::ZERO;
         }
     }
 
-    /// Records that the switch has just lost it, and that its place is free; `expired` is what its own timeouts do.
-    pub(super) fn lose(&mut self, expired: bool, question: u32, now: Duration) {
-        if !matches!(self.stage, Stage::Settled | Stage::Unproven) {
+    /// Records that the switch removed it, which frees its place; `expired` means by its own timeout.
+    pub(super) fn lose(&mut self, expired: bool, query: u32, now: Duration) {
+        if !matches!(self.stage, Stage::Settled | Stage::Unverified) {
             return;
         }
-        (self.stage, self.before, self.changed_in) = (Stage::Due, None, question);
+        (self.stage, self.before, self.changed_in) = (Stage::Due, None, query);
         if expired {
             return;
         }
-        self.calm_down(now);
+        self.reset_backoff(now);
         self.failures += 1;
         let pauses = self.failures.saturating_sub(LOSSES_AT_ONCE);
         if pauses > 0 {
-            // Somebody else may be in its place by then.
+            // A foreign flow may take its place meanwhile.
             (self.stage, self.not_before) = (Stage::Missing, now + pause(pauses));
         }
     }
 
-    /// Has the switch asked whether it is still there.
-    pub(super) fn doubt(&mut self) {
+    /// Schedules a query for it.
+    pub(super) fn recheck(&mut self) {
         if self.stage == Stage::Settled {
             self.stage = Stage::Unseen;
         }
     }
 
-    /// Takes in that the answer to a question shows an object with this key; of several, the one that is most likely this.
-    pub(super) fn see(&mut self, question: u32, sight: Sight) {
-        let likeness = |sight: &Sight| {
-            let is_it = sight.form == self.form || Some(sight.form) == self.told;
-            let is_near = sight.form.place == self.form.place;
-            let is_new = Some(sight.form) != self.before;
-            (is_it, is_near, is_new, std::cmp::Reverse(sight.age))
+    /// Records a reported object with this key; if there are several, keeps the most similar.
+    pub(super) fn see(&mut self, query: u32, observed: Observed) {
+        let similarity = |observed: &Observed| {
+            let is_it = observed.form == self.form || Some(observed.form) == self.reported;
+            let is_near = observed.form.place == self.form.place;
+            let is_new = Some(observed.form) != self.before;
+            (is_it, is_near, is_new, std::cmp::Reverse(observed.age))
         };
-        let last = self.sight.filter(|(seen_in, _)| *seen_in == question);
-        if last.is_none_or(|(_, last)| likeness(&last) < likeness(&sight)) {
-            self.sight = Some((question, sight));
+        let last = self.observed.filter(|(seen_in, _)| *seen_in == query);
+        if last.is_none_or(|(_, last)| similarity(&last) < similarity(&observed)) {
+            self.observed = Some((query, observed));
         }
     }
 
-    /// Draws the conclusion from a whole answer. Returns whether anything has changed.
-    pub(super) fn conclude(&mut self, question: u32, vacancy: Vacancy, now: Duration) -> bool {
-        let seen = self.sight.take_if(|(seen_in, _)| *seen_in == question);
-        if self.changed_in >= question {
+    /// Evaluates a complete reply; returns whether anything changed.
+    pub(super) fn conclude(&mut self, query: u32, vacancy: Vacancy, now: Duration) -> bool {
+        let seen = self.observed.take_if(|(seen_in, _)| *seen_in == query);
+        if self.changed_in >= query {
             return false;
         }
         match seen {
-            Some((_, sight)) => self.find(sight.form, vacancy, now),
+            Some((_, observed)) => self.find(observed.form, vacancy, now),
             None => self.miss(vacancy, now),
         }
     }
 
     /// The switch has an object with this key.
     fn find(&mut self, form: Form, vacancy: Vacancy, now: Duration) -> bool {
-        if form == self.form || Some(form) == self.told {
+        if form == self.form || Some(form) == self.reported {
             let was_settled = self.is_settled();
-            self.told = self.told.filter(|_| form != self.form);
+            self.reported = self.reported.filter(|_| form != self.form);
             self.settle(now);
             return !was_settled;
         }
         match self.stage {
             Stage::Due | Stage::Sent => return false,
-            Stage::Unproven if self.before != Some(form) || self.insisted => {
-                self.told = Some(form);
+            Stage::Unverified if self.before != Some(form) || self.resent => {
+                self.reported = Some(form);
                 self.settle(now);
             }
-            // It has the same as before: it did not take the change, or says both in one way.
-            Stage::Unproven => (self.stage, self.insisted) = (Stage::Due, true),
+            // The form is unchanged: the switch ignored the change, or reports both forms alike.
+            Stage::Unverified => (self.stage, self.resent) = (Stage::Due, true),
             Stage::Unseen | Stage::Missing | Stage::Settled => {
                 self.before = Some(form);
                 if self.not_before > now {
                     return false;
-                } else if self.is_anothers() {
-                    self.fail(Trouble::Taken, now);
+                } else if self.may_be_foreign() {
+                    self.fail(Failure::Taken, now);
                 } else if form.place == self.form.place {
                     self.stage = Stage::Due;
                 } else {
@@ -327,12 +325,12 @@ impl Entry {
     fn miss(&mut self, vacancy: Vacancy, now: Duration) -> bool {
         match self.stage {
             Stage::Due | Stage::Sent => return false,
-            Stage::Unproven => {
+            Stage::Unverified => {
                 self.before = None;
-                self.fail(Trouble::Vanished, now);
+                self.fail(Failure::Vanished, now);
                 return true;
             }
-            // A question about the place of a flow does not show where else it is.
+            // A query about the place of a flow does not show where else it is.
             Stage::Missing if self.is_flow() => {}
             Stage::Unseen | Stage::Missing | Stage::Settled => self.before = None,
         }
@@ -340,19 +338,19 @@ impl Entry {
         true
     }
 
-    /// Takes its place, if it is free and the time has come.
+    /// Becomes due if its place is free and the backoff is over.
     fn enter(&mut self, vacancy: Vacancy, now: Duration) {
         self.stage = Stage::Missing;
         match vacancy {
             _ if self.not_before > now => {}
             Vacancy::Unknown => {}
-            Vacancy::Taken if !self.claims => self.fail(Trouble::Taken, now),
+            Vacancy::Taken if !self.claims => self.fail(Failure::Taken, now),
             Vacancy::Free | Vacancy::Taken => self.stage = Stage::Due,
         }
     }
 
-    /// Returns whether what has this key may be somebody else's: flows have cookies.
-    fn is_anothers(&self) -> bool {
+    /// Returns whether an object with this key may be foreign. Flows are identified by their cookies.
+    fn may_be_foreign(&self) -> bool {
         !self.claims && !self.is_flow()
     }
 
@@ -361,21 +359,21 @@ impl Entry {
     }
 
     fn settle(&mut self, now: Duration) {
-        (self.stage, self.trouble) = (Stage::Settled, None);
-        (self.before, self.insisted, self.not_before) = (None, false, now);
-        // Whatever has this number from now on was declared.
+        (self.stage, self.failure) = (Stage::Settled, None);
+        (self.before, self.resent, self.not_before) = (None, false, now);
+        // From now on the object with this number is ours.
         self.claims |= !self.is_flow();
-        self.calm_down(now);
+        self.reset_backoff(now);
     }
 
-    fn fail(&mut self, trouble: Trouble, now: Duration) {
+    fn fail(&mut self, failure: Failure, now: Duration) {
         self.failures += 1;
-        (self.stage, self.trouble) = (Stage::Missing, Some(trouble));
+        (self.stage, self.failure) = (Stage::Missing, Some(failure));
         self.not_before = now + pause(self.failures);
     }
 
-    fn calm_down(&mut self, now: Duration) {
-        if now >= self.put_at + CALM {
+    fn reset_backoff(&mut self, now: Duration) {
+        if now >= self.put_at + STABLE_AFTER {
             self.failures = 0;
         }
     }

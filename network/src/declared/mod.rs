@@ -1,36 +1,36 @@
-//! Declared state: the flows, groups and meters that users want to be at one switch, and what keeps them there.
+//! Declared state: the flows, groups and meters that users want at one switch, and their reconciler.
 //!
 //! ```text
-//!   Target ──> Keeper ──questions──> switch
-//!                │  ^──answers, FLOW_REMOVED, errors──│
-//!                └──what differs, in place──> switch
+//!   Target ──> Reconciler ──queries, changes──────────────> switch
+//!                   ^───────replies, FLOW_REMOVED, errors─────┘
 //! ```
 //!
-//! A declared flow is told by its [cookie]. Groups and meters have none: a number that somebody else uses is left alone.
+//! A declared flow is identified by its [cookie]. Groups and meters have none, so a number in foreign use is left alone.
 
 pub mod cookie;
 mod entry;
-mod keeper;
-mod leaving;
 mod normal;
 mod notation;
-mod question;
-mod roster;
+mod objects;
+mod query;
+mod reconciler;
+mod removals;
 mod spec;
 mod state;
 mod target;
 #[cfg(test)]
 mod tests;
 
-pub use keeper::Keeper;
+pub use crate::compat::declared::*;
 pub use notation::{NoSpec, Spec};
+pub use reconciler::Reconciler;
 pub use state::{Kind, State, Status};
 pub use target::{Claim, Declared, Target};
 
 use openflow::{Message, Xid};
 
-/// Where the messages to the switch go.
-pub trait Line {
-    /// Sends a message, and returns the transaction id that answers to it will have; nothing if it may not be sent now.
+/// Sends messages to the switch.
+pub trait Sender {
+    /// Sends a message and returns its transaction id, or `None` if it may not be sent now.
     fn send(&mut self, message: &Message) -> Option<Xid>;
 }

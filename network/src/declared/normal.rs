@@ -1,4 +1,4 @@
-//! The normal form of flows, groups and meters: two ways to say one thing have the same [`Form`].
+//! The normal form of flows, groups and meters: equivalent objects have the same [`Form`].
 //!
 //! ```text
 //! match          in the order of ids; bits that a mask excludes are zero; without masks that exclude nothing or everything, and
@@ -8,7 +8,7 @@
 //! meters         the unit, and burst sizes if they count
 //! ```
 //!
-//! Options of a flow are left out: OpenFlow 1.0 does not tell them, and switches add their own.
+//! Flow flags are left out: OpenFlow 1.0 does not report them, and switches add their own.
 
 use openflow::{
     Action, Bucket, Field, FieldId, GroupType, Instruction, Match, MeterBand, MeterFlags, PortNo,
@@ -21,15 +21,15 @@ use std::mem::discriminant;
 /// Digests of an object's normal form.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub(super) struct Form {
-    /// Of what there can be one of only: a flow's table, priority and match, a group's or a meter's number.
+    /// Its identity at the switch: a flow's table, priority and match, or a group's or meter's number.
     pub(super) place: u64,
-    /// Of everything else that counts.
+    /// All other significant fields.
     pub(super) content: u64,
 }
 
-/// What counts of a flow beside its place.
+/// The fields that decide when a flow is removed.
 #[derive(Clone, Copy, Debug, Hash)]
-pub(super) struct Life {
+pub(super) struct Lifetime {
     pub(super) idle_timeout: u16,
     pub(super) hard_timeout: u16,
     pub(super) importance: u16,
@@ -38,11 +38,11 @@ pub(super) struct Life {
 /// Returns the digest of a flow's place.
 pub(super) fn place(table: TableId, priority: u16, fields: &Match) -> u64 {
     let asks =
-        |id: FieldId| fields.fields().iter().any(|field| field.id() == id && !is_idle(field));
+        |id: FieldId| fields.fields().iter().any(|field| field.id() == id && !is_wildcard(field));
     let mut counted: Vec<&Field> = fields
         .fields()
         .iter()
-        .filter(|field| !is_idle(field) && !is_implied(field, asks))
+        .filter(|field| !is_wildcard(field) && !is_implied(field, asks))
         .collect();
     counted.sort_unstable_by_key(|field| field.id());
     digest(|state| {
@@ -52,10 +52,10 @@ pub(super) fn place(table: TableId, priority: u16, fields: &Match) -> u64 {
 }
 
 /// Returns the digest of what a flow does, and for how long.
-pub(super) fn content(life: Life, instructions: &[Instruction], version: Version) -> u64 {
-    let importance = if version < Version::V1_4 { 0 } else { life.importance };
+pub(super) fn content(lifetime: Lifetime, instructions: &[Instruction], version: Version) -> u64 {
+    let importance = if version < Version::V1_4 { 0 } else { lifetime.importance };
     digest(|state| {
-        Life { importance, ..life }.hash(state);
+        Lifetime { importance, ..lifetime }.hash(state);
         hash_instructions(instructions, state);
     })
 }
@@ -88,12 +88,12 @@ pub(super) fn meter(number: u32, flags: MeterFlags, bands: &[MeterBand]) -> Form
     Form { place: number.into(), content }
 }
 
-/// Returns whether a field asks nothing of a packet.
-fn is_idle(field: &Field) -> bool {
+/// Returns whether a field matches every packet.
+fn is_wildcard(field: &Field) -> bool {
     field.mask().is_some_and(|mask| mask.iter().all(|bits| *bits == 0))
 }
 
-/// Returns whether a field asks only for what another one of the match needs anyway (OpenFlow 1.3.5 §7.2.3.8).
+/// Returns whether a field is only a prerequisite of another field of the match (OpenFlow 1.3.5 §7.2.3.8).
 fn is_implied(field: &Field, asks: impl Fn(FieldId) -> bool) -> bool {
     let any = |ids: &[FieldId]| ids.iter().any(|id| asks(*id));
     if field.id() == key::ETH_TYPE.id() {
@@ -101,7 +101,7 @@ fn is_implied(field: &Field, asks: impl Fn(FieldId) -> bool) -> bool {
     } else if field.id() == key::IP_PROTO.id() {
         any(&OF_ONE_PROTOCOL)
     } else if field.id() == key::VLAN_VID.id() {
-        // Some tag, and a priority that only a tag has.
+        // A match on the VLAN priority implies a tag.
         let tag = key::VLAN_PRESENT.to_be_bytes();
         field.mask() == Some(&tag) && field.value() == tag && asks(key::VLAN_PCP.id())
     } else {
@@ -153,7 +153,7 @@ fn hash_field(field: &Field, state: &mut SipHasher13) {
     }
 }
 
-/// Takes in what a flow does, in the order of OpenFlow 1.3.5 §5.9.
+/// Hashes instructions in the order of OpenFlow 1.3.5 §5.9.
 fn hash_instructions(instructions: &[Instruction], state: &mut SipHasher13) {
     let mut applied = vec![];
     let mut written = vec![];
@@ -186,7 +186,7 @@ fn hash_actions(actions: &[Action], state: &mut SipHasher13) {
     for action in actions {
         discriminant(action).hash(state);
         match action {
-            // Only what goes to the controller is cut.
+            // `max_len` applies only to output to the controller.
             Action::Output { port, .. } if *port != PortNo::CONTROLLER => port.hash(state),
             Action::SetField(field) => hash_field(field, state),
             action => action.hash(state),
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_field_needs_need_not_be_said() {
+    fn prerequisites_may_be_omitted() {
         let ports = Match::any().with(key::TCP_DST, 23_u16);
         assert_eq!(place_of(ports.clone().with(key::IP_PROTO, 6_u8)), place_of(ports.clone()));
         let ipv6 = ports.clone().with(key::ETH_TYPE, 0x86dd_u16);
@@ -232,8 +232,8 @@ mod tests {
 
     #[test]
     fn instructions_are_the_same_in_any_order_and_actions_are_not() {
-        let life = Life { idle_timeout: 0, hard_timeout: 0, importance: 7 };
-        let of = |list: &[Instruction]| content(life, list, Version::V1_3);
+        let lifetime = Lifetime { idle_timeout: 0, hard_timeout: 0, importance: 7 };
+        let of = |list: &[Instruction]| content(lifetime, list, Version::V1_3);
         let out = |port| Action::output(PortNo(port));
         let (apply, goto) =
             (Instruction::apply_actions([out(1), out(2)]), Instruction::GotoTable(TableId(3)));
@@ -246,7 +246,7 @@ mod tests {
         let metered = [apply, Instruction::Meter(MeterId(1))];
         let in_1_5 = Instruction::apply_actions([Action::Meter(MeterId(1)), out(1), out(2)]);
         assert_eq!(of(&metered), of(&[in_1_5]));
-        assert_ne!(of(&[]), content(life, &[], Version::V1_4), "which knows the importance");
+        assert_ne!(of(&[]), content(lifetime, &[], Version::V1_4), "which knows the importance");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Declared objects as text, in the notation of `ovs-ofctl`.
 
 use super::Kind;
-use crate::vlans::{NoPort, PortVlans, retag};
+use crate::policy::vlans::{NoPort, PortVlans, retag};
 use bytes::Bytes;
 use openflow::ofctl::{self, ParseError};
 use openflow::{
@@ -22,13 +22,13 @@ pub enum Spec {
     Port(PortVlans),
 }
 
-/// Why a text declares nothing.
+/// Why a text is not a valid declaration.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum NoSpec {
     /// It is not in the notation.
     #[error("{0}")]
     Notation(#[from] ParseError),
-    /// It sets no port.
+    /// Its port settings are invalid.
     #[error("{0}")]
     Port(#[from] NoPort),
     /// It would change or delete something.
@@ -36,12 +36,12 @@ pub enum NoSpec {
     Command,
     /// It has a cookie.
     #[error(
-        "cookie: Baton tells declared flows by their cookies; leave it out, and give the flow a name"
+        "cookie: Baton identifies declared flows by their cookies; leave it out, and give the flow a name"
     )]
     Cookie,
     /// It would take every packet from Baton.
     #[error(
-        "it takes every packet in table 0, and Baton hears of none: no discovery, no forwarding; to have that, declare it \
+        "it takes every packet in table 0, so Baton receives none: no discovery, no forwarding; to have that, declare it \
          with priority=0, in the place of Baton's own flow"
     )]
     TakesAll,
@@ -101,7 +101,7 @@ impl Spec {
         }
     }
 
-    /// Returns the name of an object that is given none: what no two objects of a switch share.
+    /// Returns the default name, which is unique among the objects of a switch.
     pub fn usual_name(&self) -> String {
         match self {
             Self::Flow(FlowMod { table_id, priority, fields, .. }) => {
@@ -115,20 +115,20 @@ impl Spec {
         }
     }
 
-    /// Tells whether a switch that speaks this version can have it; the error names what the version lacks.
+    /// Checks that this OpenFlow version can express it; the error names what the version lacks.
     pub fn suits(self, version: Version) -> Result<(), EncodeError> {
         let message = match self {
             Self::Flow(flow) => Message::FlowMod(flow),
             Self::Group(group) => Message::GroupMod(group),
             Self::Meter(meter) => Message::MeterMod(meter),
-            // Tags come and go with each frame.
+            // VLANs need actions that push and pop tags.
             Self::Port(_) => Message::PacketOut(PacketOut::new(retag(None, Some(1)), Bytes::new())),
         };
         ofctl::can_say(version, &message)
     }
 }
 
-/// Returns whether a flow keeps every packet from all others of table 0, Baton's among them.
+/// Returns whether a flow shadows all others of table 0, including Baton's.
 fn takes_all(flow: &FlowMod) -> bool {
     let goes_on = |instruction: &Instruction| match instruction {
         Instruction::GotoTable(_) => true,
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_declaration_is_refused_with_its_reason() {
+    fn an_invalid_declaration_is_refused_with_its_reason() {
         assert_eq!(flow("cookie=7,actions=drop"), Err(NoSpec::Cookie));
         assert_eq!(flow("delete,tcp"), Err(NoSpec::Command));
         assert!(matches!(flow("tcp,tp_dts=1,actions=drop"), Err(NoSpec::Notation(_))));

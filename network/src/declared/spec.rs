@@ -1,6 +1,6 @@
-//! What a declared object is, and the messages that put it at a switch or take it away.
+//! A declared object, and the messages that install and delete it.
 
-use super::normal::{self, Form, Life};
+use super::normal::{self, Form, Lifetime};
 use super::{Kind, cookie};
 use bytes::Bytes;
 use openflow::{
@@ -10,7 +10,7 @@ use openflow::{
 };
 use std::sync::Arc;
 
-/// By what an object is found at the switch. Meters come before groups, and groups before flows, which use them.
+/// Identifies an object at the switch. Sorts in dependency order: meters, groups, flows.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Key {
     /// Its number.
@@ -49,7 +49,7 @@ impl Key {
 }
 
 impl Spec {
-    /// Returns whether this is the very object, and not one like it.
+    /// Returns whether both are the same allocation.
     pub(super) fn is(&self, other: &Spec) -> bool {
         match (self, other) {
             (Spec::Meter(one), Spec::Meter(other)) => Arc::ptr_eq(one, other),
@@ -59,7 +59,7 @@ impl Spec {
         }
     }
 
-    /// Returns the normal form of what the switch will have, or nothing if the version cannot say it.
+    /// Returns the normal form that the switch will have, or `None` if the version cannot express it.
     pub(super) fn form(&self, key: Key, version: Version) -> Option<Form> {
         let (message, mut bytes) = (self.message(key, false, version), vec![]);
         openflow::encode(version, Xid(0), &message, &mut bytes).ok()?;
@@ -70,7 +70,7 @@ impl Spec {
             Spec::Group(group) => {
                 normal::group(group.group_id.0, group.kind, &group.buckets, version)
             }
-            // A match of OpenFlow 1.0 says some things in its own way.
+            // OpenFlow 1.0 encodes some matches differently.
             Spec::Flow(_) if version == Version::V1_0 => {
                 match Frame::decode(&Bytes::from(bytes)).ok()?.message {
                     Message::FlowMod(flow) => flow_form(&flow, version),
@@ -95,7 +95,7 @@ impl Spec {
             Spec::Flow(flow) => {
                 let cookie = if let Key::Flow(cookie) = key { cookie } else { cookie::FLOW };
                 let flow = addition(flow, cookie);
-                // Somebody else may have replaced the flow, and has another cookie. OpenFlow 1.0 cannot ask for it.
+                // A foreign flow with another cookie may have replaced it. OpenFlow 1.0 cannot filter by cookie.
                 Message::FlowMod(if changes && version > Version::V1_0 {
                     let command = FlowModCommand::ModifyStrict;
                     FlowMod { command, ..flow.with_cookie_filter(cookie, u64::MAX) }
@@ -115,8 +115,7 @@ impl Spec {
         }
     }
 
-    /// Returns in which order flows are sent, the lowest first: no packet is sent on to a table before that has its flows, or
-    /// is taken by a general flow before the special ones are there.
+    /// Returns the sending order, lowest first: a table is filled before packets are sent to it, and higher priorities come first.
     pub(super) fn rank(&self) -> u32 {
         match self {
             Spec::Flow(flow) => {
@@ -130,24 +129,24 @@ impl Spec {
 /// Returns the normal form of a flow in a flow-mod.
 fn flow_form(flow: &FlowMod, version: Version) -> Form {
     let FlowMod { idle_timeout, hard_timeout, importance, .. } = *flow;
-    let life = Life { idle_timeout, hard_timeout, importance };
+    let lifetime = Lifetime { idle_timeout, hard_timeout, importance };
     Form {
         place: normal::place(flow.table_id, flow.priority, &flow.fields),
-        content: normal::content(life, &flow.instructions, version),
+        content: normal::content(lifetime, &flow.instructions, version),
     }
 }
 
-/// Returns the normal form of a flow that the switch tells of.
-pub(super) fn told_form(flow: &FlowStats, version: Version) -> Form {
+/// Returns the normal form of a reported flow.
+pub(super) fn reported_form(flow: &FlowStats, version: Version) -> Form {
     let FlowStats { idle_timeout, hard_timeout, importance, .. } = *flow;
-    let life = Life { idle_timeout, hard_timeout, importance };
+    let lifetime = Lifetime { idle_timeout, hard_timeout, importance };
     Form {
         place: normal::place(flow.table_id, flow.priority, &flow.fields),
-        content: normal::content(life, &flow.instructions, version),
+        content: normal::content(lifetime, &flow.instructions, version),
     }
 }
 
-/// Returns the message that adds a declared flow, or replaces the one in its place. The switch tells of its end.
+/// Returns the message that adds or replaces a declared flow. The switch will report its removal.
 fn addition(flow: &FlowMod, cookie: u64) -> FlowMod {
     let once = FlowModFlags::CHECK_OVERLAP | FlowModFlags::RESET_COUNTS;
     FlowMod {
@@ -162,7 +161,7 @@ fn addition(flow: &FlowMod, cookie: u64) -> FlowMod {
     }
 }
 
-/// Returns the message that deletes one declared flow, and nothing else; OpenFlow 1.0 cannot ask for its cookie.
+/// Returns the message that deletes one declared flow, and nothing else; OpenFlow 1.0 cannot filter by cookie.
 pub(super) fn flow_deletion(
     cookie: u64,
     table: TableId,

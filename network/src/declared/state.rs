@@ -1,4 +1,4 @@
-//! What has become of a declared object.
+//! The states of declared objects.
 
 use openflow::ErrorMessage;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All kinds; those that the switch has in the order in which it needs them.
+    /// All kinds, in the order of installation.
     pub const ALL: [Self; 4] = [Self::Meter, Self::Group, Self::Flow, Self::Port];
 
     /// Returns the name, as commands have it.
@@ -39,21 +39,21 @@ impl fmt::Display for Kind {
     }
 }
 
-/// One object, and what has become of it.
+/// One object and its state.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Status {
     /// Its kind.
     pub kind: Kind,
     /// The name that it is declared under.
     pub name: Arc<str>,
-    /// What has become of it.
+    /// Its state.
     pub state: State,
 }
 
-/// What has become of a declared object at the switch.
+/// The state of a declared object at the switch.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum State {
-    /// It is on its way.
+    /// It is being installed or removed.
     Pending,
     /// The switch has it.
     Installed,
@@ -63,15 +63,14 @@ pub enum State {
     Refused(ErrorMessage),
     /// The switch took it without an error, and does not have it. It is tried again after growing pauses.
     Vanished,
-    /// Something else is in its place: somebody else's, unless it is [held](super::Claim::Held), or what is declared under an
-    /// earlier name.
+    /// Its place is occupied by a foreign object (unless it is [held](super::Claim::Held)), or by one with an earlier name.
     Taken,
-    /// The version of OpenFlow that the switch speaks cannot say it.
+    /// The switch's OpenFlow version cannot express it.
     Unsupported,
-    /// It is declared no more, and the switch does not have it.
+    /// It is no longer declared, and the switch does not have it.
     Removed,
-    /// It is declared no more, and stays while a flow or a group of somebody else uses it.
+    /// It is no longer declared, and stays while a foreign flow or group uses it.
     InUse,
-    /// It was sent without an error, but the switch does not tell what it has.
+    /// It was sent without an error, but the switch does not report what it has.
     Unknown,
 }

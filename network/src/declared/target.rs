@@ -6,20 +6,18 @@ use std::sync::Arc;
 
 /// Everything that is declared for one switch.
 ///
-/// Each list is in the order of the names, and a name stands in it once. A later revision keeps the `Arc` of what it does not
-/// change, so that the difference is found without a look inside.
+/// Each list is sorted by name, and names are unique. Revisions share the `Arc` of unchanged parts, which makes comparing cheap.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Target {
-    /// Which revision this is: another one for any other content. It is 0 if nothing was ever declared for this switch: then the
-    /// switch is not even asked.
+    /// Changes with the content. It is 0 if nothing was ever declared; then the switch is not queried.
     pub revision: u64,
-    /// Flows. Their command, cookie, buffer and filters do not count.
+    /// Flows. Their command, cookie, buffer and filters are ignored.
     pub flows: Arc<[Declared<FlowMod>]>,
-    /// Groups. Their command does not count.
+    /// Groups. Their command is ignored.
     pub groups: Arc<[Declared<GroupMod>]>,
-    /// Meters. Their command does not count.
+    /// Meters. Their command is ignored.
     pub meters: Arc<[Declared<MeterMod>]>,
-    /// VLANs by port, which the switch need not know: its owner keeps to them.
+    /// VLANs by port, which the switch's owner enforces.
     pub vlans: Arc<Vlans>,
 }
 
@@ -30,20 +28,19 @@ pub struct Declared<T> {
     pub name: Arc<str>,
     /// What it is.
     pub spec: Arc<T>,
-    /// Whose it is if the switch has something else in its place.
+    /// What happens if the switch has something else in its place.
     pub claim: Claim,
 }
 
-/// What becomes of something else in the place of a declared object: a flow with the same match and priority, a group or a meter
-/// with the same number.
+/// How to treat an existing flow with the same match and priority, or a group or meter with the same number.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub enum Claim {
-    /// It is somebody else's, and stays. What this node has put there itself is not.
+    /// It is foreign and stays, unless this node installed it.
     #[default]
     Vacant,
     /// It is replaced: an earlier owner of the switch has installed the object, or a user has said so.
     Held,
-    /// The object is declared no more, and a group or a meter of this number is deleted. Flows do not need it: their cookies tell.
+    /// The object is no longer declared: a group or meter of this number is deleted. Flows are found by their cookies instead.
     Retired,
 }
 

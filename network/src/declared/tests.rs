@@ -1,9 +1,9 @@
-//! Each test is a sentence about a keeper and a virtual switch; `Lab` brings them together.
+//! Tests of the reconciler against a virtual switch.
 
 mod flows;
 mod lab;
 mod numbered;
-mod odd;
+mod quirks;
 mod random;
 
 use super::*;

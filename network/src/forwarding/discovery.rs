@@ -1,9 +1,9 @@
-//! What comes of discovery frames, and what the cluster is told of it.
+//! Counts discovery frames, and reports links and loops to the cluster.
 
-use super::Forwarding;
-use crate::loops::Loop;
-use crate::probes::Found;
-use crate::{Context, DropReason, Finding, Out};
+use super::probes::Found;
+use super::{Forwarding, LoopGuard, View};
+use crate::discovery::loops::{Loop, LoopCause};
+use crate::{AppEvent, Context, DropReason, Out};
 
 impl Forwarding {
     pub(super) fn discovered(
@@ -13,7 +13,7 @@ impl Forwarding {
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
         self.count(Ok(found));
-        self.tell(cx, out);
+        self.report_links(cx, out);
         Ok(())
     }
 
@@ -30,23 +30,40 @@ impl Forwarding {
     }
 
     pub(super) fn announce(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let (tenure, now) = (self.tenure, self.now);
-        let is_settled = |since| tenure.is_some_and(|tenure| tenure.has_settled(since, now));
+        let is_settled = |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
         self.probes.announce(cx, is_settled, out);
     }
 
-    pub(super) fn tell(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let (tenure, now) = (self.tenure, self.now);
-        let is_settled = |since| tenure.is_some_and(|tenure| tenure.has_settled(since, now));
-        self.probes.tell(cx, is_settled, out);
+    pub(super) fn report_links(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let is_settled = |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
+        self.probes.report_links(cx, is_settled, out);
     }
 
-    /// Tells which ports are blocked for a loop, if that has changed.
-    pub(super) fn tell_loops(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        let loops = Loop::all(cx, &self.view, &self.guard);
+    /// Reports the ports that are blocked for a loop, if they have changed.
+    pub(super) fn report_loops(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let loops = blocked_ports(cx, &self.view, &self.guard);
         if loops != self.loops {
             self.loops.clone_from(&loops);
-            out.tell(Finding::Loops(loops));
+            out.tell(AppEvent::Loops(loops));
         }
     }
+}
+
+/// Returns the blocked ports of a switch, by number. Cables outside the tree are known spares, and are left out.
+fn blocked_ports(cx: &Context<'_>, view: &View, guard: &LoopGuard) -> Vec<Loop> {
+    let closed = view.closed.iter().filter(|_| view.has_segments).filter_map(|&port| {
+        let segment = cx.topology.segment(cx.dpid, port);
+        let answers = segment.iter().find(|(dpid, port)| cx.topology.floods(*dpid, *port));
+        let behind = match answers {
+            _ if cx.topology.is_looped(cx.dpid, port) => LoopCause::Itself,
+            Some(&(dpid, port)) => LoopCause::Segment(dpid, port),
+            None => return None,
+        };
+        Some(Loop { port, behind })
+    });
+    let returned = guard.blocked().filter(|port| !view.closed.contains(port));
+    let returned = returned.map(|port| Loop { port, behind: LoopCause::Unknown });
+    let mut all: Vec<Loop> = closed.chain(returned).collect();
+    all.sort_unstable_by_key(|it| it.port);
+    all
 }

@@ -1,13 +1,13 @@
 //! The VLAN of a frame inside of the network, and its tag behind each port.
 
 use super::Forwarding;
-use crate::ethernet::Header;
-use crate::vlans::retag;
-use crate::{Context, Finding, Out};
+use crate::packet::ethernet::Header;
+use crate::policy::vlans::retag;
+use crate::{AppEvent, Context, Out};
 use openflow::{Action, Actions, PortNo};
 
 impl Forwarding {
-    /// Returns the VLAN that a frame is in; nothing if its port does not take it.
+    /// Returns a frame's VLAN; `None` if the ingress port rejects it.
     pub(super) fn vlan_of(
         &self,
         cx: &Context<'_>,
@@ -20,7 +20,7 @@ impl Forwarding {
         cx.vlans.enter(in_port, header)
     }
 
-    /// Returns what gives a frame the tag that it needs behind a port; nothing if the port takes no part in its VLAN.
+    /// Returns the actions that set a frame's egress tag; `None` if the port is not in its VLAN.
     pub(super) fn retag(
         &self,
         cx: &Context<'_>,
@@ -30,7 +30,7 @@ impl Forwarding {
         if cx.vlans.is_empty() {
             return Some(Vec::new());
         }
-        // Between switches each frame has the tag of its VLAN, whatever somebody has set.
+        // Links between switches carry all VLANs tagged, regardless of port settings.
         let tag = if self.view.is_link(port) {
             Some((header.vlan != 0).then_some(header.vlan))
         } else {
@@ -39,8 +39,7 @@ impl Forwarding {
         tag.map(|tag| retag(header.tag, tag))
     }
 
-    /// Returns the actions that send a frame by all of `ports` that take part in its VLAN: first as it came, then with its other
-    /// tag.
+    /// Returns the actions that output a frame to those `ports` that are in its VLAN: first unchanged, then retagged.
     pub(super) fn outputs(
         &self,
         cx: &Context<'_>,
@@ -64,13 +63,13 @@ impl Forwarding {
         as_it_came
     }
 
-    /// Takes in other VLANs of ports: who was behind one of them is in another network now.
+    /// Adopts new VLAN settings, and forgets the hosts behind changed ports.
     pub(super) fn follow_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let before = std::mem::replace(&mut self.vlans, cx.vlans.clone());
         for port in before.differing(cx.vlans) {
             let stations = self.forget_port(port, out);
             if !stations.is_empty() {
-                out.tell(Finding::Unplugged(stations));
+                out.tell(AppEvent::Unplugged(stations));
             }
         }
     }

@@ -1,99 +1,98 @@
-//! Where a frame to one host goes.
+//! Chooses the egress port of a unicast frame.
 
 use super::Forwarding;
-use crate::directory::Place;
-use crate::ethernet::Header;
-use crate::hosts::Station;
-use crate::paths::SPREAD;
-use crate::spread::Spread;
-use crate::{Context, DropReason};
+use super::paths::CONVERGENCE;
+use crate::hosts::directory::Place;
+use crate::packet::ethernet::Header;
+use crate::policy::ecmp::FlowHash;
+use crate::{Context, DropReason, Station};
 use openflow::PortNo;
 use std::time::Duration;
 
-/// What is known of the way to a frame's receiver.
+/// Where to send a frame.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Way {
-    /// It leads by this port, and a flow may take the frames that follow.
+pub(super) enum Egress {
+    /// Output to this port, and install a flow.
     Flow(PortNo),
-    /// It leads by this port, for this frame only: other nodes may not know yet what this one knows.
+    /// Output to this port without a flow: other nodes may not have converged yet.
     Once(PortNo),
-    /// There is none.
+    /// The destination is unknown.
     Unknown,
 }
 
-/// How long a host has been at its port before frames from other switches get flows to it: until then some nodes may flood them, and
-/// copies come by several ways.
+/// Age of a host before frames from other switches get flows to it. Until then some nodes may flood, and copies arrive by several
+/// paths.
 const SETTLED: Duration = Duration::from_millis(200);
 
-/// How long all nodes take to hear of a host, as a rule. Until then frames that come from hosts are flooded, as before it was known.
-const TOLD: Duration = Duration::from_millis(10);
+/// Usual time for a host's record to reach all nodes. Until then frames from edge ports to it are still flooded.
+const HOST_SYNC: Duration = Duration::from_millis(10);
 
 impl Forwarding {
-    /// Returns the way of a frame that has come by `in_port`.
-    pub(super) fn way_of(
+    /// Returns where to send a frame that arrived on `in_port`.
+    pub(super) fn egress(
         &mut self,
         cx: &Context<'_>,
         header: &Header,
         in_port: PortNo,
-    ) -> Result<Way, DropReason> {
+    ) -> Result<Egress, DropReason> {
         if !self.view.has_paths {
-            let port = self.way_to(cx, header.to(), in_port);
-            return Ok(port.map_or(Way::Unknown, Way::Flow));
+            let port = self.tree_port(cx, header.to(), in_port);
+            return Ok(port.map_or(Egress::Unknown, Egress::Flow));
         }
         if header.dst.is_multicast() {
-            return Ok(Way::Unknown);
+            return Ok(Egress::Unknown);
         }
         if let Some(host) = self.hosts.get(header.to()) {
             let (port, is_new) = (host.port, host.stay(self.now) < SETTLED);
-            let is_open = cx.ports.find_up(port).is_some_and(|(watched, up_since)| {
-                watched.sends() && self.is_settled(up_since) && self.takes_from(cx, watched)
+            let is_open = cx.ports.find_up(port).is_some_and(|(entry, up_since)| {
+                entry.sends() && self.is_settled(up_since) && self.accepts_from(cx, entry)
             });
             return Ok(match is_open {
-                false => Way::Unknown,
-                true if is_new && !self.is_home(in_port) => Way::Once(port),
-                true => Way::Flow(port),
+                false => Egress::Unknown,
+                true if is_new && !self.is_edge(in_port) => Egress::Once(port),
+                true => Egress::Flow(port),
             });
         }
         let place = cx.directory.and_then(|directory| directory.place_of(header.to()));
-        // A switch on the way that does not know it yet would flood the frame, but not back to where the host may be.
+        // A transit switch that does not know the host yet would flood the frame, but not back to where the host may be.
         let is_known = |place: &Place| {
             let is_elsewhere = place.dpid != cx.dpid && self.paths.reach(place.dpid, self.now);
-            is_elsewhere && (place.placed_at + TOLD <= self.now || !self.is_home(in_port))
+            is_elsewhere && (place.placed_at + HOST_SYNC <= self.now || !self.is_edge(in_port))
         };
         match place.filter(is_known) {
-            Some(place) => self.way_onward(cx, header, in_port, place).ok_or(DropReason::Nowhere),
-            None => Ok(Way::Unknown),
+            Some(place) => self.next_hop(cx, header, in_port, place).ok_or(DropReason::Nowhere),
+            None => Ok(Egress::Unknown),
         }
     }
 
-    /// Returns the way to another switch. If all that are known are down, others will be known soon.
-    fn way_onward(
+    /// Returns the next hop to another switch. If all known hops are down, new ones will be known soon.
+    fn next_hop(
         &self,
         cx: &Context<'_>,
         header: &Header,
         in_port: PortNo,
         place: Place,
-    ) -> Option<Way> {
+    ) -> Option<Egress> {
         let is_usable = |port| {
-            let up = cx.ports.find_up(port).filter(|(watched, _)| watched.sends());
+            let up = cx.ports.find_up(port).filter(|(entry, _)| entry.sends());
             port != in_port && up.is_some_and(|(_, up_since)| self.is_settled(up_since))
         };
-        let spread = Spread::of(header.src, header.to());
-        let way = self.paths.choose(cx.dpid, place.dpid, spread, self.now, is_usable)?;
-        let has_settled = !place.has_moved || place.placed_at + SPREAD <= self.now;
-        let may_flow = self.is_home(in_port) || (way.is_steady && has_settled);
-        Some(if may_flow { Way::Flow(way.port) } else { Way::Once(way.port) })
+        let hash = FlowHash::of(header.src, header.to());
+        let way = self.paths.choose(cx.dpid, place.dpid, hash, self.now, is_usable)?;
+        let has_settled = !place.has_moved || place.placed_at + CONVERGENCE <= self.now;
+        let may_flow = self.is_edge(in_port) || (way.is_steady && has_settled);
+        Some(if may_flow { Egress::Flow(way.port) } else { Egress::Once(way.port) })
     }
 
     /// Returns the port that leads to `station` along the tree, if it is known and takes frames.
-    fn way_to(&mut self, cx: &Context<'_>, station: Station, in_port: PortNo) -> Option<PortNo> {
+    fn tree_port(&mut self, cx: &Context<'_>, station: Station, in_port: PortNo) -> Option<PortNo> {
         let port = self.hosts.find(station)?;
-        let (watched, up_since) = cx.ports.find_up(port).filter(|(watched, _)| watched.sends())?;
-        if !self.is_settled(up_since) || !self.takes_from(cx, watched) {
+        let (entry, up_since) = cx.ports.find_up(port).filter(|(entry, _)| entry.sends())?;
+        if !self.is_settled(up_since) || !self.accepts_from(cx, entry) {
             return None;
         }
-        if port == in_port && self.upset.is_some() && self.view.is_link(port) {
-            // The switch there says that it is here, or does not know: one of the two has the old topology.
+        if port == in_port && self.flush.is_some() && self.view.is_link(port) {
+            // The neighbour sent the frame here or flooded it: one of the two switches has the old topology.
             self.hosts.forget(station);
             return None;
         }

@@ -1,7 +1,7 @@
-//! What one switch tells the cluster of its hosts, and makes of what it hears of others.
+//! How one switch reports its hosts, and uses the directory.
 
 use super::*;
-use crate::resolution::tests::request;
+use crate::packet::resolution::tests::request;
 use std::net::IpAddr;
 
 /// Host `number` has this address.
@@ -24,15 +24,15 @@ impl Bench {
         self.directory.as_mut().expect("the node has one")
     }
 
-    /// Has the node take in what the application has found.
+    /// Applies the application's events to the directory.
     fn told(&mut self, commands: &[Command]) {
         let (now, now_s) = (self.now, self.now.as_secs());
         for command in commands {
             match command {
-                Command::Tell(Finding::HostSeen(seen)) => {
+                Command::Tell(AppEvent::HostSeen(seen)) => {
                     self.directory().observe(Dpid(SELF), seen, now_s, now);
                 }
-                Command::Tell(Finding::HostsSilent(stations)) => {
+                Command::Tell(AppEvent::HostsSilent(stations)) => {
                     for station in stations {
                         self.directory().depart(Dpid(SELF), *station, now_s);
                     }
@@ -42,15 +42,15 @@ impl Bench {
         }
     }
 
-    /// A host asks all others for an address.
+    /// A host broadcasts an ARP request.
     fn ask(&mut self, in_port: u32, from: u8, target: [u8; 4]) -> Vec<Command> {
         let frame = request(host(from), ip(from), target);
-        let commands = self.hear(&packet_in(in_port, frame.into()));
+        let commands = self.receive(&packet_in(in_port, frame.into()));
         self.told(&commands);
         commands
     }
 
-    /// A host turns up at another switch.
+    /// A host appears at another switch.
     fn elsewhere(&mut self, number: u8, dpid: u64, address: Option<IpAddr>) {
         let station = Station { vlan: 0, address: host(number) };
         let seen = Sighting { station, port: PortNo(1), address, is_router: false };
@@ -62,14 +62,14 @@ impl Bench {
 
 fn seen(commands: &[Command]) -> Vec<(u8, u32)> {
     let place = |command: &Command| match command {
-        Command::Tell(Finding::HostSeen(seen)) => Some((seen.station.address.0[5], seen.port.0)),
+        Command::Tell(AppEvent::HostSeen(seen)) => Some((seen.station.address.0[5], seen.port.0)),
         _ => None,
     };
     commands.iter().filter_map(place).collect()
 }
 
 #[test]
-fn a_host_is_told_of_when_there_is_something_new() {
+fn a_host_is_reported_when_its_record_changes() {
     let mut bench = bench();
     let first = bench.broadcast(1, 1);
     assert_eq!(seen(&first), [(1, 1)]);
@@ -81,12 +81,12 @@ fn a_host_is_told_of_when_there_is_something_new() {
     bench.pass(Duration::from_secs(70));
     assert_eq!(seen(&bench.broadcast(1, 1)), [(1, 1)], "it is still there");
     bench.pass(HOST_AGE + Duration::from_secs(1));
-    let silent = Finding::HostsSilent(vec![Station { vlan: 0, address: host(1) }]);
+    let silent = AppEvent::HostsSilent(vec![Station { vlan: 0, address: host(1) }]);
     assert!(bench.tick().contains(&Command::Tell(silent)));
 }
 
 #[test]
-fn a_frame_to_a_host_at_another_switch_goes_there_and_one_to_a_stranger_everywhere() {
+fn a_frame_to_a_host_at_another_switch_goes_there_and_one_to_an_unknown_host_everywhere() {
     let mut bench = bench();
     bench.elsewhere(7, 2, None);
     let commands = bench.send(1, host(1), host(7));
@@ -105,7 +105,7 @@ fn a_frame_to_a_host_at_another_switch_goes_there_and_one_to_a_stranger_everywhe
 }
 
 #[test]
-fn a_question_for_a_known_address_is_answered_and_others_reach_everybody() {
+fn a_request_for_a_known_address_is_answered_and_others_reach_everybody() {
     let mut bench = bench();
     bench.ask(2, 2, ip(9));
     let everybody = vec![2, 3, 4];
@@ -119,14 +119,14 @@ fn a_question_for_a_known_address_is_answered_and_others_reach_everybody() {
     assert_eq!(answered(&bench.ask(1, 1, ip(9))), everybody, "nobody has it");
     assert_eq!(answered(&bench.ask(1, 1, ip(1))), everybody, "it says that it has it");
     let probe = request(host(3), [0; 4], ip(2));
-    assert_eq!(answered(&bench.hear(&packet_in(3, probe.into()))), [1, 2, 4], "is it taken?");
+    assert_eq!(answered(&bench.receive(&packet_in(3, probe.into()))), [1, 2, 4], "is it taken?");
     // Host 5 takes the address over: both may have it, for all that is known.
     bench.elsewhere(5, 2, Some(ip(2).into()));
     assert_eq!(answered(&bench.ask(3, 3, ip(2))), [1, 2, 4]);
 }
 
 #[test]
-fn who_is_behind_the_same_port_answers_itself_and_answers_can_be_switched_off() {
+fn proxy_arp_skips_hosts_on_the_same_port_and_can_be_turned_off() {
     let mut bench = bench();
     bench.ask(1, 2, ip(9));
     assert_eq!(answered(&bench.ask(1, 1, ip(2))), [2, 3, 4]);
@@ -139,18 +139,18 @@ fn who_is_behind_the_same_port_answers_itself_and_answers_can_be_switched_off() 
 }
 
 #[test]
-fn an_address_that_two_ports_claim_in_turns_is_told_and_one_that_moves_is_not() {
-    let thefts = |commands: Vec<Command>| {
+fn a_flapping_address_is_reported_and_one_that_moves_is_not() {
+    let flaps = |commands: Vec<Command>| {
         commands.into_iter().find_map(|command| match command {
-            Command::Tell(Finding::Thefts(thefts)) => Some(thefts),
+            Command::Tell(AppEvent::Thefts(flaps)) => Some(flaps),
             _ => None,
         })
     };
     let mut bench = bench();
     let mut speak = |port| {
-        // The same frame at two ports at once has gone round.
+        // The same frame at two ports at once would count as a loop.
         bench.pass(Duration::from_secs(1));
-        thefts(bench.broadcast(port, 1)).is_some()
+        flaps(bench.broadcast(port, 1)).is_some()
     };
     assert!([1, 2, 1, 1].into_iter().all(|port| !speak(port)));
     assert_eq!((0..20).filter(|turn| speak(2 - turn % 2)).count(), 1);
@@ -162,27 +162,27 @@ fn an_address_that_two_ports_claim_in_turns_is_told_and_one_that_moves_is_not() 
         bench.call(|app, cx, out| app.unplugged(cx, &gone, out));
         let commands = bench.broadcast(2, 2);
         bench.told(&commands);
-        told.extend(thefts(commands));
+        told.extend(flaps(commands));
     }
     let station = Station { vlan: 0, address: host(2) };
     let [now] = &told[..] else { panic!("{told:?}") };
-    assert!(now.len() == 2 && now.contains(&Theft { station, here, there }), "{now:?}");
+    assert!(now.len() == 2 && now.contains(&MacFlap { station, here, there }), "{now:?}");
     bench.pass(Duration::from_secs(60));
-    assert_eq!(thefts(bench.tick()), Some(vec![]), "both have stayed for a minute");
+    assert_eq!(flaps(bench.tick()), Some(vec![]), "both have stayed for a minute");
 }
 
 #[test]
-fn who_takes_over_without_a_word_knows_the_hosts_that_the_cluster_knows() {
+fn a_new_owner_without_state_adopts_the_hosts_of_the_directory() {
     let mut first = bench();
     let commands = first.broadcast(2, 7);
     first.told(&commands);
-    let mut heir = Bench { app: Forwarding::new(0), probed: true, ..first };
-    heir.pass(Duration::from_secs(1));
-    assert_eq!(seen(&heir.tick()), []);
-    assert_eq!(answered(&heir.send(1, host(1), host(7))), [2]);
-    // What the last owner could not tell any more is told now.
-    let state = heir.app.export();
-    let mut next = Bench { app: Forwarding::new(0), ..heir };
+    let mut successor = Bench { app: Forwarding::new(0), probed: true, ..first };
+    successor.pass(Duration::from_secs(1));
+    assert_eq!(seen(&successor.tick()), []);
+    assert_eq!(answered(&successor.send(1, host(1), host(7))), [2]);
+    // The new owner reports what the last one could not.
+    let state = successor.app.export();
+    let mut next = Bench { app: Forwarding::new(0), ..successor };
     next.directory = Some(Directory::default());
     next.app.import(&state).expect("it was just exported");
     let mut told = seen(&next.tick());

@@ -1,7 +1,7 @@
 //! Switches, cables and hosts in memory: each switch has an application of its own, at one of two nodes or more, which
 //! share the log and tell each other of hosts. A frame takes a millisecond along a cable; all else takes no time.
 //!
-//! Other people's bridges are among the switches, with numbers from [`BRIDGE`]: they learn addresses, forward no LLDP
+//! Foreign bridges are among the switches, with numbers from [`BRIDGE`]: they learn addresses, forward no LLDP
 //! frames, and no node knows of them.
 
 use super::*;
@@ -9,41 +9,42 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Switches with flow tables, the cables between them, and hosts.
+#[derive(Default)]
 pub(super) struct Network {
     pub(super) now: Duration,
     switches: BTreeMap<u64, Switch>,
     cables: BTreeMap<End, End>,
     hosts: BTreeMap<End, u8>,
-    /// Frames under way, by when they arrive.
+    /// Frames in flight, by when they arrive.
     wire: BTreeMap<(Duration, u64), (End, Bytes)>,
     sent: u64,
-    /// What the log says of links, and of those that only beacons cross.
+    /// What the log says of links, and of those that only broadcast probes cross.
     links: BTreeSet<Link>,
     paths: BTreeSet<Link>,
-    /// Whether the nodes know of segments.
+    /// Whether the nodes support segments.
     has_segments: bool,
     /// Ports of bridges that are none of ours, and what these have learnt.
     bridges: BTreeMap<u64, BTreeSet<u32>>,
     learnt: BTreeMap<(u64, u16, MacAddr), u32>,
-    /// News of hosts that were unplugged, under way to each node.
+    /// Reports of unplugged hosts, in flight to each node.
     unplugged: BTreeMap<(Duration, u64), (usize, Vec<Station>)>,
-    /// Ports that are blocked for a loop, as last told.
+    /// Ports that are blocked for a loop, as last reported.
     pub(super) loops: BTreeMap<u64, Vec<Loop>>,
     /// From when on cables lose every LLDP frame.
     lldp_lost_from: Duration,
-    /// Cables that pings went along lately.
+    /// Cables that pings went along recently.
     pub(super) path: BTreeSet<(u64, u32)>,
     /// How long each node takes to learn what the log says.
     log_delay: Vec<Duration>,
-    /// News of links under way to each node, by when they arrive.
-    news: BTreeMap<(Duration, u64), (usize, Topology)>,
+    /// Topologies in flight to each node, by arrival time.
+    updates: BTreeMap<(Duration, u64), (usize, Topology)>,
     topologies: Vec<Topology>,
-    /// Where hosts are, as each node knows; none while nodes know of no segments.
+    /// Where hosts are, as each node knows; none while nodes do not support segments.
     directories: Vec<Option<Directory>>,
-    /// News of hosts under way to each node.
+    /// Host records in flight to each node.
     records: BTreeMap<(Duration, u64), (usize, Arc<HostRecord>)>,
-    /// Addresses that were seen at two places in turns.
-    pub(super) thefts: Vec<Theft>,
+    /// Flapping addresses.
+    pub(super) flaps: Vec<MacFlap>,
     /// The nodes know each other's.
     keys: Vec<Keyring>,
     /// Until when cables lose every frame of the switches themselves.
@@ -70,7 +71,7 @@ struct Switch {
     ticks_at: Duration,
 }
 
-/// The first bridge of somebody else.
+/// The first foreign bridge.
 pub(super) const BRIDGE: u64 = 1_000;
 /// Numbers of frames that are answered, by the same number and [`ANSWER`].
 const PING: u32 = 1 << 24;
@@ -78,7 +79,7 @@ const ANSWER: u32 = 1 << 25;
 const CABLE: Duration = Duration::from_millis(1);
 /// How long the other nodes take to hear of a host that was unplugged, and every session to look.
 const TOLD_WITHIN: Duration = Duration::from_millis(105);
-/// The same for a host that speaks up, times the number of the node, from 1.
+/// The same for a new host, multiplied by the node's number, from 1.
 const HOST_TOLD_WITHIN: Duration = Duration::from_micros(700);
 const TICK: Duration = Duration::from_millis(100);
 const ETHERTYPE: u16 = 0x0800;
@@ -90,33 +91,13 @@ impl Network {
     /// the cables are given by the switches that they connect, and each takes the next free port.
     pub(super) fn new(switches: u64, cables: &[(u64, u64)]) -> Self {
         let mut network = Self {
-            now: Duration::ZERO,
-            switches: BTreeMap::new(),
-            cables: BTreeMap::new(),
-            hosts: BTreeMap::new(),
-            wire: BTreeMap::new(),
-            sent: 0,
-            links: BTreeSet::new(),
-            paths: BTreeSet::new(),
-            has_segments: false,
-            bridges: BTreeMap::new(),
-            learnt: BTreeMap::new(),
-            unplugged: BTreeMap::new(),
-            loops: BTreeMap::new(),
             lldp_lost_from: Duration::MAX,
-            path: BTreeSet::new(),
             log_delay: vec![Duration::from_millis(10), Duration::from_millis(40)],
-            news: BTreeMap::new(),
             topologies: vec![Topology::default(); 2],
             directories: vec![None; 2],
-            records: BTreeMap::new(),
-            thefts: Vec::new(),
             keys: (0..2).map(|node| keyring(node, 2)).collect(),
-            probes_lost_until: Duration::ZERO,
             next_ping: PING,
-            got: BTreeMap::new(),
-            hops: 0,
-            crossings: BTreeMap::new(),
+            ..Self::default()
         };
         let mut next_port = BTreeMap::new();
         let mut free_port = |dpid: u64| {
@@ -149,7 +130,7 @@ impl Network {
         network
     }
 
-    /// Has all nodes know of segments, as they do once no older one is in the cluster.
+    /// Enables segments, as in a cluster without level-1 nodes.
     pub(super) fn with_segments(mut self) -> Self {
         self.has_segments = true;
         self.topologies.fill(Topology::with_segments([], []));
@@ -157,7 +138,7 @@ impl Network {
         self
     }
 
-    /// Has more nodes share the switches in turns, each with a log that is so late.
+    /// Assigns the switches round-robin to nodes with these log delays.
     pub(super) fn with_nodes(mut self, log_delay: &[Duration]) -> Self {
         let nodes = log_delay.len();
         self.log_delay = log_delay.to_vec();
@@ -170,7 +151,7 @@ impl Network {
         self
     }
 
-    /// Has these hosts, by switch and port, and no others.
+    /// Replaces the hosts.
     pub(super) fn with_hosts(mut self, hosts: &[(End, u8)]) -> Self {
         self.hosts = hosts.iter().copied().collect();
         for &((dpid, number), _) in hosts {
@@ -181,14 +162,14 @@ impl Network {
         self
     }
 
-    /// Adds a host to a bridge of somebody else.
+    /// Adds a host to a foreign bridge.
     pub(super) fn with_host_at(mut self, bridge: u64, number: u8) -> Self {
         self.bridges.entry(bridge).or_default().insert(HOST_PORT);
         self.hosts.insert((bridge, HOST_PORT), number);
         self
     }
 
-    /// Has every cable lose the LLDP frames that are sent from now on.
+    /// Drops all LLDP frames from now on.
     pub(super) fn filter_lldp(&mut self) {
         self.lldp_lost_from = self.now;
     }
@@ -203,7 +184,7 @@ impl Network {
         self
     }
 
-    /// Has a switch get its first owner only at `time`.
+    /// Delays a switch's first owner until `time`.
     pub(super) fn own_from(&mut self, dpid: u64, time: Duration) {
         let switch = self.switches.get_mut(&dpid).expect("the switch exists");
         (switch.owned_from, switch.ticks_at) = (time, time);
@@ -220,18 +201,18 @@ impl Network {
         let end = self.now + time;
         loop {
             let frame = self.wire.first_key_value().map(|(key, _)| key.0);
-            let news = self.news.first_key_value().map(|(key, _)| key.0);
+            let updates = self.updates.first_key_value().map(|(key, _)| key.0);
             let unplugged = self.unplugged.first_key_value().map(|(key, _)| key.0);
             let record = self.records.first_key_value().map(|(key, _)| key.0);
             let tick = self.switches.iter().map(|(&dpid, switch)| (switch.ticks_at, dpid)).min();
-            let next = [frame, news, unplugged, record, tick.map(|tick| tick.0)]
+            let next = [frame, updates, unplugged, record, tick.map(|tick| tick.0)]
                 .into_iter()
                 .flatten()
                 .min();
             let Some(next) = next.filter(|&next| next < end) else { break };
             self.now = next;
-            if news == Some(next) {
-                let (_, (node, topology)) = self.news.pop_first().expect("it was looked at");
+            if updates == Some(next) {
+                let (_, (node, topology)) = self.updates.pop_first().expect("it was looked at");
                 self.topologies[node] = topology.after(&self.topologies[node]);
             } else if record == Some(next) {
                 let (_, (node, record)) = self.records.pop_first().expect("it was looked at");
@@ -287,28 +268,26 @@ impl Network {
                     }
                 }
                 Command::Send(other) => panic!("not expected: {other:?}"),
-                Command::Tell(Finding::LinkSeen(link)) => self.log(|links| links.insert(link)),
-                Command::Tell(Finding::LinkLost(link)) => self.log(|links| links.remove(&link)),
-                Command::Tell(Finding::PathSeen(path)) => self.log_path(|paths| paths.insert(path)),
-                Command::Tell(Finding::PathLost(path)) => {
-                    self.log_path(|paths| paths.remove(&path))
-                }
-                Command::Tell(Finding::Unplugged(stations)) => {
+                Command::Tell(AppEvent::LinkSeen(link)) => self.log(|it| it.links.insert(link)),
+                Command::Tell(AppEvent::LinkLost(link)) => self.log(|it| it.links.remove(&link)),
+                Command::Tell(AppEvent::PathSeen(path)) => self.log(|it| it.paths.insert(path)),
+                Command::Tell(AppEvent::PathLost(path)) => self.log(|it| it.paths.remove(&path)),
+                Command::Tell(AppEvent::Unplugged(stations)) => {
                     for node in 0..self.topologies.len() {
                         self.tell_unplugged(node, stations.clone());
                     }
                     self.depart(dpid, &stations);
                 }
-                Command::Tell(Finding::HostsSilent(stations)) => self.depart(dpid, &stations),
-                Command::Tell(Finding::HostSeen(seen)) => {
+                Command::Tell(AppEvent::HostsSilent(stations)) => self.depart(dpid, &stations),
+                Command::Tell(AppEvent::HostSeen(seen)) => {
                     let (node, now_s) = (self.switches[&dpid].node, self.now.as_secs());
                     let directory = self.directories[node].as_mut().expect("nodes tell each other");
                     let (merged, record) = directory.observe(Dpid(dpid), &seen, now_s, self.now);
                     self.note_displaced(node, merged, seen.station);
                     self.spread_record(node, record);
                 }
-                Command::Tell(Finding::Thefts(thefts)) => self.thefts.extend(thefts),
-                Command::Tell(Finding::Loops(loops)) => {
+                Command::Tell(AppEvent::Thefts(flaps)) => self.flaps.extend(flaps),
+                Command::Tell(AppEvent::Loops(loops)) => {
                     self.loops.insert(dpid, loops);
                 }
             }
@@ -320,7 +299,7 @@ impl Network {
         self.unplugged.insert((self.now + TOLD_WITHIN, self.sent), (node, stations));
     }
 
-    /// Has the switches of a node hear that a host has moved.
+    /// Notifies the switches of a node if a host has moved.
     fn note_displaced(&mut self, node: usize, merged: Merged, station: Station) {
         if merged == Merged::Displaced {
             self.tell_unplugged(node, vec![station]);
@@ -336,7 +315,7 @@ impl Network {
         }
     }
 
-    /// Has the other nodes hear of a host.
+    /// Sends a host's record to the other nodes.
     fn spread_record(&mut self, from: usize, record: Option<Arc<HostRecord>>) {
         for node in (0..self.topologies.len()).filter(|node| *node != from) {
             self.sent += 1;
@@ -345,14 +324,8 @@ impl Network {
         }
     }
 
-    fn log(&mut self, change: impl FnOnce(&mut BTreeSet<Link>) -> bool) {
-        if change(&mut self.links) {
-            self.spread();
-        }
-    }
-
-    fn log_path(&mut self, change: impl FnOnce(&mut BTreeSet<Link>) -> bool) {
-        if change(&mut self.paths) {
+    fn log(&mut self, change: impl FnOnce(&mut Self) -> bool) {
+        if change(self) {
             self.spread();
         }
     }
@@ -366,7 +339,7 @@ impl Network {
                 true => Topology::with_segments(links, paths),
                 false => Topology::new(links),
             };
-            self.news.insert((self.now + delay, self.sent), (node, topology));
+            self.updates.insert((self.now + delay, self.sent), (node, topology));
         }
     }
 
@@ -396,7 +369,7 @@ impl Network {
         }
     }
 
-    /// A frame comes to a host, which answers if it is asked.
+    /// Delivers a frame to a host, which replies to pings.
     fn receive(&mut self, at: End, number: u8, frame_number: u32, data: &Bytes) {
         let head = ethernet::Header::of(data).expect("hosts send whole frames");
         *self.got.entry((number, frame_number)).or_default() += 1;
@@ -430,7 +403,7 @@ impl Network {
         }
     }
 
-    /// A frame comes to a bridge of somebody else.
+    /// A frame comes to a foreign bridge.
     fn bridge(&mut self, at: End, data: &Bytes) {
         let (bridge, port) = at;
         let head = ethernet::Header::of(data).expect("all send whole frames");
@@ -473,8 +446,7 @@ impl Network {
         self.put(at, frame(dst, src, 0x8100, &payload));
     }
 
-    /// Hosts ask each other every 10 ms, in pairs, for as long as given; returns how many of each pair's questions got no
-    /// answer within 50 ms.
+    /// Pings between each pair every 10 ms for `time`; returns how many of each pair's pings got no reply within 50 ms.
     pub(super) fn ping(&mut self, pairs: &[(u8, u8)], time: Duration) -> Vec<u32> {
         let first = self.next_ping;
         for _ in 0..time.as_millis() / 10 {
@@ -488,8 +460,8 @@ impl Network {
         self.run(Duration::from_millis(50));
         let lost = |index: usize| {
             let numbers = (first..last).skip(index).step_by(pairs.len());
-            let asker = pairs[index].0;
-            numbers.filter(|number| !self.got.contains_key(&(asker, number + ANSWER))).count()
+            let requester = pairs[index].0;
+            numbers.filter(|number| !self.got.contains_key(&(requester, number + ANSWER))).count()
         };
         (0..pairs.len()).map(|index| lost(index) as u32).collect()
     }
@@ -505,7 +477,7 @@ impl Network {
         self.cables.iter().filter(|(one, other)| one < other).map(|(one, _)| *one).collect()
     }
 
-    /// Every host speaks to all others, with frames of these numbers.
+    /// Every host broadcasts one numbered frame.
     pub(super) fn introduce(&mut self, numbers_from: u32) {
         for (host, number) in self.hosts().into_iter().zip(numbers_from..) {
             self.send(host, None, number);
@@ -514,7 +486,7 @@ impl Network {
         self.run(Duration::from_millis(200));
     }
 
-    /// Has numbers used anew.
+    /// Allows frame numbers to be reused.
     pub(super) fn forget_frames(&mut self) {
         self.got.clear();
         self.crossings.clear();
@@ -571,7 +543,7 @@ impl Network {
         switch.node = (switch.node + 1) % self.topologies.len();
     }
 
-    /// Has the other node, which has just connected, take a switch over whose owner died.
+    /// Fails a switch over to the next node, which has just connected.
     pub(super) fn fail_over(&mut self, dpid: u64) {
         let switch = self.switches.get_mut(&dpid).expect("the switch exists");
         switch.app = Forwarding::new(0);

@@ -1,4 +1,4 @@
-//! Whole networks of applications: everything arrives, once, and nothing goes round.
+//! Whole networks of applications: everything arrives, once, and nothing loops.
 
 use super::network::{BRIDGE, Network};
 use super::*;
@@ -10,27 +10,7 @@ const TREE: &[(u64, u64)] = &[(1, 2), (1, 3), (2, 4), (2, 5), (3, 6), (3, 7)];
 const RING: &[(u64, u64)] = &[(1, 2), (2, 3), (3, 4), (4, 1)];
 const MESH: &[(u64, u64)] = &[(1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)];
 
-/// Four spines, 1 to 4, and four leaves, 5 to 8.
-const CLOS: &[(u64, u64)] = &[
-    (1, 5),
-    (1, 6),
-    (1, 7),
-    (1, 8),
-    (2, 5),
-    (2, 6),
-    (2, 7),
-    (2, 8),
-    (3, 5),
-    (3, 6),
-    (3, 7),
-    (3, 8),
-    (4, 5),
-    (4, 6),
-    (4, 7),
-    (4, 8),
-];
-
-/// Returns the network as nodes of the first level run it, and as others do.
+/// Returns the network as level-1 nodes run it, and as others do.
 fn at_both_levels(switches: u64, cables: &[(u64, u64)]) -> [Network; 2] {
     [Network::new(switches, cables), Network::new(switches, cables).with_segments()]
 }
@@ -62,7 +42,7 @@ fn two_cables_between_the_same_switches_carry_each_frame_once() {
 }
 
 #[test]
-fn once_both_have_spoken_flows_take_over() {
+fn once_both_have_sent_flows_take_over() {
     let mut network = Network::new(4, LINE).settled();
     network.assert_pingall(0);
     let before = network.packet_ins();
@@ -108,7 +88,7 @@ fn a_ring_whose_first_probes_are_lost_carries_no_frame_twice() {
 }
 
 #[test]
-fn a_log_that_is_slower_than_ports_are_blocked_lets_no_frame_go_round() {
+fn a_log_that_is_slower_than_ports_are_blocked_lets_no_frame_loop() {
     let mut network = Network::new(3, &[(1, 2), (2, 3), (3, 1)]).with_log_delay(MS(1_300));
     network.run(MS(1_600));
     let before = network.hops;
@@ -207,7 +187,7 @@ fn flows_of_a_cut_cable_do_not_outlive_it() {
 
 #[test]
 fn a_plain_bridge_between_two_switches_makes_no_loop_and_its_hosts_are_served() {
-    // s1 - s2 - s3, and a bridge of somebody else from s3 back to s1.
+    // s1 - s2 - s3, and a foreign bridge from s3 back to s1.
     let cables = &[(1, 2), (2, 3), (1, BRIDGE), (3, BRIDGE)];
     // Until the last defence has blocked a port, both serve the host at the bridge.
     for (network, copies) in at_both_levels(3, cables).into_iter().zip([2, 1]) {
@@ -221,11 +201,11 @@ fn a_plain_bridge_between_two_switches_makes_no_loop_and_its_hosts_are_served() 
 }
 
 #[test]
-fn of_the_ports_at_a_plain_bridge_the_lowest_serves_it_and_the_others_are_told() {
+fn of_the_ports_at_a_plain_bridge_the_lowest_serves_it_and_the_others_are_reported() {
     let cables = &[(1, 2), (2, 3), (1, BRIDGE), (3, BRIDGE)];
     let mut network = Network::new(3, cables).with_segments().settled();
     network.run(MS(2_000));
-    let blocked = Loop { port: PortNo(2), behind: Behind::Segment(Dpid(1), PortNo(2)) };
+    let blocked = Loop { port: PortNo(2), behind: LoopCause::Segment(Dpid(1), PortNo(2)) };
     assert_eq!(network.loops, BTreeMap::from([(3, vec![blocked])]));
     // Without the bridge there is no loop.
     network.set_cable((3, 2), false);
@@ -249,7 +229,7 @@ fn a_plain_bridge_that_is_a_loop_in_itself_is_cut_off() {
     let cables = &[(1, 2), (2, BRIDGE), (BRIDGE, BRIDGE + 1), (BRIDGE, BRIDGE + 1)];
     let mut network = Network::new(2, cables).with_segments().settled();
     network.run(MS(1_100));
-    let blocked = Loop { port: PortNo(2), behind: Behind::Itself };
+    let blocked = Loop { port: PortNo(2), behind: LoopCause::Itself };
     assert_eq!(network.loops[&2], [blocked]);
 }
 
@@ -272,18 +252,18 @@ fn a_ring_that_loses_lldp_frames_after_its_links_are_known_carries_no_frame_twic
 #[test]
 fn an_address_that_is_in_two_vlans_is_reached_in_both() {
     // Two routers share an address, each in one VLAN, at different switches (RFC 5798).
-    let (shared, asker) = (host(200), host(100));
+    let (shared, requester) = (host(200), host(100));
     for network in at_both_levels(3, &[(1, 2), (2, 3)]) {
         let mut network = network.settled();
         let places = [(10, (1, 10), 1), (20, (3, 10), 3)];
         for round in 0..20 {
             let number = |vlan: u16| 100 * round + u32::from(vlan);
             for (vlan, router, _) in places {
-                network.send_tagged(router, vlan, asker, shared, number(vlan));
+                network.send_tagged(router, vlan, requester, shared, number(vlan));
                 network.run(MS(10));
             }
             for (vlan, _, receiver) in places {
-                network.send_tagged((2, 10), vlan, shared, asker, number(vlan) + 1);
+                network.send_tagged((2, 10), vlan, shared, requester, number(vlan) + 1);
                 network.run(MS(10));
                 let got = network.receivers(number(vlan) + 1);
                 assert!(got.contains(&(receiver, 1)), "{round}: VLAN {vlan}: {got:?}");
@@ -307,7 +287,9 @@ fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
 
 #[test]
 fn a_mended_cable_costs_no_more_than_a_cut_one_and_leaves_no_stale_address() {
-    for (level, network) in at_both_levels(8, CLOS).into_iter().enumerate() {
+    // Spines 1 to 4, and leaves 5 to 8.
+    let clos: Vec<_> = (1..=4).flat_map(|spine| (5..=8).map(move |leaf| (spine, leaf))).collect();
+    for (level, network) in at_both_levels(8, &clos).into_iter().enumerate() {
         let mut network = network.settled();
         let pairs = [(5, 8), (7, 6), (1, 8), (6, 2)];
         network.assert_pingall(0);

@@ -1,4 +1,4 @@
-//! Networks whose nodes know where hosts are: unicast takes the shortest ways, uses all of them, and goes around what fails.
+//! Networks whose nodes know where hosts are: unicast takes the shortest paths, uses all of them, and goes around what fails.
 
 use super::network::{BRIDGE, End, Network};
 use super::*;
@@ -47,8 +47,8 @@ fn network((switches, cables): &Plan) -> Network {
     if *switches == 20 { network.with_hosts(&fat_tree_hosts()) } else { network }
 }
 
-/// Returns a network in which every host has spoken.
-fn acquainted(plan: &Plan) -> Network {
+/// Returns a network in which every host is known.
+fn with_known_hosts(plan: &Plan) -> Network {
     let mut network = network(plan).settled();
     network.introduce(1_000_000);
     network
@@ -68,7 +68,7 @@ fn a_frame_takes_no_more_cables_than_it_must() {
     for (plan, from, to, cables) in
         [(ring(6), 3, 5, 2), (mesh(5), 2, 5, 1), (torus(), 1, 11, 4), (fat_tree(), 1, 16, 4)]
     {
-        let mut network = acquainted(&plan);
+        let mut network = with_known_hosts(&plan);
         for number in 0..5 {
             let before = network.hops;
             network.send(from, Some(to), number);
@@ -80,7 +80,7 @@ fn a_frame_takes_no_more_cables_than_it_must() {
 
 #[test]
 fn conversations_use_every_cable_and_settle_into_flows() {
-    let mut network = acquainted(&fat_tree());
+    let mut network = with_known_hosts(&fat_tree());
     let pairs = (1..=16).flat_map(|a| (1..=16).map(move |b| (a, b))).filter(|(a, b)| a != b);
     let pairs: Vec<(u8, u8)> = pairs.collect();
     assert_eq!(network.ping(&pairs, MS(10)), [0; 240]);
@@ -93,7 +93,7 @@ fn conversations_use_every_cable_and_settle_into_flows() {
 #[test]
 fn a_cut_cable_is_gone_around_within_300_ms_and_a_mended_one_costs_nothing() {
     for plan in [ring(6), torus(), fat_tree()] {
-        let mut network = acquainted(&plan);
+        let mut network = with_known_hosts(&plan);
         let pairs = [(1, 4), (2, 6), (5, 3), (6, 1)];
         for round in 0..20 {
             network.path.clear();
@@ -112,24 +112,24 @@ fn a_cut_cable_is_gone_around_within_300_ms_and_a_mended_one_costs_nothing() {
 }
 
 /// Numbers that look random (SplitMix64).
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % sides as u64) as usize
+        ((mixed ^ (mixed >> 31)) % bound as u64) as usize
     }
 }
 
 /// Cuts and mends cables at random while hosts talk; each node hears of it at another time.
 fn disturb(plan: &Plan, seed: u64) {
-    let mut dice = Dice(seed);
-    let delays: Vec<Duration> = (0..4).map(|_| MS(5 + dice.roll(200) as u64)).collect();
+    let mut rng = Rng(seed);
+    let delays: Vec<Duration> = (0..4).map(|_| MS(5 + rng.below(200) as u64)).collect();
     let mut network = network(plan).with_nodes(&delays);
     for dpid in 1..=plan.0 {
-        network.own_from(dpid, MS(dice.roll(100) as u64));
+        network.own_from(dpid, MS(rng.below(100) as u64));
     }
     let mut network = network.settled();
     network.introduce(1_000_000);
@@ -139,23 +139,23 @@ fn disturb(plan: &Plan, seed: u64) {
     let (mut cut, mut number) = (Vec::new(), 0);
     for _ in 0..300 {
         for _ in 0..4 {
-            let (from, to) = (dice.roll(hosts), dice.roll(hosts));
+            let (from, to) = (rng.below(hosts), rng.below(hosts));
             if from != to {
                 number += 1;
                 network.send(from as u8 + 1, Some(to as u8 + 1), number);
             }
         }
-        if dice.roll(8) == 0 {
-            let end = ends[dice.roll(ends.len())];
+        if rng.below(8) == 0 {
+            let end = ends[rng.below(ends.len())];
             if !cut.contains(&end) {
                 network.set_cable(end, false);
                 cut.push(end);
             }
         }
-        if !cut.is_empty() && dice.roll(8) == 0 {
-            network.set_cable(cut.swap_remove(dice.roll(cut.len())), true);
+        if !cut.is_empty() && rng.below(8) == 0 {
+            network.set_cable(cut.swap_remove(rng.below(cut.len())), true);
         }
-        network.run(MS(dice.roll(20) as u64));
+        network.run(MS(rng.below(20) as u64));
     }
     let copies = (network.most_copies(), network.most_crossings());
     assert!(copies.0 == 1 && copies.1 <= 2, "seed {seed}: {copies:?}");
@@ -167,7 +167,7 @@ fn disturb(plan: &Plan, seed: u64) {
 }
 
 #[test]
-fn while_nodes_disagree_about_cables_no_frame_arrives_twice_or_goes_round() {
+fn while_nodes_disagree_about_cables_no_frame_arrives_twice_or_loops() {
     for seed in 0..8 {
         for plan in [ring(5), mesh(5), torus(), fat_tree()] {
             disturb(&plan, seed);
@@ -178,18 +178,18 @@ fn while_nodes_disagree_about_cables_no_frame_arrives_twice_or_goes_round() {
 #[test]
 fn a_host_that_moves_is_followed_by_flows_that_led_to_it() {
     for (from, to) in [(4, 1), (1, 4), (4, 2), (2, 5)] {
-        let mut network = acquainted(&ring(6));
+        let mut network = with_known_hosts(&ring(6));
         assert_eq!(network.ping(&[(3, from as u8), (6, from as u8)], MS(500)), [0; 2]);
         network.move_host(from as u8, from, to);
         network.send(from as u8, None, 1);
         let lost = network.ping(&[(3, from as u8), (6, from as u8)], MS(1_000));
         assert_eq!(lost, [0; 2], "{from} to {to}");
-        assert_eq!(network.thefts, []);
+        assert_eq!(network.flaps, []);
     }
 }
 
 #[test]
-fn what_bridges_of_somebody_else_join_keeps_to_the_tree() {
+fn switches_joined_by_foreign_bridges_use_the_tree() {
     // Two rings, with a bridge that joins them and one that is beside the cables of the first.
     let mut cables = vec![(1, 2), (2, 3), (3, 1), (4, 5), (5, 6), (6, 4)];
     cables.extend([(1, BRIDGE), (4, BRIDGE), (2, BRIDGE + 1), (3, BRIDGE + 1)]);

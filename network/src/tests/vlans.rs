@@ -1,7 +1,7 @@
-//! VLANs by port: who hears whom, and with which tag.
+//! VLANs by port: which ports get a frame, and with which tag.
 
 use super::*;
-use crate::vlans::retag;
+use crate::policy::vlans::retag;
 
 /// Returns a switch with two access ports of VLAN 10, one of VLAN 20, and a trunk with both.
 fn bench() -> Bench {
@@ -36,14 +36,14 @@ fn a_flood_stays_in_its_vlan_and_has_the_right_tag_behind_each_port() {
     assert_eq!(actions(&bench.broadcast(1, 1)), untagged_first);
     let all = MacAddr::BROADCAST;
     let tag_gone = [Action::PopVlan, out(1), out(2)];
-    assert_eq!(actions(&bench.hear(&tagged(4, host(9), all, 10))), tag_gone);
-    assert_eq!(actions(&bench.hear(&tagged(4, host(9), all, 20))), [Action::PopVlan, out(3)]);
+    assert_eq!(actions(&bench.receive(&tagged(4, host(9), all, 10))), tag_gone);
+    assert_eq!(actions(&bench.receive(&tagged(4, host(9), all, 20))), [Action::PopVlan, out(3)]);
 }
 
 #[test]
 fn a_flow_changes_the_tag_and_matches_the_one_that_comes() {
     let mut bench = bench();
-    bench.hear(&tagged(4, host(9), MacAddr::BROADCAST, 10));
+    bench.receive(&tagged(4, host(9), MacAddr::BROADCAST, 10));
     let commands = bench.send(1, host(1), host(9));
     let expected = [&retag(None, Some(10))[..], &[out(4)]].concat();
     assert_eq!(actions(&commands), expected);
@@ -60,14 +60,14 @@ fn a_flow_changes_the_tag_and_matches_the_one_that_comes() {
 fn a_port_takes_only_what_is_in_its_vlans() {
     let mut bench = bench();
     for (port, vlan) in [(1, 10), (4, 30)] {
-        assert_eq!(bench.hear(&tagged(port, host(5), MacAddr::BROADCAST, vlan)), []);
+        assert_eq!(bench.receive(&tagged(port, host(5), MacAddr::BROADCAST, vlan)), []);
     }
     assert_eq!(bench.broadcast(4, 5), [], "a trunk without a VLAN for frames without a tag");
     assert_eq!(bench.dropped(DropReason::OtherVlan), 3);
 }
 
 #[test]
-fn who_is_moved_to_another_vlan_is_forgotten_with_all_flows() {
+fn a_vlan_change_flushes_the_hosts_and_flows_of_the_port() {
     let mut bench = bench();
     bench.broadcast(2, 2);
     assert_eq!(answered(&bench.send(1, host(1), host(2))), [2]);

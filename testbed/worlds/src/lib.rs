@@ -6,6 +6,7 @@
 //! - [`seeded`] is chance that a seed replays.
 
 mod answering;
+mod compat;
 mod keyless;
 pub mod model;
 pub mod numbered;

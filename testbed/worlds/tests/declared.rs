@@ -3,7 +3,7 @@
 use worlds::sim::{self, Scenario};
 
 #[test]
-fn whoever_answers_for_a_switch_keeps_it_as_declared() {
+fn every_owner_keeps_its_switch_as_declared() {
     for seed in 1..=60 {
         let everyday = seed % 2 == 0;
         let scenario = Scenario { seed, everyday, ..Scenario::default() };

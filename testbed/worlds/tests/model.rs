@@ -7,7 +7,7 @@ use migration::ownership::{Level, Protocol, Rule as Choice};
 use migration::protocol::{Fact, Rule, Step, Table};
 use stateright::Model;
 use std::collections::HashMap;
-use worlds::model::{Flaw, Found, Mishap, Move, Scenario, Sort, World, check};
+use worlds::model::{Fault, FaultKind, Flaw, Found, Move, Scenario, World, check};
 
 /// Returns what breaks first: a property, and how many moves it takes.
 fn broken(found: &Found) -> Option<(&'static str, usize)> {
@@ -22,7 +22,7 @@ fn assert_good(scenario: &Scenario, states: usize) {
     assert_eq!(found.states, states, "{name}: states");
 }
 
-/// Protocols that promise something, with the states of two packet-ins and no mishap, and of one and one.
+/// Protocols that promise something, with the states of two packet-ins and no fault, and of one and one.
 const STATES: [(Protocol, usize, usize); 8] = [
     (Protocol::Erc, EXACT[0], ONE[0]),
     (Protocol::ErcEarly, EXACT[1], ONE[1]),
@@ -37,44 +37,57 @@ const EXACT: [usize; 8] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_24
 const ONE: [usize; 8] = [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398];
 
 #[test]
-fn without_a_mishap_each_packet_in_takes_effect_once_and_in_order() {
+fn without_a_fault_each_packet_in_takes_effect_once_and_in_order() {
     for (protocol, states, _) in STATES {
         assert_good(&Scenario::new(protocol, 1, 2), states);
     }
 }
 
-fn assert_one_mishap(protocols: &[Protocol]) {
+#[test]
+fn a_small_race_leaves_one_owner_and_a_planted_flaw_is_found() {
+    let race = Scenario::new(Protocol::Erc, 2, 0);
+    assert_good(&race, 0);
+    assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
+}
+
+fn assert_one_fault(protocols: &[Protocol]) {
     for (protocol, _, states) in STATES.into_iter().filter(|(p, ..)| protocols.contains(p)) {
-        assert_good(&Scenario::new(protocol, 1, 1).with(1, &Sort::ALL), states);
+        assert_good(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL), states);
     }
 }
 
 #[test]
-fn one_mishap_of_any_sort_loses_nothing_under_erc() {
-    assert_one_mishap(&[Protocol::Erc, Protocol::ErcEarly]);
+#[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_under_erc() {
+    assert_one_fault(&[Protocol::Erc, Protocol::ErcEarly]);
 }
 
 #[test]
-fn one_mishap_of_any_sort_loses_nothing_where_the_source_stays() {
-    assert_one_mishap(&[Protocol::ErcM2eS2m, Protocol::ErcM2eE2m]);
+#[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_where_the_source_stays() {
+    assert_one_fault(&[Protocol::ErcM2eS2m, Protocol::ErcM2eE2m]);
 }
 
 #[test]
-fn one_mishap_of_any_sort_loses_nothing_where_the_target_starts() {
-    assert_one_mishap(&[Protocol::ErcE2sS2e, Protocol::ErcM2sE2m]);
+#[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_where_the_target_starts() {
+    assert_one_fault(&[Protocol::ErcE2sS2e, Protocol::ErcM2sE2m]);
 }
 
 #[test]
-fn one_mishap_of_any_sort_loses_nothing_under_elasticon() {
-    assert_one_mishap(&[Protocol::Elasticon]);
+#[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_under_elasticon() {
+    assert_one_fault(&[Protocol::Elasticon]);
 }
 
 #[test]
-fn one_mishap_of_any_sort_loses_nothing_under_direct() {
-    assert_one_mishap(&[Protocol::Direct]);
+#[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_under_direct() {
+    assert_one_fault(&[Protocol::Direct]);
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_under_every_protocol_that_races() {
     let races = [
         (Protocol::Erc, 43_156),
@@ -91,6 +104,7 @@ fn a_race_of_two_is_exact_under_every_protocol_that_races() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_whatever_decides() {
     for (rule, states) in [(Choice::ReadyFirst, 48_613), (Choice::Score, 57_946)] {
         assert_good(&Scenario { rule, ..Scenario::new(Protocol::Erc, 2, 1) }, states);
@@ -98,42 +112,49 @@ fn a_race_of_two_is_exact_whatever_decides() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn every_loser_of_a_race_of_three_ends_a_slave() {
     assert_good(&Scenario::new(Protocol::Erc, 3, 0), 177_464);
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
-    let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[Sort::Killed]);
+    let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
     assert_good(&killed(Protocol::Erc), 650_658);
     assert_good(&killed(Protocol::Elasticon), 380_490);
-    let lost = Scenario::new(Protocol::Erc, 2, 1).with(1, &[Sort::WordsLost, Sort::Cancelled]);
+    let lost =
+        Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
     assert_good(&lost, 536_202);
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_race_of_two_survives_a_lost_session() {
-    let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[Sort::SessionLost]);
+    let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
     assert_good(&lost, 627_163);
 }
 
 #[test]
-fn two_mishaps_leave_one_owner_and_no_residue() {
-    let sorts = [Sort::Killed, Sort::WordsLost, Sort::ProposalsLost, Sort::Cancelled];
-    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &sorts), 16_296);
+#[ignore = "test-all: slow"]
+fn two_faults_leave_one_owner_and_no_residue() {
+    let kinds =
+        [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
+    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 16_296);
 }
 
 // What is known not to hold.
 
 /// The first release did so, and a cluster with a member that runs it still does.
 #[test]
+#[ignore = "test-all: slow"]
 fn at_the_first_level_others_can_leave_a_hand_over_open_or_have_it_forget_what_a_candidate_heard() {
-    for sort in [Sort::Usurped, Sort::SwitchGone, Sort::SessionLost] {
-        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[sort]);
-        assert!(check(&scenario, 1).broken.is_empty(), "{sort:?}");
+    for kind in [FaultKind::Usurped, FaultKind::SwitchGone, FaultKind::SessionLost] {
+        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[kind]);
+        assert!(check(&scenario, 1).broken.is_empty(), "{kind:?}");
         let found = check(&Scenario { level: Level::FIRST, ..scenario }, 1);
-        let (property, moves) = broken(&found).unwrap_or_else(|| panic!("{sort:?}: {found:?}"));
-        println!("{sort:?}: {property}, after {moves} moves");
+        let (property, moves) = broken(&found).unwrap_or_else(|| panic!("{kind:?}: {found:?}"));
+        println!("{kind:?}: {property}, after {moves} moves");
     }
 }
 
@@ -149,9 +170,10 @@ fn the_published_elasticon_and_the_naive_take_over_are_not_exact() {
 /// The price of the published sequence: the target says that it has finished once it has written the effects,
 /// not once the switch has them. One more barrier, off the critical path of the release, closes the gap.
 #[test]
+#[ignore = "test-all: slow"]
 fn a_winner_whose_power_is_cut_as_it_finishes_loses_what_it_had_not_sent() {
     let cut = |draft| {
-        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[Sort::PowerCut]);
+        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[FaultKind::PowerCut]);
         check(&Scenario { strict: true, draft, ..scenario }, 1)
     };
     let found = cut(None);
@@ -208,6 +230,7 @@ fn without_waiting(protocol: Protocol, step: Step, fact: Fact) -> Option<&'stati
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn tables_that_are_broken_on_purpose_are_found_out() {
     use Party::{Source, Target};
     let erc = Protocol::Erc;
@@ -252,7 +275,7 @@ fn tables_that_are_broken_on_purpose_are_found_out() {
     ];
     for (name, protocol, draft) in mutants {
         let undisturbed = Scenario { draft, ..Scenario::new(protocol, 1, 2) };
-        let cancelled = undisturbed.clone().with(1, &[Sort::Cancelled]);
+        let cancelled = undisturbed.clone().with(1, &[FaultKind::Cancelled]);
         let fault =
             [undisturbed, cancelled].iter().find_map(|scenario| broken(&check(scenario, 1)));
         let (property, moves) = fault.unwrap_or_else(|| panic!("{name} goes unnoticed"));
@@ -261,6 +284,7 @@ fn tables_that_are_broken_on_purpose_are_found_out() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_source_that_never_lets_go_of_what_came_before_the_chosen_marker_is_found_out() {
     let draft = without(Protocol::Erc, Party::Source, Step::Choose);
     let race = Scenario { rule: Choice::ReadyFirst, draft, ..Scenario::new(Protocol::Erc, 2, 1) };
@@ -269,6 +293,7 @@ fn a_source_that_never_lets_go_of_what_came_before_the_chosen_marker_is_found_ou
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn drivers_that_are_broken_on_purpose_are_found_out() {
     let erc = |candidates, packets| Scenario::new(Protocol::Erc, candidates, packets);
     let mutants = [
@@ -276,16 +301,16 @@ fn drivers_that_are_broken_on_purpose_are_found_out() {
         (Flaw::LoserIsStale, erc(2, 0)),
         (Flaw::CutIsIgnored, erc(1, 1)),
         (Flaw::ReleaseIsReversed, erc(1, 2)),
-        (Flaw::ShadowForgets, erc(1, 1).with(1, &[Sort::Cancelled])),
+        (Flaw::ShadowForgets, erc(1, 1).with(1, &[FaultKind::Cancelled])),
         (Flaw::RestIsDropped, Scenario::new(Protocol::Direct, 1, 1)),
         (Flaw::EarlyMarkerIsIgnored, Scenario::new(Protocol::ErcM2sE2m, 1, 1)),
         (
             Flaw::FlowStays,
-            Scenario::new(Protocol::ElasticonFlowRemoved, 1, 0).with(1, &[Sort::Cancelled]),
+            Scenario::new(Protocol::ElasticonFlowRemoved, 1, 0).with(1, &[FaultKind::Cancelled]),
         ),
-        (Flaw::RefusedBarrierIsIgnored, erc(1, 1).with(1, &[Sort::BarrierRefused])),
-        (Flaw::SlowSourceIsGivenUp, erc(1, 1).with(1, &[Sort::Hasty])),
-        (Flaw::NewerElectionIsIgnored, erc(1, 0).with(1, &[Sort::Usurped])),
+        (Flaw::RefusedBarrierIsIgnored, erc(1, 1).with(1, &[FaultKind::BarrierRefused])),
+        (Flaw::SlowSourceIsGivenUp, erc(1, 1).with(1, &[FaultKind::Hasty])),
+        (Flaw::NewerElectionIsIgnored, erc(1, 0).with(1, &[FaultKind::Usurped])),
     ];
     for (flaw, scenario) in mutants {
         let found = check(&Scenario { flaw: Some(flaw), ..scenario }, 1);
@@ -298,9 +323,15 @@ fn drivers_that_are_broken_on_purpose_are_found_out() {
 
 /// What holds in every last state is what every run comes to, provided that no run goes round in a circle.
 #[test]
+#[ignore = "test-all: slow"]
 fn no_run_goes_on_for_ever() {
-    let mishaps =
-        [Sort::Killed, Sort::WordsLost, Sort::ProposalsLost, Sort::Cancelled, Sort::Hasty];
+    let mishaps = [
+        FaultKind::Killed,
+        FaultKind::WordsLost,
+        FaultKind::ProposalsLost,
+        FaultKind::Cancelled,
+        FaultKind::Hasty,
+    ];
     let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &mishaps);
     // `true` as long as the state is on the way from the start to here.
     let mut on_the_way: HashMap<World, bool> = HashMap::new();
@@ -335,8 +366,8 @@ fn no_run_goes_on_for_ever() {
 
 #[test]
 fn only_what_takes_a_session_a_node_or_a_stream_is_a_failure() {
-    let harmless: Vec<Mishap> = Sort::HARMLESS.iter().flat_map(|sort| sort.among(1)).collect();
-    for mishap in Sort::ALL.iter().flat_map(|sort| sort.among(1)) {
-        assert_eq!(!mishap.is_failure(), harmless.contains(&mishap), "{mishap:?}");
+    let harmless: Vec<Fault> = FaultKind::HARMLESS.iter().flat_map(|kind| kind.among(1)).collect();
+    for fault in FaultKind::ALL.iter().flat_map(|kind| kind.among(1)) {
+        assert_eq!(!fault.is_failure(), harmless.contains(&fault), "{fault:?}");
     }
 }

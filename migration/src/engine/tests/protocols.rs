@@ -51,9 +51,9 @@ fn a_hot_peer_starts_with_its_marker_when_the_log_says_so() {
 #[test]
 fn a_hot_peer_that_loses_stays_equal() {
     for protocol in [Protocol::ErcM2sE2m, Protocol::ErcM2eE2m] {
-        for news in [ABORTED, committed(OTHER, RESERVED, Some(S)), done(OTHER), TO_OTHER] {
+        for event in [ABORTED, committed(OTHER, RESERVED, Some(S)), done(OTHER), TO_OTHER] {
             let mut target = target_of(protocol, &[OPEN, MARKER]);
-            let actions = handle(&mut target, news);
+            let actions = handle(&mut target, event);
             assert_eq!(actions[0], gate(Order::Drop));
             assert!(matches!(actions[1], AskRole { role: Role::Equal, .. }), "{actions:?}");
         }
@@ -126,9 +126,13 @@ fn the_published_elasticon_plants_a_flow_and_cuts_it() {
 #[test]
 fn a_planted_flow_is_cut_however_it_ends() {
     let ready = from(T, PeerMessage::Ready { score: 0 });
-    for news in [ABORTED, BACK_TO_SOURCE, TO_OTHER] {
+    for event in [ABORTED, BACK_TO_SOURCE, TO_OTHER] {
         let mut source = source_of(Protocol::ElasticonFlowRemoved, &[OPEN, ready.clone()]);
-        assert_eq!(chart(&mut source, std::slice::from_ref(&news))[0], Action::CutFlow, "{news:?}");
+        assert_eq!(
+            chart(&mut source, std::slice::from_ref(&event))[0],
+            Action::CutFlow,
+            "{event:?}"
+        );
     }
 }
 

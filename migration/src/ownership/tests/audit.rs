@@ -4,8 +4,8 @@ use super::*;
 use sha2::{Digest, Sha256};
 
 /// A stranger who was sent away.
-pub(super) fn deed() -> Deed {
-    Deed {
+pub(super) fn deed() -> AuditRecord {
+    AuditRecord {
         at_ms: 1_795_260_000_000,
         actor: "ann".to_owned(),
         origin: origin(),
@@ -24,7 +24,7 @@ fn origin() -> Origin {
 fn trail(entries: usize) -> Trail {
     let mut trail = Trail::default();
     for number in 0..entries {
-        trail.append(Deed { at_ms: number as u64, ..deed() });
+        trail.append(AuditRecord { at_ms: number as u64, ..deed() });
     }
     trail
 }
@@ -48,20 +48,20 @@ impl Replica {
 fn done_or_refused_it_says_who_what_why_and_from_where() {
     let mut replica = Replica::with_an_owner();
     let told = |entry: AuditEntry| {
-        let Deed { actor, origin: from, action, object, reason, outcome, times, at_ms } =
+        let AuditRecord { actor, origin: from, action, object, reason, outcome, times, at_ms } =
             entry.deed;
         assert_eq!((actor.as_str(), from, times, at_ms), ("ann", origin(), 1, 7));
         (action, object, reason, outcome)
     };
-    let wish = |node| Wish {
+    let request = |node| MoveRequest {
         dpid: W,
         candidates: vec![node],
         reason: "maintenance".to_owned(),
-        ..Wish::default()
+        ..MoveRequest::default()
     };
     let text = |text: &str| text.to_owned();
     assert_eq!(
-        told(replica.asked(Op::Open(wish(T)))),
+        told(replica.asked(Op::Open(request(T)))),
         (
             text("migrate"),
             text("switch 0000000000000007 to node 2"),
@@ -70,7 +70,7 @@ fn done_or_refused_it_says_who_what_why_and_from_where() {
         )
     );
     assert_eq!(
-        told(replica.asked(Op::Open(wish(S)))).3,
+        told(replica.asked(Op::Open(request(S)))).3,
         Verdict::Refused(text("node 1 owns switch 0000000000000007 already"))
     );
     assert_eq!(
@@ -90,10 +90,10 @@ fn what_nodes_ask_by_themselves_is_in_no_trail() {
 #[test]
 fn nodes_note_what_never_came_to_a_command_and_not_too_much_at_once() {
     let mut replica = Replica::default();
-    assert_eq!(replica.apply(Op::Note(vec![deed(); MAX_DEEDS])), Ok(Done::Applied));
-    assert_eq!(replica.0.trail().entries().len(), MAX_DEEDS);
-    let too_many = Op::Note(vec![deed(); MAX_DEEDS + 1]);
-    assert_eq!(replica.apply(too_many), Err(Refusal::TooManyDeeds(MAX_DEEDS + 1)));
+    assert_eq!(replica.apply(Op::Note(vec![deed(); MAX_AUDIT_RECORDS])), Ok(Done::Applied));
+    assert_eq!(replica.0.trail().entries().len(), MAX_AUDIT_RECORDS);
+    let too_many = Op::Note(vec![deed(); MAX_AUDIT_RECORDS + 1]);
+    assert_eq!(replica.apply(too_many), Err(Refusal::TooManyDeeds(MAX_AUDIT_RECORDS + 1)));
 }
 
 /// Whoever wants to recompute a hash without this program: the bytes, by the table of `ownership/audit.rs`.
@@ -120,7 +120,7 @@ fn the_hash_is_that_of_the_bytes_that_are_promised() {
     assert_eq!(expected.parse::<Seal>().map(|seal| seal == trail.head().hash), Ok(true));
 }
 
-type Tampering = fn(&mut Deed);
+type Tampering = fn(&mut AuditRecord);
 
 #[test]
 fn no_field_of_an_entry_can_be_changed_unnoticed() {
@@ -144,7 +144,7 @@ fn no_field_of_an_entry_can_be_changed_unnoticed() {
     }
     // Whoever moves a byte from one text to the next gets another hash, too.
     let moved = tampered(&trail, |entries| {
-        let Deed { action, object, .. } = &mut entries[2].deed;
+        let AuditRecord { action, object, .. } = &mut entries[2].deed;
         object.insert(0, action.pop().unwrap());
     });
     assert!(matches!(moved.verify(), Err(Broken::Hash { sequence: 3, .. })));
@@ -183,7 +183,7 @@ fn an_archive_shows_what_a_chain_alone_cannot() {
     assert_eq!(truncated.continues(earlier.head()), Err(Broken::Truncated { known: 5, ends: 4 }));
     let mut rewritten = trail(4);
     for _ in 0..3 {
-        rewritten.append(Deed { actor: "eve".to_owned(), ..deed() });
+        rewritten.append(AuditRecord { actor: "eve".to_owned(), ..deed() });
     }
     assert!(rewritten.verify().is_ok(), "a chain in itself");
     assert!(matches!(
@@ -210,7 +210,7 @@ fn the_oldest_entries_are_forgotten_and_the_chain_holds() {
 #[test]
 fn long_texts_are_cut_between_characters_and_a_command_takes_them() {
     let long = "ü".repeat(3_000);
-    let deed = Deed {
+    let deed = AuditRecord {
         actor: long.clone(),
         origin: Origin { address: long.clone(), ..origin() },
         action: long.clone(),
@@ -224,13 +224,13 @@ fn long_texts_are_cut_between_characters_and_a_command_takes_them() {
         actor: String::new(),
         at_ms: 0,
         origin: None,
-        op: Op::Note(vec![bounded.clone(); MAX_DEEDS]),
+        op: Op::Note(vec![bounded.clone(); MAX_AUDIT_RECORDS]),
     };
     let bytes = postcard::to_stdvec(&command).unwrap().len();
     // `consensus::MAX_COMMAND_BYTES`, which this crate does not know.
     assert!(bytes <= 32 << 10, "{bytes} bytes");
     assert_eq!(bounded.clone().bounded(), bounded);
-    let two_lines = Deed { reason: "a\nb".to_owned(), ..bounded };
+    let two_lines = AuditRecord { reason: "a\nb".to_owned(), ..bounded };
     assert_eq!(two_lines.bounded().reason, "a?b");
 }
 

@@ -26,13 +26,13 @@ fn carry_out(replica: &mut Replica, fails: impl Fn(u64, NodeId) -> bool) -> Grou
         assert!((1..=2).contains(&moves.len()), "{moves:?}");
         for GroupMove { dpid, to, .. } in moves {
             if fails(dpid.0, to) {
-                let wish = Wish { dpid, candidates: vec![to], ..Wish::default() };
+                let request = MoveRequest { dpid, candidates: vec![to], ..MoveRequest::default() };
                 let Ok(Done::OpenedEach(ids)) =
-                    replica.apply(Op::OpenEach(vec![wish.clone(), wish]))
+                    replica.apply(Op::OpenEach(vec![request.clone(), request]))
                 else {
                     panic!()
                 };
-                assert_eq!(ids.len(), 1, "the second wish is left out");
+                assert_eq!(ids.len(), 1, "the second request is left out");
                 replica.apply(Op::Abort { id: ids[0], reason: AbortReason::Deadline }).unwrap();
             } else {
                 replica.hand_over(dpid, to, "", 1);

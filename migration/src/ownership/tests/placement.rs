@@ -21,9 +21,13 @@ impl Replica {
 
     /// Carries a migration through; its target takes `answer_us` to answer.
     pub(super) fn hand_over(&mut self, dpid: Dpid, to: NodeId, reason: &str, answer_us: u64) {
-        let wish =
-            Wish { dpid, candidates: vec![to], reason: reason.to_owned(), ..Wish::default() };
-        let Ok(Done::Opened(id)) = self.apply(Op::Open(wish)) else { panic!("{dpid} to {to}") };
+        let request = MoveRequest {
+            dpid,
+            candidates: vec![to],
+            reason: reason.to_owned(),
+            ..MoveRequest::default()
+        };
+        let Ok(Done::Opened(id)) = self.apply(Op::Open(request)) else { panic!("{dpid} to {to}") };
         let Migration { token, source, .. } = self.0.migrations()[&id];
         let mark = |at_us, what| Mark { at_us, node: source, what, peer: Some(to) };
         let marks =

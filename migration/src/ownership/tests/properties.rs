@@ -49,7 +49,7 @@ fn op() -> impl Strategy<Value = Op> {
             .prop_map(|nodes| Op::NodesDown { nodes }),
         2 => (dpid(), token()).prop_map(|(dpid, token)| Op::Assign { dpid, token: Token(token) }),
         6 => (dpid(), prop::collection::vec(node(), 1..3), select(Protocol::ALL.to_vec())).prop_map(|(dpid, candidates, protocol)| {
-            Op::Open(Wish { dpid, candidates, protocol, ..Wish::default() })
+            Op::Open(MoveRequest { dpid, candidates, protocol, ..MoveRequest::default() })
         }),
         6 => (id(), token(), node())
             .prop_map(|(id, token, winner)| Op::Commit { id, token: Token(token), winner }),
@@ -88,7 +88,7 @@ fn of_switches() -> impl Strategy<Value = Op> {
             .prop_map(|(dpid, name)| { Op::Pin { dpid, certificate: name.map(str::to_owned) } }),
         dpid().prop_map(|dpid| Op::Forget { dpid, reason: String::new() }),
         declare(),
-        (0..=MAX_DEEDS + 1).prop_map(|deeds| Op::Note(vec![audit::deed(); deeds])),
+        (0..=MAX_AUDIT_RECORDS + 1).prop_map(|records| Op::Note(vec![audit::deed(); records])),
     ]
 }
 

@@ -8,16 +8,14 @@ fn telnet() -> Declared<FlowMod> {
 
 #[test]
 fn what_is_declared_gets_there_and_stays_as_it_is() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2", "5 in_port=2 -> "]);
     assert_eq!((lab.state("telnet"), lab.state("web")), (State::Installed, State::Installed));
-    assert_eq!(lab.changes_and_questions().0, 2);
+    assert_eq!(lab.changes_and_queries().0, 2);
     lab.pass(100);
-    let (changes, questions) = lab.changes_and_questions();
+    let (changes, queries) = lab.changes_and_queries();
     assert_eq!(changes, 0);
-    assert!((8..12).contains(&questions), "{questions}");
+    assert!((8..12).contains(&queries), "{queries}");
 }
 
 #[test]
@@ -29,21 +27,17 @@ fn a_switch_for_which_nothing_was_ever_declared_is_left_alone() {
 
 #[test]
 fn a_new_owner_that_finds_all_in_place_only_asks() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
     lab.change_owner();
     lab.sent.clear();
     lab.pass(1);
-    assert_eq!(lab.changes_and_questions(), (0, 1));
+    assert_eq!(lab.changes_and_queries(), (0, 1));
     assert_eq!(lab.state("telnet"), State::Installed);
 }
 
 #[test]
 fn a_deletion_is_repaired_at_once() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
     lab.delete_flows();
     assert!(lab.flows().is_empty());
     lab.step();
@@ -53,9 +47,7 @@ fn a_deletion_is_repaired_at_once() {
 
 #[test]
 fn a_restarted_switch_gets_all_of_it_again() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
     lab.restart_switch();
     lab.pass(1);
     assert_eq!(lab.flows().len(), 2);
@@ -63,11 +55,9 @@ fn a_restarted_switch_gets_all_of_it_again() {
 
 #[test]
 fn a_comparison_finds_what_somebody_has_changed() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet()]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet()]);
     let change = FlowMod::modify().with_actions([Action::output(PortNo(4))]);
-    lab.meddle([Message::FlowMod(change)]);
+    lab.send_foreign([Message::FlowMod(change)]);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 4"]);
     lab.pass(12);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
@@ -76,27 +66,23 @@ fn a_comparison_finds_what_somebody_has_changed() {
 
 #[test]
 fn a_change_is_one_message_and_a_flow_that_moves_is_there_before_the_old_one_goes() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet()]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet()]);
     lab.sent.clear();
     lab.watch = |switch| assert!(!switch.flows().is_empty());
     lab.declare_flows([flow("telnet", to(1, 3))]);
     lab.pass(1);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 3"]);
-    assert_eq!(lab.changes_and_questions().0, 1);
+    assert_eq!(lab.changes_and_queries().0, 1);
     lab.declare_flows([flow("telnet", to(1, 3).with_priority(9))]);
     lab.pass(1);
     assert_eq!(lab.flows(), ["9 in_port=1 -> 3"]);
-    assert_eq!(lab.changes_and_questions().0, 2);
+    assert_eq!(lab.changes_and_queries().0, 2);
     assert_eq!(lab.state("telnet"), State::Installed);
 }
 
 #[test]
 fn a_flow_that_gets_another_name_never_goes() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet()]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet()]);
     lab.watch = |switch| assert_eq!(switch.flows().len(), 1);
     lab.declare_flows([flow("shell", to(1, 2))]);
     lab.pass(1);
@@ -104,10 +90,8 @@ fn a_flow_that_gets_another_name_never_goes() {
 }
 
 #[test]
-fn what_is_declared_no_more_goes_even_if_another_node_answers_by_then() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet(), flow("web", drops(2))]);
-    lab.pass(1);
+fn an_undeclared_flow_is_deleted_even_after_a_change_of_owner() {
+    let mut lab = Lab::with_flows([telnet(), flow("web", drops(2))]);
     lab.declare_flows([telnet()]);
     lab.pass(1);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
@@ -118,23 +102,23 @@ fn what_is_declared_no_more_goes_even_if_another_node_answers_by_then() {
 }
 
 #[test]
-fn other_peoples_flows_are_not_touched_even_in_the_place_of_a_declared_one() {
+fn foreign_flows_are_not_touched_even_in_the_place_of_a_declared_one() {
     let mut lab = Lab::new();
-    lab.meddle([Message::FlowMod(to(1, 4).with_cookie(7)), Message::FlowMod(drops(3))]);
+    lab.send_foreign([Message::FlowMod(to(1, 4).with_cookie(7)), Message::FlowMod(drops(3))]);
     lab.declare_flows([telnet(), flow("web", drops(2))]);
     lab.pass(20);
     assert_eq!((lab.state("telnet"), lab.state("web")), (State::Taken, State::Installed));
     assert_eq!(lab.flows()[0], "5 in_port=1 -> 4");
-    lab.meddle([Message::FlowMod(FlowMod::delete().with_cookie_filter(7, u64::MAX))]);
+    lab.send_foreign([Message::FlowMod(FlowMod::delete().with_cookie_filter(7, u64::MAX))]);
     lab.pass(70);
     assert_eq!(lab.state("telnet"), State::Installed);
     assert_eq!(lab.flows().len(), 3);
 }
 
 #[test]
-fn a_held_place_is_taken_from_whoever_has_it() {
+fn a_held_flow_replaces_a_foreign_one() {
     let mut lab = Lab::new();
-    lab.meddle([Message::FlowMod(to(1, 4))]);
+    lab.send_foreign([Message::FlowMod(to(1, 4))]);
     lab.declare_flows([telnet().with_claim(Claim::Held)]);
     lab.pass(1);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
@@ -143,14 +127,14 @@ fn a_held_place_is_taken_from_whoever_has_it() {
 #[test]
 fn batons_own_flow_makes_room_for_a_declared_one() {
     let mut lab = Lab::new();
-    lab.meddle([Message::FlowMod(crate::miss())]);
+    lab.send_foreign([Message::FlowMod(crate::miss())]);
     lab.declare_flows([flow("everything", FlowMod::add())]);
     lab.pass(1);
     assert_eq!(lab.flows(), ["0 any -> "]);
 }
 
 #[test]
-fn a_refused_flow_holds_nobody_up_and_is_tried_again_ever_more_rarely() {
+fn a_refused_flow_blocks_no_other_and_is_retried_with_backoff() {
     let mut lab = Lab::new();
     let beyond = to(1, 2).with_table(TableId(200));
     lab.declare_flows([flow("beyond", beyond), flow("web", drops(2))]);
@@ -158,15 +142,13 @@ fn a_refused_flow_holds_nobody_up_and_is_tried_again_ever_more_rarely() {
     assert_eq!(lab.flows().len(), 1);
     let State::Refused(error) = lab.state("beyond") else { panic!() };
     assert_eq!(error.code, ErrorCode::FLOW_MOD_TABLE_ID);
-    let (changes, _) = lab.changes_and_questions();
+    let (changes, _) = lab.changes_and_queries();
     assert!((15..25).contains(&changes), "{changes}");
 }
 
 #[test]
 fn a_full_table_gets_the_flow_when_there_is_room() {
-    let mut lab = Lab::new();
-    lab.declare_flows([telnet()]);
-    lab.pass(1);
+    let mut lab = Lab::with_flows([telnet()]);
     lab.fill_tables(true);
     lab.declare_flows([telnet(), flow("web", drops(2))]);
     lab.pass(100);
@@ -178,17 +160,17 @@ fn a_full_table_gets_the_flow_when_there_is_room() {
 }
 
 #[test]
-fn two_names_for_one_place_are_no_fight() {
+fn the_first_of_two_names_for_one_place_wins() {
     let mut lab = Lab::new();
     lab.declare_flows([flow("a", to(1, 2)), flow("b", to(1, 3))]);
     lab.pass(100);
     assert_eq!(lab.flows(), ["5 in_port=1 -> 2"]);
     assert_eq!((lab.state("a"), lab.state("b")), (State::Installed, State::Taken));
-    assert_eq!(lab.changes_and_questions().0, 1);
+    assert_eq!(lab.changes_and_queries().0, 1);
 }
 
 #[test]
-fn a_flow_that_is_thrown_out_at_once_is_no_loop() {
+fn a_flow_that_keeps_being_deleted_is_retried_with_backoff() {
     let mut lab = Lab::new();
     lab.declare_flows([telnet()]);
     for _ in 0..10_000 {
@@ -196,12 +178,12 @@ fn a_flow_that_is_thrown_out_at_once_is_no_loop() {
         lab.delete_flows();
         lab.now += Duration::from_millis(100);
     }
-    let (changes, _) = lab.changes_and_questions();
+    let (changes, _) = lab.changes_and_queries();
     assert!((15..40).contains(&changes), "{changes}");
 }
 
 #[test]
-fn ten_thousand_flows_are_confirmed_by_one_question() {
+fn ten_thousand_flows_are_confirmed_by_one_query() {
     let mut lab = Lab::new();
     let many = (0..10_000_u32).map(|n| {
         let fields = at(1).with(key::METADATA, n.into());
@@ -211,12 +193,12 @@ fn ten_thousand_flows_are_confirmed_by_one_question() {
     lab.pass(1);
     assert_eq!(lab.flows().len(), 10_000);
     let barriers = lab.sent.iter().filter(|it| **it == Message::BarrierRequest).count();
-    assert_eq!((barriers, lab.changes_and_questions().0), (100, 10_000));
+    assert_eq!((barriers, lab.changes_and_queries().0), (100, 10_000));
     lab.change_owner();
     lab.pass(90);
     let bytes: usize = lab.sent.iter().map(length).sum();
-    assert_eq!((lab.changes_and_questions(), bytes), ((0, 1), 56));
-    assert!(lab.keeper.states().iter().all(|status| status.state == State::Installed));
+    assert_eq!((lab.changes_and_queries(), bytes), ((0, 1), 56));
+    assert!(lab.reconciler.states().iter().all(|status| status.state == State::Installed));
 }
 
 fn length(message: &Message) -> usize {

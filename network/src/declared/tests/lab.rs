@@ -1,4 +1,4 @@
-//! A keeper at a virtual switch.
+//! A reconciler at a virtual switch.
 
 use super::*;
 use bytes::Bytes;
@@ -6,12 +6,12 @@ use openflow::{
     BandEffect, Bucket, Dpid, Frame, GroupType, Hello, Instruction, Match, MeterBand, MeterFlags,
 };
 use std::collections::VecDeque;
-use vswitch::{ConnectionId, Habits, Output, Switch};
+use vswitch::{ConnectionId, Output, Quirks, Switch};
 
-/// A switch, one keeper that answers for it, and what is under way between them.
+/// A switch, one reconciler that owns it, and what is in flight between them.
 pub(super) struct Lab {
     pub(super) switch: Switch,
-    pub(super) keeper: Keeper,
+    pub(super) reconciler: Reconciler,
     pub(super) now: Duration,
     pub(super) target: Target,
     version: Version,
@@ -19,29 +19,25 @@ pub(super) struct Lab {
     sessions: u64,
     wire: Wire,
     from_switch: VecDeque<Frame>,
-    /// What the keeper has sent since the last look.
+    /// What the reconciler has sent since the last look.
     pub(super) sent: Vec<Message>,
-    /// Changes what the switch says, or keeps it from the keeper.
-    pub(super) told: fn(&mut Message) -> bool,
-    /// Changes what the switch hears, or keeps it from the switch.
-    pub(super) heard: fn(&mut Message) -> bool,
+    /// Changes or drops messages from the switch.
+    pub(super) reported: fn(&mut Message) -> bool,
+    /// Changes or drops messages to the switch.
+    pub(super) received: fn(&mut Message) -> bool,
     /// Called after each message that the switch has dealt with.
     pub(super) watch: fn(&Switch),
 }
 
-/// The keeper's side of the session.
+/// The reconciler's side of the session.
 #[derive(Default)]
 struct Wire {
     xid: u32,
     messages: VecDeque<(Xid, Message)>,
-    is_closed: bool,
 }
 
-impl Line for Wire {
+impl Sender for Wire {
     fn send(&mut self, message: &Message) -> Option<Xid> {
-        if self.is_closed {
-            return None;
-        }
         self.xid += 1;
         self.messages.push_back((Xid(self.xid), message.clone()));
         Some(Xid(self.xid))
@@ -53,10 +49,18 @@ impl Lab {
         Self::speaking(Version::V1_3)
     }
 
+    /// Returns a lab one second after these flows were declared.
+    pub(super) fn with_flows(flows: impl IntoIterator<Item = Declared<FlowMod>>) -> Self {
+        let mut lab = Self::new();
+        lab.declare_flows(flows);
+        lab.pass(1);
+        lab
+    }
+
     pub(super) fn speaking(version: Version) -> Self {
         let mut lab = Self {
             switch: Switch::new(Dpid(7), 4).with_versions(&[version]),
-            keeper: Keeper::new(version),
+            reconciler: Reconciler::new(version),
             now: Duration::from_secs(1_000),
             target: Target::default(),
             version,
@@ -64,15 +68,15 @@ impl Lab {
             wire: Wire::default(),
             from_switch: VecDeque::new(),
             sent: vec![],
-            told: |_| true,
-            heard: |_| true,
+            reported: |_| true,
+            received: |_| true,
             watch: |_| {},
         };
         lab.connect();
         lab
     }
 
-    /// Has another node answer for the switch, which knows nothing of it.
+    /// Hands the switch to a node that knows nothing about it.
     pub(super) fn change_owner(&mut self) {
         self.switch.disconnect(ConnectionId(self.sessions));
         self.connect();
@@ -92,15 +96,15 @@ impl Lab {
         self.switch.connect(id, &mut out);
         let hello = Message::Hello(Hello::offering(&[self.version]).unwrap());
         self.handle(Xid(0), hello);
-        self.keeper = Keeper::new(self.version);
-        self.keeper.declare(&Arc::new(self.target.clone()), self.now);
-        self.keeper.owned(self.now);
+        self.reconciler = Reconciler::new(self.version);
+        self.reconciler.declare(&Arc::new(self.target.clone()), self.now);
+        self.reconciler.owned(self.now);
     }
 
     /// Declares what is in `self.target`.
     pub(super) fn declare(&mut self) {
         self.target.revision += 1;
-        self.keeper.declare(&Arc::new(self.target.clone()), self.now);
+        self.reconciler.declare(&Arc::new(self.target.clone()), self.now);
     }
 
     pub(super) fn declare_flows(&mut self, flows: impl IntoIterator<Item = Declared<FlowMod>>) {
@@ -108,7 +112,7 @@ impl Lab {
         self.declare();
     }
 
-    /// Lets some time pass, with all that comes of it.
+    /// Runs for some seconds of virtual time.
     pub(super) fn pass(&mut self, seconds: u64) {
         for _ in 0..seconds * 10 {
             self.step();
@@ -116,21 +120,21 @@ impl Lab {
         }
     }
 
-    /// Has the keeper do what is due, and takes every message to where it goes.
+    /// Ticks the reconciler, and delivers all messages.
     pub(super) fn step(&mut self) {
         self.tick();
         while self.exchange() {}
     }
 
     pub(super) fn tick(&mut self) {
-        self.keeper.tick(self.now, &mut self.wire);
+        self.reconciler.tick(self.now, &mut self.wire);
     }
 
-    /// Takes one message to where it goes; returns whether there was one.
+    /// Delivers one message; returns whether there was one.
     pub(super) fn exchange(&mut self) -> bool {
         if let Some((xid, mut message)) = self.wire.messages.pop_front() {
             self.sent.push(message.clone());
-            if (self.heard)(&mut message) {
+            if (self.received)(&mut message) {
                 self.handle(xid, message);
                 (self.watch)(&self.switch);
             }
@@ -138,20 +142,20 @@ impl Lab {
         }
         let Some(frame) = self.from_switch.pop_front() else { return false };
         let (xid, mut message) = (frame.xid, frame.message);
-        if (self.told)(&mut message) {
-            self.tell(xid, &message);
+        if (self.reported)(&mut message) {
+            self.deliver(xid, &message);
         }
         true
     }
 
-    /// Tells the keeper something, as a seat does.
-    pub(super) fn tell(&mut self, xid: Xid, message: &Message) {
-        let Self { keeper, now, wire, .. } = self;
+    /// Passes a message to the reconciler, as a seat does.
+    pub(super) fn deliver(&mut self, xid: Xid, message: &Message) {
+        let Self { reconciler, now, wire, .. } = self;
         match message {
-            Message::MultipartReply(reply) => drop(keeper.multipart(xid, reply, *now, wire)),
-            Message::BarrierReply => drop(keeper.barrier(xid, *now, wire)),
-            Message::Error(error) => drop(keeper.refused(xid, error, *now)),
-            Message::FlowRemoved(removed) => keeper.flow_removed(removed, *now),
+            Message::MultipartReply(reply) => drop(reconciler.multipart(xid, reply, *now, wire)),
+            Message::BarrierReply => drop(reconciler.barrier(xid, *now, wire)),
+            Message::Error(error) => drop(reconciler.refused(xid, error, *now)),
+            Message::FlowRemoved(removed) => reconciler.flow_removed(removed, *now),
             _ => {}
         }
     }
@@ -164,7 +168,7 @@ impl Lab {
         self.take(out);
     }
 
-    /// Takes what the switch says through its bytes.
+    /// Encodes and decodes the switch's output.
     fn take(&mut self, out: Vec<Output>) {
         for output in out {
             let Output::Send { frame, .. } = output else { continue };
@@ -174,8 +178,8 @@ impl Lab {
         }
     }
 
-    /// Somebody else changes the switch, by a connection of their own.
-    pub(super) fn meddle(&mut self, messages: impl IntoIterator<Item = Message>) {
+    /// Sends messages from a foreign controller.
+    pub(super) fn send_foreign(&mut self, messages: impl IntoIterator<Item = Message>) {
         let (id, mut out) = (ConnectionId(u64::MAX), vec![]);
         self.switch.connect(id, &mut out);
         let hello = Message::Hello(Hello::offering(&[self.version]).unwrap());
@@ -189,7 +193,7 @@ impl Lab {
         self.take(out);
     }
 
-    /// Somebody types `ovs-ofctl del-flows`.
+    /// Acts like `ovs-ofctl del-flows`.
     pub(super) fn delete_flows(&mut self) {
         let mut out = vec![];
         self.switch.delete_flows(self.now, &mut out);
@@ -197,12 +201,12 @@ impl Lab {
     }
 
     pub(super) fn fill_tables(&mut self, is_full: bool) {
-        self.switch.set_habits(Habits { is_full, ..Habits::default() });
+        self.switch.set_quirks(Quirks { is_full, ..Quirks::default() });
     }
 
-    /// Returns what has become of an object.
+    /// Returns the state of an object.
     pub(super) fn state(&self, name: &str) -> State {
-        let states = self.keeper.states();
+        let states = self.reconciler.states();
         states.into_iter().find(|status| &*status.name == name).unwrap().state
     }
 
@@ -215,12 +219,12 @@ impl Lab {
         flows
     }
 
-    /// Returns how many messages were sent since the last call that change the switch, and how many that ask.
-    pub(super) fn changes_and_questions(&mut self) -> (usize, usize) {
+    /// Returns the numbers of writes and of queries since the last call.
+    pub(super) fn changes_and_queries(&mut self) -> (usize, usize) {
         let sent = std::mem::take(&mut self.sent);
         let changes = sent.iter().filter(|message| message.changes_switch()).count();
-        let is_question = |message: &&Message| matches!(message, Message::MultipartRequest(_));
-        (changes, sent.iter().filter(is_question).count())
+        let is_query = |message: &&Message| matches!(message, Message::MultipartRequest(_));
+        (changes, sent.iter().filter(is_query).count())
     }
 }
 

@@ -57,18 +57,11 @@ fn what_is_used_comes_first_and_goes_last() {
     lab.declare_all(flows, groups, [Declared::new("slow", meter(1, 10))]);
     lab.pass(1);
     assert_eq!(lab.order(), ["Add meter 1", "Add group 2", "Add group 1", "Add flow", "Add flow"]);
-    assert!(lab.keeper.states().iter().all(|status| status.state == State::Installed));
+    assert!(lab.reconciler.states().iter().all(|status| status.state == State::Installed));
     lab.declare_all([], [], []);
     lab.pass(2);
-    let gone = ["DeleteStrict flow", "DeleteStrict flow"];
-    assert_eq!(
-        lab.order(),
-        [gone, ["Delete group 1", "Delete group 2"]]
-            .concat()
-            .into_iter()
-            .chain(["Delete meter 1"])
-            .collect::<Vec<_>>()
-    );
+    let gone = "DeleteStrict flow";
+    assert_eq!(lab.order(), [gone, gone, "Delete group 1", "Delete group 2", "Delete meter 1"]);
     assert_eq!((lab.group_numbers(), lab.switch.meters().len()), (vec![], 0));
     lab.pass(100);
     assert!(lab.order().is_empty());
@@ -83,7 +76,7 @@ fn a_new_owner_finds_groups_and_meters_in_place() {
     lab.change_owner();
     lab.sent.clear();
     lab.pass(1);
-    assert_eq!(lab.changes_and_questions(), (0, 3));
+    assert_eq!(lab.changes_and_queries(), (0, 3));
 }
 
 #[test]
@@ -101,9 +94,9 @@ fn a_group_is_changed_in_place() {
 }
 
 #[test]
-fn somebody_elses_group_is_not_overwritten_unless_it_is_held() {
+fn a_foreign_group_is_not_overwritten_unless_it_is_held() {
     let mut lab = Lab::new();
-    lab.meddle([Message::GroupMod(group(1, out_of(4)))]);
+    lab.send_foreign([Message::GroupMod(group(1, out_of(4)))]);
     lab.declare_all([], [Declared::new("a", group(1, out_of(3)))], []);
     lab.pass(20);
     assert_eq!((lab.state("a"), lab.order()), (State::Taken, vec![]));
@@ -121,23 +114,23 @@ fn a_group_that_was_deleted_comes_back_with_its_flows() {
     let mut lab = Lab::new();
     lab.declare_all([flow("a", by_group(1, 1))], [Declared::new("a", group(1, out_of(3)))], []);
     lab.pass(1);
-    lab.meddle([Message::GroupMod(GroupMod::delete(GroupId::ALL))]);
+    lab.send_foreign([Message::GroupMod(GroupMod::delete(GroupId::ALL))]);
     assert!(lab.flows().is_empty());
     lab.pass(1);
     assert_eq!(lab.flows(), ["5 in_port=1 -> group 1"]);
 }
 
 #[test]
-fn a_group_that_somebody_elses_flow_uses_stays_until_that_is_gone() {
+fn a_group_that_a_foreign_flow_uses_stays_until_that_is_gone() {
     let mut lab = Lab::new();
     lab.declare_all([], [Declared::new("a", group(1, out_of(3)))], []);
     lab.pass(1);
-    lab.meddle([Message::FlowMod(by_group(2, 1).with_cookie(7))]);
+    lab.send_foreign([Message::FlowMod(by_group(2, 1).with_cookie(7))]);
     let retired = Declared::new("a", group(1, out_of(3))).with_claim(Claim::Retired);
     lab.declare_all([], [retired], []);
     lab.pass(30);
     assert_eq!((lab.flows().len(), lab.state("a")), (1, State::InUse));
-    lab.meddle([Message::FlowMod(FlowMod::delete())]);
+    lab.send_foreign([Message::FlowMod(FlowMod::delete())]);
     lab.pass(15);
     assert_eq!((lab.group_numbers(), lab.state("a")), (vec![], State::Removed));
 }
@@ -175,13 +168,13 @@ fn a_flow_without_its_group_is_refused_until_that_is_there() {
 }
 
 #[test]
-fn a_refused_group_is_tried_ever_more_rarely() {
+fn a_refused_group_is_tried_with_backoff() {
     let mut lab = Lab::new();
     let groups =
         [Declared::new("a", group(1, Action::PopVlan)), Declared::new("b", group(2, out_of(3)))];
     lab.declare_all([flow("a", by_group(1, 1))], groups, []);
     lab.pass(1_000);
     assert!(matches!(lab.state("a"), State::Refused(_)));
-    let (changes, _) = lab.changes_and_questions();
+    let (changes, _) = lab.changes_and_queries();
     assert!((30..50).contains(&changes), "{changes}");
 }

@@ -1,5 +1,4 @@
-//! Anything in any order: in the end the switch has what is declared and what others put there, and on the way nothing is
-//! missing that stays declared.
+//! Under random events the switch ends with the declared and the foreign flows, and never lacks a flow that stays declared.
 
 use super::*;
 use openflow::{Instructions, Match};
@@ -11,16 +10,16 @@ use vswitch::Flow;
 #[derive(Clone, Debug)]
 enum Act {
     /// A name is declared anew, or no more.
-    Declare(u8, Option<Wish>),
+    Declare(u8, Option<FlowSpec>),
     /// A group is declared anew, or no more.
     DeclareGroup(u8, Option<u8>),
-    /// Somebody else puts a flow in a place, which may be a declared one's.
-    Meddle(u8),
-    /// Somebody changes all flows.
+    /// A foreign controller adds a flow, possibly in a declared flow's place.
+    AddForeign(u8),
+    /// A foreign controller modifies all flows.
     ModifyAll(u8),
     DeleteAll,
     Restart,
-    /// Another node answers for the switch, and what was under way is lost.
+    /// Another node owns the switch, and what was in flight is lost.
     ChangeOwner,
     Fill(bool),
     /// So many messages arrive.
@@ -31,42 +30,42 @@ enum Act {
 
 /// A flow that is declared.
 #[derive(Clone, Debug)]
-struct Wish {
+struct FlowSpec {
     place: u8,
-    does: Deed,
+    does: Effect,
 }
 
 #[derive(Clone, Debug)]
-enum Deed {
+enum Effect {
     Output(u8),
     Group(u8),
     /// Something that the switch refuses.
     Impossible,
 }
 
-/// The keeper, the switch, and what the log would say.
+/// The reconciler, the switch, and what the log would say.
 struct World {
     lab: Lab,
-    flows: BTreeMap<u8, Wish>,
+    flows: BTreeMap<u8, FlowSpec>,
     groups: BTreeMap<u8, Declared<GroupMod>>,
 }
 
 /// A flow: cookie, priority, match, and what it does.
-type Told = (u64, u16, Match, Instructions);
+type Reported = (u64, u16, Match, Instructions);
 
 const FOREIGN: u64 = 7;
 
 fn steps() -> impl Strategy<Value = Vec<Act>> {
-    let deed = prop_oneof![
-        4 => (1..5_u8).prop_map(Deed::Output),
-        2 => (1..4_u8).prop_map(Deed::Group),
-        1 => Just(Deed::Impossible),
+    let effect = prop_oneof![
+        4 => (1..5_u8).prop_map(Effect::Output),
+        2 => (1..4_u8).prop_map(Effect::Group),
+        1 => Just(Effect::Impossible),
     ];
-    let wish = (0..6_u8, deed).prop_map(|(place, does)| Wish { place, does });
+    let spec = (0..6_u8, effect).prop_map(|(place, does)| FlowSpec { place, does });
     let step = prop_oneof![
-        8 => (0..6_u8, proptest::option::weighted(0.8, wish)).prop_map(|(n, wish)| Act::Declare(n, wish)),
+        8 => (0..6_u8, proptest::option::weighted(0.8, spec)).prop_map(|(n, spec)| Act::Declare(n, spec)),
         4 => (1..4_u8, proptest::option::weighted(0.7, 1..5_u8)).prop_map(|(n, out)| Act::DeclareGroup(n, out)),
-        2 => (0..6_u8).prop_map(Act::Meddle),
+        2 => (0..6_u8).prop_map(Act::AddForeign),
         1 => (1..5_u8).prop_map(Act::ModifyAll),
         1 => Just(Act::DeleteAll),
         1 => Just(Act::Restart),
@@ -82,13 +81,13 @@ fn fields(place: u8) -> FlowMod {
     drops(1 + u32::from(place % 3)).with_priority(5 + u16::from(place / 3))
 }
 
-impl Wish {
+impl FlowSpec {
     fn flow(&self) -> FlowMod {
         let flow = fields(self.place);
         match self.does {
-            Deed::Output(port) => flow.with_actions([Action::output(PortNo(port.into()))]),
-            Deed::Group(number) => flow.with_actions([Action::Group(GroupId(number.into()))]),
-            Deed::Impossible => flow.with_actions([Action::PopVlan]),
+            Effect::Output(port) => flow.with_actions([Action::output(PortNo(port.into()))]),
+            Effect::Group(number) => flow.with_actions([Action::Group(GroupId(number.into()))]),
+            Effect::Impossible => flow.with_actions([Action::PopVlan]),
         }
     }
 }
@@ -99,7 +98,7 @@ impl World {
     }
 
     fn declare(&mut self) {
-        let flows = self.flows.iter().map(|(name, wish)| flow(&name.to_string(), wish.flow()));
+        let flows = self.flows.iter().map(|(name, spec)| flow(&name.to_string(), spec.flow()));
         let revision = self.lab.target.revision;
         let old = std::mem::take(&mut self.lab.target);
         let mut target = Target::new(revision, flows, self.groups.values().cloned(), []);
@@ -117,38 +116,38 @@ impl World {
 
     /// Does what the log does: it remembers which groups are there, and lists those that are to go until they have gone.
     fn follow_states(&mut self) {
-        let mut is_news = false;
-        for status in self.lab.keeper.states() {
+        let mut has_changed = false;
+        for status in self.lab.reconciler.states() {
             let number = status.name.strip_prefix('g').and_then(|number| number.parse::<u8>().ok());
             let Some(number) = number else { continue };
             let Some(group) = self.groups.get_mut(&number) else { continue };
             match status.state {
                 State::Installed | State::Rewritten if group.claim == Claim::Vacant => {
-                    (group.claim, is_news) = (Claim::Held, true);
+                    (group.claim, has_changed) = (Claim::Held, true);
                 }
                 State::Removed => {
                     self.groups.remove(&number);
-                    is_news = true;
+                    has_changed = true;
                 }
                 _ => {}
             }
         }
-        if is_news {
+        if has_changed {
             self.declare();
         }
     }
 
     fn take(&mut self, step: &Act) {
         match step {
-            Act::Declare(name, wish) => {
-                match wish {
-                    Some(wish) => drop(self.flows.insert(*name, wish.clone())),
+            Act::Declare(name, spec) => {
+                match spec {
+                    Some(spec) => drop(self.flows.insert(*name, spec.clone())),
                     None => drop(self.flows.remove(name)),
                 }
                 self.declare();
             }
             Act::DeclareGroup(number, out) => {
-                // Nobody else has a group here: each may be taken for ours.
+                // There are no foreign groups here, so each may be claimed.
                 let port = PortNo(out.unwrap_or(1).into());
                 let group = group((*number).into(), Action::output(port));
                 let claim = if out.is_some() { Claim::Held } else { Claim::Retired };
@@ -156,15 +155,15 @@ impl World {
                 self.groups.insert(*number, group);
                 self.declare();
             }
-            Act::Meddle(place) => {
+            Act::AddForeign(place) => {
                 // A place can be taken while a flow for it is on its way: OpenFlow has no means against that.
                 (0..5).for_each(|_| self.pass(0));
                 let flow = fields(*place).with_cookie(FOREIGN);
-                self.lab.meddle([Message::FlowMod(flow)]);
+                self.lab.send_foreign([Message::FlowMod(flow)]);
             }
             Act::ModifyAll(port) => {
                 let actions = [Action::output(PortNo((*port).into()))];
-                self.lab.meddle([Message::FlowMod(FlowMod::modify().with_actions(actions))]);
+                self.lab.send_foreign([Message::FlowMod(FlowMod::modify().with_actions(actions))]);
             }
             Act::DeleteAll => self.lab.delete_flows(),
             Act::Restart => self.lab.restart_switch(),
@@ -185,7 +184,7 @@ impl World {
         self.lab.now += Duration::from_millis(ms);
     }
 
-    /// Takes one message to where it goes, and checks what becomes of the flows by it.
+    /// Delivers one message, and checks its effect on the flows.
     fn exchange(&mut self) -> bool {
         let before = self.lab.switch.flows().to_vec();
         let was_there = self.lab.exchange();
@@ -217,24 +216,24 @@ impl World {
         let mut places = BTreeSet::new();
         let flows = cookies.into_iter().zip(self.flows.values());
         flows
-            .filter(|(_, wish)| places.insert(wish.place))
-            .map(|(c, wish)| (c, wish.flow()))
+            .filter(|(_, spec)| places.insert(spec.place))
+            .map(|(c, spec)| (c, spec.flow()))
             .collect()
     }
 
     /// Returns the flows that can be at the switch: their groups are there, and nobody else is in their place.
-    fn possible(&self) -> BTreeSet<Told> {
+    fn possible(&self) -> BTreeSet<Reported> {
         let groups = self.lab.switch.groups();
         let has_group = |number: u8| groups.iter().any(|it| it.group_id == GroupId(number.into()));
         let is_possible = |flow: &FlowMod| {
-            let wish = self.flows.values().find(|wish| wish.flow() == *flow).unwrap();
+            let spec = self.flows.values().find(|spec| spec.flow() == *flow).unwrap();
             let foreign = self.lab.switch.flows().iter().filter(|flow| flow.cookie == FOREIGN);
             let is_free = foreign.map(place).all(|it| it != (flow.priority, &flow.fields));
             is_free
-                && match wish.does {
-                    Deed::Output(_) => true,
-                    Deed::Group(number) => has_group(number),
-                    Deed::Impossible => false,
+                && match spec.does {
+                    Effect::Output(_) => true,
+                    Effect::Group(number) => has_group(number),
+                    Effect::Impossible => false,
                 }
         };
         let flows = self.wanted().into_iter().filter(|(_, flow)| is_possible(flow));
@@ -263,10 +262,10 @@ proptest! {
             .map(|flow| (flow.cookie, flow.priority, flow.fields.clone(), flow.instructions.clone()))
             .collect();
         prop_assert!(possible.is_subset(&there), "missing: {:?}\nthere: {:?}", possible, there);
-        // What was declared before stays as long as its successor is refused: of its name, or in its place.
+        // An old flow stays while its successor, by name or by place, is refused.
         let awaited = world.wanted().into_iter().filter(|(cookie, _)| possible.iter().all(|it| it.0 != *cookie));
         let awaited: Vec<_> = awaited.collect();
-        let is_right = |it: &&Told| {
+        let is_right = |it: &&Reported| {
             let is_awaited = |(cookie, flow): &(u64, FlowMod)| {
                 *cookie == it.0 || (flow.priority, &flow.fields) == (it.1, &it.2)
             };
@@ -281,10 +280,10 @@ proptest! {
                 || world.wanted().iter().any(|(_, flow)| flow.instructions == user);
             prop_assert_eq!(is_there, group.claim == Claim::Held || is_used, "group {}", number);
         }
-        // Then there is silence, but for what is refused.
+        // Afterwards only refused objects cause writes.
         let is_quiet = possible.len() == world.flows.len();
         world.lab.sent.clear();
         (0..100).for_each(|_| world.pass(1_000));
-        prop_assert!(!is_quiet || world.lab.changes_and_questions().0 == 0);
+        prop_assert!(!is_quiet || world.lab.changes_and_queries().0 == 0);
     }
 }

@@ -3,7 +3,9 @@
 use super::scenario::Scenario;
 use migration::engine::Standing;
 use migration::ownership::{Command, Migration, Ownership, State};
-use migration::ownership::{Done, Level, MigrationId, NodeId, Op, Protocol, Rule, Token, Wish};
+use migration::ownership::{
+    Done, Level, MigrationId, MoveRequest, NodeId, Op, Protocol, Rule, Token,
+};
 use migration::report::Report;
 use openflow::{Dpid, GenerationId};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -190,8 +192,9 @@ impl Past {
     }
 
     fn open(&mut self, protocol: Protocol, rule: Rule, candidates: Vec<NodeId>) -> MigrationId {
-        let wish = Wish { dpid: SWITCH, candidates, protocol, rule, ..Wish::default() };
-        match self.apply(Op::Open(wish)) {
+        let request =
+            MoveRequest { dpid: SWITCH, candidates, protocol, rule, ..MoveRequest::default() };
+        match self.apply(Op::Open(request)) {
             Done::Opened(id) => id,
             done => unreachable!("opening opens: {done:?}"),
         }

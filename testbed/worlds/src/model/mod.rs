@@ -4,19 +4,20 @@
 //! [`Ownership`](migration::ownership::Ownership) run around a small switch; whatever could happen next, does. What must hold are
 //! the properties P1 to P7.
 
-mod desk;
-mod judge;
+mod driver;
 mod log;
 mod node;
+mod properties;
 mod scenario;
 mod switch;
 mod world;
 
+pub use crate::compat::model::*;
 pub use node::Flaw;
-pub use scenario::{Mishap, Scenario, Sort};
+pub use scenario::{Fault, FaultKind, Scenario};
 pub use world::{Move, World};
 
-use judge::PROPERTIES;
+use properties::PROPERTIES;
 use serde::Serialize;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
@@ -119,7 +120,7 @@ impl Model for Scenario {
         let always = PROPERTIES.iter().map(|(name, holds)| Property::always(name, *holds));
         let eventually =
             Property::eventually("every run comes to an end", |_, world: &World| world.ended);
-        let sometimes = judge::sightings(self);
+        let sometimes = properties::sightings(self);
         always.chain([eventually]).chain(sometimes).collect()
     }
 }

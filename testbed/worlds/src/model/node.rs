@@ -1,6 +1,6 @@
 //! A node of the model: the shipped [`Seat`], and what lies between it and the others.
 
-use super::desk::{Desk, Kept};
+use super::driver::{Driver, DriverState};
 use super::log::SWITCH;
 use super::switch::Effect;
 use crate::answering::Answering;
@@ -38,7 +38,7 @@ pub(crate) struct Node {
     pub(crate) retries: u8,
     /// Whether it has waited for the source's word in vain.
     pub(crate) waited: bool,
-    pub(crate) kept: Kept,
+    pub(crate) kept: DriverState,
     /// Its place at the switch, while it has a session.
     seat: Option<Seat<Answering>>,
     /// Stands for all of the above where nodes are compared; none while the node changes.
@@ -112,15 +112,15 @@ impl Reply {
     }
 }
 
-/// What one node says to another in one breath.
+/// Messages that one node sends to another in one step.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub(crate) struct Word {
+pub(crate) struct Batch {
     pub(crate) from: usize,
     pub(crate) to: usize,
     pub(crate) said: Vec<Body>,
 }
 
-impl Word {
+impl Batch {
     /// Returns whether it is an invitation.
     pub(crate) fn invites(&self) -> bool {
         matches!(self.said.first(), Some(Body::Start { .. }))
@@ -129,8 +129,8 @@ impl Word {
 
 /// What a node does that concerns others than the switch.
 #[derive(Debug, Default)]
-pub(crate) struct Doings {
-    pub(crate) words: Vec<Word>,
+pub(crate) struct Outputs {
+    pub(crate) words: Vec<Batch>,
     pub(crate) proposals: Vec<Proposal>,
 }
 
@@ -153,7 +153,7 @@ pub(crate) struct Setting<'a> {
     pub(crate) is_draft: bool,
     pub(crate) flaw: Option<Flaw>,
     /// Whether another controller than ours may become master.
-    pub(crate) has_usurper: bool,
+    pub(crate) has_foreign_master: bool,
 }
 
 impl Setting<'_> {
@@ -175,7 +175,7 @@ impl Setting<'_> {
     pub(crate) fn concerns(&self, node: NodeId, reply: Reply) -> bool {
         match reply {
             Reply::Marker { of } => node == self.terms.source || node == of,
-            Reply::RoleStatus => self.has_usurper || self.needs(Fact::Demoted),
+            Reply::RoleStatus => self.has_foreign_master || self.needs(Fact::Demoted),
             _ => true,
         }
     }
@@ -225,7 +225,7 @@ impl Node {
             took_over: false,
             retries: 0,
             waited: false,
-            kept: Kept::new(me),
+            kept: DriverState::new(me),
             seat: None,
             digest: None,
         }
@@ -276,13 +276,13 @@ impl Node {
     }
 
     /// Returns whether it holds back because of a marker that no migration explains.
-    pub(crate) fn waits_for_news(&self) -> bool {
+    pub(crate) fn waits_for_log(&self) -> bool {
         self.kept.timers.contains(&Timer::Early) && self.side().is_none()
     }
 
     /// Returns an election of which the log does not know, as far as this node has read it.
     pub(crate) fn election(&self, setting: Setting<'_>) -> Option<GenerationId> {
-        let generation = self.seat.as_ref()?.face().generation;
+        let generation = self.seat.as_ref()?.status().generation;
         let is_known = generation == GenerationId::UNDEFINED
             || setting.state.knows(self.me, &(SWITCH, generation).into())
             || setting.flaw == Some(Flaw::NewerElectionIsIgnored);
@@ -305,7 +305,7 @@ impl Node {
     }
 
     /// Has a session again, as `EQUAL`, and does what the log says, as far as it has read.
-    pub(crate) fn connect(&mut self, generation: Option<Token>, setting: Setting<'_>) -> Doings {
+    pub(crate) fn connect(&mut self, generation: Option<Token>, setting: Setting<'_>) -> Outputs {
         let info = SwitchInfo {
             dpid: SWITCH,
             version: Version::V1_3,
@@ -318,46 +318,46 @@ impl Node {
         };
         let settings =
             Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
-        let mut desk = Desk::new(&mut self.kept, setting);
-        self.seat = Some(Seat::new(&mut desk, info, Answering, settings));
-        let mut doings = desk.doings;
+        let mut driver = Driver::new(&mut self.kept, setting);
+        self.seat = Some(Seat::new(&mut driver, info, Answering, settings));
+        let mut outputs = driver.outputs;
         // It is known to tell who loses a role.
         let desc = Desc { hw_desc: "Open vSwitch".into(), ..Desc::default() };
         let desc = MultipartReply::new(MultipartReplyBody::Desc(Box::new(desc)));
-        doings.add(self.take_in(Xid(0), Message::MultipartReply(desc), setting));
-        doings
+        outputs.add(self.take_in(Xid(0), Message::MultipartReply(desc), setting));
+        outputs
     }
 
     /// Lets the seat do something, and then look at the log for as long as it wants to.
     fn with_seat(
         &mut self,
         setting: Setting<'_>,
-        f: impl FnOnce(&mut Seat<Answering>, &mut Desk<'_>),
-    ) -> Doings {
-        let Some(seat) = &mut self.seat else { return Doings::default() };
-        let mut desk = Desk::new(&mut self.kept, setting);
-        f(seat, &mut desk);
-        while std::mem::take(&mut desk.nudged) {
-            seat.follow_log(&mut desk);
+        f: impl FnOnce(&mut Seat<Answering>, &mut Driver<'_>),
+    ) -> Outputs {
+        let Some(seat) = &mut self.seat else { return Outputs::default() };
+        let mut driver = Driver::new(&mut self.kept, setting);
+        f(seat, &mut driver);
+        while std::mem::take(&mut driver.nudged) {
+            seat.follow_log(&mut driver);
         }
-        desk.doings
+        driver.outputs
     }
 
-    fn take_in(&mut self, xid: Xid, message: Message, setting: Setting<'_>) -> Doings {
+    fn take_in(&mut self, xid: Xid, message: Message, setting: Setting<'_>) -> Outputs {
         let frame = Frame { version: Version::V1_3, xid, message };
-        self.with_seat(setting, |seat, desk| seat.handle_frame(desk, &frame))
+        self.with_seat(setting, |seat, driver| seat.handle_frame(driver, &frame))
     }
 
     /// Takes in what the log says now.
-    pub(crate) fn read(&mut self, number: usize, setting: Setting<'_>) -> Doings {
+    pub(crate) fn read(&mut self, number: usize, setting: Setting<'_>) -> Outputs {
         self.read = number;
-        self.with_seat(setting, |seat, desk| seat.follow_log(desk))
+        self.with_seat(setting, |seat, driver| seat.follow_log(driver))
     }
 
     /// A timer runs out.
-    pub(crate) fn fire(&mut self, timer: Timer, setting: Setting<'_>) -> Doings {
+    pub(crate) fn fire(&mut self, timer: Timer, setting: Setting<'_>) -> Outputs {
         self.kept.timers.remove(&timer);
-        self.with_seat(setting, |seat, desk| seat.handle_timer(desk, timer))
+        self.with_seat(setting, |seat, driver| seat.handle_timer(driver, timer))
     }
 
     /// Looks at its role at the switch, and claims what the log wants: the reconciler's regular round.
@@ -368,31 +368,31 @@ impl Node {
         role: Role,
         generation: Option<Token>,
         setting: Setting<'_>,
-    ) -> Doings {
+    ) -> Outputs {
         self.retries += 1;
         let before = self.kept.requests.len();
-        let mut doings = self.fire(Timer::Look, setting);
+        let mut outputs = self.fire(Timer::Look, setting);
         if let Some(&Request::Look { xid }) = self.kept.requests.get(before) {
             self.kept.requests.remove(before);
-            doings.add(self.hear(Reply::Role { role, generation, xid }, setting));
+            outputs.add(self.hear(Reply::Role { role, generation, xid }, setting));
         }
-        doings
+        outputs
     }
 
     /// A bound of the gate is reached.
-    pub(crate) fn overflow(&mut self, setting: Setting<'_>) -> Doings {
+    pub(crate) fn overflow(&mut self, setting: Setting<'_>) -> Outputs {
         let packet = packet_in(PortNo(1), vec![0; TOO_LONG + HELD.bytes].into());
         self.take_in(Xid(0), Message::PacketIn(packet), setting)
     }
 
     /// Takes in the switch's next message.
-    pub(crate) fn hear(&mut self, reply: Reply, setting: Setting<'_>) -> Doings {
+    pub(crate) fn hear(&mut self, reply: Reply, setting: Setting<'_>) -> Outputs {
         let refusal = |code| Message::Error(ErrorMessage { code, data: Bytes::new() });
         let (xid, message) = match reply {
             Reply::PacketIn(_)
                 if setting.flaw == Some(Flaw::ShadowForgets) && self.mode() == Mode::Shadow =>
             {
-                return Doings::default();
+                return Outputs::default();
             }
             Reply::PacketIn(packet) => {
                 (Xid(0), Message::PacketIn(packet_in(PortNo(1), number_of(packet))))
@@ -400,7 +400,7 @@ impl Node {
             Reply::Marker { .. }
                 if setting.flaw == Some(Flaw::EarlyMarkerIsIgnored) && self.side().is_none() =>
             {
-                return Doings::default();
+                return Outputs::default();
             }
             Reply::Marker { of } => (Xid(0), marker(of, setting)),
             Reply::Role { role, generation, xid } => {
@@ -420,14 +420,14 @@ impl Node {
             Reply::Barrier { refused: true, .. }
                 if setting.flaw == Some(Flaw::RefusedBarrierIsIgnored) =>
             {
-                return Doings::default();
+                return Outputs::default();
             }
             Reply::Barrier { xid, refused: true } => {
                 (Xid(xid.into()), refusal(ErrorCode::BAD_REQUEST_TYPE))
             }
             Reply::Barrier { xid, refused: false } => (Xid(xid.into()), Message::BarrierReply),
             Reply::Refused(effect) => {
-                (Desk::xid_of(effect.packet), refusal(ErrorCode::BAD_REQUEST_IS_SLAVE))
+                (Driver::xid_of(effect.packet), refusal(ErrorCode::BAD_REQUEST_IS_SLAVE))
             }
             Reply::FlowRemoved => (Xid(0), removal()),
         };
@@ -435,9 +435,9 @@ impl Node {
     }
 
     /// Takes in another party's message.
-    pub(crate) fn listen(&mut self, word: Word, setting: Setting<'_>) -> Doings {
+    pub(crate) fn listen(&mut self, word: Batch, setting: Setting<'_>) -> Outputs {
         let (from, migration) = (super::log::node_id(word.from), setting.terms.id);
-        let mut doings = Doings::default();
+        let mut outputs = Outputs::default();
         for body in word.said {
             if let Body::Kept(frames) = &body
                 && !frames.is_empty()
@@ -451,10 +451,10 @@ impl Node {
             // counts.
             self.kept.hears_answers = true;
             let message = HandOver { dpid: SWITCH, migration, from, body };
-            doings.add(self.with_seat(setting, |seat, desk| seat.handle_peer(desk, message)));
+            outputs.add(self.with_seat(setting, |seat, driver| seat.handle_peer(driver, message)));
             self.kept.hears_answers = false;
         }
-        doings
+        outputs
     }
 }
 
@@ -479,14 +479,14 @@ impl Node {
         self.kept.rest(&self.replies);
         let mut hasher = DefaultHasher::new();
         let flags = [self.alive, self.broke, self.removed, self.took_over, self.waited];
-        let seat = self.seat.as_ref().map(Seat::essence);
+        let seat = self.seat.as_ref().map(Seat::state_key);
         (self.me, flags, self.read, &self.replies, self.retries, &self.kept, seat)
             .hash(&mut hasher);
         self.digest = Some(hasher.finish());
     }
 }
 
-impl Doings {
+impl Outputs {
     pub(super) fn add(&mut self, other: Self) {
         self.words.extend(other.words);
         self.proposals.extend(other.proposals);

@@ -17,7 +17,7 @@ pub struct Scenario {
     /// Packet-ins that the switch raises, at any time.
     pub packets: u8,
     /// What may happen, each any number of times.
-    pub mishaps: Vec<Mishap>,
+    pub mishaps: Vec<Fault>,
     /// How much of that may happen.
     pub faults: u8,
     /// What the parties do instead of the protocol's own table.
@@ -33,7 +33,7 @@ pub struct Scenario {
 
 /// Something that goes wrong once.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Mishap {
+pub enum Fault {
     /// A node's process is killed; what it has written still arrives.
     Killed(usize),
     /// A node's machine dies; what it has written may be lost.
@@ -67,9 +67,9 @@ pub enum Mishap {
     SwitchGone,
 }
 
-/// Mishaps of one sort, as the command line names them.
+/// Kinds of faults, as the command line names them.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, clap::ValueEnum)]
-pub enum Sort {
+pub enum FaultKind {
     /// A process is killed; what it has written still arrives.
     Killed,
     /// A machine's power is cut; what it has written may be lost.
@@ -98,8 +98,8 @@ pub enum Sort {
     SwitchGone,
 }
 
-impl Sort {
-    /// Every sort.
+impl FaultKind {
+    /// Every kind.
     pub const ALL: [Self; 13] = [
         Self::Killed,
         Self::PowerCut,
@@ -116,7 +116,7 @@ impl Sort {
         Self::SwitchGone,
     ];
 
-    /// Sorts that no exactness may suffer from.
+    /// Kinds that must not affect exactness.
     pub const HARMLESS: [Self; 6] = [
         Self::ProposalsLost,
         Self::Cancelled,
@@ -126,33 +126,33 @@ impl Sort {
         Self::BarrierRefused,
     ];
 
-    /// Returns every mishap of this sort among a source and its candidates.
-    pub fn among(self, candidates: usize) -> Vec<Mishap> {
+    /// Returns every fault of this kind among a source and its candidates.
+    pub fn among(self, candidates: usize) -> Vec<Fault> {
         let nodes = 0..=candidates;
         let hasty = [Timer::Answer, Timer::Proposal, Timer::Claim, Timer::Forward];
         match self {
-            Self::Killed => nodes.map(Mishap::Killed).collect(),
-            Self::PowerCut => nodes.map(Mishap::PowerCut).collect(),
-            Self::SessionLost => nodes.map(Mishap::SessionLost).collect(),
-            Self::SwitchRestarted => vec![Mishap::SwitchRestarted],
+            Self::Killed => nodes.map(Fault::Killed).collect(),
+            Self::PowerCut => nodes.map(Fault::PowerCut).collect(),
+            Self::SessionLost => nodes.map(Fault::SessionLost).collect(),
+            Self::SwitchRestarted => vec![Fault::SwitchRestarted],
             Self::WordsLost => {
-                let there = (1..=candidates).map(|to| Mishap::WordsLost { from: 0, to });
-                let back = (1..=candidates).map(|from| Mishap::WordsLost { from, to: 0 });
+                let there = (1..=candidates).map(|to| Fault::WordsLost { from: 0, to });
+                let back = (1..=candidates).map(|from| Fault::WordsLost { from, to: 0 });
                 there.chain(back).collect()
             }
-            Self::ProposalsLost => vec![Mishap::ProposalsLost],
-            Self::Cancelled => vec![Mishap::Cancelled],
-            Self::Declined => (1..=candidates).map(Mishap::Declined).collect(),
-            Self::Overflow => nodes.map(Mishap::Overflow).collect(),
-            Self::Hasty => nodes.flat_map(|n| hasty.map(|timer| Mishap::Hasty(n, timer))).collect(),
-            Self::BarrierRefused => nodes.map(Mishap::BarrierRefused).collect(),
-            Self::Usurped => vec![Mishap::Usurped],
-            Self::SwitchGone => vec![Mishap::SwitchGone],
+            Self::ProposalsLost => vec![Fault::ProposalsLost],
+            Self::Cancelled => vec![Fault::Cancelled],
+            Self::Declined => (1..=candidates).map(Fault::Declined).collect(),
+            Self::Overflow => nodes.map(Fault::Overflow).collect(),
+            Self::Hasty => nodes.flat_map(|n| hasty.map(|timer| Fault::Hasty(n, timer))).collect(),
+            Self::BarrierRefused => nodes.map(Fault::BarrierRefused).collect(),
+            Self::Usurped => vec![Fault::Usurped],
+            Self::SwitchGone => vec![Fault::SwitchGone],
         }
     }
 }
 
-impl Mishap {
+impl Fault {
     /// Returns whether it is a failure, after which a packet-in may be answered twice.
     pub fn is_failure(self) -> bool {
         match self {
@@ -190,11 +190,11 @@ impl Scenario {
         }
     }
 
-    /// Returns the same, in which up to `faults` mishaps of these sorts happen.
+    /// Returns the same, in which up to `faults` faults of these kinds happen.
     #[must_use]
-    pub fn with(mut self, faults: u8, sorts: &[Sort]) -> Self {
+    pub fn with(mut self, faults: u8, kinds: &[FaultKind]) -> Self {
         self.faults = faults;
-        self.mishaps = sorts.iter().flat_map(|sort| sort.among(self.candidates)).collect();
+        self.mishaps = kinds.iter().flat_map(|kind| kind.among(self.candidates)).collect();
         self
     }
 

@@ -114,7 +114,7 @@ impl Switch {
     }
 
     /// Another controller than ours becomes master, by an election that none of ours has heard of.
-    pub(crate) fn be_usurped(&mut self) -> Vec<Sent> {
+    pub(crate) fn connect_foreign_master(&mut self) -> Vec<Sent> {
         self.generation = Some(Token(self.generation.map_or(0, |newest| newest.0) + 10));
         let masters = (0..self.roles.len()).filter(|&node| self.roles[node] == Some(Role::Master));
         let demoted: Vec<usize> = masters.collect();

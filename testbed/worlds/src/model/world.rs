@@ -12,8 +12,8 @@
 //! every run comes to.
 
 use super::log::{Log, node_id, number};
-use super::node::{Doings, Node, Proposal, Reply, Request, Setting, Word, of_engine};
-use super::scenario::{Mishap, Scenario};
+use super::node::{Batch, Node, Outputs, Proposal, Reply, Request, Setting, of_engine};
+use super::scenario::{Fault, Scenario};
 use super::switch::Switch;
 use migration::engine::{Side, Terms, Timer};
 use migration::gate::Mode;
@@ -31,11 +31,11 @@ pub struct World {
     pub(crate) log: Log,
     pub(crate) nodes: Vec<Arc<Node>>,
     pub(crate) switch: Switch,
-    words: Vec<Word>,
+    words: Vec<Batch>,
     proposals: BTreeSet<(usize, Proposal)>,
     /// Deaths and lost sessions that the log does not know of.
     unnoticed: BTreeSet<usize>,
-    /// Mishaps that may still happen.
+    /// Faults that may still happen.
     faults: u8,
     /// Whether nothing has failed yet, so that all must be exact.
     pub(crate) exact: bool,
@@ -91,7 +91,7 @@ pub enum Move {
     /// A node's reconciler has its regular round.
     Look(usize),
     /// Something goes wrong.
-    Suffer(Mishap),
+    Suffer(Fault),
     /// Nothing more happens.
     End,
 }
@@ -173,8 +173,8 @@ impl World {
         }
         let over = moves.is_empty();
         if self.faults > 0 {
-            let mishaps = scenario.mishaps.iter().filter(|mishap| self.may_suffer(**mishap));
-            moves.extend(mishaps.map(|&mishap| Move::Suffer(mishap)));
+            let mishaps = scenario.mishaps.iter().filter(|fault| self.may_suffer(**fault));
+            moves.extend(mishaps.map(|&fault| Move::Suffer(fault)));
         }
         if over {
             moves.push(Move::End);
@@ -247,7 +247,7 @@ impl World {
                 Timer::Answer | Timer::Forward => stuck,
                 Timer::Proposal | Timer::Claim => stuck && node.retries < MAX_RETRIES,
             };
-            if stuck && node.waits_for_news() {
+            if stuck && node.waits_for_log() {
                 moves.push(Move::Forget(n));
             }
             let timers = node.kept.timers.iter().filter_map(|timer| of_engine(*timer));
@@ -264,10 +264,10 @@ impl World {
         }
         let mut after = Node::clone(node);
         let setting = setting(&self.log, scenario, node.read);
-        let doings = after.look(role, self.switch.generation, setting);
+        let outputs = after.look(role, self.switch.generation, setting);
         after.retries = node.retries;
         after.sum_up();
-        after != **node || !doings.words.is_empty() || !doings.proposals.is_empty()
+        after != **node || !outputs.words.is_empty() || !outputs.proposals.is_empty()
     }
 
     /// Returns an election that the switch has told a node of, and the log does not know.
@@ -275,28 +275,28 @@ impl World {
         self.nodes[n].election(setting(&self.log, scenario, self.nodes[n].read))
     }
 
-    fn may_suffer(&self, mishap: Mishap) -> bool {
+    fn may_suffer(&self, fault: Fault) -> bool {
         let running = !self.log.state().is_final();
         let node = |n: usize| &self.nodes[n];
         let serves = |n: usize| node(n).alive && node(n).is_connected();
-        match mishap {
-            Mishap::Killed(n) | Mishap::PowerCut(n) => running && node(n).alive,
-            Mishap::SessionLost(n) => running && serves(n),
-            Mishap::SwitchRestarted => running && !self.restarted,
-            Mishap::WordsLost { from, to } => {
+        match fault {
+            Fault::Killed(n) | Fault::PowerCut(n) => running && node(n).alive,
+            Fault::SessionLost(n) => running && serves(n),
+            Fault::SwitchRestarted => running && !self.restarted,
+            Fault::WordsLost { from, to } => {
                 self.words.iter().any(|word| (word.from, word.to) == (from, to))
             }
-            Mishap::ProposalsLost => !self.proposals.is_empty(),
-            Mishap::Cancelled => running,
-            Mishap::Declined(n) => n > 0 && serves(n) && node(n).is_new(),
-            Mishap::Overflow(n) => {
+            Fault::ProposalsLost => !self.proposals.is_empty(),
+            Fault::Cancelled => running,
+            Fault::Declined(n) => n > 0 && serves(n) && node(n).is_new(),
+            Fault::Overflow(n) => {
                 node(n).side().is_some() && matches!(node(n).mode(), Mode::Buffer | Mode::Shadow)
             }
-            Mishap::Hasty(n, timer) => node(n).kept.timers.contains(&seat::Timer::Engine(timer)),
-            Mishap::BarrierRefused(n) => {
+            Fault::Hasty(n, timer) => node(n).kept.timers.contains(&seat::Timer::Engine(timer)),
+            Fault::BarrierRefused(n) => {
                 node(n).kept.requests.iter().any(|it| matches!(it, Request::Barrier { .. }))
             }
-            Mishap::Usurped | Mishap::SwitchGone => running && !self.restarted && !self.gone,
+            Fault::Usurped | Fault::SwitchGone => running && !self.restarted && !self.gone,
         }
     }
 
@@ -349,7 +349,7 @@ impl World {
                 let generation = self.switch.generation;
                 self.happen(n, scenario, |node, setting| node.look(role, generation, setting));
             }
-            Move::Suffer(mishap) => self.suffer(mishap, scenario),
+            Move::Suffer(fault) => self.suffer(fault, scenario),
             Move::End => self.ended = true,
         }
         self.close_drained_channels();
@@ -388,15 +388,15 @@ impl World {
         &mut self,
         n: usize,
         scenario: &Scenario,
-        what: impl FnOnce(&mut Node, Setting<'_>) -> Doings,
+        what: impl FnOnce(&mut Node, Setting<'_>) -> Outputs,
     ) {
         // One count up keeps the record in reach while the node changes.
         let log = self.log.clone();
         let setting = setting(&log, scenario, self.nodes[n].read);
-        let doings = what(self.node(n), setting);
-        self.proposals.extend(doings.proposals.into_iter().map(|proposal| (n, proposal)));
+        let outputs = what(self.node(n), setting);
+        self.proposals.extend(outputs.proposals.into_iter().map(|proposal| (n, proposal)));
         self.forget_void_proposals();
-        let heard = doings.words.into_iter().filter(|word| self.nodes[word.to].alive);
+        let heard = outputs.words.into_iter().filter(|word| self.nodes[word.to].alive);
         self.words.extend(heard);
         let (source, aborted) = (&self.nodes[0], matches!(self.log.state(), State::Aborted(_)));
         let source_answers = !aborted || !source.broke || !source.alive;
@@ -422,7 +422,7 @@ impl World {
             self.happen(to, scenario, |node, setting| node.listen(word, setting));
         } else if word.invites() {
             let said = vec![Body::Refuse(String::new())];
-            self.words.push(Word { from: to, to: from, said });
+            self.words.push(Batch { from: to, to: from, said });
         }
     }
 
@@ -483,49 +483,49 @@ impl World {
         self.happen(n, scenario, |node, setting| node.connect(generation, setting));
     }
 
-    fn suffer(&mut self, mishap: Mishap, scenario: &Scenario) {
+    fn suffer(&mut self, fault: Fault, scenario: &Scenario) {
         self.faults -= 1;
-        self.exact &= !mishap.is_failure();
-        self.hasty_finish |= self.loses_what_is_finished(mishap, scenario);
-        match mishap {
-            Mishap::Killed(n) => self.die(n),
-            Mishap::PowerCut(n) => {
+        self.exact &= !fault.is_failure();
+        self.hasty_finish |= self.loses_what_is_finished(fault, scenario);
+        match fault {
+            Fault::Killed(n) => self.die(n),
+            Fault::PowerCut(n) => {
                 self.die(n);
                 self.node(n).kept.requests.clear();
                 self.words.retain(|word| word.from != n);
             }
-            Mishap::SessionLost(n) => self.lose_session(n),
-            Mishap::SwitchRestarted => {
+            Fault::SessionLost(n) => self.lose_session(n),
+            Fault::SwitchRestarted => {
                 self.switch.restart();
                 self.restarted = true;
                 self.lose_every_session();
             }
-            Mishap::WordsLost { from, to } => {
+            Fault::WordsLost { from, to } => {
                 self.words.retain(|word| (word.from, word.to) != (from, to));
             }
-            Mishap::ProposalsLost => self.proposals.clear(),
-            Mishap::Cancelled => {
+            Fault::ProposalsLost => self.proposals.clear(),
+            Fault::Cancelled => {
                 let reason = AbortReason::Cancelled(String::new());
                 self.log.apply(Op::Abort { id: self.log.id(), reason });
             }
-            Mishap::Declined(n) => self.node(n).kept.declines = true,
-            Mishap::Overflow(n) => {
+            Fault::Declined(n) => self.node(n).kept.declines = true,
+            Fault::Overflow(n) => {
                 self.happen(n, scenario, Node::overflow);
             }
-            Mishap::Hasty(n, timer) => self.fire(n, timer, scenario),
-            Mishap::BarrierRefused(n) => {
+            Fault::Hasty(n, timer) => self.fire(n, timer, scenario),
+            Fault::BarrierRefused(n) => {
                 for request in &mut self.node(n).kept.requests {
                     if let Request::Barrier { refused, .. } = request {
                         *refused = true;
                     }
                 }
             }
-            Mishap::Usurped => {
+            Fault::Usurped => {
                 self.usurped = true;
-                let sent = self.switch.be_usurped();
+                let sent = self.switch.connect_foreign_master();
                 self.deliver(sent, scenario);
             }
-            Mishap::SwitchGone => {
+            Fault::SwitchGone => {
                 self.gone = true;
                 self.lose_every_session();
             }
@@ -533,11 +533,11 @@ impl World {
     }
 
     /// In a group without a master, the winner may not even have heard all that the source has.
-    fn loses_what_is_finished(&self, mishap: Mishap, scenario: &Scenario) -> bool {
+    fn loses_what_is_finished(&self, fault: Fault, scenario: &Scenario) -> bool {
         let finished = |n: usize| self.proposals.contains(&(n, Proposal::Finish));
-        match mishap {
-            Mishap::PowerCut(n) | Mishap::SessionLost(n) => finished(n),
-            Mishap::Killed(n) => finished(n) && scenario.table().exchange.target_is_equal,
+        match fault {
+            Fault::PowerCut(n) | Fault::SessionLost(n) => finished(n),
+            Fault::Killed(n) => finished(n) && scenario.table().exchange.target_is_equal,
             _ => false,
         }
     }
@@ -596,7 +596,7 @@ fn setting<'a>(log: &'a Log, scenario: &Scenario, read: usize) -> Setting<'a> {
         table: scenario.table(),
         is_draft: scenario.draft.is_some(),
         flaw: scenario.flaw,
-        has_usurper: scenario.mishaps.contains(&Mishap::Usurped),
+        has_foreign_master: scenario.mishaps.contains(&Fault::Usurped),
     }
 }
 

@@ -1,18 +1,18 @@
-//! The books of one switch: who heard each packet-in, and who answered it; and what they must add up to.
+//! The ledger of one switch: which nodes received and answered each packet-in, and the checks on these counts.
 //!
 //! The rules of counting are those of the testbed's oracle: an answer counts once the switch has carried it out.
 //! Beside them stands who owed an answer, for a run in which something fails: a packet-in may go unanswered
 //! only if every node that processed it, or held it back, was itself hit by a fault after it came. Who has
 //! left a hand-over without winning owes nothing any more: the owner does.
 
-use super::agenda::Micros;
-use migration::seat::Fate;
+use super::event_queue::Micros;
+use migration::seat::Disposition;
 use migration::{NodeId, Token};
 use std::collections::BTreeMap;
 
-/// The books of one switch.
+/// The ledger of one switch.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Books {
+pub(super) struct Ledger {
     packets: Vec<Packet>,
     /// For each node that has lost a hand-over, the first packet-in that was raised after that.
     lost_before: BTreeMap<NodeId, u64>,
@@ -37,7 +37,7 @@ struct Packet {
     held_by: u64,
 }
 
-impl Books {
+impl Ledger {
     /// Returns the number of the next packet-in.
     pub(super) fn next_number(&self) -> u64 {
         self.packets.len() as u64
@@ -52,15 +52,16 @@ impl Books {
         self.packets.push(Packet { raised_at: at, answers: 0, processed_by: 0, held_by: 0 });
     }
 
-    pub(super) fn heard(&mut self, number: u64, by: NodeId, fate: Fate) {
+    pub(super) fn heard(&mut self, number: u64, by: NodeId, disposition: Disposition) {
         let Some(packet) = self.packets.get_mut(number as usize) else { return };
-        match fate {
-            Fate::Processed => packet.processed_by |= 1 << by.0,
+        match disposition {
+            Disposition::Processed => packet.processed_by |= 1 << by.0,
             // What was on its way to a loser is as the rest of what it held: the owner's.
-            Fate::Held if self.lost_before.get(&by).is_some_and(|&before| number < before) => {}
-            Fate::Held => packet.held_by |= 1 << by.0,
-            Fate::Overflowed => self.overflowed += 1,
-            Fate::Discarded => {}
+            Disposition::Held
+                if self.lost_before.get(&by).is_some_and(|&before| number < before) => {}
+            Disposition::Held => packet.held_by |= 1 << by.0,
+            Disposition::Overflowed => self.overflowed += 1,
+            Disposition::Discarded => {}
         }
     }
 
@@ -91,7 +92,7 @@ impl Books {
         }
     }
 
-    /// Books an answer that the switch has carried out; returns what is wrong with it, if nothing fails.
+    /// Records an answer that the switch has carried out; returns what is wrong with it, if nothing fails.
     pub(super) fn answered(&mut self, number: u64, at: Micros) -> Option<String> {
         let packet = self.packets.get_mut(number as usize)?;
         packet.answers += 1;
@@ -108,7 +109,7 @@ impl Books {
         None
     }
 
-    /// Books the token under which a change was made that the switch has carried out; returns whether it is
+    /// Records the token under which a change was made that the switch has carried out; returns whether it is
     /// older than one that came before.
     pub(super) fn is_out_of_turn(&mut self, token: Token) -> bool {
         let out_of_turn = token < self.newest_token;
@@ -153,48 +154,52 @@ mod tests {
     const TARGET: NodeId = NodeId(2);
 
     /// Packet-ins at 10, 20, 30, of which the source has answered the first and holds the others back.
-    fn books() -> Books {
-        let mut books = Books::default();
+    fn ledger() -> Ledger {
+        let mut ledger = Ledger::default();
         for (number, at) in [(0, 10), (1, 20), (2, 30)] {
-            books.raise(at);
-            books.heard(number, SOURCE, if number == 0 { Fate::Processed } else { Fate::Held });
+            ledger.raise(at);
+            ledger.heard(
+                number,
+                SOURCE,
+                if number == 0 { Disposition::Processed } else { Disposition::Held },
+            );
         }
-        books
+        ledger
     }
 
-    fn owed(books: &Books, hit: &[NodeId]) -> Vec<(u64, Vec<NodeId>)> {
-        books.owed(|node, _| !hit.contains(&node))
+    fn owed(ledger: &Ledger, hit: &[NodeId]) -> Vec<(u64, Vec<NodeId>)> {
+        ledger.owed(|node, _| !hit.contains(&node))
     }
 
     #[test]
     fn who_takes_over_owes_what_was_held_and_what_was_answered_in_vain() {
-        let mut books = books();
-        books.forgive(SOURCE, Some(TARGET), 0, &[0]);
-        assert_eq!(owed(&books, &[SOURCE]), [0, 1, 2].map(|number| (number, vec![TARGET])));
-        assert!(owed(&books, &[TARGET]).is_empty());
+        let mut ledger = ledger();
+        ledger.forgive(SOURCE, Some(TARGET), 0, &[0]);
+        assert_eq!(owed(&ledger, &[SOURCE]), [0, 1, 2].map(|number| (number, vec![TARGET])));
+        assert!(owed(&ledger, &[TARGET]).is_empty());
     }
 
     #[test]
     fn an_answer_that_was_not_handed_over_is_still_owed() {
-        let mut books = books();
-        books.forgive(SOURCE, Some(TARGET), 0, &[]);
-        assert_eq!(owed(&books, &[TARGET]), [(0, vec![SOURCE])]);
+        let mut ledger = ledger();
+        ledger.forgive(SOURCE, Some(TARGET), 0, &[]);
+        assert_eq!(owed(&ledger, &[TARGET]), [(0, vec![SOURCE])]);
     }
 
     #[test]
     fn who_was_hit_hands_no_debt_over() {
-        let mut books = books();
-        books.forgive(SOURCE, Some(TARGET), 25, &[]);
-        assert_eq!(owed(&books, &[SOURCE]), [(2, vec![TARGET])]);
+        let mut ledger = ledger();
+        ledger.forgive(SOURCE, Some(TARGET), 25, &[]);
+        assert_eq!(owed(&ledger, &[SOURCE]), [(2, vec![TARGET])]);
     }
 
     #[test]
     fn what_comes_late_to_a_loser_is_not_its_own() {
-        let mut books = books();
-        books.forgive(TARGET, None, 0, &[]);
-        books.raise(40);
-        books.heard(2, TARGET, Fate::Held);
-        books.heard(3, TARGET, Fate::Held);
-        assert_eq!(owed(&books, &[SOURCE]), [(3, vec![TARGET])]);
+        let mut ledger = ledger();
+        ledger.forgive(TARGET, None, 0, &[]);
+        ledger.raise(40);
+        ledger.heard(2, TARGET, Disposition::Held);
+        ledger.heard(3, TARGET, Disposition::Held);
+        assert_eq!(owed(&ledger, &[SOURCE]), [(3, vec![TARGET])]);
     }
 }

@@ -1,11 +1,11 @@
-//! What goes wrong, and where: faults are planned by the boundary at which they strike.
+//! What goes wrong, and where: faults are planned by the boundary at which they occur.
 //!
 //! A boundary stands before and after everything that a node does to the outside: each action of a hand-over's
 //! engine, each answer that it writes, each entry of the log that it applies. A plan names one, or a number of
 //! them to let pass, and what happens there to whom. [`Coverage`] keeps account, so that a campaign can prove
 //! that it has been everywhere.
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use crate::seeded::Seeded;
 use migration::engine::{Action, Barrier, PeerMessage, Proposal};
 use migration::gate::Order;
@@ -14,7 +14,7 @@ use openflow::Role;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// Before and after this a fault may strike.
+/// Before and after this a fault may occur.
 #[allow(missing_docs, reason = "each is named after the action, the write or the entry")]
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub enum Boundary {
@@ -215,9 +215,9 @@ impl Fault {
         [Self::Usurper, Self::SwitchAway, Self::BarrierLate, Self::BarrierRefused];
 }
 
-/// To whom it happens.
+/// The target of a fault.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Whom {
+pub(super) enum Victim {
     /// The node at the boundary.
     Here,
     /// Another node.
@@ -228,7 +228,7 @@ pub(super) enum Whom {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Plan {
     pub(super) fault: Fault,
-    pub(super) whom: Whom,
+    pub(super) victim: Victim,
     pub(super) lasts: Micros,
     boundary: Option<Boundary>,
     after: bool,
@@ -262,7 +262,7 @@ impl Plan {
             fault = rng.pick(&Fault::EVERYDAY).unwrap_or(fault);
         }
         let fault = choice.only.unwrap_or(fault);
-        let whom = if rng.one_in(4) { Whom::Other } else { Whom::Here };
+        let victim = if rng.one_in(4) { Victim::Other } else { Victim::Here };
         let lasts = match fault {
             Fault::Kill | Fault::PowerCut => rng.between(200_000, 3_000_000),
             Fault::Pause => rng.between(1_000, 2_500_000),
@@ -272,7 +272,7 @@ impl Plan {
             Fault::BarrierLate => rng.between(100_000, 12_000_000),
             _ => rng.between(20_000, 500_000),
         };
-        Self { fault, whom, lasts, boundary, after: rng.one_in(2), skip }
+        Self { fault, victim, lasts, boundary, after: rng.one_in(2), skip }
     }
 
     fn is_met(&mut self, boundary: Boundary, after: bool) -> bool {
@@ -289,7 +289,7 @@ impl Plan {
     }
 }
 
-/// Which faults may strike.
+/// Which faults may occur.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Choice {
     pub(super) power_cuts: bool,

@@ -1,6 +1,6 @@
 //! One direction of a connection: what is sent arrives later, in the order in which it was sent.
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use crate::seeded::Seeded;
 
 /// One direction of a connection.

@@ -5,7 +5,7 @@
 //! takes time; while there is no leader nothing is taken; what a leader had taken when it was lost is in the
 //! log or is not, and nobody is told which.
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use crate::seeded::Seeded;
 use migration::ownership::{Applied, Command, Op, Origin, Ownership};
 use migration::{MigrationId, NodeId};
@@ -24,7 +24,7 @@ pub(super) struct Log {
     /// Since when the leader has heard no majority, or there has been none.
     silent_since: Option<Micros>,
     /// How long this silence may last before somebody stands for election.
-    patience: Micros,
+    timeout: Micros,
     proposals: BTreeMap<u64, Proposal>,
     last_proposal: u64,
     /// Time without a leader that could commit, in all.
@@ -38,7 +38,7 @@ pub(super) struct Proposal {
     /// Run of the proposer's process.
     pub(super) run: u32,
     pub(super) command: Command,
-    pub(super) asker: Asker,
+    pub(super) proposer: Proposer,
     pub(super) deadline: Micros,
     pub(super) tries: u32,
     /// Whether a leader has taken it.
@@ -47,7 +47,7 @@ pub(super) struct Proposal {
 
 /// What waits for an answer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Asker {
+pub(super) enum Proposer {
     /// Nothing: the log will show it.
     Nobody,
     /// Somebody outside, who looks at the log too; it goes into the audit trail.
@@ -64,15 +64,15 @@ impl Log {
         &mut self,
         (by, run): (NodeId, u32),
         op: Op,
-        asker: Asker,
+        proposer: Proposer,
         now: Micros,
     ) -> u64 {
         self.last_proposal += 1;
         let outside = || Origin { node: by, ..Origin::default() };
-        let origin = (asker == Asker::Operator).then(outside);
+        let origin = (proposer == Proposer::Operator).then(outside);
         let command = Command { actor: format!("node {by}"), at_ms: now / 1_000, origin, op };
         let deadline = now + REQUEST_LIMIT;
-        let proposal = Proposal { by, run, command, asker, deadline, tries: 0, taken: false };
+        let proposal = Proposal { by, run, command, proposer, deadline, tries: 0, taken: false };
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
     }
@@ -95,7 +95,7 @@ impl Log {
     pub(super) fn lose_leader(&mut self, now: Micros, rng: &mut Seeded) -> Vec<Proposal> {
         self.leader = None;
         self.silent_since = Some(now);
-        self.patience = rng.between(300_000, 1_200_000);
+        self.timeout = rng.between(300_000, 1_200_000);
         let taken = self.proposals.iter().filter(|(_, p)| p.taken).map(|(&number, _)| number);
         let taken: Vec<u64> = taken.collect();
         taken.into_iter().filter_map(|number| self.proposals.remove(&number)).collect()
@@ -115,9 +115,9 @@ impl Log {
         }
         self.outage += since;
         if self.silent_since.is_none() {
-            self.patience = rng.between(900_000, 1_200_000);
+            self.timeout = rng.between(900_000, 1_200_000);
         }
-        now - *self.silent_since.get_or_insert(now) >= self.patience
+        now - *self.silent_since.get_or_insert(now) >= self.timeout
     }
 
     pub(super) fn elect(&mut self, leader: NodeId) {

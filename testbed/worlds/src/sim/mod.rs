@@ -22,9 +22,9 @@
 //! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open | the same |
 //! | P8 | each switch has in the end what is declared for it | the same |
 
-mod agenda;
 mod check;
 mod declared;
+mod event_queue;
 mod faults;
 mod link;
 mod log;

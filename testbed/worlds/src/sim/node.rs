@@ -3,7 +3,7 @@
 //! Models `controller::rounds::presence`, which reports a node's sessions to the log, and
 //! `controller::rounds::failures`, which only the leader runs.
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use super::log::Tenure;
 use super::session::{Places, Session};
 use migration::ownership::{AbortReason, NodeState, Op, Ownership, Sighting, State};
@@ -149,8 +149,8 @@ impl Node {
         absent_since.retain(|dpid, _| gone.contains(dpid));
         let is_long = |dpid: &Dpid| now - *absent_since.entry(*dpid).or_insert(now) >= GRACE;
         let down: Vec<Dpid> = gone.into_iter().filter(is_long).collect();
-        let news = !up.is_empty() || !down.is_empty();
-        news.then_some(Op::Connected { node: self.id, boot: self.boot, up, down })
+        let event = !up.is_empty() || !down.is_empty();
+        event.then_some(Op::Connected { node: self.id, boot: self.boot, up, down })
     }
 
     fn register(&self) -> Op {
@@ -158,11 +158,11 @@ impl Node {
     }
 
     fn compare(&self, present: &BTreeMap<Dpid, GenerationId>) -> (Vec<Sighting>, Vec<Dpid>) {
-        let news = |(&dpid, &generation): (&Dpid, &GenerationId)| {
+        let event = |(&dpid, &generation): (&Dpid, &GenerationId)| {
             let seen = Sighting::from((dpid, generation));
             (!self.view.knows(self.id, &seen)).then_some(seen)
         };
-        let up = present.iter().filter_map(news).collect();
+        let up = present.iter().filter_map(event).collect();
         let connected =
             self.view.switches().iter().filter(|(_, s)| s.connected.contains_key(&self.id));
         let gone = connected.map(|(&dpid, _)| dpid).filter(|dpid| !present.contains_key(dpid));
@@ -192,7 +192,7 @@ impl Node {
         self.watch.orphans.retain(|orphan, _| orphans.contains(orphan));
         for orphan in orphans {
             let since = *self.watch.orphans.entry(orphan).or_insert(now);
-            if now - since >= patience(view, orphan.0, now - self.started_at) {
+            if now - since >= timeout(view, orphan.0, now - self.started_at) {
                 ops.push(Op::Assign { dpid: orphan.0, token: orphan.1 });
             }
         }
@@ -210,7 +210,7 @@ impl Node {
 }
 
 /// Returns how long a switch may go without an owner that serves it.
-fn patience(state: &Ownership, dpid: Dpid, age: Micros) -> Micros {
+fn timeout(state: &Ownership, dpid: Dpid, age: Micros) -> Micros {
     let owner = state.switches().get(&dpid).and_then(|switch| switch.owner);
     match owner.and_then(|owner| state.nodes().get(&owner)) {
         None => SETTLE,

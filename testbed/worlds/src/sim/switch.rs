@@ -1,8 +1,8 @@
-//! A switch of the simulated network: the testbed's virtual switch, its traffic and its books.
+//! A switch of the simulated network: the testbed's virtual switch, its traffic and its ledger.
 
-use super::agenda::Micros;
-use super::check::Books;
+use super::check::Ledger;
 use super::declared::is_declared;
+use super::event_queue::Micros;
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use bytes::Bytes;
@@ -10,12 +10,12 @@ use openflow::{Dpid, Message, PortNo, Version};
 use std::time::Duration;
 use vswitch::{self, ConnectionId, Output};
 
-/// A switch with its traffic and its books.
+/// A switch with its traffic and its ledger.
 #[derive(Debug)]
 pub(super) struct Switch {
     pub(super) inner: vswitch::Switch,
     pub(super) version: Version,
-    pub(super) books: Books,
+    pub(super) ledger: Ledger,
     rng: Seeded,
     /// Mean time between packets while something is going on.
     busy_interval: Micros,
@@ -26,7 +26,7 @@ pub(super) struct Switch {
     /// Until then it dials nobody.
     pub(super) away_until: Micros,
     /// When another controller than ours took it, until a node of ours has answered a packet-in since.
-    pub(super) usurped_at: Option<Micros>,
+    pub(super) foreign_master_at: Option<Micros>,
 }
 
 /// What may become of the answer to a barrier.
@@ -47,18 +47,18 @@ impl Switch {
         let version = if rng.one_in(2) { Version::V1_3 } else { Version::V1_4 };
         let busy_interval = rng.between(100, 1_500);
         let inner = vswitch::Switch::new(dpid, 2).with_versions(&[version]);
-        let books = Books::default();
+        let ledger = Ledger::default();
         Self {
             inner,
             version,
-            books,
+            ledger,
             rng,
             busy_interval,
             busy_until: 0,
             raises: true,
             barrier: None,
             away_until: 0,
-            usurped_at: None,
+            foreign_master_at: None,
         }
     }
 
@@ -83,7 +83,7 @@ impl Switch {
 
     /// Lets the next numbered packet come in.
     pub(super) fn raise(&mut self, now: Micros, out: &mut Vec<Output>) {
-        let packet = Numbered { source: self.dpid().0, number: self.books.next_number() };
+        let packet = Numbered { source: self.dpid().0, number: self.ledger.next_number() };
         let before = out.len();
         self.inner.receive(PortNo(1), Bytes::from(packet.encode()), time(now), out);
         let asked = |output: &Output| match output {
@@ -91,9 +91,9 @@ impl Switch {
             _ => false,
         };
         if out[before..].iter().any(asked) {
-            self.books.raise(now);
+            self.ledger.raise(now);
         } else {
-            self.books.unheard += 1;
+            self.ledger.unheard += 1;
         }
     }
 

@@ -1,6 +1,6 @@
 //! What happened, in order: as lines for people, and as one number that two runs of a seed must agree on.
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use std::fmt::Display;
 
 /// The time line of a run.

@@ -1,11 +1,11 @@
 //! What a session may use, and what it wants done.
 
-use crate::sim::agenda::Micros;
+use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
 use crate::sim::mutant::Mutant;
 use bytes::Bytes;
 use migration::ownership::{Op, Ownership};
-use migration::seat::{Body, Fate, HandOver};
+use migration::seat::{Body, Disposition, HandOver};
 use migration::{NodeId, Token};
 use std::cell::Cell;
 use std::rc::Rc;
@@ -58,14 +58,14 @@ pub(in crate::sim) enum Effect {
     Propose(Op),
     /// Looks at the timers at this time.
     Wake(Micros),
-    /// The registry has news for the node's presence round.
+    /// The registry has changes for the node's presence task.
     Touch,
     /// The session should look at the log.
     Nudge,
     /// A numbered packet-in has come.
     Heard {
         number: u64,
-        fate: Fate,
+        disposition: Disposition,
     },
     /// The switch is another's now, and what this node held back is forgotten.
     Lost {

@@ -3,16 +3,16 @@
 //! What a real session does with sockets, clocks and tasks comes out here as [`Effect`]s, in order, each with the boundaries
 //! beside it at which a process may die.
 
-mod desk;
+mod driver;
 mod io;
 
 pub(super) use io::{Effect, Io, Kind, Places, Stamp, told};
 
-use super::agenda::Micros;
+use super::event_queue::Micros;
 use super::mutant::Mutant;
 use crate::answering::Answering;
 use crate::numbered::Numbered;
-use desk::{Desk, Kept};
+use driver::{Driver, DriverState};
 use migration::gate::{Limit, Mode};
 use migration::seat::{self, Body, HandOver, Marker, Party, Reading, Seat, Settings};
 use openflow::channel::{self, Channel, SwitchInfo};
@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 pub(super) struct Session {
     channel: Channel,
     limit: Limit,
-    kept: Kept,
+    kept: DriverState,
     seat: Option<Seat<Answering>>,
 }
 
@@ -40,7 +40,7 @@ const CHANNEL_TIME: Micros = 5_000_000;
 impl Session {
     /// Returns the session of a connection that has just opened, and greets.
     pub(super) fn open(io: &mut Io<'_>, version: Version, limit: Limit) -> Self {
-        let (channel, kept) = (Channel::new(&[version]), Kept::new(version, io.me));
+        let (channel, kept) = (Channel::new(&[version]), DriverState::new(version, io.me));
         let mut session = Self { channel, limit, kept, seat: None };
         session.drive_channel(io, channel::Event::Opened, false);
         session
@@ -53,7 +53,7 @@ impl Session {
 
     /// Returns the generation id that the switch last told.
     pub(super) fn generation(&self) -> Option<GenerationId> {
-        self.seat.as_ref().map(|seat| seat.face().generation)
+        self.seat.as_ref().map(|seat| seat.status().generation)
     }
 
     /// Returns what is not as it should be long after the last hand-over.
@@ -91,7 +91,7 @@ impl Session {
                     self.drive_channel(io, channel::Event::Timeout(timer), false);
                 }
                 Timer::Seat(timer) => {
-                    self.with_seat(io, |seat, desk| seat.handle_timer(desk, timer))
+                    self.with_seat(io, |seat, driver| seat.handle_timer(driver, timer))
                 }
             }
         }
@@ -99,7 +99,7 @@ impl Session {
 
     /// The log has something new.
     pub(super) fn follow_log(&mut self, io: &mut Io<'_>) {
-        self.with_seat(io, |seat, desk| seat.follow_log(desk));
+        self.with_seat(io, |seat, driver| seat.follow_log(driver));
     }
 
     /// Another party says something.
@@ -114,16 +114,16 @@ impl Session {
         if io.is(Mutant::EarlyWordsIgnored) && is_early && message.body != Body::Collect {
             return;
         }
-        self.with_seat(io, |seat, desk| seat.handle_peer(desk, message));
+        self.with_seat(io, |seat, driver| seat.handle_peer(driver, message));
     }
 
     fn with_seat(
         &mut self,
         io: &mut Io<'_>,
-        f: impl FnOnce(&mut Seat<Answering>, &mut Desk<'_, '_>),
+        f: impl FnOnce(&mut Seat<Answering>, &mut Driver<'_, '_>),
     ) {
         if let Some(seat) = &mut self.seat {
-            f(seat, &mut Desk { io, kept: &mut self.kept });
+            f(seat, &mut Driver { io, kept: &mut self.kept });
         }
     }
 
@@ -133,7 +133,9 @@ impl Session {
         for action in actions {
             match action {
                 channel::Action::Deliver(frame) => self.deliver(io, frame),
-                channel::Action::Send(frame) => io.out.push(desk::write(&frame, Stamp::default())),
+                channel::Action::Send(frame) => {
+                    io.out.push(driver::write(&frame, Stamp::default()))
+                }
                 channel::Action::SetTimer(timer) => {
                     self.kept.timers.insert(Timer::Channel(timer), io.now + CHANNEL_TIME);
                     io.out.push(Effect::Wake(io.now + CHANNEL_TIME));
@@ -160,15 +162,15 @@ impl Session {
                 return;
             }
         }
-        self.with_seat(io, |seat, desk| seat.handle_frame(desk, &frame));
+        self.with_seat(io, |seat, driver| seat.handle_frame(driver, &frame));
     }
 
     fn up(&mut self, io: &mut Io<'_>, info: SwitchInfo) {
         let settings =
             Settings { held: self.limit, table: TableId(0), may_meter: false, has_guest: false };
         io.out.push(Effect::Touch);
-        let mut desk = Desk { io, kept: &mut self.kept };
-        self.seat = Some(Seat::new(&mut desk, info, Answering, settings));
+        let mut driver = Driver { io, kept: &mut self.kept };
+        self.seat = Some(Seat::new(&mut driver, info, Answering, settings));
     }
 }
 

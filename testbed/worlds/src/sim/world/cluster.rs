@@ -1,9 +1,9 @@
 //! The log among the nodes: proposals, elections, leases, and the rounds that a node does beside its sessions.
 
-use super::{Event, PULSE_EVERY, World};
-use crate::sim::agenda::Micros;
+use super::{Event, HEARTBEAT_EVERY, World};
+use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
-use crate::sim::log::{Asker, Tenure};
+use crate::sim::log::{Proposer, Tenure};
 use crate::sim::node::{FIRST_BOOT, LEASE, Watch};
 use migration::NodeId;
 use migration::ownership::{Command, Op};
@@ -19,18 +19,18 @@ impl World {
     pub(super) fn start_rounds(&mut self, node: NodeId) {
         let run = self.node(node).run;
         let offset = self.rng.number_below(RENEW_EVERY);
-        self.agenda.after(offset, Event::Renew { node, run });
+        self.queue.after(offset, Event::Renew { node, run });
         self.plan_presence(node, 0);
     }
 
     // Proposals.
 
-    pub(super) fn propose(&mut self, by: NodeId, op: Op, asker: Asker) {
+    pub(super) fn propose(&mut self, by: NodeId, op: Op, proposer: Proposer) {
         let (now, run) = (self.now(), self.node(by).run);
         self.trace.say(now, || format!("node {by} proposes {}", brief(&op)));
-        let number = self.log.propose((by, run), op, asker, now);
+        let number = self.log.propose((by, run), op, proposer, now);
         let delay = if self.log.leader == Some(by) { 10 } else { self.rng.around(800) };
-        self.agenda.after(delay, Event::Ask(number));
+        self.queue.after(delay, Event::Ask(number));
     }
 
     pub(super) fn ask(&mut self, number: u64) {
@@ -41,7 +41,7 @@ impl World {
         let (by, run, late) = (proposal.by, proposal.run, now >= proposal.deadline);
         proposal.tries += 1;
         let first = proposal.tries == 1;
-        let decision = proposal.asker == Asker::Placement;
+        let decision = proposal.proposer == Proposer::Placement;
         let lives = self.is_run(by, run);
         // What a leader decides nobody else carries out; mirrors `propose_as_leader`.
         let void = decision && self.log.leader != Some(by);
@@ -50,13 +50,13 @@ impl World {
         }
         let reaches = leads.is_some() && (!lives || self.node(by).reaches_log(now));
         if !reaches {
-            return self.agenda.after(ASK_AGAIN, Event::Ask(number));
+            return self.queue.after(ASK_AGAIN, Event::Ask(number));
         }
         if let Some(proposal) = self.log.proposal(number) {
             proposal.taken = true;
         }
         let delay = 200 + self.rng.around(1_500);
-        self.agenda.after(delay, Event::Commit { number, term });
+        self.queue.after(delay, Event::Commit { number, term });
     }
 
     pub(super) fn commit(&mut self, number: u64, term: u64) {
@@ -64,20 +64,20 @@ impl World {
             return;
         }
         if !self.can_commit() {
-            return self.agenda.after(ASK_AGAIN, Event::Commit { number, term });
+            return self.queue.after(ASK_AGAIN, Event::Commit { number, term });
         }
         let Some(proposal) = self.log.forget(number) else { return };
         self.append(proposal.command);
         let delay = self.rng.around(800);
-        let (node, run, asker) = (proposal.by, proposal.run, proposal.asker);
-        self.agenda.after(delay, Event::Reply { node, run, asker });
+        let (node, run, proposer) = (proposal.by, proposal.run, proposal.proposer);
+        self.queue.after(delay, Event::Reply { node, run, proposer });
     }
 
     /// Gives a proposal up, and tells whoever asked.
     fn answer(&mut self, number: u64) {
         if let Some(proposal) = self.log.forget(number) {
-            let (node, run, asker) = (proposal.by, proposal.run, proposal.asker);
-            self.agenda.after(0, Event::Reply { node, run, asker });
+            let (node, run, proposer) = (proposal.by, proposal.run, proposal.proposer);
+            self.queue.after(0, Event::Reply { node, run, proposer });
         }
     }
 
@@ -102,14 +102,14 @@ impl World {
         for dpid in &applied.changes.switches {
             let switch = self.switch_of(*dpid);
             self.switches[switch].stir(now);
-            self.agenda.after(0, Event::Errand(switch));
+            self.queue.after(0, Event::Operator(switch));
         }
         let leader = self.log.leader;
         for node in self.node_ids() {
             let lag = self.node(node).lag;
             let delay = if Some(node) == leader { 20 } else { self.rng.around(lag) };
             let run = self.node(node).run;
-            self.agenda.after(delay, Event::Apply { node, run });
+            self.queue.after(delay, Event::Apply { node, run });
         }
     }
 
@@ -121,7 +121,7 @@ impl World {
         }
         let cut_off_until = self.node(id).cut_off_until;
         if cut_off_until > now {
-            return self.agenda.at(cut_off_until, Event::Apply { node: id, run });
+            return self.queue.at(cut_off_until, Event::Apply { node: id, run });
         }
         let Some(command) = self.log.entries.get(self.node(id).applied).cloned() else { return };
         let boundary = Boundary::of_entry(&command.op);
@@ -137,19 +137,19 @@ impl World {
         self.cross(id, None, boundary, true);
     }
 
-    pub(super) fn reply(&mut self, node: NodeId, run: u32, asker: Asker) {
+    pub(super) fn reply(&mut self, node: NodeId, run: u32, proposer: Proposer) {
         if !self.is_run(node, run) {
             return;
         }
-        match asker {
-            Asker::Nobody | Asker::Operator => {}
-            Asker::Presence => {
+        match proposer {
+            Proposer::Nobody | Proposer::Operator => {}
+            Proposer::Presence => {
                 let presence = &mut self.node_mut(node).presence;
                 presence.waits_for_log = false;
                 let touched = std::mem::take(&mut presence.touched);
                 self.plan_presence(node, if touched { GATHER } else { ASK_AGAIN });
             }
-            Asker::Placement => {
+            Proposer::Placement => {
                 self.node_mut(node).watch.waits_for_log = false;
                 self.decide_next(node);
             }
@@ -171,10 +171,10 @@ impl World {
         there > self.nodes.len() / 2 && self.log.quorum_lost_until <= now
     }
 
-    pub(super) fn pulse(&mut self) {
-        self.agenda.after(PULSE_EVERY, Event::Pulse);
+    pub(super) fn heartbeat(&mut self) {
+        self.queue.after(HEARTBEAT_EVERY, Event::Heartbeat);
         let (now, can_commit) = (self.now(), self.can_commit());
-        if self.log.watch(can_commit, now, PULSE_EVERY, &mut self.rng) && self.has_majority() {
+        if self.log.watch(can_commit, now, HEARTBEAT_EVERY, &mut self.rng) && self.has_majority() {
             self.lose_leader();
             self.elect();
         }
@@ -187,8 +187,8 @@ impl World {
             if self.rng.one_in(2) {
                 self.append(proposal.command);
             }
-            let (node, run, asker) = (proposal.by, proposal.run, proposal.asker);
-            self.agenda.after(0, Event::Reply { node, run, asker });
+            let (node, run, proposer) = (proposal.by, proposal.run, proposal.proposer);
+            self.queue.after(0, Event::Reply { node, run, proposer });
         }
     }
 
@@ -201,7 +201,7 @@ impl World {
         self.trace.say(now, || format!("log: node {leader} leads term {term}"));
         self.node_mut(leader).tenure = Some(Tenure::new(term, now));
         self.node_mut(leader).watch = Watch::default();
-        self.agenda.after(PLACEMENT_EVERY, Event::Placement { node: leader, term });
+        self.queue.after(PLACEMENT_EVERY, Event::Placement { node: leader, term });
     }
 
     // Leases.
@@ -211,7 +211,7 @@ impl World {
             return;
         }
         let (now, n, term) = (self.now(), self.nodes.len(), self.log.term);
-        self.agenda.after(RENEW_EVERY, Event::Renew { node: id, run });
+        self.queue.after(RENEW_EVERY, Event::Renew { node: id, run });
         if self.node(id).cut_off_until > now {
             return;
         }
@@ -242,7 +242,7 @@ impl World {
         let presence = &mut self.node_mut(node).presence;
         presence.round += 1;
         let round = presence.round;
-        self.agenda.after(delay, Event::Presence { node, run, round });
+        self.queue.after(delay, Event::Presence { node, run, round });
     }
 
     pub(super) fn touch(&mut self, node: NodeId) {
@@ -262,7 +262,7 @@ impl World {
         match self.node_mut(id).announce(now) {
             Some(op) => {
                 self.node_mut(id).presence.waits_for_log = true;
-                self.propose(id, op, Asker::Presence);
+                self.propose(id, op, Proposer::Presence);
             }
             None => self.plan_presence(id, PRESENCE_EVERY),
         }
@@ -273,7 +273,7 @@ impl World {
         if self.node(id).tenure.as_ref().is_none_or(|tenure| tenure.term != term) {
             return;
         }
-        self.agenda.after(PLACEMENT_EVERY, Event::Placement { node: id, term });
+        self.queue.after(PLACEMENT_EVERY, Event::Placement { node: id, term });
         if self.node(id).watch.waits_for_log {
             return;
         }
@@ -289,7 +289,7 @@ impl World {
         let watch = &mut self.node_mut(id).watch;
         if let Some(op) = watch.queue.pop() {
             watch.waits_for_log = true;
-            self.propose(id, op, Asker::Placement);
+            self.propose(id, op, Proposer::Placement);
         } else if now - watch.decided_at > PLACEMENT_EVERY {
             // Nobody watched meanwhile whether the lease lasts.
             watch.valid_since = None;
@@ -301,9 +301,10 @@ impl World {
 fn brief(op: &Op) -> String {
     match op {
         Op::Register { node, boot, .. } => format!("Register {{ {node}, boot {boot} }}"),
-        Op::Open(wish) => {
-            let (candidates, protocol, rule) = (&wish.candidates, wish.protocol, wish.rule);
-            format!("Open {{ {}: {candidates:?}, {protocol}, {rule} }}", Dpid(wish.dpid.0))
+        Op::Open(request) => {
+            let (candidates, protocol, rule) =
+                (&request.candidates, request.protocol, request.rule);
+            format!("Open {{ {}: {candidates:?}, {protocol}, {rule} }}", Dpid(request.dpid.0))
         }
         Op::Finish { id, winner, .. } => format!("Finish {{ {id}, winner {winner} }}"),
         other => format!("{other:?}"),

@@ -1,24 +1,24 @@
 //! The whole world of one run, in virtual time: nodes, switches, what connects them, and the log.
 //!
 //! ```text
-//!   agenda --> Event --> a node's session, the log, a switch --> Effect, Output --> agenda
+//!   queue  --> Event --> a node's session, the log, a switch --> Effect, Output --> queue
 //!                                                  ^
-//!                                    faults strike at the boundaries between effects
+//!                                    faults occur at the boundaries between effects
 //! ```
 //!
-//! `wires` carries messages, `cluster` is the log and the leases, `strike` is what goes wrong, `errand` is the
+//! `wires` carries messages, `cluster` is the log and the leases, `inject` injects faults, `operator` is the
 //! administrator, `verdict` looks whether all is well in the end.
 
 mod cluster;
-mod errand;
-mod strike;
+mod inject;
+mod operator;
 mod verdict;
 mod wires;
 
-use super::agenda::{Agenda, Micros};
+use super::event_queue::{EventQueue, Micros};
 use super::faults::{Choice, FaultPlan};
 use super::link::Link;
-use super::log::{Asker, Log};
+use super::log::{Log, Proposer};
 use super::node::Node;
 use super::session::Stamp;
 use super::switch::Switch;
@@ -26,21 +26,21 @@ use super::trace::Trace;
 use super::{Scenario, Tally};
 use crate::seeded::Seeded;
 use bytes::Bytes;
-use errand::Errand;
 use migration::NodeId;
 use migration::gate::Limit;
 use migration::ownership::{Command, Level, Op};
 use migration::seat::HandOver;
 use openflow::{Dpid, Frame};
+use operator::Operator;
 use std::collections::BTreeMap;
-use vswitch::{ConnectionId, USURPER};
+use vswitch::{ConnectionId, FOREIGN_MASTER};
 use wires::{Connection, Stream};
 
 /// The world of one run.
 #[derive(Debug)]
 pub(super) struct World {
     scenario: Scenario,
-    agenda: Agenda<Event>,
+    queue: EventQueue<Event>,
     /// Delays, and which of several things happens.
     rng: Seeded,
     nodes: Vec<Node>,
@@ -51,13 +51,13 @@ pub(super) struct World {
     distances: BTreeMap<(usize, NodeId), Micros>,
     log: Log,
     faults: FaultPlan,
-    errands: Vec<Errand>,
+    operators: Vec<Operator>,
     /// What a gate may hold back in this run.
     limit: Limit,
     tally: Tally,
     trace: Trace,
     violations: Vec<String>,
-    /// Since when all errands are done.
+    /// Since when all operators are done.
     done_at: Option<Micros>,
     /// When a migration could last be asked for.
     progress_since: Micros,
@@ -87,7 +87,7 @@ enum Event {
     },
     EndAtSwitch(ConnectionId),
     /// A controller that is none of ours leaves a switch.
-    UsurperLeaves(usize),
+    ForeignMasterLeaves(usize),
     EndAtNode(ConnectionId),
     /// A session looks at its timers.
     Wake(ConnectionId),
@@ -98,7 +98,7 @@ enum Event {
         dpid: Dpid,
     },
     /// A message between two nodes arrives.
-    Letter {
+    PeerMessage {
         to: NodeId,
         run: u32,
         epoch: u32,
@@ -115,7 +115,7 @@ enum Event {
     Reply {
         node: NodeId,
         run: u32,
-        asker: Asker,
+        proposer: Proposer,
     },
     /// A node applies entries.
     Apply {
@@ -137,13 +137,13 @@ enum Event {
         term: u64,
     },
     /// Somebody looks whether the log has a leader.
-    Pulse,
+    Heartbeat,
     /// A node's process starts again.
     Start(NodeId),
     /// Packets come in at a switch.
     Packets(usize),
     SwitchTick(usize),
-    Errand(usize),
+    Operator(usize),
     Settle,
 }
 
@@ -171,7 +171,7 @@ impl World {
         let tight = scenario.faults > 0 && rng.one_in(10);
         let limit = Limit { packets: if tight { 12 } else { 100_000 }, ..Limit::default() };
         let mut world = Self {
-            agenda: Agenda::new(BEGINNING),
+            queue: EventQueue::new(BEGINNING),
             nodes,
             connections: Vec::new(),
             streams: BTreeMap::new(),
@@ -186,7 +186,7 @@ impl World {
                     only: scenario.only,
                 },
             ),
-            errands: Errand::share(scenario.migrations, switches.len(), &seed),
+            operators: Operator::share(scenario.migrations, switches.len(), &seed),
             switches,
             limit,
             tally: Tally::default(),
@@ -227,22 +227,22 @@ impl World {
             self.start_rounds(id);
             for switch in 0..self.switches.len() {
                 let delay = self.rng.between(0, 20_000);
-                self.agenda.after(delay, Event::Dial { switch, node: id });
+                self.queue.after(delay, Event::Dial { switch, node: id });
             }
         }
-        self.agenda.after(PULSE_EVERY, Event::Pulse);
+        self.queue.after(HEARTBEAT_EVERY, Event::Heartbeat);
         for switch in 0..self.switches.len() {
-            self.agenda.after(0, Event::Packets(switch));
-            self.agenda.after(SWITCH_TICK_EVERY, Event::SwitchTick(switch));
-            self.agenda.after(0, Event::Errand(switch));
+            self.queue.after(0, Event::Packets(switch));
+            self.queue.after(SWITCH_TICK_EVERY, Event::SwitchTick(switch));
+            self.queue.after(0, Event::Operator(switch));
         }
     }
 
-    /// Lets time pass until all errands are done and all is quiet.
+    /// Lets time pass until all operators are done and all is quiet.
     pub(super) fn run(mut self) -> (Vec<String>, Tally, Trace, super::faults::Coverage) {
         let mut events = 0;
         while !self.over
-            && let Some(event) = self.agenda.next()
+            && let Some(event) = self.queue.next()
         {
             events += 1;
             if events > MAX_EVENTS {
@@ -257,11 +257,11 @@ impl World {
     }
 
     fn happen(&mut self, event: Event) {
-        let now = self.agenda.now();
+        let now = self.queue.now();
         if let Some(node) = self.process_of(&event) {
             let paused_until = self.node(node).paused_until;
             if paused_until > now {
-                return self.agenda.at(paused_until, event);
+                return self.queue.at(paused_until, event);
             }
         }
         match event {
@@ -271,22 +271,26 @@ impl World {
             Event::ToNode { by, frame } => self.arrive_at_node(by, *frame),
             Event::EndAtSwitch(by) => self.end_at_switch(by),
             Event::EndAtNode(by) => self.end_at_node(by),
-            Event::UsurperLeaves(switch) => self.switches[switch].inner.disconnect(USURPER),
+            Event::ForeignMasterLeaves(switch) => {
+                self.switches[switch].inner.disconnect(FOREIGN_MASTER)
+            }
             Event::Wake(by) => self.with_session(by, |session, io| session.wake(io)),
             Event::Nudge { node, run, dpid } => self.nudge(node, run, dpid),
-            Event::Letter { to, run, epoch, message } => self.deliver(to, run, epoch, *message),
+            Event::PeerMessage { to, run, epoch, message } => {
+                self.deliver(to, run, epoch, *message)
+            }
             Event::Ask(number) => self.ask(number),
             Event::Commit { number, term } => self.commit(number, term),
-            Event::Reply { node, run, asker } => self.reply(node, run, asker),
+            Event::Reply { node, run, proposer } => self.reply(node, run, proposer),
             Event::Apply { node, run } => self.apply(node, run),
             Event::Renew { node, run } => self.renew(node, run),
             Event::Presence { node, run, round } => self.presence(node, run, round),
             Event::Placement { node, term } => self.placement(node, term),
-            Event::Pulse => self.pulse(),
+            Event::Heartbeat => self.heartbeat(),
             Event::Start(node) => self.start(node),
             Event::Packets(switch) => self.packets(switch),
             Event::SwitchTick(switch) => self.switch_tick(switch),
-            Event::Errand(switch) => self.errand(switch),
+            Event::Operator(switch) => self.operator(switch),
             Event::Settle => self.settle(),
         }
     }
@@ -304,13 +308,13 @@ impl World {
             | Event::Renew { node, .. }
             | Event::Presence { node, .. }
             | Event::Placement { node, .. } => Some(*node),
-            Event::Letter { to, .. } => Some(*to),
+            Event::PeerMessage { to, .. } => Some(*to),
             _ => None,
         }
     }
 
     fn now(&self) -> Micros {
-        self.agenda.now()
+        self.queue.now()
     }
 
     fn node_ids(&self) -> Vec<NodeId> {
@@ -347,6 +351,6 @@ impl World {
     }
 }
 
-const PULSE_EVERY: Micros = 50_000;
+const HEARTBEAT_EVERY: Micros = 50_000;
 const SWITCH_TICK_EVERY: Micros = 1_000_000;
 const MAX_VIOLATIONS: usize = 20;

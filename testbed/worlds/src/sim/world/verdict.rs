@@ -1,8 +1,8 @@
 //! Whether all is well in the end: once nothing fails any more, the world must come to rest, and answer.
 
 use super::{Event, World};
-use crate::sim::agenda::Micros;
 use crate::sim::declared::is_declared;
+use crate::sim::event_queue::Micros;
 use openflow::Role;
 use vswitch::ConnectionId;
 
@@ -14,13 +14,13 @@ const TRIAL_TIME: Micros = 1_000_000;
 const LOOK_EVERY: Micros = 100_000;
 
 impl World {
-    /// All errands are done: looks whether the world has come to rest, and whether it answers.
+    /// All operators are done: looks whether the world has come to rest, and whether it answers.
     pub(super) fn settle(&mut self) {
         let now = self.now();
         if let Some((firsts, due)) = self.trial.take() {
             if now < due {
                 self.trial = Some((firsts, due));
-                return self.agenda.at(due, Event::Settle);
+                return self.queue.at(due, Event::Settle);
             }
             return self.end_trial(&firsts);
         }
@@ -32,13 +32,13 @@ impl World {
                     self.violate(format!("P6/P7: the world does not come to rest: {what}"));
                     self.over = true;
                 }
-                self.agenda.after(LOOK_EVERY, Event::Settle);
+                self.queue.after(LOOK_EVERY, Event::Settle);
             }
         }
     }
 
     fn begin_trial(&mut self) {
-        let firsts = self.switches.iter().map(|switch| switch.books.next_number()).collect();
+        let firsts = self.switches.iter().map(|switch| switch.ledger.next_number()).collect();
         for switch in 0..self.switches.len() {
             self.switches[switch].raises = false;
             for _ in 0..TRIAL {
@@ -47,15 +47,15 @@ impl World {
         }
         let due = self.now() + TRIAL_TIME;
         self.trial = Some((firsts, due));
-        self.agenda.at(due, Event::Settle);
+        self.queue.at(due, Event::Settle);
     }
 
     fn end_trial(&mut self, firsts: &[u64]) {
         self.over = true;
         for (switch, &first) in firsts.iter().enumerate() {
-            let books = &self.switches[switch].books;
-            let raised = books.next_number() - first;
-            let amiss = books.first_amiss_from(first);
+            let ledger = &self.switches[switch].ledger;
+            let raised = ledger.next_number() - first;
+            let amiss = ledger.first_amiss_from(first);
             if raised != TRIAL as u64 {
                 self.violate(format!("P6: switch {} asks nobody", switch + 1));
             } else if let Some((number, answers)) = amiss {
@@ -146,24 +146,24 @@ impl World {
         stray.map(|flow| format!("switch {number} has a flow with cookie {:#x}", flow.cookie))
     }
 
-    /// Books a violation that only an exact protocol can be blamed for.
+    /// Records a violation that only an exact protocol can be blamed for.
     pub(super) fn violate_if_exact(&mut self, what: String) {
         if self.scenario.protocol.is_none_or(migration::ownership::Protocol::is_exact) {
             self.violate(what);
         }
     }
 
-    /// Adds up what the switches have on their books.
+    /// Adds up what the switches have in their ledgers.
     pub(super) fn sum_up(&mut self) {
         for switch in 0..self.switches.len() {
-            let books = &self.switches[switch].books;
+            let ledger = &self.switches[switch].ledger;
             let tally = &mut self.tally;
-            tally.raised += books.raised();
-            tally.lost += books.lost();
-            tally.twice += books.twice;
-            tally.reordered += books.reordered;
-            tally.unheard += books.unheard;
-            tally.longest_gap_us = tally.longest_gap_us.max(books.longest);
+            tally.raised += ledger.raised();
+            tally.lost += ledger.lost();
+            tally.twice += ledger.twice;
+            tally.reordered += ledger.reordered;
+            tally.unheard += ledger.unheard;
+            tally.longest_gap_us = tally.longest_gap_us.max(ledger.longest);
             self.judge(switch);
         }
         self.tally.hash = self.trace.hash();
@@ -171,17 +171,18 @@ impl World {
 
     fn judge(&mut self, switch: usize) {
         let number = switch + 1;
-        let books = &self.switches[switch].books;
-        let (lost, longest) = (books.lost(), books.longest);
+        let ledger = &self.switches[switch].ledger;
+        let (lost, longest) = (ledger.lost(), ledger.longest);
         if self.is_faultless() {
-            let missing = books.first_amiss_from(0);
+            let missing = ledger.first_amiss_from(0);
             if lost > 0 {
                 self.violate_if_exact(format!(
                     "P2: switch {number} has {lost} packet-ins without an answer: {missing:?}"
                 ));
             }
-        } else if self.violations.is_empty() && books.overflowed == 0 && !self.scenario.power_cuts {
-            let owed = books.owed(|node, at| self.node(node).sound_since < at);
+        } else if self.violations.is_empty() && ledger.overflowed == 0 && !self.scenario.power_cuts
+        {
+            let owed = ledger.owed(|node, at| self.node(node).sound_since < at);
             if let Some((first, by)) = owed.first() {
                 self.violate_if_exact(format!(
                     "P2: packet-in {first} of switch {number}, which sound nodes {by:?} heard, has no answer ({} such)",
@@ -202,7 +203,7 @@ impl World {
     }
 }
 
-/// Longest wait for an answer when nothing fails: an early marker's patience at most.
+/// Longest wait for an answer when nothing fails: an early marker's timeout at most.
 const FAULTLESS_GAP: Micros = 1_500_000;
 /// Longest wait for an answer when something fails: a deadline, detection, and what an heir waits for.
 const GAP: Micros = 20_000_000;

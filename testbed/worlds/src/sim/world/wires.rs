@@ -2,20 +2,20 @@
 
 use super::{Event, SWITCH_TICK_EVERY, World};
 use crate::numbered::Numbered;
-use crate::sim::agenda::Micros;
+use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault};
 use crate::sim::link::Link;
-use crate::sim::log::Asker;
+use crate::sim::log::Proposer;
 use crate::sim::session::{Effect, Io, Kind, Session, Stamp, told};
 use crate::sim::switch::{BarrierFault, Switch};
 use bytes::Bytes;
 use migration::NodeId;
 use migration::seat::{Body, HandOver};
 use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message};
-use vswitch::{Change, ConnectionId, Output, USURPER};
+use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output};
 
 /// How long another controller than ours may be the only one that answers.
-const USURPED_FOR: Micros = 1_000_000;
+const FOREIGN_MASTER_STAYS: Micros = 1_000_000;
 
 /// One connection of a switch with one run of a node.
 #[derive(Debug)]
@@ -70,11 +70,11 @@ impl World {
         }
         let away_until = self.switches[switch].away_until;
         if away_until > self.now() {
-            return self.agenda.at(away_until, Event::Dial { switch, node });
+            return self.queue.at(away_until, Event::Dial { switch, node });
         }
         if !self.node(node).up {
             let backoff = self.rng.between(100_000, 1_000_000);
-            return self.agenda.after(backoff, Event::Dial { switch, node });
+            return self.queue.after(backoff, Event::Dial { switch, node });
         }
         let by = ConnectionId(self.connections.len() as u64);
         let mean = self.distances[&(switch, node)];
@@ -90,7 +90,7 @@ impl World {
             open_at_node: false,
             deaf: false,
         });
-        self.agenda.at(accepted_at, Event::Accept(by));
+        self.queue.at(accepted_at, Event::Accept(by));
         let mut out = Vec::new();
         self.switches[switch].inner.connect(by, &mut out);
         self.emit(switch, out);
@@ -144,7 +144,7 @@ impl World {
         self.emit(switch, out);
     }
 
-    /// Books what a switch has carried out.
+    /// Records what a switch has carried out.
     fn book(&mut self, switch: usize, by: ConnectionId, what: &Change, stamp: Stamp) {
         let (now, node) = (self.now(), self.connection(by).node);
         self.trace.mix(&[now, by.0, stamp.token.0]);
@@ -161,8 +161,8 @@ impl World {
         if stamp.kind != Kind::Answer {
             return;
         }
-        let books = &mut self.switches[switch].books;
-        if books.is_out_of_turn(stamp.token) {
+        let ledger = &mut self.switches[switch].ledger;
+        if ledger.is_out_of_turn(stamp.token) {
             self.violate_if_exact(format!(
                 "P1: switch {} takes a change of node {node} under token {}, after one under a newer token",
                 switch + 1,
@@ -176,7 +176,7 @@ impl World {
             format!("switch {}: packet-in {number} answered by node {node}", switch + 1)
         });
         self.book_return(switch, number);
-        let amiss = self.switches[switch].books.answered(number, now);
+        let amiss = self.switches[switch].ledger.answered(number, now);
         if let Some(amiss) = amiss.filter(|_| self.is_faultless()) {
             self.violate_if_exact(format!("P2/P3: switch {}: {amiss}, by node {node}", switch + 1));
         }
@@ -185,12 +185,13 @@ impl World {
     /// Notes that a node of ours answers again after another controller had taken the switch.
     fn book_return(&mut self, switch: usize, number: u64) {
         let now = self.now();
-        let Switch { books, usurped_at, .. } = &mut self.switches[switch];
-        let since = usurped_at.filter(|&at| books.raised_at(number).is_some_and(|it| it >= at));
+        let Switch { ledger, foreign_master_at, .. } = &mut self.switches[switch];
+        let since =
+            foreign_master_at.filter(|&at| ledger.raised_at(number).is_some_and(|it| it >= at));
         let Some(since) = since else { return };
-        *usurped_at = None;
+        *foreign_master_at = None;
         let alone = self.scenario.only == Some(Fault::Usurper);
-        if alone && now - since > USURPED_FOR {
+        if alone && now - since > FOREIGN_MASTER_STAYS {
             self.violate(format!(
                 "P4: switch {} was another controller's for {} ms",
                 switch + 1,
@@ -203,13 +204,13 @@ impl World {
     pub(super) fn emit(&mut self, switch: usize, out: Vec<Output>) {
         for output in out {
             match output {
-                Output::Send { to: USURPER, .. } | Output::Close(USURPER) => {}
+                Output::Send { to: FOREIGN_MASTER, .. } | Output::Close(FOREIGN_MASTER) => {}
                 Output::Send { to, mut frame } => {
                     let late = self.disturb_barrier(switch, &mut frame);
                     let now = self.now();
                     let connection = &mut self.connections[to.0 as usize];
                     let at = connection.to_node.arrival(now, &mut self.rng) + late;
-                    self.agenda.at(at, Event::ToNode { by: to, frame: Box::new(frame) });
+                    self.queue.at(at, Event::ToNode { by: to, frame: Box::new(frame) });
                 }
                 Output::Close(by) => self.end_at_switch(by),
                 Output::Emit { .. } | Output::Changed { .. } => {}
@@ -236,7 +237,7 @@ impl World {
     pub(super) fn packets(&mut self, switch: usize) {
         let now = self.now();
         let (delay, burst) = self.switches[switch].next_packets(now);
-        self.agenda.after(delay, Event::Packets(switch));
+        self.queue.after(delay, Event::Packets(switch));
         if self.switches[switch].raises {
             for _ in 0..burst {
                 self.raise(switch);
@@ -254,7 +255,7 @@ impl World {
         let (now, mut out) = (self.now(), Vec::new());
         self.switches[switch].tick(now, &mut out);
         self.emit(switch, out);
-        self.agenda.after(SWITCH_TICK_EVERY, Event::SwitchTick(switch));
+        self.queue.after(SWITCH_TICK_EVERY, Event::SwitchTick(switch));
     }
 
     /// The switch's end of a connection closes: it will dial again.
@@ -265,14 +266,14 @@ impl World {
         }
         let (switch, node) = (connection.switch, connection.node);
         self.switches[switch].inner.disconnect(by);
-        let end = self.connections[by.0 as usize].to_node.arrival(self.agenda.now(), &mut self.rng);
-        self.agenda.at(end, Event::EndAtNode(by));
+        let end = self.connections[by.0 as usize].to_node.arrival(self.queue.now(), &mut self.rng);
+        self.queue.at(end, Event::EndAtNode(by));
         let backoff = if self.rng.one_in(4) {
             self.rng.between(200_000, 2_000_000)
         } else {
             self.rng.between(1_000, 200_000)
         };
-        self.agenda.after(backoff, Event::Dial { switch, node });
+        self.queue.after(backoff, Event::Dial { switch, node });
     }
 
     /// The node's end of a connection closes.
@@ -285,8 +286,8 @@ impl World {
         self.node_mut(node).sessions.remove(&by);
         self.touch(node);
         let end =
-            self.connections[by.0 as usize].to_switch.arrival(self.agenda.now(), &mut self.rng);
-        self.agenda.at(end, Event::EndAtSwitch(by));
+            self.connections[by.0 as usize].to_switch.arrival(self.queue.now(), &mut self.rng);
+        self.queue.at(end, Event::EndAtSwitch(by));
     }
 
     // Within a node.
@@ -334,26 +335,29 @@ impl World {
         match (effect, by) {
             (Effect::Write { bytes, stamp }, Some(by)) => self.write(by, bytes, stamp),
             (Effect::Close, Some(by)) => self.end_at_node(by),
-            (Effect::Wake(at), Some(by)) => self.agenda.at(at, Event::Wake(by)),
+            (Effect::Wake(at), Some(by)) => self.queue.at(at, Event::Wake(by)),
             (Effect::Nudge, Some(by)) => {
                 let dpid = self.switches[self.connection(by).switch].dpid();
                 self.nudge_soon(node, dpid);
             }
-            (Effect::Heard { number, fate }, Some(by)) => {
+            (Effect::Heard { number, disposition }, Some(by)) => {
                 let switch = self.connection(by).switch;
-                self.switches[switch].books.heard(number, node, fate);
-                self.trace.say(self.agenda.now(), || {
-                    format!("node {node}: packet-in {number} of switch {} {fate:?}", switch + 1)
+                self.switches[switch].ledger.heard(number, node, disposition);
+                self.trace.say(self.queue.now(), || {
+                    format!(
+                        "node {node}: packet-in {number} of switch {} {disposition:?}",
+                        switch + 1
+                    )
                 });
             }
             (Effect::Lost { heir, handed_over }, Some(by)) => {
                 let switch = self.connection(by).switch;
                 let sound_since = self.node(node).sound_since;
-                let books = &mut self.switches[switch].books;
-                books.forgive(node, heir, sound_since, &handed_over);
+                let ledger = &mut self.switches[switch].ledger;
+                ledger.forgive(node, heir, sound_since, &handed_over);
             }
-            (Effect::Tell { to, message }, _) => self.send_letter(node, to, message),
-            (Effect::Propose(op), _) => self.propose(node, op, Asker::Nobody),
+            (Effect::Tell { to, message }, _) => self.send_to_peer(node, to, message),
+            (Effect::Propose(op), _) => self.propose(node, op, Proposer::Nobody),
             (Effect::Touch, _) => self.touch(node),
             (_, None) | (Effect::Cross(_), _) => {}
         }
@@ -369,12 +373,12 @@ impl World {
             self.violate_if_exact(format!("P1: node {node} changes a switch without a lease"));
         }
         let at = self.connections[by.0 as usize].to_switch.arrival(now, &mut self.rng);
-        self.agenda.at(at, Event::ToSwitch { by, bytes, stamp });
+        self.queue.at(at, Event::ToSwitch { by, bytes, stamp });
     }
 
     // Between nodes.
 
-    fn send_letter(&mut self, from: NodeId, to: NodeId, message: HandOver) {
+    fn send_to_peer(&mut self, from: NodeId, to: NodeId, message: HandOver) {
         let (now, run, up) = (self.now(), self.node(to).run, self.node(to).up);
         self.trace.say(now, || format!("node {from} -> node {to}: {}", told(&message.body)));
         let Some(stream) = self.streams.get_mut(&(from, to)) else { return };
@@ -382,7 +386,7 @@ impl World {
             return;
         }
         let (at, epoch) = (stream.link.arrival(now, &mut self.rng), stream.epoch);
-        self.agenda.at(at, Event::Letter { to, run, epoch, message: Box::new(message) });
+        self.queue.at(at, Event::PeerMessage { to, run, epoch, message: Box::new(message) });
     }
 
     pub(super) fn deliver(&mut self, to: NodeId, run: u32, epoch: u32, message: HandOver) {
@@ -395,18 +399,18 @@ impl World {
             Some(by) => self.with_session(by, |session, io| session.hear(io, message)),
             None if matches!(message.body, Body::Start { .. }) => {
                 let body = Body::Refuse(format!("node {to} has no session with {dpid}"));
-                self.send_letter(to, from, HandOver { dpid, migration, from: to, body });
+                self.send_to_peer(to, from, HandOver { dpid, migration, from: to, body });
             }
             None => {}
         }
     }
 
-    // News of the log.
+    // The log has changed.
 
     pub(super) fn nudge_soon(&mut self, node: NodeId, dpid: Dpid) {
         if self.node_mut(node).nudged.insert(dpid) {
             let (delay, run) = (self.rng.around(100), self.node(node).run);
-            self.agenda.after(delay, Event::Nudge { node, run, dpid });
+            self.queue.after(delay, Event::Nudge { node, run, dpid });
         }
     }
 
@@ -424,7 +428,7 @@ impl World {
     fn io<'a>(&'a self, node: NodeId, out: &'a mut Vec<Effect>) -> Io<'a> {
         let node = &self.nodes[node.0 as usize - 1];
         Io {
-            now: self.agenda.now(),
+            now: self.queue.now(),
             me: node.id,
             log: &node.view,
             lease_until: node.lease_until,

@@ -1,0 +1,156 @@
+//! What a plan is made from: nodes, switches, rules and settings at one moment.
+//!
+//! Everything is an integer in an ordered map, so that equal inputs give equal plans on every machine, and a recorded input replays.
+
+mod rule;
+mod settings;
+
+pub use rule::{Constraints, Rule};
+pub use settings::{Quiet, Settings};
+
+use openflow::Dpid;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// The cluster at one moment, and how it is to be balanced.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Input {
+    /// Milliseconds since 1970, UTC.
+    pub now_ms: u64,
+    /// Every node of the cluster.
+    pub nodes: BTreeMap<NodeId, Node>,
+    /// Every switch.
+    pub switches: BTreeMap<Dpid, Switch>,
+    /// What must hold besides the nodes' capacities and the switches' pins.
+    pub rules: Vec<Rule>,
+    /// How eager the balancer is.
+    pub settings: Settings,
+    /// [`Plan::unfinished`](crate::Plan::unfinished) of the last plan: this one goes on where that one stopped.
+    pub unfinished: bool,
+}
+
+/// Number of a controller node, unique for the life of the cluster.
+#[derive(
+    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
+)]
+#[serde(transparent)]
+pub struct NodeId(pub u64);
+
+impl fmt::Display for NodeId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// A controller node.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Node {
+    /// Whether it serves switches, and takes more.
+    pub state: NodeState,
+    /// Load that it can carry, in the unit of a switch's load; `None` if nobody knows.
+    pub capacity: Option<u64>,
+    /// Where it stands; empty if nobody said.
+    pub region: String,
+    /// What it last said of itself.
+    pub feedback: Option<Feedback>,
+    /// Switches that are on their way to it.
+    pub outstanding: u32,
+}
+
+/// Whether a node serves switches, and takes more.
+#[derive(
+    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum NodeState {
+    /// Serves, and takes more switches.
+    #[default]
+    Up,
+    /// Serves, but takes no more switches.
+    Cordoned,
+    /// Gives its switches away.
+    Draining,
+    /// Serves nothing.
+    Down,
+}
+
+/// A switch.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Switch {
+    /// The node that answers for it.
+    pub owner: Option<NodeId>,
+    /// Work that it makes, smoothed over a minute or two, in thousandths of a packet-in a second. More than [`MAX_LOAD`]
+    /// counts as that.
+    pub load: u64,
+    /// Nodes that have a session with it.
+    pub connected: BTreeSet<NodeId>,
+    /// The only node that may own it.
+    pub pin: Option<NodeId>,
+    /// Whose switch it is; empty for nobody's.
+    pub tenant: String,
+    /// Its last change of owner.
+    pub moved: Option<Moved>,
+}
+
+/// The last change of a switch's owner.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Moved {
+    /// When, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// Whether an operator asked for it, or pinned the switch then.
+    pub by_operator: bool,
+    /// The owner before.
+    pub from: Option<NodeId>,
+}
+
+/// The load of one packet-in a second.
+pub const LOAD_OF_ONE: u64 = 1_000;
+/// The largest load of one switch; sums over ten million switches still fit 64 bits.
+pub const MAX_LOAD: u64 = 1 << 40;
+
+/// What a node says of itself, smoothed.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Feedback {
+    /// Time from a question to its answer, in microseconds: *R*.
+    pub response_us: u64,
+    /// Time that it works on one packet-in, in microseconds: 1/µ.
+    pub service_us: u64,
+    /// Packet-ins that wait there.
+    pub queue: u64,
+}
+
+impl Switch {
+    /// Returns its load, at most [`MAX_LOAD`].
+    pub(crate) fn load(&self) -> u64 {
+        self.load.min(MAX_LOAD)
+    }
+}
+
+impl Input {
+    /// Returns the same cluster under other constraints.
+    #[must_use]
+    pub fn under(mut self, constraints: &Constraints) -> Self {
+        for (id, node) in &mut self.nodes {
+            node.region = constraints.regions.get(id).cloned().unwrap_or_default();
+        }
+        Self { rules: constraints.rules.clone(), ..self }
+    }
+
+    /// Returns a tenant's switches.
+    pub fn tenant(&self, tenant: &str) -> BTreeSet<Dpid> {
+        let all = self.switches.iter();
+        all.filter(|(_, switch)| switch.tenant == tenant).map(|(&dpid, _)| dpid).collect()
+    }
+
+    /// Returns the switches that a node owns.
+    pub fn owned_by(&self, node: NodeId) -> BTreeSet<Dpid> {
+        let all = self.switches.iter();
+        all.filter(|(_, switch)| switch.owner == Some(node)).map(|(&dpid, _)| dpid).collect()
+    }
+}

@@ -1,0 +1,89 @@
+//! Migrations with interference from outside their parties, at either level.
+
+use super::*;
+
+fn raised(mut replica: Replica) -> Replica {
+    assert_eq!(replica.apply(Op::Raise(Level::SECOND)), Ok(Done::Applied));
+    replica
+}
+
+fn lose_source(replica: &mut Replica) -> Result<Done, Refusal> {
+    replica.apply(Op::Abort { id: ID, reason: AbortReason::ChannelLost(S) })
+}
+
+#[test]
+fn a_source_that_lost_its_session_for_a_moment_is_followed_by_a_candidate_and_keeps_what_it_hears()
+{
+    let mut replica = raised(Replica::with_an_open_migration());
+    replica.disconnect(T, W);
+    assert_eq!(lose_source(&mut replica), Ok(Done::Applied));
+    assert_eq!(replica.owner_and_token(W), (Some(U), Token(3)), "T does not serve");
+    let migration = replica.migration();
+    assert_eq!((migration.winner, migration.keeper), (Some(U), Some(S)));
+    assert_eq!(replica.finish(U), Ok(Done::Applied));
+
+    let mut first = Replica::with_an_open_migration();
+    assert_eq!(lose_source(&mut first), Ok(Done::Applied));
+    assert_eq!(first.migration().state, State::Aborted(AbortReason::ChannelLost(S)));
+}
+
+#[test]
+fn every_other_reason_to_abort_moves_nothing() {
+    for reason in [AbortReason::ChannelLost(T), AbortReason::NoAnswer, AbortReason::Deadline] {
+        let mut replica = raised(Replica::with_an_open_migration());
+        let abort = Op::Abort { id: ID, reason: reason.clone() };
+        assert_eq!(replica.apply(abort), Ok(Done::Applied));
+        assert_eq!(replica.migration().state, State::Aborted(reason));
+        assert_eq!(replica.owner_and_token(W), (Some(S), Token(2)));
+    }
+}
+
+#[test]
+fn a_committed_migration_ends_with_the_last_session_whatever_their_order() {
+    for order in [[S, T, U], [U, T, S], [T, S, U]] {
+        let mut replica = raised(Replica::with_a_committed_migration());
+        for node in order {
+            assert!(!replica.migration().state.is_final());
+            replica.disconnect(node, W);
+        }
+        assert_eq!(replica.migration().state, State::Done, "{order:?}");
+        assert!(replica.0.is_drained(S) && replica.0.orphans().count() == 0);
+        replica.connect(U, W);
+        let _ = replica.assign(W);
+        assert_eq!(replica.owner_and_token(W).0, Some(U), "as any switch that comes back");
+    }
+}
+
+#[test]
+fn a_migration_that_the_first_level_left_open_ends_once_the_leader_looks() {
+    let mut replica = Replica::with_a_committed_migration();
+    for node in [S, T, U] {
+        replica.disconnect(node, W);
+    }
+    assert_eq!((&replica.migration().state, replica.0.orphans().count()), (&State::Committed, 0));
+    let mut replica = raised(replica);
+    assert_eq!(replica.0.orphans().count(), 1);
+    assert_eq!(replica.assign(W), Ok(Done::Applied));
+    assert_eq!((&replica.migration().state, replica.0.orphans().count()), (&State::Done, 0));
+}
+
+#[test]
+fn a_newer_election_is_followed_once_the_switch_is_the_winners() {
+    let seen: Sighting = (W, GenerationId(9)).into();
+    let mut replica = raised(Replica::with_a_committed_migration());
+    assert!(!replica.0.knows(U, &seen));
+    assert_eq!(replica.sightings(U, vec![seen.clone()], &[]), Ok(Done::Applied));
+    assert!(replica.0.knows(U, &seen));
+    assert_eq!(replica.owner_and_token(W), (Some(T), Token(9)));
+    let migration = replica.migration();
+    assert_eq!((migration.token, migration.reserved), (Token(9), Token(9)), "as planned");
+    replica.disconnect(T, W);
+    assert_eq!(replica.sessions(S, &[(W, GenerationId(20))], &[]), Ok(Done::Applied));
+    let migration = replica.migration();
+    assert_eq!((migration.token, migration.reserved), (Token(20), Token(9)), "a party was lost");
+
+    let mut first = Replica::with_a_committed_migration();
+    assert!(first.0.knows(U, &seen));
+    assert_eq!(first.sightings(U, vec![seen], &[]), Ok(Done::Applied));
+    assert_eq!(first.owner_and_token(W), (Some(T), Token(2)));
+}

@@ -1,0 +1,96 @@
+//! The interface between a node and the application of one switch.
+
+use crate::{
+    Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Topology,
+    Vlans,
+};
+use openflow::{Dpid, Message, PacketIn, PortStatus};
+use std::time::Duration;
+
+/// The inputs of each call to an application.
+#[derive(Clone, Copy, Debug)]
+pub struct Context<'a> {
+    /// The switch.
+    pub dpid: Dpid,
+    /// Time since the process started; never goes back.
+    pub now: Duration,
+    /// The switch's ports.
+    pub ports: &'a PortTable,
+    /// Whether an owner had probed the ports before this node took the switch over.
+    pub probed: bool,
+    /// Links between switches, as the cluster knows them.
+    pub topology: &'a Topology,
+    /// Hosts of the whole network, if nodes exchange them.
+    pub directory: Option<&'a Directory>,
+    /// VLANs by port.
+    pub vlans: &'a Vlans,
+    /// Keys that sign and verify discovery frames.
+    pub keys: &'a Keyring,
+}
+
+/// An application's output. Each call takes effect at once, in order.
+pub trait Out {
+    /// Sends a message to the switch.
+    fn send(&mut self, message: &Message);
+
+    /// Reports an event to the cluster.
+    fn tell(&mut self, event: AppEvent);
+}
+
+/// An event that an application reports to the cluster.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum AppEvent {
+    /// An LLDP frame crossed a link that the cluster does not know.
+    LinkSeen(Link),
+    /// The link timed out, or one of its ends is down.
+    LinkLost(Link),
+    /// A broadcast probe crossed an unknown link through other bridges.
+    PathSeen(Link),
+    /// As [`AppEvent::LinkLost`], for such a link.
+    PathLost(Link),
+    /// The port of these hosts went down: they may be anywhere now.
+    Unplugged(Vec<Station>),
+    /// A host at this switch is new, has new details, or is due for renewal.
+    HostSeen(Sighting),
+    /// These hosts of the switch have aged out.
+    HostsSilent(Vec<Station>),
+    /// All addresses that currently flap between two ports.
+    Thefts(Vec<MacFlap>),
+    /// All ports that are currently blocked for a loop.
+    Loops(Vec<Loop>),
+}
+
+/// An application, for one switch.
+pub trait App: Send {
+    /// This node is the switch's master, newly or still; the switch may have lost its flows.
+    fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out);
+
+    /// Handles a packet-in.
+    fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out);
+
+    /// A port came, went or changed; `cx.ports` shows it already.
+    fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out);
+
+    /// These hosts were unplugged from another switch, or have moved.
+    fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out);
+
+    /// Some time has passed: called every 100 ms or so while this node is master, and every second while it [is calm](Self::is_calm).
+    fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out);
+
+    /// Returns whether the next tick can wait for a second, unless something happens.
+    fn is_calm(&self) -> bool {
+        false
+    }
+
+    /// Returns the state for the switch's next owner.
+    fn export(&self) -> Vec<u8>;
+
+    /// Adopts the state of the switch's last owner.
+    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError>;
+
+    /// Another node owns the switch now.
+    fn disowned(&mut self);
+
+    /// Returns whether the switch's ports have been probed for long enough, so that flooding is safe.
+    fn has_probed(&self) -> bool;
+}

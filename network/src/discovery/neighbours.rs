@@ -1,0 +1,265 @@
+//! The neighbours of a switch's ports, learnt from discovery frames.
+
+use super::keyring::Reach;
+use super::topology::Topology;
+use crate::Link;
+use openflow::{Dpid, PortNo};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Links that one switch has discovered, at most [`MAX_NEIGHBOURS`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Neighbours {
+    /// By the port that they end at, then by where they begin.
+    heard: BTreeMap<Key, Neighbour>,
+    /// Whether a link may still have to be reported.
+    has_unreported: bool,
+}
+
+type Key = (PortNo, Dpid, PortNo);
+
+/// One link.
+#[derive(Clone, Copy, Debug)]
+struct Neighbour {
+    /// `Cable` once an LLDP frame has crossed it. Broadcast probes keep such a link alive as well: a filter may take LLDP frames out.
+    reach: Reach,
+    last: Duration,
+    /// Since when both ends may take part in flooding.
+    ready: Option<Duration>,
+    /// When it was last reported, while the cluster does not know it.
+    reported: Option<Duration>,
+    is_known: bool,
+}
+
+/// A link to report to the cluster.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct NewLink {
+    pub(crate) link: Link,
+    pub(crate) reach: Reach,
+}
+
+/// Links that are kept for one switch.
+const MAX_NEIGHBOURS: usize = 4_096;
+/// How long a port with a new neighbour is blocked while the cluster does not know the link.
+pub(crate) const PENDING_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time between two reports of the same link.
+const REPORT_EVERY: Duration = Duration::from_secs(3);
+
+impl Neighbours {
+    /// Records that a frame has crossed `link`, whose ends are both ready at `ready`; returns whether there was room.
+    pub(crate) fn learn(
+        &mut self,
+        link: Link,
+        reach: Reach,
+        ready: Option<Duration>,
+        now: Duration,
+    ) -> bool {
+        let key = key_of(&link);
+        if self.heard.len() >= MAX_NEIGHBOURS && !self.heard.contains_key(&key) {
+            return false;
+        }
+        let new = Neighbour { reach, last: now, ready: None, reported: None, is_known: false };
+        let heard = self.heard.entry(key).or_insert(new);
+        heard.last = now;
+        heard.ready = heard.ready.or(ready);
+        if reach < heard.reach {
+            // The cluster knows it as a link of the other kind, if at all.
+            *heard = Neighbour { reach, ready, ..new };
+        }
+        self.has_unreported |= !heard.is_known;
+        true
+    }
+
+    /// Records which links to `dpid` the cluster knows; one that was not seen here gets a full lifetime.
+    pub(crate) fn follow(&mut self, topology: &Topology, dpid: Dpid, now: Duration) {
+        for heard in self.heard.values_mut() {
+            heard.is_known = false;
+        }
+        let links = topology.links_to(dpid).map(|link| (link, Reach::Cable));
+        let paths = topology.paths_to(dpid).map(|path| (path, Reach::Segment));
+        for (link, reach) in paths.chain(links) {
+            let new =
+                Neighbour { reach, last: now, ready: Some(now), reported: None, is_known: true };
+            let heard = self.heard.entry(key_of(&link)).or_insert(new);
+            heard.reach = heard.reach.min(reach);
+            heard.is_known |= heard.reach == reach;
+        }
+        self.has_unreported = self.heard.values().any(|heard| !heard.is_known);
+    }
+
+    /// Returns the links to report: the cluster does not know them, and both ends are ready. `is_ready` checks our end.
+    pub(crate) fn new_links(
+        &mut self,
+        to: Dpid,
+        now: Duration,
+        is_ready: impl Fn(PortNo) -> bool,
+    ) -> Vec<NewLink> {
+        if !std::mem::take(&mut self.has_unreported) {
+            return Vec::new();
+        }
+        let (mut lowest, mut new_links) = (None, Vec::new());
+        for (&key, heard) in &mut self.heard {
+            if heard.ready.is_none() || !is_wanted(to, key, heard.reach, &mut lowest) {
+                continue;
+            }
+            self.has_unreported |= !heard.is_known;
+            let is_due = heard.reported.is_none_or(|reported| reported + REPORT_EVERY <= now);
+            let both_ready = heard.ready.is_some_and(|ready| ready <= now) && is_ready(key.0);
+            if !heard.is_known && is_due && both_ready {
+                heard.reported = Some(now);
+                new_links.push(NewLink { link: link_of(to, key), reach: heard.reach });
+            }
+        }
+        new_links
+    }
+
+    /// Returns whether there may be links that the cluster does not know.
+    pub(crate) fn has_unreported(&self) -> bool {
+        self.has_unreported
+    }
+
+    /// Returns whether the cluster may be about to learn that `port` has a link, so that nothing must be flooded by it.
+    pub(crate) fn is_pending(&self, port: PortNo, now: Duration) -> bool {
+        let is_pending = |heard: &Neighbour| match (heard.reach, heard.ready) {
+            // The other end is still held down.
+            (Reach::Segment, None) => false,
+            (Reach::Cable, None) => true,
+            (_, Some(ready)) => now < ready + PENDING_TIMEOUT,
+        };
+        self.at(port).any(|heard| !heard.is_known && is_pending(heard))
+    }
+
+    /// Returns whether `port` has a neighbour.
+    pub(crate) fn has_any(&self, port: PortNo) -> bool {
+        // Most switches have hosts only.
+        !self.heard.is_empty() && self.at(port).next().is_some()
+    }
+
+    /// Removes links that were silent for `age`. Returns the links to withdraw: those, and all but one of each segment.
+    pub(crate) fn expire(&mut self, to: Dpid, now: Duration, age: Duration) -> Vec<Link> {
+        let old = |heard: &mut Neighbour| now.saturating_sub(heard.last) > age;
+        let expired = self.heard.extract_if(.., |_, heard| old(heard));
+        let mut lost: Vec<Link> = expired.map(|(key, _)| link_of(to, key)).collect();
+        let (mut lowest, mut known) = (None, None);
+        for (&key, heard) in &mut self.heard {
+            if is_wanted(to, key, heard.reach, &mut lowest) {
+                known = heard.is_known.then_some(key.0);
+            } else if heard.is_known && known == Some(key.0) {
+                lost.push(link_of(to, key));
+            }
+        }
+        lost
+    }
+
+    /// Forgets what is at the other end of `port`.
+    pub(crate) fn forget_port(&mut self, port: PortNo) {
+        self.heard.retain(|(to_port, _, _), _| *to_port != port);
+    }
+
+    fn at(&self, port: PortNo) -> impl Iterator<Item = &Neighbour> {
+        let ends = (port, Dpid(0), PortNo(0))..=(port, Dpid(u64::MAX), PortNo(u32::MAX));
+        self.heard.range(ends).map(|(_, heard)| heard)
+    }
+}
+
+/// Returns whether to report a link; call it in key order. A segment needs only its lowest port, and ports that loop to themselves.
+fn is_wanted(to: Dpid, key: Key, reach: Reach, lowest: &mut Option<PortNo>) -> bool {
+    let (to_port, from, from_port) = key;
+    let is_loop = (from, from_port) == (to, to_port);
+    reach == Reach::Cable || is_loop || lowest.replace(to_port) != Some(to_port)
+}
+
+fn key_of(link: &Link) -> Key {
+    (link.to_port, link.from, link.from_port)
+}
+
+fn link_of(to: Dpid, (to_port, from, from_port): Key) -> Link {
+    Link { from, from_port, to, to_port }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::link;
+
+    const AT: fn(u64) -> Duration = Duration::from_secs;
+    const TWO: Dpid = Dpid(2);
+
+    fn cable(link: Link) -> NewLink {
+        NewLink { link, reach: Reach::Cable }
+    }
+
+    fn path(link: Link) -> NewLink {
+        NewLink { link, reach: Reach::Segment }
+    }
+
+    #[test]
+    fn a_link_lives_as_long_as_frames_cross_it() {
+        let mut neighbours = Neighbours::default();
+        let (here, there) = (link(1, 1, 2, 1), link(3, 1, 2, 2));
+        neighbours.follow(&Topology::new([here]), TWO, AT(0));
+        assert!(neighbours.learn(there, Reach::Cable, Some(AT(0)), AT(0)));
+        assert!(
+            neighbours.learn(there, Reach::Segment, Some(AT(5)), AT(5)),
+            "a broadcast probe is enough"
+        );
+        assert_eq!(neighbours.expire(TWO, AT(9), AT(9)), []);
+        assert_eq!(neighbours.expire(TWO, AT(10), AT(9)), [here]);
+        neighbours.forget_port(PortNo(2));
+        assert_eq!(neighbours.expire(TWO, AT(99), AT(9)), []);
+    }
+
+    #[test]
+    fn a_link_is_reported_once_it_is_ready_and_blocks_its_port_until_it_is_known() {
+        let mut neighbours = Neighbours::default();
+        let found = link(1, 1, 2, 1);
+        assert!(neighbours.learn(found, Reach::Cable, Some(AT(1)), AT(0)));
+        assert_eq!(neighbours.new_links(TWO, AT(0), |_| true), []);
+        assert_eq!(neighbours.new_links(TWO, AT(1), |_| true), [cable(found)]);
+        assert_eq!(neighbours.new_links(TWO, AT(2), |_| true), [], "not at every look");
+        assert_eq!(neighbours.new_links(TWO, AT(4), |_| true), [cable(found)]);
+        assert!(neighbours.is_pending(PortNo(1), AT(0)) && neighbours.is_pending(PortNo(1), AT(1)));
+        assert!(!neighbours.is_pending(PortNo(1), AT(1) + PENDING_TIMEOUT), "long enough");
+        neighbours.follow(&Topology::new([found]), TWO, AT(1));
+        assert!(!neighbours.is_pending(PortNo(1), AT(1)));
+        assert_eq!(neighbours.new_links(TWO, AT(9), |_| true), []);
+    }
+
+    #[test]
+    fn of_a_segment_only_the_lowest_port_is_reported() {
+        let mut neighbours = Neighbours::default();
+        let (low, high, other) = (link(1, 1, 2, 1), link(3, 1, 2, 1), link(3, 2, 2, 2));
+        let learn = |neighbours: &mut Neighbours, all: &[Link], now| {
+            for link in all {
+                assert!(neighbours.learn(*link, Reach::Segment, Some(now), now));
+            }
+        };
+        learn(&mut neighbours, &[high, other], AT(0));
+        assert_eq!(neighbours.new_links(TWO, AT(0), |_| true), [path(high), path(other)]);
+        neighbours.follow(&Topology::with_segments([], [high, other]), TWO, AT(0));
+        learn(&mut neighbours, &[low, high, other], AT(1));
+        assert_eq!(neighbours.new_links(TWO, AT(1), |_| true), [path(low)]);
+        assert_eq!(neighbours.expire(TWO, AT(1), AT(9)), [], "not before the other is known");
+        neighbours.follow(&Topology::with_segments([], [low, high, other]), TWO, AT(1));
+        assert_eq!(neighbours.expire(TWO, AT(1), AT(9)), [high]);
+    }
+
+    #[test]
+    fn a_port_that_hears_itself_is_always_reported() {
+        let mut neighbours = Neighbours::default();
+        let (low, own) = (link(1, 1, 2, 1), link(2, 1, 2, 1));
+        for link in [low, own] {
+            assert!(neighbours.learn(link, Reach::Segment, Some(AT(0)), AT(0)));
+        }
+        assert_eq!(neighbours.new_links(TWO, AT(0), |_| true), [path(low), path(own)]);
+    }
+
+    #[test]
+    fn fake_links_are_bounded() {
+        let mut neighbours = Neighbours::default();
+        let mut learn = |dpid| neighbours.learn(link(dpid, 1, 2, 1), Reach::Cable, None, AT(0));
+        assert!((0..MAX_NEIGHBOURS as u64).all(&mut learn));
+        assert!(!learn(u64::MAX));
+        assert!(learn(0), "a known one is heard again");
+    }
+}

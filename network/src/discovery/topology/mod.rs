@@ -1,0 +1,425 @@
+//! The graph of switches, and the tree that floods follow.
+//!
+//! Every node computes it from the same replicated links and gets the same. A *cable* joins two ports, and LLDP frames cross
+//! it. A *segment* joins any number of ports through other bridges, which only broadcast probes cross.
+//!
+//! ```text
+//! 1. cables     one tree in each connected component, breadth first from the lowest dpid, lowest ports first
+//! 2. segments   in the order of their lowest ports: of all ports that the tree joins already, the lowest floods;
+//!               ports of switches that it does not join yet flood too, and join them
+//! ```
+//!
+//! So a segment changes nothing about the tree of cables, and hosts in it are served by exactly one port of that tree. A
+//! link counts in both directions as soon as a discovery frame has crossed it in one: a tree edge is one for both of its ends.
+//!
+//! Frames to known addresses take the shortest paths instead ([`Fabric`]).
+//!
+//! Level-1 nodes ([`Topology::new`]) do only the first step. While the cluster has one, all nodes do: different trees would loop.
+
+mod fabric;
+
+pub(crate) use fabric::{Hop, Routes};
+
+use crate::Link;
+use fabric::Fabric;
+use openflow::{Dpid, PortNo};
+use siphasher::sip::SipHasher13;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::Hasher;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// Links between switches, and their spanning forest.
+#[derive(Clone, Debug, Default)]
+pub struct Topology {
+    /// Ports that links end at.
+    ends: BTreeMap<End, Wire>,
+    /// Ports that floods use from switch to switch, and in segments; each with all such ports of its cable or segment.
+    tree: BTreeMap<End, Arc<[End]>>,
+    digest: u64,
+    losses: Losses,
+    has_segments: bool,
+    fabric: Fabric,
+}
+
+type End = (Dpid, PortNo);
+
+/// Counts of losses since this node started; each may make learnt addresses stale.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Losses {
+    /// Cables.
+    links: u64,
+    /// Segments whose serving port changed or vanished: the tree does not show which hosts are in them.
+    segments: u64,
+}
+
+/// What a port is linked to.
+#[derive(Clone, Debug)]
+struct Wire {
+    /// The other end; for a port with several neighbours, as behind a hub, one of them.
+    peer: End,
+    /// Links that LLDP frames cross, in either direction.
+    links: Vec<Link>,
+    /// Links that only broadcast probes cross, in either direction.
+    paths: Vec<Link>,
+    /// All ports of the segment, if it is one.
+    segment: Option<Arc<[End]>>,
+}
+
+impl Topology {
+    /// Returns the graph of `links` without segments, as level-1 nodes compute it.
+    pub fn new(links: impl IntoIterator<Item = Link>) -> Self {
+        let links: BTreeSet<Link> = links.into_iter().collect();
+        let digest = level_1_digest(&links);
+        let ends = ends_of(&links, &BTreeSet::new());
+        let tree = cable_forest(&ends);
+        let fabric = Fabric::along_tree(&tree);
+        Self { ends, tree, digest, losses: Losses::default(), has_segments: false, fabric }
+    }
+
+    /// Returns the graph of `links`, which LLDP frames cross, and of `paths`, which only broadcast probes cross.
+    pub fn with_segments(
+        links: impl IntoIterator<Item = Link>,
+        paths: impl IntoIterator<Item = Link>,
+    ) -> Self {
+        let (links, paths) = (links.into_iter().collect(), paths.into_iter().collect());
+        let digest = stable_digest(&links, &paths);
+        let mut ends = ends_of(&links, &paths);
+        let segments = segments_of(&ends);
+        for segment in &segments {
+            for end in segment.iter() {
+                ends.entry(*end).and_modify(|wire| wire.segment = Some(Arc::clone(segment)));
+            }
+        }
+        let mut tree = cable_forest(&ends);
+        let bridged = join_segments(&segments, &ends, &mut tree);
+        let fabric = Fabric::new(&ends, &tree, bridged);
+        Self { ends, tree, digest, losses: Losses::default(), has_segments: true, fabric }
+    }
+
+    /// Returns this graph as the successor of `before`, with updated [`Self::losses`].
+    #[must_use]
+    pub fn after(self, before: &Self) -> Self {
+        let is_gone = |link: &Link| !self.joins(link);
+        let is_closed = |end: &End| !self.carries(end.0, end.1) && before.carries(end.0, end.1);
+        let was = || before.ends.values();
+        let link = was().any(|wire| wire.links.iter().any(is_gone));
+        let segment =
+            was().any(|wire| wire.paths.iter().any(is_gone)) || self.ends.keys().any(is_closed);
+        let losses = Losses {
+            links: before.losses.links + u64::from(link),
+            segments: before.losses.segments + u64::from(segment),
+        };
+        Self { losses, ..self }
+    }
+
+    /// Returns whether the nodes of the cluster support segments: then they send broadcast probes.
+    pub fn has_segments(&self) -> bool {
+        self.has_segments
+    }
+
+    /// Returns what was lost since this node started.
+    pub fn losses(&self) -> Losses {
+        self.losses
+    }
+
+    /// Returns whether the cluster knows of `link` in just this direction.
+    pub fn contains(&self, link: &Link) -> bool {
+        self.links_at(link.to, link.to_port).any(|known| known == *link)
+    }
+
+    /// Returns the same for a link that only broadcast probes cross.
+    pub fn contains_path(&self, path: &Link) -> bool {
+        self.paths_at(path.to, path.to_port).any(|known| known == *path)
+    }
+
+    /// Returns whether another switch is at the other end of a port, or in its segment.
+    pub fn is_link(&self, dpid: Dpid, port: PortNo) -> bool {
+        self.ends.contains_key(&(dpid, port))
+    }
+
+    /// Returns whether a port is one end of a cable.
+    pub fn is_cable(&self, dpid: Dpid, port: PortNo) -> bool {
+        self.ends.get(&(dpid, port)).is_some_and(|wire| wire.segment.is_none())
+    }
+
+    /// Returns whether a port floods: it is in the tree, or has only hosts.
+    pub fn floods(&self, dpid: Dpid, port: PortNo) -> bool {
+        !self.is_link(dpid, port) || self.tree.contains_key(&(dpid, port))
+    }
+
+    /// Returns whether a port accepts frames. A cable outside the tree does: the sender briefly has another topology, or learnt the
+    /// address on that cable, and no frame is flooded twice. In a segment, another port handles each frame.
+    pub fn carries(&self, dpid: Dpid, port: PortNo) -> bool {
+        self.floods(dpid, port) || (self.has_segments && self.is_cable(dpid, port))
+    }
+
+    /// Returns the ports of a switch that links end at, by number.
+    pub fn link_ports(&self, dpid: Dpid) -> impl Iterator<Item = PortNo> {
+        self.ends.range(ports_of(dpid)).map(|((_, port), _)| *port)
+    }
+
+    /// Returns the incoming links of a switch.
+    pub fn links_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
+        let wires = self.ends.range(ports_of(dpid)).flat_map(|(_, wire)| &wire.links);
+        ending_at(dpid, wires)
+    }
+
+    /// Returns the same of links that only broadcast probes cross.
+    pub fn paths_to(&self, dpid: Dpid) -> impl Iterator<Item = Link> {
+        let wires = self.ends.range(ports_of(dpid)).flat_map(|(_, wire)| &wire.paths);
+        ending_at(dpid, wires)
+    }
+
+    /// Returns the links of a port, both directions.
+    pub fn links_at(&self, dpid: Dpid, port: PortNo) -> impl Iterator<Item = Link> {
+        self.ends.get(&(dpid, port)).into_iter().flat_map(|wire| &wire.links).copied()
+    }
+
+    /// Returns the links of a port that only broadcast probes cross, both directions.
+    pub fn paths_at(&self, dpid: Dpid, port: PortNo) -> impl Iterator<Item = Link> {
+        self.ends.get(&(dpid, port)).into_iter().flat_map(|wire| &wire.paths).copied()
+    }
+
+    /// Returns the ports of the segment that a port is in, that port among them; none for a cable.
+    pub fn segment(&self, dpid: Dpid, port: PortNo) -> &[(Dpid, PortNo)] {
+        let segment = self.ends.get(&(dpid, port)).and_then(|wire| wire.segment.as_deref());
+        segment.unwrap_or_default()
+    }
+
+    /// Returns whether a port receives its own frames, through a loop behind it.
+    pub fn is_looped(&self, dpid: Dpid, port: PortNo) -> bool {
+        self.ends.get(&(dpid, port)).is_some_and(Wire::is_looped)
+    }
+
+    /// Returns by which port of `dpid` the tree leads to each other switch.
+    pub fn ways(&self, dpid: Dpid) -> BTreeMap<Dpid, PortNo> {
+        let mut ways = BTreeMap::new();
+        let mut open = VecDeque::from([(dpid, None)]);
+        while let Some((at, way)) = open.pop_front() {
+            for (&(_, port), members) in self.tree.range(ports_of(at)) {
+                let way = way.unwrap_or(port);
+                for &(next, _) in members.iter() {
+                    if next != dpid && !ways.contains_key(&next) {
+                        ways.insert(next, way);
+                        open.push_back((next, Some(way)));
+                    }
+                }
+            }
+        }
+        ways
+    }
+
+    /// Returns a switch and all that the tree reaches through it, from the switch with the lowest number.
+    pub fn subtree(&self, dpid: Dpid) -> BTreeSet<Dpid> {
+        let ways = self.ways(dpid);
+        let up = ways.first_key_value().filter(|(root, _)| **root < dpid).map(|(_, port)| *port);
+        let below = ways.into_iter().filter(|(_, port)| Some(*port) != up);
+        below.map(|(dpid, _)| dpid).chain([dpid]).collect()
+    }
+
+    /// Returns whether frames to known addresses take the shortest paths from this switch, and not the tree.
+    pub fn has_short_paths(&self, dpid: Dpid) -> bool {
+        self.has_segments && !self.fabric.is_bridged(dpid)
+    }
+
+    /// Returns by which ports frames to known addresses leave a switch, for each other switch.
+    pub(crate) fn routes(&self, dpid: Dpid) -> Routes {
+        self.fabric.routes(dpid)
+    }
+
+    /// Returns at most `limit` unicast paths from one switch to another.
+    pub(crate) fn paths(&self, from: Dpid, to: Dpid, limit: usize) -> Vec<Vec<Hop>> {
+        self.fabric.paths(from, to, limit)
+    }
+
+    /// Returns a number that differs when the links do.
+    pub fn digest(&self) -> u64 {
+        self.digest
+    }
+
+    /// Returns whether `link` is still there, in either direction and of either kind.
+    fn joins(&self, link: &Link) -> bool {
+        let is_it = |known: &Link| known == link || *known == link.reversed();
+        let wire = self.ends.get(&(link.to, link.to_port));
+        wire.is_some_and(|wire| wire.links.iter().chain(&wire.paths).any(is_it))
+    }
+}
+
+impl Losses {
+    /// Returns whether every segment is served as it was then.
+    pub(crate) fn have_same_segments(self, before: Self) -> bool {
+        self.segments == before.segments
+    }
+}
+
+impl Wire {
+    fn is_looped(&self) -> bool {
+        self.paths.iter().any(|path| (path.from, path.from_port) == (path.to, path.to_port))
+    }
+}
+
+fn ports_of(dpid: Dpid) -> RangeInclusive<End> {
+    (dpid, PortNo(0))..=(dpid, PortNo(u32::MAX))
+}
+
+fn ending_at<'a>(dpid: Dpid, links: impl Iterator<Item = &'a Link>) -> impl Iterator<Item = Link> {
+    // A cable from a switch to itself is at both of its ports.
+    let links: BTreeSet<Link> = links.filter(|link| link.to == dpid).copied().collect();
+    links.into_iter()
+}
+
+fn ends_of(links: &BTreeSet<Link>, paths: &BTreeSet<Link>) -> BTreeMap<End, Wire> {
+    let mut ends = BTreeMap::new();
+    let all = links.iter().map(|link| (link, true)).chain(paths.iter().map(|path| (path, false)));
+    for (&link, is_cable) in all {
+        let (from, to) = ((link.from, link.from_port), (link.to, link.to_port));
+        for (end, peer) in [(from, to), (to, from)] {
+            let new = || Wire { peer, links: Vec::new(), paths: Vec::new(), segment: None };
+            let wire = ends.entry(end).or_insert_with(new);
+            wire.peer = wire.peer.min(peer);
+            let known = if is_cable { &mut wire.links } else { &mut wire.paths };
+            if known.last() != Some(&link) {
+                known.push(link);
+            }
+        }
+    }
+    ends
+}
+
+/// Returns the sets of ports that links join and that are no cables, each in order, by their lowest ports.
+fn segments_of(ends: &BTreeMap<End, Wire>) -> Vec<Arc<[End]>> {
+    let mut reached = BTreeSet::new();
+    let mut segments = Vec::new();
+    for &first in ends.keys() {
+        if !reached.insert(first) {
+            continue;
+        }
+        let (mut members, mut open) = (BTreeSet::from([first]), vec![first]);
+        while let Some(end) = open.pop() {
+            let wire = &ends[&end];
+            for link in wire.links.iter().chain(&wire.paths) {
+                for next in [(link.from, link.from_port), (link.to, link.to_port)] {
+                    if reached.insert(next) {
+                        members.insert(next);
+                        open.push(next);
+                    }
+                }
+            }
+        }
+        let wire = &ends[&first];
+        let is_cable = members.len() == 2 && !wire.links.is_empty() && !wire.is_looped();
+        if !is_cable {
+            segments.push(members.into_iter().collect());
+        }
+    }
+    segments
+}
+
+/// Returns the ports of the cables in a tree, each with both ends.
+fn cable_forest(ends: &BTreeMap<End, Wire>) -> BTreeMap<End, Arc<[End]>> {
+    let mut tree = BTreeMap::new();
+    let mut reached = BTreeSet::new();
+    for &(root, _) in ends.keys() {
+        let mut open = VecDeque::from([root]);
+        if !reached.insert(root) {
+            continue;
+        }
+        while let Some(at) = open.pop_front() {
+            for (&end, wire) in ends.range(ports_of(at)) {
+                let peer = wire.peer;
+                // Behind a hub the other end may have another peer; an edge must be mutual.
+                let mutual = ends.get(&peer).is_some_and(|wire| wire.peer == end);
+                if mutual && wire.segment.is_none() && reached.insert(peer.0) {
+                    let both: Arc<[End]> = Arc::new([end, peer]);
+                    tree.extend([(end, Arc::clone(&both)), (peer, both)]);
+                    open.push_back(peer.0);
+                }
+            }
+        }
+    }
+    tree
+}
+
+/// Adds each segment to the tree with one port of each component. Returns the switches of all components that a segment joins.
+fn join_segments(
+    segments: &[Arc<[End]>],
+    ends: &BTreeMap<End, Wire>,
+    tree: &mut BTreeMap<End, Arc<[End]>>,
+) -> BTreeSet<Dpid> {
+    let mut components = Components::default();
+    for members in tree.values() {
+        components.join(members[0].0, members[1].0);
+    }
+    let mut joints = Vec::new();
+    for segment in segments {
+        let mut open: Vec<End> = Vec::new();
+        for &end in segment.iter().filter(|end| !ends[end].is_looped()) {
+            // All open ports are in one component by now.
+            if open.first().is_none_or(|first| components.join(first.0, end.0)) {
+                open.push(end);
+            }
+        }
+        let open: Arc<[End]> = open.into();
+        joints.extend(open.first().filter(|_| open.len() > 1).map(|end| end.0));
+        tree.extend(open.iter().map(|&end| (end, Arc::clone(&open))));
+    }
+    let bridged: BTreeSet<Dpid> = joints.into_iter().map(|dpid| components.find(dpid)).collect();
+    let switches: BTreeSet<Dpid> = ends.keys().map(|end| end.0).collect();
+    switches.into_iter().filter(|&dpid| bridged.contains(&components.find(dpid))).collect()
+}
+
+/// Connected components of switches, as disjoint sets.
+#[derive(Debug, Default)]
+struct Components(BTreeMap<Dpid, Dpid>);
+
+impl Components {
+    /// Joins the components of two switches; returns whether they were separate.
+    fn join(&mut self, a: Dpid, b: Dpid) -> bool {
+        let (a, b) = (self.find(a), self.find(b));
+        if a != b {
+            self.0.insert(a.max(b), a.min(b));
+        }
+        a != b
+    }
+
+    fn find(&mut self, dpid: Dpid) -> Dpid {
+        let mut root = dpid;
+        while let Some(&next) = self.0.get(&root) {
+            root = next;
+        }
+        let mut at = dpid;
+        while let Some(next) = self.0.get_mut(&at).filter(|next| **next != root) {
+            at = std::mem::replace(next, root);
+        }
+        root
+    }
+}
+
+/// Returns the digest that level-1 nodes compare with theirs when they take a switch over: SipHash-1-3 without a
+/// key, over the number of links and the numbers of each, in the byte order of their machines.
+fn level_1_digest(links: &BTreeSet<Link>) -> u64 {
+    let mut hasher = SipHasher13::new();
+    hasher.write(&links.len().to_ne_bytes());
+    for link in links {
+        for (dpid, port) in [(link.from, link.from_port), (link.to, link.to_port)] {
+            hasher.write(&dpid.0.to_ne_bytes());
+            hasher.write(&port.0.to_ne_bytes());
+        }
+    }
+    hasher.finish()
+}
+
+/// Returns a digest that is the same in every build: FNV-1a over the numbers of all links.
+fn stable_digest(links: &BTreeSet<Link>, paths: &BTreeSet<Link>) -> u64 {
+    let numbers =
+        |link: &Link| [link.from.0, link.from_port.0.into(), link.to.0, link.to_port.0.into()];
+    let all =
+        links.iter().flat_map(numbers).chain([u64::MAX]).chain(paths.iter().flat_map(numbers));
+    all.flat_map(u64::to_be_bytes).fold(0xcbf2_9ce4_8422_2325, |digest, byte| {
+        (digest ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    })
+}
+
+#[cfg(test)]
+mod tests;

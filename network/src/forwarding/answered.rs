@@ -1,0 +1,57 @@
+//! ARP and neighbour requests that were recently answered from the directory.
+//!
+//! A host repeats a request soon only if the reply was useless: the address may have passed to another host unannounced. The same
+//! request is therefore answered once in [`ONCE_IN`], and flooded otherwise.
+
+use crate::Station;
+use foldhash::fast::FixedState;
+use std::hash::BuildHasher;
+use std::net::IpAddr;
+use std::time::Duration;
+
+/// Recent requests; on a collision the newer one replaces the older.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Answered {
+    hash: FixedState,
+    /// Indexed by digest; empty until the first reply.
+    slots: Vec<Option<(u64, Duration)>>,
+}
+
+/// Hosts detect an unreachable neighbour in about 30 s (RFC 4861 §7.3.3), and multicast the request again.
+const ONCE_IN: Duration = Duration::from_secs(120);
+const SLOTS: usize = 1_024;
+
+impl Answered {
+    /// Returns an empty table; `seed` must be secret from hosts.
+    pub(super) fn new(seed: u64) -> Self {
+        Self { hash: FixedState::with_seed(seed), slots: Vec::new() }
+    }
+
+    /// Records a request, and returns whether it is not a recent repeat.
+    pub(super) fn is_first(&mut self, requester: Station, target: IpAddr, now: Duration) -> bool {
+        let digest = self.hash.hash_one((requester, target));
+        self.slots.resize(SLOTS, None);
+        let slot = &mut self.slots[digest as usize % SLOTS];
+        let is_again = slot.is_some_and(|(last, at)| last == digest && now < at + ONCE_IN);
+        *slot = Some((digest, now));
+        !is_again
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openflow::MacAddr;
+
+    #[test]
+    fn a_repeated_request_is_not_answered() {
+        let mut answered = Answered::new(1);
+        let requester = |number| Station { vlan: 0, address: MacAddr([number; 6]) };
+        let mut ask = |number, last, at| {
+            answered.is_first(requester(number), [10, 0, 0, last].into(), Duration::from_secs(at))
+        };
+        assert!(ask(2, 1, 0) && ask(2, 2, 0) && ask(4, 1, 0));
+        assert!(!ask(2, 1, 100) && !ask(2, 1, 219), "it goes on asking");
+        assert!(ask(2, 1, 339));
+    }
+}

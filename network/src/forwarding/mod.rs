@@ -1,0 +1,469 @@
+//! The default application: switches that together behave like one bridge.
+//!
+//! A frame to a known address goes to its host, and a flow forwards those that follow. Other frames are flooded along a spanning tree,
+//! without a flow. Addresses are learnt in one of two ways:
+//!
+//! - Nodes exchange the hosts at their switches ([`Directory`](crate::Directory)). A frame takes a shortest path ([`Paths`]), and ARP
+//!   and neighbour requests for known hosts are answered here (`proxy_arp`).
+//! - Where foreign bridges join switches, or the cluster has a level-1 node, each switch learns addresses on the tree's ports.
+//!
+//! A frame leaves by explicit ports in exactly one `OFPT_PACKET_OUT`, or with the flow if the switch has buffered it. Drops are counted
+//! by reason. The same address in two VLANs is two hosts.
+//!
+//! # Loops
+//!
+//! [`Probes`] discover links, and the tree is computed from those that the cluster knows ([`Topology`](crate::Topology)). Loops are
+//! possible until it knows them. This is a ring of four switches that power up together, while hosts broadcast:
+//!
+//! ```text
+//!   0 ms  s1 gets an owner, which probes every port; s2, s3 and s4 within some 100 ms, at other nodes
+//!         a port that has not been probed for HOLD_DOWN takes part in nothing: frames from it are dropped
+//!  ~5 ms  each probe that meets a switch with an owner comes in there: its port floods nothing
+//!         for PENDING_TIMEOUT, unless the cluster's tree takes it in before
+//! 500 ms  both ends of each link are ready: LinkSeen. s1 floods to its hosts
+//! ~540 ms the log has the links; all nodes compute the same tree, and s1 floods along it
+//! ```
+//!
+//! If lost probes or a slow log hide a link, the [`LoopGuard`] drops floods that return. A node that takes over probed ports skips the
+//! hold-down, except for ports that came up recently. An owner records once in the log that it has probed, and the log keeps this, like
+//! the switch's links, until no node has a session with the switch. A migration's source also tells the target directly. An owner whose
+//! session restarts probes all ports again, because the switch may have restarted.
+//!
+//! # Forged links
+//!
+//! A discovery frame needs a node's recent signature. If the key is still unknown, the last frame of each port is checked again at
+//! every tick until it expires. Key exchange thus delays no link at start-up, and a host can displace only frames of its own port.
+//!
+//! # Stale addresses
+//!
+//! This concerns switches that learn addresses themselves. The reverse path of a frame leads to its sender under any tree, as long as
+//! its cables exist, so a new link changes no address and loses no frame. When a link is lost, every switch flushes the addresses
+//! behind it, and relearns them from floods along the new tree. Frames in flight still follow the old tree, so newly learnt addresses
+//! are flushed a few more times (`FLUSH_AGAIN`).
+//!
+//! Level-1 nodes drop frames from cables outside the tree. While the cluster has one, every change of the tree flushes addresses.
+//!
+//! An unplugged host may reappear anywhere without sending. All switches forget the hosts of a port that goes down (`Unplugged`).
+//!
+//! # Stale flows
+//!
+//! Flows must agree with the address table, so they are deleted when it changes. They match the ingress port, so a host that moves
+//! raises a packet-in. An earlier owner's flows are unknown; until they have timed out, learning an address deletes the flows to it.
+
+mod answered;
+mod changes;
+mod discovery;
+pub(crate) mod flows;
+mod learning;
+mod loop_guard;
+mod paths;
+pub(crate) mod probes;
+mod proxy_arp;
+mod recent;
+pub(crate) mod stats;
+mod tags;
+pub mod trace;
+mod unicast;
+mod view;
+
+use crate::discovery::loops::Loop;
+use crate::discovery::ports::PortEntry;
+use crate::hosts::flapping::FlapDetector;
+use crate::hosts::state::State;
+use crate::hosts::table::Hosts;
+use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
+use crate::packet::resolution::ArpMessage;
+use crate::policy::token_bucket::TokenBucket;
+use crate::policy::vlans::Vlans;
+use crate::{App, AppEvent, Context, ImportError, Out, Station};
+use answered::Answered;
+use flows::{HARD_TIMEOUT_S, UnicastFlow, delete_flows_of, miss, packet_out};
+use loop_guard::{LoopGuard, Verdict};
+use openflow::{Action, BufferId, Message, PacketIn, PortNo, PortStatus};
+use paths::Paths;
+use probes::{HOLD_DOWN, Probes};
+use stats::{DropReason, Stats};
+use std::time::Duration;
+use unicast::Egress;
+use view::View;
+
+/// Bridges one switch.
+#[derive(Debug)]
+pub struct Forwarding {
+    seed: u64,
+    hosts: Hosts,
+    probes: Probes,
+    guard: LoopGuard,
+    term: Option<Term>,
+    /// The last owner's state, kept until a call supplies the time and the ports.
+    inherited: Option<State>,
+    /// Until when there may be flows that an earlier owner has left.
+    stale_flows_until: Duration,
+    now: Duration,
+    aged_at: Duration,
+    view: View,
+    vlans: Vlans,
+    /// Shortest paths to other switches, if unicast uses them.
+    paths: Paths,
+    moves: FlapDetector,
+    /// Requests answered by proxy; `None` if proxy replies are off.
+    answered: Option<Answered>,
+    /// When a topology change last flushed addresses, and how often the flush was repeated.
+    flush: Option<(Duration, usize)>,
+    floods: TokenBucket,
+    /// Ports that are blocked for a loop, as last reported.
+    loops: Vec<Loop>,
+    stats: Stats,
+    answer: UnicastFlow,
+}
+
+/// The period for which this node owns the switch.
+#[derive(Clone, Copy, Debug)]
+struct Term {
+    since: Duration,
+    /// An earlier owner probed the ports that were up by this time.
+    probed: Option<Duration>,
+}
+
+impl Forwarding {
+    /// Returns the application of one session; `seed` must be secret from hosts.
+    pub fn new(seed: u64) -> Self {
+        Self {
+            seed,
+            hosts: Hosts::new(seed),
+            probes: Probes::default(),
+            guard: LoopGuard::new(seed),
+            term: None,
+            inherited: None,
+            stale_flows_until: Duration::ZERO,
+            now: Duration::ZERO,
+            aged_at: Duration::ZERO,
+            view: View::default(),
+            vlans: Vlans::default(),
+            paths: Paths::default(),
+            moves: FlapDetector::default(),
+            answered: Some(Answered::new(seed)),
+            flush: None,
+            floods: TokenBucket::new(FLOODS_PER_SECOND, FLOOD_BURST),
+            loops: Vec::new(),
+            stats: Stats::default(),
+            answer: UnicastFlow::default(),
+        }
+    }
+
+    /// Turns off proxy replies to ARP and neighbour requests.
+    #[must_use]
+    pub fn without_answers(self) -> Self {
+        Self { answered: None, ..self }
+    }
+}
+
+impl App for Forwarding {
+    fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        out.send(&Message::FlowMod(miss()));
+        self.probes.announce_anew();
+        self.announce(cx, out);
+    }
+
+    fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        self.stats.packet_ins += 1;
+        if let Err(reason) = self.answer(cx, packet, out) {
+            self.stats.drop(reason);
+        }
+    }
+
+    fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        let port = status.port.port_no;
+        let is_up = cx.ports.up_since(port).is_some();
+        let entry = cx.ports.get(port).filter(|_| is_up);
+        if entry.is_some_and(|entry| entry.may_link()) {
+            self.announce(cx, out);
+            return;
+        }
+        self.probes.forget_port(cx, port, out);
+        if entry.is_some_and(|entry| entry.sends() && entry.receives()) {
+            return;
+        }
+        self.guard.forget_port(port);
+        let unplugged = self.forget_port(port, out);
+        // Hosts behind a cable belong to other switches, and the link's loss is reported separately.
+        if !cx.topology.is_cable(cx.dpid, port) && !unplugged.is_empty() {
+            out.tell(AppEvent::Unplugged(unplugged));
+        }
+    }
+
+    fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out) {
+        self.refresh(cx, out);
+        if self.view.has_paths {
+            return self.forget_elsewhere(cx, stations, out);
+        }
+        let has_stale_flows = self.now < self.stale_flows_until;
+        for station in stations {
+            // A host at an edge port has already reappeared here.
+            let is_here = |port| !self.view.is_link(port);
+            match self.hosts.find(*station) {
+                Some(port) if is_here(port) => {}
+                None if !has_stale_flows => {}
+                _ => {
+                    self.hosts.forget(*station);
+                    delete_flows_of(*station, out);
+                }
+            }
+        }
+    }
+
+    fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        self.announce(cx, out);
+        for found in self.probes.check_again(cx) {
+            self.count(found);
+        }
+        self.report_links(cx, out);
+        self.guard.tick(self.now);
+        self.flush_again(out);
+        if self.now < self.aged_at + AGE_EVERY {
+            return;
+        }
+        self.aged_at = self.now;
+        let silent = self.hosts.expire(self.now);
+        silent.iter().for_each(|station| delete_flows_of(*station, out));
+        self.report_silent(cx, silent, out);
+        if self.moves.expire(self.now) {
+            self.report_flaps(out);
+        }
+        self.probes.expire(cx, out);
+        self.report_loops(cx, out);
+    }
+
+    fn is_calm(&self) -> bool {
+        self.has_probed() && self.flush.is_none() && self.probes.is_calm() && self.guard.is_calm()
+    }
+
+    fn export(&self) -> Vec<u8> {
+        // The switch migrates again before any event arrived.
+        if let Some(inherited) = &self.inherited {
+            return inherited.write();
+        }
+        let View { digest, has_segments, .. } = self.view;
+        State::new(self.has_probed(), digest, &self.hosts, self.now, has_segments).write()
+    }
+
+    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
+        self.inherited = Some(State::read(bytes)?);
+        Ok(())
+    }
+
+    fn disowned(&mut self) {
+        let (floods, stats) = (self.floods.clone(), self.stats);
+        let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
+        *self = Self { floods, stats, answered, ..Self::new(self.seed) };
+    }
+
+    /// Covers the ports that were up at take-over, whichever owner probed them.
+    fn has_probed(&self) -> bool {
+        self.term.is_some_and(|term| term.has_settled(Duration::ZERO, self.now))
+    }
+}
+
+impl Forwarding {
+    /// Returns the counters of the whole session, across changes of ownership.
+    pub fn stats(&self) -> Stats {
+        self.stats
+    }
+
+    /// Catches up with the clock, the topology and the VLANs.
+    fn refresh(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.now = cx.now;
+        if self.term.is_none() {
+            self.begin(cx, out);
+        }
+        if self.view.digest != cx.topology.digest() {
+            self.follow_topology(cx, out);
+        }
+        if self.vlans.digest() != cx.vlans.digest() {
+            self.follow_vlans(cx, out);
+        }
+    }
+
+    fn begin(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.stale_flows_until = self.now + Duration::from_secs(HARD_TIMEOUT_S.into());
+        self.view = View::of(cx, false);
+        self.vlans = cx.vlans.clone();
+        self.probes.follow_topology(cx, out);
+        self.paths = Paths::new(cx.topology.routes(cx.dpid));
+        let (mut probed, mut gap) = (cx.probed, FAILOVER);
+        let inherited = self.inherited.take();
+        let last_topology = inherited.as_ref().map(|state| state.topology);
+        if let Some(state) = inherited {
+            for (station, host) in state.hosts(self.now) {
+                self.hosts.inherit(station, host);
+            }
+            self.view.ways = Some(cx.topology.ways(cx.dpid));
+            // They may have been learnt along an earlier tree.
+            self.view.is_mixed = self.view.has_segments;
+            // A source that has just restarted holds down what the log knows to be probed.
+            probed |= state.settled;
+            gap = Duration::ZERO;
+        }
+        let lately = self.now.saturating_sub(gap + HOLD_DOWN);
+        // Ports that were up when the session began have an unknown age.
+        let probed = probed.then(|| lately.max(cx.ports.since()));
+        self.term = Some(Term { since: self.now, probed });
+        let is_same = last_topology == Some(cx.topology.digest());
+        if !is_same && (self.view.has_paths || last_topology.is_some()) {
+            // The topology may have changed during the hand-over, and the paths of earlier flows are unknown.
+            for port in self.view.links.clone() {
+                self.forget_port(port, out);
+            }
+            self.paths.mark_unsteady(self.now);
+        }
+        if self.view.has_paths {
+            // A node that followed the tree learnt addresses there.
+            for port in self.view.cables.clone() {
+                self.hosts.forget_port(port);
+            }
+        }
+        self.share_hosts(cx, out);
+    }
+
+    fn answer(
+        &mut self,
+        cx: &Context<'_>,
+        packet: &PacketIn,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let mut header = Header::of(&packet.data).ok_or(DropReason::Malformed)?;
+        let in_port = packet.in_port().ok_or(DropReason::Malformed)?;
+        let (entry, up_since) = cx.ports.find_up(in_port).ok_or(DropReason::NoPort)?;
+        if header.ethertype == LLDP {
+            let found = self.probes.lldp(cx, in_port, &packet.data)?;
+            return self.discovered(cx, found, out);
+        }
+        if header.is_link_local() {
+            return Err(DropReason::Reserved);
+        }
+        if header.ethertype == EXPERIMENTAL {
+            let found = self.probes.broadcast_probe(cx, in_port, &packet.data)?;
+            return self.discovered(cx, found, out);
+        }
+        if header.src.is_multicast() {
+            return Err(DropReason::Malformed);
+        }
+        let is_whole = packet.data.len() >= usize::from(packet.total_len);
+        if packet.buffer_id == BufferId::NO_BUFFER && !is_whole {
+            return Err(DropReason::Truncated);
+        }
+        if !self.is_settled(up_since) {
+            return Err(DropReason::NotSettled);
+        }
+        if !self.accepts_from(cx, entry) {
+            return Err(DropReason::Blocked);
+        }
+        header.vlan = self.vlan_of(cx, &header, in_port).ok_or(DropReason::OtherVlan)?;
+        let way = self.egress(cx, &header, in_port);
+        let has_returned = match way {
+            Ok(Egress::Flow(_)) | Err(_) => false,
+            Ok(Egress::Once(_)) => self.guard.has_passed(in_port, &packet.data, self.now),
+            Ok(Egress::Unknown) => {
+                self.guard.check(cx.dpid, in_port, &packet.data, self.now) == Verdict::Returned
+            }
+        };
+        if has_returned {
+            // Do not learn from it: its sender is behind the first ingress port.
+            return Err(DropReason::Returned);
+        }
+        let arp = cx.directory.and_then(|_| ArpMessage::parse(&header, &packet.data));
+        self.learn(cx, &header, in_port, arp, out);
+        match way? {
+            Egress::Flow(port) | Egress::Once(port) if port == in_port => Err(DropReason::Hairpin),
+            Egress::Flow(port) => {
+                let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
+                self.stats.forwarded += 1;
+                let buffer_id = packet.buffer_id;
+                out.send(self.answer.to(&header, in_port, port, &retag, buffer_id));
+                // The flow-mod releases a buffered packet.
+                if buffer_id == BufferId::NO_BUFFER {
+                    let actions = retag.into_iter().chain([Action::output(port)]);
+                    out.send(&packet_out(packet, in_port, actions));
+                }
+                Ok(())
+            }
+            Egress::Once(port) => {
+                let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
+                self.stats.forwarded += 1;
+                let actions = retag.into_iter().chain([Action::output(port)]);
+                out.send(&packet_out(packet, in_port, actions));
+                Ok(())
+            }
+            Egress::Unknown if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
+            Egress::Unknown => self.flood(cx, &header, packet, in_port, out),
+        }
+    }
+
+    fn flood(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        packet: &PacketIn,
+        in_port: PortNo,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        if !self.floods.spend(self.now) {
+            return Err(DropReason::OverBudget);
+        }
+        let ports = cx.ports.up().filter(|(entry, up_since)| {
+            let port = entry.port.port_no;
+            port != in_port
+                && entry.floods()
+                && self.is_settled(*up_since)
+                && !self.guard.blocks(port)
+                && if self.view.is_link(port) {
+                    !self.view.silent.contains(&port)
+                } else {
+                    !self.probes.holds_back(cx, entry)
+                }
+        });
+        let actions = self.outputs(cx, header, ports.map(|(entry, _)| entry.port.port_no));
+        if actions.is_empty() {
+            return Err(DropReason::Nowhere);
+        }
+        self.stats.flooded += 1;
+        out.send(&packet_out(packet, in_port, actions));
+        Ok(())
+    }
+
+    /// Returns whether a port that has been up since then has been probed for long enough.
+    fn is_settled(&self, up_since: Duration) -> bool {
+        self.term.is_some_and(|term| term.has_settled(up_since, self.now))
+    }
+
+    /// Returns whether a port accepts host traffic, and may have known hosts behind it.
+    fn accepts_from(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+        let port = entry.port.port_no;
+        if self.view.is_link(port) {
+            !self.view.closed.contains(&port)
+        } else {
+            entry.receives() && !self.probes.refuses(cx, entry)
+        }
+    }
+}
+
+impl Term {
+    /// Returns whether a port that has been up since then has been probed for long enough.
+    fn has_settled(self, up_since: Duration, now: Duration) -> bool {
+        self.probed.is_some_and(|probed| up_since <= probed)
+            || self.since.max(up_since) + HOLD_DOWN <= now
+    }
+}
+
+/// Time from an owner's death until another serves, including an election. Ports that come up meanwhile are not probed.
+pub(super) const FAILOVER: Duration = Duration::from_millis(1_500);
+/// Time between ageing passes.
+const AGE_EVERY: Duration = Duration::from_secs(1);
+/// Average flood rate limit of one switch.
+const FLOODS_PER_SECOND: u32 = 20_000;
+/// Flood burst limit of one switch.
+pub(super) const FLOOD_BURST: u32 = 4_000;

@@ -1,0 +1,248 @@
+//! Sends and receives the discovery frames of one switch.
+//!
+//! LLDP finds the other end of a cable, and a [`BroadcastProbe`] the other ports of a segment. Level-1 nodes do not support segments,
+//! so no broadcast probes are sent while the cluster has one.
+//!
+//! A link is reported only once both ends flood; otherwise the tree would lead into a port that drops everything. LLDP does not carry
+//! the sender's readiness, but both ends of a cable come up together, so the peer is ready [`HOLD_DOWN`] after its first frame.
+
+use super::stats::DropReason;
+use crate::discovery::broadcast::BroadcastProbe;
+use crate::discovery::keyring::{Reach, Rejection, Signed, WINDOW};
+use crate::discovery::lldp::{self, Lldp};
+use crate::discovery::neighbours::{Neighbours, NewLink};
+use crate::discovery::ports::PortEntry;
+use crate::{AppEvent, Context, Link, Out};
+use bytes::Bytes;
+use openflow::{Action, Message, PacketOut, PortNo};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The discovery state of one switch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Probes {
+    /// When frames last left a port, and whether it took part in flooding then.
+    announced: BTreeMap<PortNo, (Duration, bool)>,
+    /// Frames whose keys are not known yet: the last of each kind by each port.
+    unverified: BTreeMap<(PortNo, Reach), Unverified>,
+    neighbours: Neighbours,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Unverified {
+    frame: BroadcastProbe,
+    /// Since when a frame has been waiting at this port.
+    since: Duration,
+}
+
+/// How long a port is probed before it takes part in flooding and learning.
+pub(crate) const HOLD_DOWN: Duration = Duration::from_millis(500);
+/// Lifetime of a silent link: three frames may be lost.
+pub(crate) const LINK_AGE: Duration = Duration::from_secs(9);
+/// Time between discovery frames by a port that is held down.
+const PROBE_EVERY: Duration = Duration::from_millis(100);
+/// Time between discovery frames otherwise.
+const ANNOUNCE_EVERY: Duration = Duration::from_secs(3);
+
+impl Probes {
+    /// Probes the ports that are due: often during hold-down, once at its end, and periodically afterwards. `is_settled` maps the time
+    /// when a port came up to whether its hold-down is over.
+    pub(super) fn announce(
+        &mut self,
+        cx: &Context<'_>,
+        is_settled: impl Fn(Duration) -> bool,
+        out: &mut dyn Out,
+    ) {
+        for (entry, up_since) in cx.ports.up().filter(|(entry, _)| entry.may_link()) {
+            let port = &entry.port;
+            let last = self.announced.get(&port.port_no).filter(|(last, _)| *last >= up_since);
+            let ready = is_settled(up_since);
+            let every = if ready { ANNOUNCE_EVERY } else { PROBE_EVERY };
+            if last.is_some_and(|&(last, was_ready)| was_ready == ready && cx.now < last + every) {
+                continue;
+            }
+            let mut send = |frame: Vec<u8>| {
+                let probe = PacketOut::new([Action::output(port.port_no)], Bytes::from(frame));
+                out.send(&Message::PacketOut(probe));
+            };
+            let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Cable, cx.now);
+            send(lldp::encode(&signed, port.hw_addr, LINK_AGE.as_secs() as u16));
+            if cx.topology.has_segments() {
+                let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Segment, cx.now);
+                send(BroadcastProbe { ready, signed }.encode());
+            }
+            self.announced.insert(port.port_no, (cx.now, ready));
+        }
+    }
+
+    /// Returns whether no port is held down, and nothing awaits verification or reporting.
+    pub(super) fn is_calm(&self) -> bool {
+        self.unverified.is_empty()
+            && !self.neighbours.has_unreported()
+            && self.announced.values().all(|(_, ready)| *ready)
+    }
+
+    /// Sends frames out of every port at the next opportunity.
+    pub(super) fn announce_anew(&mut self) {
+        self.announced.clear();
+    }
+
+    /// Handles an LLDP frame.
+    pub(super) fn lldp(
+        &mut self,
+        cx: &Context<'_>,
+        in_port: PortNo,
+        frame: &[u8],
+    ) -> Result<Found, DropReason> {
+        match lldp::decode(frame) {
+            Lldp::Ours(signed) => {
+                self.learn(cx, in_port, Reach::Cable, BroadcastProbe { ready: true, signed })
+            }
+            Lldp::Unsigned => Err(DropReason::Unsigned),
+            Lldp::Foreign => Err(DropReason::Reserved),
+            Lldp::Malformed => Err(DropReason::Malformed),
+        }
+    }
+
+    /// Handles a frame of the ethertype that broadcast probes have.
+    pub(super) fn broadcast_probe(
+        &mut self,
+        cx: &Context<'_>,
+        in_port: PortNo,
+        frame: &[u8],
+    ) -> Result<Found, DropReason> {
+        let broadcast_probe = BroadcastProbe::decode(frame).filter(|_| cx.topology.has_segments());
+        self.learn(cx, in_port, Reach::Segment, broadcast_probe.ok_or(DropReason::Reserved)?)
+    }
+
+    fn learn(
+        &mut self,
+        cx: &Context<'_>,
+        in_port: PortNo,
+        reach: Reach,
+        frame: BroadcastProbe,
+    ) -> Result<Found, DropReason> {
+        let waiting = self.unverified.get(&(in_port, reach));
+        let since = waiting.map_or(cx.now, |waiting| waiting.since);
+        self.check(cx, in_port, reach, Unverified { frame, since })
+    }
+
+    /// Verifies a frame and records its link; a frame with an unknown key waits.
+    fn check(
+        &mut self,
+        cx: &Context<'_>,
+        in_port: PortNo,
+        reach: Reach,
+        waiting: Unverified,
+    ) -> Result<Found, DropReason> {
+        let BroadcastProbe { ready, signed: signed @ Signed { origin, .. } } = waiting.frame;
+        match cx.keys.check(&signed, reach, cx.now) {
+            Ok(()) => {}
+            Err(Rejection::Forged) => return Err(DropReason::Forged),
+            Err(Rejection::Stale) => return Err(DropReason::Stale),
+            Err(Rejection::UnknownKey) if cx.now < waiting.since + WINDOW => {
+                self.unverified.insert((in_port, reach), waiting);
+                return Ok(Found::Later);
+            }
+            Err(Rejection::UnknownKey) => {
+                self.unverified.remove(&(in_port, reach));
+                return Err(DropReason::UnknownKey);
+            }
+        }
+        self.unverified.remove(&(in_port, reach));
+        let link =
+            Link { from: origin.dpid, from_port: origin.port, to: cx.dpid, to_port: in_port };
+        let ready = match reach {
+            Reach::Cable => Some(cx.now + HOLD_DOWN),
+            Reach::Segment => ready.then_some(cx.now),
+        };
+        let has_room = self.neighbours.learn(link, reach, ready, cx.now);
+        Ok(if has_room { Found::Link } else { Found::NoRoom })
+    }
+
+    /// Checks the waiting frames again, as their keys may have arrived. Returns the result of each.
+    pub(super) fn check_again(&mut self, cx: &Context<'_>) -> Vec<Result<Found, DropReason>> {
+        let waiting = std::mem::take(&mut self.unverified).into_iter();
+        waiting.map(|((port, reach), frame)| self.check(cx, port, reach, frame)).collect()
+    }
+
+    /// Reports new links whose ends are ready.
+    pub(super) fn report_links(
+        &mut self,
+        cx: &Context<'_>,
+        is_settled: impl Fn(Duration) -> bool,
+        out: &mut dyn Out,
+    ) {
+        let may_link = |port: PortNo| cx.ports.get(port).is_some_and(|port| port.may_link());
+        let is_ready = |port| may_link(port) && cx.ports.up_since(port).is_some_and(&is_settled);
+        for NewLink { link, reach } in self.neighbours.new_links(cx.dpid, cx.now, is_ready) {
+            out.tell(match reach {
+                Reach::Cable => AppEvent::LinkSeen(link),
+                Reach::Segment => AppEvent::PathSeen(link),
+            });
+        }
+    }
+
+    /// Adopts the cluster's links, and withdraws those at ports that are down.
+    pub(super) fn follow_topology(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.neighbours.follow(cx.topology, cx.dpid, cx.now);
+        for port in cx.topology.link_ports(cx.dpid) {
+            let may_link = cx.ports.get(port).is_some_and(|port| port.may_link());
+            if !may_link || cx.ports.up_since(port).is_none() {
+                self.forget_port(cx, port, out);
+            }
+        }
+    }
+
+    /// Reports links that have timed out.
+    pub(super) fn expire(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        for link in self.neighbours.expire(cx.dpid, cx.now, LINK_AGE) {
+            if cx.topology.contains(&link) {
+                out.tell(AppEvent::LinkLost(link));
+            }
+            if cx.topology.contains_path(&link) {
+                out.tell(AppEvent::PathLost(link));
+            }
+        }
+    }
+
+    /// Withdraws the links of a port that is down or restricted.
+    pub(super) fn forget_port(&mut self, cx: &Context<'_>, port: PortNo, out: &mut dyn Out) {
+        self.announced.remove(&port);
+        self.unverified.retain(|(at, _), _| *at != port);
+        self.neighbours.forget_port(port);
+        let links = cx.topology.links_at(cx.dpid, port).map(AppEvent::LinkLost);
+        let paths = cx.topology.paths_at(cx.dpid, port).map(AppEvent::PathLost);
+        links.chain(paths).for_each(|lost| out.tell(lost));
+    }
+
+    /// Returns whether discovery frames of a switch have come in by a port.
+    pub(super) fn has_neighbour(&self, port: PortNo) -> bool {
+        self.neighbours.has_any(port)
+    }
+
+    /// Returns whether nothing is to be flooded by a port: the cluster may be about to learn that it has a link.
+    pub(super) fn holds_back(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+        self.neighbours.is_pending(entry.port.port_no, cx.now) || self.refuses(cx, entry)
+    }
+
+    /// Returns whether to drop frames from a port that has a neighbour but may not be a link. The neighbour's owner may learn of the
+    /// link first, but level-1 nodes do not flood to it either.
+    pub(super) fn refuses(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
+        let port = entry.port.port_no;
+        self.neighbours.has_any(port)
+            && (!entry.may_link()
+                || (!cx.topology.has_segments() && self.neighbours.is_pending(port, cx.now)))
+    }
+}
+
+/// The result of a discovery frame that was not rejected.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Found {
+    /// It has crossed a link.
+    Link,
+    /// The neighbour table is full.
+    NoRoom,
+    /// Its key is not known yet.
+    Later,
+}

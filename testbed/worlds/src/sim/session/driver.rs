@@ -1,0 +1,332 @@
+//! The driver of a seat at a simulated node.
+
+use super::io::{Effect, Io, Kind, Place, Stamp};
+use super::{Mutant, Timer};
+use crate::keyless::keyring;
+use crate::numbered::Numbered;
+use crate::sim::declared;
+use crate::sim::event_queue::Micros;
+use crate::sim::faults::Boundary;
+use bytes::Bytes;
+use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
+use migration::ownership::{AbortReason, Op, Ownership, State};
+use migration::seat::{self, Body, Excess, HandOver, Refused, SeatEvent, SwitchStatus};
+use migration::{NodeId, Token};
+use network::declared::{Target, cookie};
+use network::{AppEvent, Keyring, Signer, Station, Topology};
+use openflow::{Frame, GenerationId, Message, Role, Version, Xid};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What a session keeps for its seat.
+#[derive(Debug)]
+pub(super) struct DriverState {
+    pub(super) timers: BTreeMap<Timer, Micros>,
+    /// Number of the packet-in that is being taken in.
+    pub(super) heard: Option<u64>,
+    version: Version,
+    last_xid: u32,
+    /// Commands that the switch may yet refuse, the oldest first.
+    written: VecDeque<(Xid, Message)>,
+    place: Option<Place>,
+    topology: Arc<Topology>,
+    keys: Arc<Keyring>,
+    /// The token that this node last answered under, as an owner.
+    owner_token: Token,
+    /// Its token in the hand-over that it may win.
+    party_token: Option<Token>,
+    is_party: bool,
+    /// What the log is told of the switch, as last shown.
+    shown: Option<(GenerationId, bool)>,
+    /// What a mutant has to know of the event under way.
+    cue: Option<Cue>,
+}
+
+/// What has just happened, and a mutant may make something else of.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Cue {
+    Joined,
+    BarrierRefused,
+    NothingKept,
+}
+
+/// Commands that are remembered in case that the switch refuses them.
+const MAX_WRITTEN: usize = 16_384;
+
+/// The node, as a seat sees it during one call.
+pub(super) struct Driver<'a, 'b> {
+    pub(super) io: &'a mut Io<'b>,
+    pub(super) kept: &'a mut DriverState,
+}
+
+impl DriverState {
+    pub(super) fn new(version: Version, me: NodeId) -> Self {
+        Self {
+            timers: BTreeMap::new(),
+            heard: None,
+            version,
+            last_xid: 0,
+            written: VecDeque::new(),
+            place: None,
+            topology: Arc::default(),
+            keys: keyring(Signer(me.0)),
+            owner_token: Token::default(),
+            party_token: None,
+            is_party: false,
+            shown: None,
+            cue: None,
+        }
+    }
+}
+
+impl Driver<'_, '_> {
+    fn send_as(&mut self, message: &Message, kind: Kind) -> Xid {
+        self.kept.last_xid = (self.kept.last_xid + 1) & 0x7fff_ffff;
+        let (xid, version) = (Xid(self.kept.last_xid), self.kept.version);
+        let kind = if message.changes_switch() { kind } else { Kind::Other };
+        let token = self.kept.party_token.unwrap_or(self.kept.owner_token);
+        let frame = Frame { version, xid, message: message.clone() };
+        self.io.out.push(write(&frame, Stamp { kind, token }));
+        xid
+    }
+
+    fn note_token(&mut self, engine: &Engine) {
+        let may_win = matches!(engine.side(), Side::Target | Side::Heir);
+        self.kept.party_token = may_win.then(|| engine.token());
+    }
+
+    /// Returns what a mutant makes of an event, if it lets the engine hear of it at all.
+    fn disturb(&mut self, engine: &mut Engine, event: engine::Event) -> Option<engine::Event> {
+        match (self.kept.cue.take(), &event) {
+            (Some(Cue::BarrierRefused), _) if self.io.is(Mutant::RefusedBarrierIgnored) => {
+                return None;
+            }
+            (Some(Cue::Joined), engine::Event::Log(Standing::Committed { winner, token, .. }))
+                if self.io.is(Mutant::CommitMakesAnHeir) && *winner == self.io.me =>
+            {
+                *engine = Engine::heir(Terms { token: *token, ..*engine.terms() }, self.io.me);
+            }
+            _ => {}
+        }
+        Some(Mutant::change_event(self.io.mutant, engine, event))
+    }
+}
+
+impl seat::Io for Driver<'_, '_> {
+    fn me(&self) -> NodeId {
+        self.io.me
+    }
+
+    fn now(&self) -> Duration {
+        Duration::from_micros(self.io.now)
+    }
+
+    fn look_at_clock(&mut self) {}
+
+    fn unix_us(&self) -> u64 {
+        self.io.now
+    }
+
+    fn has_lease(&self) -> bool {
+        self.io.lease_until > self.io.now || self.io.is(Mutant::LeaseNotChecked)
+    }
+
+    fn had_lease(&self) -> bool {
+        self.has_lease()
+    }
+
+    fn read<T>(&self, read: impl FnOnce(&Ownership) -> T) -> T {
+        read(self.io.log)
+    }
+
+    fn topology(&self) -> Arc<Topology> {
+        Arc::clone(&self.kept.topology)
+    }
+
+    fn declared(&mut self) -> Arc<Target> {
+        Arc::clone(&declared::TARGET)
+    }
+
+    fn keys(&self) -> Arc<Keyring> {
+        Arc::clone(&self.kept.keys)
+    }
+
+    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
+        Vec::new()
+    }
+
+    fn load(&self) -> u32 {
+        self.io.now as u32 % 900
+    }
+
+    fn excess(&self) -> Excess {
+        Excess::default()
+    }
+
+    fn send(&mut self, message: &Message) -> Xid {
+        if let Message::RoleRequest(request) = message
+            && request.role != Role::NoChange
+            && !self.io.is_at_boundary()
+        {
+            // The reconciler's: a hand-over's stand at boundaries of their own.
+            if request.role == Role::Slave && self.io.mutant.is_some_and(Mutant::leaves_roles_alone)
+            {
+                return Xid(0);
+            }
+            self.io.cross(Boundary::Claim);
+        }
+        // Hand-overs send flows of their own.
+        let is_declared =
+            matches!(message, Message::FlowMod(flow) if cookie::is_declared(flow.cookie));
+        self.send_as(message, if is_declared { Kind::Answer } else { Kind::Step })
+    }
+
+    fn send_command(&mut self, message: &Message) -> Xid {
+        if message.changes_switch() {
+            self.io.cross(Boundary::Answer);
+        }
+        let xid = self.send_as(message, Kind::Answer);
+        let written = &mut self.kept.written;
+        if written.len() == MAX_WRITTEN {
+            written.pop_front();
+        }
+        written.push_back((xid, message.clone()));
+        if self.io.is(Mutant::OldAnswersForgotten) && !self.kept.is_party {
+            written.clear();
+        }
+        xid
+    }
+
+    fn take_back(&mut self, xid: Xid) -> Option<Message> {
+        let place = self.kept.written.iter().position(|(written, _)| *written == xid)?;
+        self.kept.written.remove(place).map(|(_, message)| message)
+    }
+
+    fn forget_commands(&mut self) {}
+
+    fn set_timer(&mut self, timer: seat::Timer, after: Duration) {
+        let at = self.io.now + after.as_micros() as Micros;
+        self.kept.timers.insert(Timer::Seat(timer), at);
+        self.io.out.push(Effect::Wake(at));
+    }
+
+    fn clear_timer(&mut self, timer: seat::Timer) {
+        self.kept.timers.remove(&Timer::Seat(timer));
+    }
+
+    fn tell(&mut self, to: NodeId, message: HandOver) {
+        let is_hushed = self.kept.cue == Some(Cue::NothingKept) && message.body == Body::Nothing;
+        if !(is_hushed && self.io.is(Mutant::NewSessionSaysNothing)) {
+            self.io.out.push(Effect::Tell { to, message });
+        }
+    }
+
+    fn propose(&mut self, op: Op) {
+        if matches!(op, Op::Abort { .. }) && !self.io.is_at_boundary() {
+            self.io.cross(Boundary::ProposeAbort);
+        }
+        self.io.out.push(Effect::Propose(op));
+    }
+
+    fn take_place(&mut self) -> Result<(), String> {
+        self.kept.place = Some(self.io.places.take()?);
+        Ok(())
+    }
+
+    fn give_place_back(&mut self) {
+        self.kept.place = None;
+    }
+
+    fn nudge(&mut self) {
+        self.io.out.push(Effect::Nudge);
+    }
+
+    fn tell_cluster(&mut self, _: AppEvent) {}
+
+    fn show(&mut self, status: &SwitchStatus) {
+        let shown = Some((status.generation, status.probed));
+        if std::mem::replace(&mut self.kept.shown, shown) != shown {
+            self.io.out.push(Effect::Touch);
+        }
+    }
+
+    fn report(&mut self, event: SeatEvent<'_>) {
+        self.kept.cue = None;
+        match event {
+            SeatEvent::Heard(disposition) => {
+                let number = self.kept.heard.take();
+                self.io.out.extend(number.map(|number| Effect::Heard { number, disposition }));
+            }
+            SeatEvent::Owns(Some(token)) => self.kept.owner_token = token,
+            SeatEvent::Joined(party) => {
+                self.note_token(party.engine());
+                (self.kept.is_party, self.kept.cue) = (true, Some(Cue::Joined));
+            }
+            SeatEvent::Declined(..) => self.io.cross(Boundary::TellRefuse),
+            SeatEvent::Step(action) => {
+                if let Some(boundary) = Boundary::of(action) {
+                    self.io.cross(boundary);
+                }
+            }
+            SeatEvent::NothingKept(_) => self.kept.cue = Some(Cue::NothingKept),
+            SeatEvent::Refused(Refused::Barrier, _) => self.kept.cue = Some(Cue::BarrierRefused),
+            SeatEvent::NewerElection(_) => self.io.out.push(Effect::Touch),
+            SeatEvent::Left { party, outcome, record, owner } => {
+                let engine = party.engine();
+                let was_source = matches!(engine.side(), Side::Source | Side::Keeper);
+                let won = outcome == Outcome::Done && !was_source;
+                (self.kept.party_token, self.kept.is_party) = (None, false);
+                // If the source's session has ended in between, nobody but the candidates knows what it was sent.
+                let lost = State::Aborted(AbortReason::ChannelLost(engine.terms().source));
+                let source_knows = record.map(|record| &record.state) != Some(&lost);
+                if !won && (outcome != Outcome::Aborted || !was_source) && source_knows {
+                    let handed_over = party.refused().iter().filter_map(answered).collect();
+                    let heir = owner.filter(|_| was_source);
+                    self.io.out.push(Effect::Lost { heir, handed_over });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn obeys_fence(&self, permitted: bool) -> bool {
+        permitted || self.io.is(Mutant::NoFence)
+    }
+
+    fn run(
+        &mut self,
+        engine: &mut Engine,
+        event: engine::Event,
+        actions: &mut Vec<engine::Action>,
+    ) {
+        if self.io.mutant.is_none() {
+            engine.handle(event, actions);
+            return self.note_token(engine);
+        }
+        let Some(event) = self.disturb(engine, event) else { return };
+        let mut wanted = Vec::new();
+        engine.handle(event, &mut wanted);
+        self.note_token(engine);
+        for action in wanted {
+            let change = Mutant::change(self.io.mutant, engine, action);
+            actions.extend(change.actions);
+            if let Some(event) = change.event {
+                self.run(engine, event, actions);
+            }
+        }
+    }
+}
+
+/// Returns the number of the packet-in that `command` answers.
+fn answered(command: &Message) -> Option<u64> {
+    let Message::PacketOut(answer) = command else { return None };
+    Some(Numbered::decode(&answer.data)?.number)
+}
+
+pub(super) fn write(frame: &Frame, stamp: Stamp) -> Effect {
+    let mut bytes = Vec::new();
+    // No message of these is too long for its length field.
+    let _ = frame.encode(&mut bytes);
+    Effect::Write { bytes: Bytes::from(bytes), stamp }
+}
