@@ -1,6 +1,6 @@
 //! How well and how fast the balancer works, on clusters of the size that it is for.
 //!
-//! `cargo test -p balance --test figures -- --nocapture` prints the figures.
+//! `cargo test --release -p balance --test figures -- --include-ignored --nocapture` prints the figures.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
@@ -34,6 +34,7 @@ fn zipf_loads_that_were_given_out_in_turns_settle_within_3_percent() {
 
 /// The largest switch alone is 96 % of a node's share. Whichever node ends up with it must give nearly all others away.
 #[test]
+#[ignore = "test-all: slow"]
 fn from_any_order_20_moves_are_enough_and_15_are_nearly() {
     for (budget, bound) in [(15, 10.0), (20, 3.0)] {
         let settle = |seed| {
@@ -92,6 +93,7 @@ fn least_moves(nodes: &[Vec<u64>]) -> usize {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn twenty_moves_cut_the_spread_of_a_large_cluster_to_a_third() {
     let mut worst = 0.0_f64;
     let mut fastest = Duration::MAX;
@@ -124,6 +126,7 @@ fn a_switch_that_is_larger_than_a_node_is_reported() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn nothing_moves_for_ten_minutes_though_loads_are_noisy() {
     for noise in [10, 20, 30, 50] {
         let moves: Vec<[usize; 2]> = (0..SEEDS / 4).map(|seed| simulate(seed, noise)).collect();

@@ -24,6 +24,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "test-all: slow"]
     fn a_switch_rests_after_each_move_and_does_not_return_whatever_happens(seed: u64) {
         let mut rng = Rng(seed);
         let mut input = start(&mut rng);
@@ -47,6 +48,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "test-all: slow"]
     fn once_settled_nothing_moves_while_smoothed_loads_vary_a_little(seed: u64) {
         let mut rng = Rng(seed);
         let mut input = start(&mut rng);

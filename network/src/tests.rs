@@ -143,6 +143,10 @@ impl Bench {
         self.call(|app, cx, out| app.tick(cx, out))
     }
 
+    fn tick_reports(&mut self, link: Link) -> bool {
+        self.tick().contains(&Command::Tell(AppEvent::LinkSeen(link)))
+    }
+
     fn receive(&mut self, packet: &PacketIn) -> Vec<Command> {
         self.call(|app, cx, out| app.packet_in(cx, packet, out))
     }
@@ -368,13 +372,10 @@ fn a_link_is_reported_until_the_cluster_knows_it_and_blocks_its_port_meanwhile()
     assert_eq!(bench.probe(found), [], "the other end takes part in nothing yet");
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4]);
     bench.pass(HOLD_DOWN);
-    assert!(bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))));
+    assert!(bench.tick_reports(found));
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 4]);
     bench.pass(Duration::from_secs(3));
-    assert!(
-        bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))),
-        "again, as the log does not know it"
-    );
+    assert!(bench.tick_reports(found), "again, as the log does not know it");
     bench.topology = Topology::new([found]);
     assert!(!bench.probe(found).contains(&Command::Tell(AppEvent::LinkSeen(found))));
     assert_eq!(answered(&bench.broadcast(1, 1)), [2, 3, 4], "it is in the tree");
@@ -605,15 +606,12 @@ fn a_link_of_another_node_is_found_as_soon_as_its_key_has_come() {
     let frame = bench.probe_by(&Keyring::new(Signer(2), key(2)), found);
     assert_eq!(bench.receive(&frame), [], "nobody knows whose it is");
     bench.pass(Duration::from_millis(100));
-    assert!(!bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))));
+    assert!(!bench.tick_reports(found));
     assert!(bench.keys.hear(Signer(2), key(2), 100, bench.now));
     bench.tick();
     bench.pass(HOLD_DOWN);
-    assert!(
-        bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))),
-        "without another frame"
-    );
-    assert!(!bench.tick().contains(&Command::Tell(AppEvent::LinkSeen(found))), "once");
+    assert!(bench.tick_reports(found), "without another frame");
+    assert!(!bench.tick_reports(found), "once");
     assert!(DropReason::FALSE_DISCOVERY.iter().all(|reason| bench.dropped(*reason) == 0));
 }
 

@@ -54,6 +54,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 10_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "test-all: slow"]
     fn the_switch_ends_up_as_if_the_guest_had_always_owned_it(
         events in vec(event(), 0..40),
         claims: bool,

@@ -41,6 +41,8 @@ const JOINED: Event = Event::Switch(SwitchEvent::RoleReply(Role::Equal));
 const YIELDED: Event = Event::Switch(SwitchEvent::RoleReply(Role::Slave));
 
 const DRAIN: Action = SendBarrier(Barrier::Drain);
+const REPLAYS: [Action; 3] =
+    [ClearTimer(Timer::Proposal), Action::Gate(Order::Release), Over(Outcome::Aborted)];
 const MARK: Action = SendMarker { of: T };
 
 const fn committed(winner: NodeId, token: Token, keeper: Option<NodeId>) -> Event {
@@ -117,6 +119,19 @@ fn abort(reason: AbortReason) -> [Action; 2] {
     propose(Proposal::Abort(reason))
 }
 
+fn claims(token: Token) -> [Action; 2] {
+    [gate(Order::Buffer), ask(Role::Master, token)]
+}
+
+fn loses(token: Token) -> [Action; 3] {
+    [gate(Order::Drop), ask(Role::Slave, token), Over(Outcome::Lost)]
+}
+
+fn finishes(release: Order) -> [Action; 5] {
+    let [proposed, timer] = propose(Proposal::Finish);
+    [ClearTimer(Timer::Claim), gate(release), ClearTimer(Timer::Forward), proposed, timer]
+}
+
 // Without a failure.
 
 #[test]
@@ -152,17 +167,7 @@ fn a_target_joins_cuts_claims_and_releases() {
     assert_eq!(handle(&mut target, MARKER), [gate(Order::Cut)]);
     assert_eq!(handle(&mut target, COMMITTED), [SetTimer(Timer::Forward)]);
     assert_eq!(handle(&mut target, END), [ask(Role::Master, RESERVED)]);
-    let [proposed, timer] = propose(Proposal::Finish);
-    assert_eq!(
-        handle(&mut target, GRANTED),
-        [
-            ClearTimer(Timer::Claim),
-            gate(Order::Release),
-            ClearTimer(Timer::Forward),
-            proposed,
-            timer
-        ]
-    );
+    assert_eq!(handle(&mut target, GRANTED), finishes(Order::Release));
     assert_eq!(handle(&mut target, DONE), [ClearTimer(Timer::Proposal), Over(Outcome::Done)]);
 }
 
@@ -189,10 +194,7 @@ fn the_barrier_may_come_before_the_commit() {
 fn a_silent_target_costs_nothing() {
     let mut source = source_after(&[OPEN]);
     assert_eq!(handle(&mut source, Event::Timeout(Timer::Answer)), abort(AbortReason::NoAnswer));
-    assert_eq!(
-        handle(&mut source, ABORTED),
-        [ClearTimer(Timer::Proposal), gate(Order::Release), Over(Outcome::Aborted),]
-    );
+    assert_eq!(handle(&mut source, ABORTED), REPLAYS);
 }
 
 #[test]
@@ -222,33 +224,17 @@ fn a_party_that_has_asked_to_commit_or_to_abort_does_not_ask_to_abort_again() {
 #[test]
 fn an_abort_replays_what_the_source_held_back_and_ends_the_targets_part() {
     let mut source = source_after(&[OPEN, MARKER]);
-    assert_eq!(
-        handle(&mut source, ABORTED),
-        [ClearTimer(Timer::Proposal), gate(Order::Release), Over(Outcome::Aborted),]
-    );
+    assert_eq!(handle(&mut source, ABORTED), REPLAYS);
     let mut target = target_after(&[START, JOINED, MARKER]);
-    assert_eq!(
-        handle(&mut target, ABORTED),
-        [gate(Order::Drop), ask(Role::Slave, RESERVED), Over(Outcome::Lost),]
-    );
+    assert_eq!(handle(&mut target, ABORTED), loses(RESERVED));
 }
 
 #[test]
 fn a_source_that_dies_before_the_commit_leaves_the_target_all_that_it_heard() {
     let mut target = target_after(&[START, JOINED, MARKER]);
-    assert_eq!(handle(&mut target, TO_HEIR), [gate(Order::Buffer), ask(Role::Master, NEWER)]);
+    assert_eq!(handle(&mut target, TO_HEIR), claims(NEWER));
     assert_eq!((target.side(), target.token()), (Side::Heir, NEWER));
-    let [proposed, timer] = propose(Proposal::Finish);
-    assert_eq!(
-        handle(&mut target, GRANTED),
-        [
-            ClearTimer(Timer::Claim),
-            gate(Order::ReleaseAll),
-            ClearTimer(Timer::Forward),
-            proposed,
-            timer
-        ]
-    );
+    assert_eq!(handle(&mut target, GRANTED), finishes(Order::ReleaseAll));
 }
 
 // After the commit: roll forward.
@@ -379,10 +365,7 @@ fn a_target_does_not_roll_forward_without_a_commit_nor_twice() {
 #[test]
 fn a_winner_that_dies_leaves_the_switch_to_the_source_which_replays() {
     let mut source = source_after(&[OPEN, MARKER, DRAINED, COMMITTED, ROLE_STATUS]);
-    assert_eq!(
-        handle(&mut source, BACK_TO_SOURCE),
-        [gate(Order::Buffer), ask(Role::Master, NEWER)]
-    );
+    assert_eq!(handle(&mut source, BACK_TO_SOURCE), claims(NEWER));
     assert_eq!(source.side(), Side::Heir);
     assert!(handle(&mut source, GRANTED).contains(&gate(Order::ReleaseAll)));
     assert_eq!(handle(&mut source, done(S)), [ClearTimer(Timer::Proposal), Over(Outcome::Done)]);
@@ -406,10 +389,7 @@ fn a_loser_asks_for_slave_with_the_newest_token_lest_the_switch_call_it_stale() 
     ];
     for (event, token) in cases {
         let mut target = target_after(&[START, JOINED, MARKER]);
-        assert_eq!(
-            handle(&mut target, event),
-            [gate(Order::Drop), ask(Role::Slave, token), Over(Outcome::Lost)]
-        );
+        assert_eq!(handle(&mut target, event), loses(token));
         assert!(token > OLD && target.is_over());
     }
 }
@@ -417,10 +397,7 @@ fn a_loser_asks_for_slave_with_the_newest_token_lest_the_switch_call_it_stale() 
 #[test]
 fn a_winner_that_was_taken_for_dead_leaves() {
     let mut target = target_after(&[START, MARKER, COMMITTED, END, GRANTED]);
-    assert_eq!(
-        handle(&mut target, BACK_TO_SOURCE),
-        [gate(Order::Drop), ask(Role::Slave, NEWER), Over(Outcome::Lost)]
-    );
+    assert_eq!(handle(&mut target, BACK_TO_SOURCE), loses(NEWER));
 }
 
 #[test]
@@ -428,7 +405,7 @@ fn a_winner_without_an_engine_claims_as_an_heir() {
     let mut heir =
         Engine::heir(Terms { token: NEWER, ..terms(Protocol::Erc, Choice::First) }, OTHER);
     let actions = handle(&mut heir, committed(OTHER, NEWER, None));
-    assert_eq!(actions, [gate(Order::Buffer), ask(Role::Master, NEWER)]);
+    assert_eq!(actions, claims(NEWER));
 }
 
 // The source of a switch that goes to another than it had chosen.
@@ -490,10 +467,7 @@ fn a_keeper_keeps_for_whoever_follows_and_may_inherit_itself() {
     assert_eq!(handle(&mut keeper, again), [gate(Order::Shadow)]);
     assert_eq!(handle(&mut keeper, from(T, PeerMessage::Collect)), [DRAIN]);
     let newest = Token(NEWER.0 + 2);
-    assert_eq!(
-        handle(&mut keeper, committed(S, newest, None)),
-        [gate(Order::Buffer), ask(Role::Master, newest)]
-    );
+    assert_eq!(handle(&mut keeper, committed(S, newest, None)), claims(newest));
 }
 
 #[test]

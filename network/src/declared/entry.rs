@@ -188,7 +188,6 @@ impl Entry {
         }
     }
 
-    /// Records that it was sent.
     pub(super) fn send(&mut self, query: u32, now: Duration) {
         (self.stage, self.put_at, self.changed_in) = (Stage::Sent, now, query);
     }

@@ -60,7 +60,6 @@ pub(super) fn content(lifetime: Lifetime, instructions: &[Instruction], version:
     })
 }
 
-/// Returns the form of a group.
 pub(super) fn group(number: u32, kind: GroupType, buckets: &[Bucket], version: Version) -> Form {
     let content = digest(|state| {
         (kind, buckets.len()).hash(state);
@@ -75,7 +74,6 @@ pub(super) fn group(number: u32, kind: GroupType, buckets: &[Bucket], version: V
     Form { place: number.into(), content }
 }
 
-/// Returns the form of a meter.
 pub(super) fn meter(number: u32, flags: MeterFlags, bands: &[MeterBand]) -> Form {
     let counts_bursts = flags.contains(MeterFlags::BURST);
     let mut bands: Vec<_> = bands

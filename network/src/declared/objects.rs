@@ -40,7 +40,6 @@ struct Stray {
 /// Counts of the objects of one kind by stage; objects in backoff count only in the total.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Tally {
-    /// All.
     pub(super) objects: usize,
     /// Those to query, and the first of them.
     pub(super) unseen: usize,

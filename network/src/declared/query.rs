@@ -32,13 +32,10 @@ pub(super) struct Query {
 /// What is asked for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Scope {
-    /// All meters.
     Meters,
-    /// All groups.
     Groups,
     /// All flows that have a declared flow's cookie.
     Declared,
-    /// All flows.
     Flows,
     /// The flows with this cookie.
     Of(Key),

@@ -54,7 +54,6 @@ struct Batch {
 enum Item {
     /// Installs a declared object.
     Put(Key),
-    /// Deletes a flow.
     DeleteFlow,
     /// Deletes a group or a meter.
     Delete(Key),

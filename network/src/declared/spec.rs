@@ -13,9 +13,7 @@ use std::sync::Arc;
 /// Identifies an object at the switch. Sorts in dependency order: meters, groups, flows.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Key {
-    /// Its number.
     Meter(MeterId),
-    /// Its number.
     Group(GroupId),
     /// Its cookie.
     Flow(u64),

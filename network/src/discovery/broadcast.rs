@@ -27,7 +27,6 @@ pub(crate) struct BroadcastProbe {
 const MAGIC: &[u8; 6] = b"BEACON";
 
 impl BroadcastProbe {
-    /// Returns the frame.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let origin = self.signed.origin;
         [

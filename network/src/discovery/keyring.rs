@@ -59,13 +59,9 @@ struct PeerKey {
 /// The port, node and time at which a discovery frame was sent.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct Origin {
-    /// The switch that it left.
     pub(crate) dpid: Dpid,
-    /// The port that it left by.
     pub(crate) port: PortNo,
-    /// The node that made it.
     pub(crate) node: Signer,
-    /// The signing key.
     pub(crate) key_id: u64,
     /// When, by that node's clock.
     pub(crate) at_ms: u64,
@@ -273,6 +269,10 @@ pub(crate) mod tests {
         Keyring::new(Signer(me), Key::new(me + 100, Plain(secret.to_vec())))
     }
 
+    fn check(by: &Keyring, signed: &Signed, now: Duration) -> Result<(), Rejection> {
+        by.check(signed, Reach::Cable, now)
+    }
+
     fn sign(by: &Keyring, now: Duration) -> Signed {
         by.sign(Dpid(7), PortNo(5), Reach::Cable, now)
     }
@@ -282,18 +282,14 @@ pub(crate) mod tests {
         let (one, mut two) = (ring(1, b"one"), ring(2, b"two"));
         // Node 1 runs for an hour when node 2 starts.
         let signed = sign(&one, AT(3_610));
-        assert_eq!(
-            two.check(&signed, Reach::Cable, AT(10)),
-            Err(Rejection::UnknownKey),
-            "not told yet"
-        );
+        assert_eq!(check(&two, &signed, AT(10)), Err(Rejection::UnknownKey), "not told yet");
         assert!(two.hear(Signer(1), one.own.clone(), 3_600_000, AT(0)));
-        assert_eq!(two.check(&signed, Reach::Cable, AT(10)), Ok(()));
-        assert_eq!(two.check(&signed, Reach::Cable, AT(10) + WINDOW), Ok(()));
+        assert_eq!(check(&two, &signed, AT(10)), Ok(()));
+        assert_eq!(check(&two, &signed, AT(10) + WINDOW), Ok(()));
         let late = AT(10) + WINDOW + Duration::from_millis(1);
-        assert_eq!(two.check(&signed, Reach::Cable, late), Err(Rejection::Stale));
-        assert_eq!(two.check(&signed, Reach::Cable, AT(4)), Err(Rejection::Stale), "of the future");
-        assert_eq!(one.check(&signed, Reach::Cable, AT(3_611)), Ok(()), "and its own too");
+        assert_eq!(check(&two, &signed, late), Err(Rejection::Stale));
+        assert_eq!(check(&two, &signed, AT(4)), Err(Rejection::Stale), "of the future");
+        assert_eq!(check(&one, &signed, AT(3_611)), Ok(()), "and its own too");
     }
 
     #[test]
@@ -303,11 +299,11 @@ pub(crate) mod tests {
         let again = Keyring::new(Signer(1), Key::new(999, Plain(b"again".to_vec())));
         two.hear(Signer(1), again.own.clone(), 0, AT(0));
         assert_eq!(
-            two.check(&sign(&one, AT(0)), Reach::Cable, AT(0)),
+            check(&two, &sign(&one, AT(0)), AT(0)),
             Err(Rejection::UnknownKey),
             "the old one"
         );
-        assert_eq!(two.check(&sign(&again, AT(0)), Reach::Cable, AT(0)), Ok(()));
+        assert_eq!(check(&two, &sign(&again, AT(0)), AT(0)), Ok(()));
     }
 
     #[test]
@@ -320,7 +316,7 @@ pub(crate) mod tests {
             let mut changed = bytes.clone();
             changed[bit / 8] ^= 1 << (bit % 8);
             let changed = Signed::read(&changed).expect("of the same length");
-            assert!(one.check(&changed, Reach::Cable, AT(3)).is_err(), "bit {bit}");
+            assert!(check(&one, &changed, AT(3)).is_err(), "bit {bit}");
         }
         for len in 0..bytes.len() {
             assert_eq!(Signed::read(&bytes[..len]), None, "{len}");
@@ -337,7 +333,7 @@ pub(crate) mod tests {
     #[test]
     fn a_wrong_secret_is_rejected() {
         let (one, forger) = (ring(1, b"one"), ring(1, b"guess"));
-        assert_eq!(one.check(&sign(&forger, AT(0)), Reach::Cable, AT(0)), Err(Rejection::Forged));
+        assert_eq!(check(&one, &sign(&forger, AT(0)), AT(0)), Err(Rejection::Forged));
     }
 
     #[test]

@@ -42,7 +42,6 @@ const BATON: [u8; 3] = [0x62, 0x61, 0x74];
 /// The only subtype under it.
 const SIGNED: u8 = 2;
 
-/// Returns the frame.
 pub(crate) fn encode(signed: &Signed, src: MacAddr, ttl_s: u16) -> Vec<u8> {
     let origin = signed.origin;
     let mut frame = Vec::with_capacity(2 * MIN_FRAME);

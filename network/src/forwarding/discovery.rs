@@ -2,8 +2,7 @@
 
 use super::probes::Found;
 use super::{Forwarding, LoopGuard, View};
-use crate::discovery::loops::{Loop, LoopCause};
-use crate::{AppEvent, Context, DropReason, Out};
+use crate::{AppEvent, Context, DropReason, Loop, LoopCause, Out};
 
 impl Forwarding {
     pub(super) fn discovered(

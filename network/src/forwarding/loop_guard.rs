@@ -36,15 +36,6 @@ struct Suspect {
     alone: Option<(u64, Duration)>,
 }
 
-/// Whether to flood a frame.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Verdict {
-    /// It goes out of every port that floods.
-    Flood,
-    /// It was flooded already, or arrived on a port that is blocked.
-    Returned,
-}
-
 /// Returns needed to block a port: one or two occur while a tree changes.
 const RETURNS: u32 = 3;
 /// Minimum delay before a port is blocked, and the range of its jitter.
@@ -63,14 +54,14 @@ impl LoopGuard {
         Self { recent: Recent::new(seed), ..Self::default() }
     }
 
-    /// Decides whether to flood a frame that arrived on `port`.
-    pub(super) fn check(
+    /// Records a frame, and returns whether to flood it: not if it has returned, or arrived on a blocked port.
+    pub(super) fn may_flood(
         &mut self,
         dpid: Dpid,
         port: PortNo,
         frame: &[u8],
         now: Duration,
-    ) -> Verdict {
+    ) -> bool {
         let digest = self.recent.digest(frame);
         let first = self.recent.find(digest, now);
         if !self.suspects.is_empty() {
@@ -78,14 +69,14 @@ impl LoopGuard {
         }
         if first.is_some_and(|first| first != port) {
             self.note_return(dpid, port, now);
-            return Verdict::Returned;
+            return false;
         }
         if let Some(suspect) = self.suspects.get_mut(&port).filter(|suspect| suspect.blocked) {
             suspect.alone.get_or_insert((digest, now));
-            return Verdict::Returned;
+            return false;
         }
         self.recent.note(digest, port, now);
-        Verdict::Flood
+        true
     }
 
     /// Records a unicast frame, and returns whether it passed recently. Hosts may send identical frames, so on the same port only a
@@ -172,8 +163,8 @@ mod tests {
     fn returns(guard: &mut LoopGuard, from_ms: u64, number: u64) -> Option<Duration> {
         (0..number).map(|n| MS(from_ms + n * 100)).find(|&now| {
             let frame = now.as_millis().to_be_bytes();
-            assert_eq!(guard.check(S1, PortNo(1), &frame, now), Verdict::Flood);
-            assert_eq!(guard.check(S1, PortNo(2), &frame, now), Verdict::Returned);
+            assert!(guard.may_flood(S1, PortNo(1), &frame, now));
+            assert!(!guard.may_flood(S1, PortNo(2), &frame, now));
             guard.tick(now);
             guard.blocks(PortNo(2))
         })
@@ -182,15 +173,11 @@ mod tests {
     #[test]
     fn a_frame_is_flooded_once_however_it_comes_back() {
         let mut guard = LoopGuard::default();
-        assert_eq!(guard.check(S1, PortNo(1), b"one", MS(0)), Verdict::Flood);
-        assert_eq!(guard.check(S1, PortNo(2), b"one", MS(3)), Verdict::Returned);
-        assert_eq!(guard.check(S1, PortNo(3), b"one", MS(3)), Verdict::Returned);
-        assert_eq!(
-            guard.check(S1, PortNo(1), b"one", MS(9)),
-            Verdict::Flood,
-            "its host repeats it"
-        );
-        assert_eq!(guard.check(S1, PortNo(2), b"one", MS(9) + RECENT), Verdict::Flood, "it moved");
+        assert!(guard.may_flood(S1, PortNo(1), b"one", MS(0)));
+        assert!(!guard.may_flood(S1, PortNo(2), b"one", MS(3)));
+        assert!(!guard.may_flood(S1, PortNo(3), b"one", MS(3)));
+        assert!(guard.may_flood(S1, PortNo(1), b"one", MS(9)), "its host repeats it");
+        assert!(guard.may_flood(S1, PortNo(2), b"one", MS(9) + RECENT), "it moved");
         assert_eq!(guard.blocked().count(), 0);
     }
 
@@ -199,16 +186,8 @@ mod tests {
         let mut guard = LoopGuard::default();
         let at = returns(&mut guard, 0, 20).expect("blocked within two seconds");
         assert!(at >= DELAY_MIN);
-        assert_eq!(
-            guard.check(S1, PortNo(2), b"loop", at),
-            Verdict::Returned,
-            "nothing floods from it"
-        );
-        assert_eq!(
-            guard.check(S1, PortNo(1), b"loop", at),
-            Verdict::Flood,
-            "it comes by both ways"
-        );
+        assert!(!guard.may_flood(S1, PortNo(2), b"loop", at), "nothing floods from it");
+        assert!(guard.may_flood(S1, PortNo(1), b"loop", at), "it comes by both ways");
         guard.tick(at + QUIET - MS(1));
         assert!(guard.blocks(PortNo(2)));
         guard.tick(at + QUIET);
@@ -227,7 +206,7 @@ mod tests {
     fn a_blocked_port_that_is_the_only_path_opens_at_once() {
         let mut guard = LoopGuard::default();
         let at = returns(&mut guard, 0, 20).expect("blocked within two seconds");
-        assert_eq!(guard.check(S1, PortNo(2), b"from beyond", at), Verdict::Returned);
+        assert!(!guard.may_flood(S1, PortNo(2), b"from beyond", at));
         guard.tick(at + OTHER_PATH);
         assert!(!guard.blocks(PortNo(2)));
     }

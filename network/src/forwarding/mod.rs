@@ -66,19 +66,17 @@ pub mod trace;
 mod unicast;
 mod view;
 
-use crate::discovery::loops::Loop;
-use crate::discovery::ports::PortEntry;
 use crate::hosts::flapping::FlapDetector;
 use crate::hosts::state::State;
 use crate::hosts::table::Hosts;
 use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
 use crate::packet::resolution::ArpMessage;
-use crate::policy::token_bucket::TokenBucket;
-use crate::policy::vlans::Vlans;
-use crate::{App, AppEvent, Context, ImportError, Out, Station};
+use crate::{
+    App, AppEvent, Context, ImportError, Loop, Out, PortEntry, Station, TokenBucket, Vlans,
+};
 use answered::Answered;
 use flows::{HARD_TIMEOUT_S, UnicastFlow, delete_flows_of, miss, packet_out};
-use loop_guard::{LoopGuard, Verdict};
+use loop_guard::LoopGuard;
 use openflow::{Action, BufferId, Message, PacketIn, PortNo, PortStatus};
 use paths::Paths;
 use probes::{HOLD_DOWN, Probes};
@@ -367,9 +365,7 @@ impl Forwarding {
         let has_returned = match way {
             Ok(Egress::Flow(_)) | Err(_) => false,
             Ok(Egress::Once(_)) => self.guard.has_passed(in_port, &packet.data, self.now),
-            Ok(Egress::Unknown) => {
-                self.guard.check(cx.dpid, in_port, &packet.data, self.now) == Verdict::Returned
-            }
+            Ok(Egress::Unknown) => !self.guard.may_flood(cx.dpid, in_port, &packet.data, self.now),
         };
         if has_returned {
             // Do not learn from it: its sender is behind the first ingress port.

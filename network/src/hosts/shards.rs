@@ -30,7 +30,6 @@ impl<K: Clone + Eq + Hash, V: Clone> Shards<K, V> {
         self.parts[self.part_of(key)].get(key)
     }
 
-    /// Returns how many entries there are.
     pub(crate) fn len(&self) -> usize {
         self.len
     }

@@ -286,6 +286,7 @@ fn a_silent_host_that_moves_to_another_switch_is_reached_there() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_mended_cable_costs_no_more_than_a_cut_one_and_leaves_no_stale_address() {
     // Spines 1 to 4, and leaves 5 to 8.
     let clos: Vec<_> = (1..=4).flat_map(|spine| (5..=8).map(move |leaf| (spine, leaf))).collect();

@@ -91,6 +91,7 @@ fn conversations_use_every_cable_and_settle_into_flows() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn a_cut_cable_is_gone_around_within_300_ms_and_a_mended_one_costs_nothing() {
     for plan in [ring(6), torus(), fat_tree()] {
         let mut network = with_known_hosts(&plan);
@@ -167,6 +168,7 @@ fn disturb(plan: &Plan, seed: u64) {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn while_nodes_disagree_about_cables_no_frame_arrives_twice_or_loops() {
     for seed in 0..8 {
         for plan in [ring(5), mesh(5), torus(), fat_tree()] {

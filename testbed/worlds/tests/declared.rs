@@ -3,6 +3,7 @@
 use worlds::sim::{self, Scenario};
 
 #[test]
+#[ignore = "test-all: slow"]
 fn every_owner_keeps_its_switch_as_declared() {
     for seed in 1..=60 {
         let everyday = seed % 2 == 0;

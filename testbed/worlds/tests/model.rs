@@ -37,6 +37,7 @@ const EXACT: [usize; 8] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_24
 const ONE: [usize; 8] = [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398];
 
 #[test]
+#[ignore = "test-all: slow"]
 fn without_a_fault_each_packet_in_takes_effect_once_and_in_order() {
     for (protocol, states, _) in STATES {
         assert_good(&Scenario::new(protocol, 1, 2), states);
@@ -44,9 +45,10 @@ fn without_a_fault_each_packet_in_takes_effect_once_and_in_order() {
 }
 
 #[test]
-fn a_small_race_leaves_one_owner_and_a_planted_flaw_is_found() {
+fn erc_and_a_small_race_are_exact_and_a_planted_flaw_is_found() {
+    assert_good(&Scenario::new(Protocol::Erc, 1, 2), EXACT[0]);
     let race = Scenario::new(Protocol::Erc, 2, 0);
-    assert_good(&race, 0);
+    assert_good(&race, 3_869);
     assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
 }
 

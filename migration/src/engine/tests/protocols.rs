@@ -149,7 +149,7 @@ fn direct_commits_before_anybody_moves() {
     let mut target = target_of(Protocol::Direct, &[]);
     assert_eq!(chart(&mut target, &[START]), [gate(Order::Buffer)]);
     let actions = chart(&mut target, &[COMMITTED]);
-    assert_eq!(actions, [gate(Order::Buffer), ask(Role::Master, RESERVED)]);
+    assert_eq!(actions, claims(RESERVED));
     assert_eq!(chart(&mut target, &[GRANTED]), [gate(Order::Cut)]);
     assert_eq!(chart(&mut target, &[REST]), [gate(Order::Release), Propose(Proposal::Finish)]);
 }

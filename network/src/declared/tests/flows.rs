@@ -183,6 +183,7 @@ fn a_flow_that_keeps_being_deleted_is_retried_with_backoff() {
 }
 
 #[test]
+#[ignore = "test-all: slow"]
 fn ten_thousand_flows_are_confirmed_by_one_query() {
     let mut lab = Lab::new();
     let many = (0..10_000_u32).map(|n| {

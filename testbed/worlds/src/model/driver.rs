@@ -22,7 +22,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 /// What a node keeps for its seat from one step to the next.
-#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub(crate) struct DriverState {
     me: NodeId,
     pub(crate) timers: BTreeSet<Timer>,
@@ -64,17 +64,7 @@ const MARKER: u32 = 0x2000;
 
 impl DriverState {
     pub(super) fn new(me: NodeId) -> Self {
-        Self {
-            me,
-            timers: BTreeSet::new(),
-            requests: VecDeque::new(),
-            declines: false,
-            over: false,
-            hears_answers: false,
-            xids: 0,
-            owner_token: Token::default(),
-            party_token: None,
-        }
+        Self { me, ..Self::default() }
     }
 
     /// Notes which transaction ids are still under way, so that the others are used again: how many there were makes no

@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// One node, as far as the switch and the migration are concerned.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
     pub(crate) me: NodeId,
     pub(crate) alive: bool,
@@ -215,20 +215,7 @@ const HELD: Limit = Limit { packets: 64, bytes: 64 * 512 };
 impl Node {
     /// Returns a node without a session.
     pub(crate) fn new(me: NodeId) -> Self {
-        Self {
-            me,
-            alive: true,
-            broke: false,
-            read: 0,
-            replies: VecDeque::new(),
-            removed: false,
-            took_over: false,
-            retries: 0,
-            waited: false,
-            kept: DriverState::new(me),
-            seat: None,
-            digest: None,
-        }
+        Self { me, alive: true, kept: DriverState::new(me), ..Self::default() }
     }
 
     /// Returns whether it has a session with the switch.

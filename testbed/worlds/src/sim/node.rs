@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use vswitch::ConnectionId;
 
 /// A node, whether its process lives or not.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Node {
     pub(super) id: NodeId,
     pub(super) up: bool,
@@ -81,19 +81,9 @@ impl Node {
             run: 1,
             boot: FIRST_BOOT,
             started_at,
-            paused_until: 0,
-            cut_off_until: 0,
-            lease_until: 0,
-            tenure: None,
-            view: Ownership::default(),
-            applied: 0,
             lag,
-            sessions: BTreeMap::new(),
             places: Places::new(places),
-            presence: Presence::default(),
-            watch: Watch::default(),
-            nudged: BTreeSet::new(),
-            sound_since: 0,
+            ..Self::default()
         }
     }
 

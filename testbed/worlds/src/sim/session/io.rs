@@ -111,7 +111,7 @@ pub(in crate::sim) fn told(body: &Body) -> String {
 }
 
 /// The node's places for inbound hand-overs; as a real node has them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Places {
     taken: Rc<Cell<usize>>,
     limit: usize,
