@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Prints the path of a released `baton`, which mixed clusters are tested with: COMMIT is where it was released.
+# Prints the path of the `baton` that was released at COMMIT, for tests of mixed clusters.
 #
-# It is unpacked from beside the repository, where releases are kept there; else it is built from the repository's history, once.
+# Unpacks it from beside the repository if it is kept there. Otherwise builds it once from the git history.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,13 +17,18 @@ if [ ! -x "$baton" ]; then
     if [ -f "$kept" ] && command -v xz >/dev/null; then
         xz -dc "$kept" >"$baton.part"
     else
+        if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+            echo "the release $commit is not in this checkout's history; in a shallow clone, run: git fetch --unshallow" >&2
+            exit 1
+        fi
         echo "building the release $commit, once" >&2
         rm -rf "$folder/source"
         mkdir "$folder/source"
         git archive "$commit" | tar -x -C "$folder/source"
-        cargo build --locked --manifest-path "$folder/source/Cargo.toml" --target-dir "$folder/build" \
-            -p controller --bin baton >&2
-        cp "$folder/build/debug/baton" "$baton.part"
+        # The package's name differs between releases, its folder does not. `demo` is their quickest profile.
+        cargo build --locked --profile demo --bin baton --target-dir "$folder/build" \
+            --manifest-path "$folder/source/controller/Cargo.toml" >&2
+        cp "$folder/build/demo/baton" "$baton.part"
         rm -rf "$folder/source" "$folder/build"
     fi
     chmod +x "$baton.part"

@@ -1,14 +1,13 @@
-//! The laboratory's command: `testbed VERB`.
+//! The command `testbed VERB`.
 
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::fleet::{drain, idle, policy, ranking};
-use testbed::output::Form;
+use testbed::bench::fleet::{drain, idle, policy, ranking};
+use testbed::harness::{Failure, Form};
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
 };
-use testbed::wait::Failure;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Runs Baton's experiments: real controllers, virtual switches, and an oracle.
@@ -45,11 +44,11 @@ async fn main() -> ExitCode {
         }
         Verb::Bench(bench::Verb::Migration(options)) => {
             let outcome = interruptible(bench::migration(&options)).await;
-            finish(options.output, outcome, testbed::bench::Outcome::is_good)
+            finish(options.output, outcome, testbed::bench::handover::Outcome::is_good)
         }
         Verb::Bench(bench::Verb::Controllers(options)) => {
             let outcome = interruptible(controllers::run(&options)).await;
-            finish(options.output, outcome, testbed::rivals::Outcome::is_good)
+            finish(options.output, outcome, testbed::bench::rivals::Outcome::is_good)
         }
         Verb::Bench(bench::Verb::Flood(options)) => {
             let outcome = interruptible(flood::run(&options)).await;
@@ -76,7 +75,7 @@ async fn main() -> ExitCode {
             finish(options.output(), outcome, faults::Outcome::is_good)
         }
         Verb::Load(options) => {
-            // The threads that play switches are the generator's own.
+            // The generator has its own threads.
             let outcome = tokio::task::block_in_place(|| load::run(&options));
             finish(options.output, outcome, |outcome| outcome.served)
         }

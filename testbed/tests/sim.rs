@@ -9,6 +9,29 @@ use migration::ownership::{Level, Protocol};
 use testbed::verbs::sim::{Options, Outcome, campaign};
 use worlds::sim::{self, Fault, Mutant, Scenario};
 
+/// Makes a short test and a ten times longer one from each of these functions.
+macro_rules! short_and_full {
+    ($($test:ident,)*) => {$(
+        mod $test {
+            #[test]
+            fn short() { super::$test(1) }
+
+            #[test]
+            #[ignore = "test-all: slow"]
+            fn full() { super::$test(10) }
+        }
+    )*};
+}
+
+short_and_full! {
+    a_seed_decides_everything,
+    without_a_fault_each_packet_in_is_answered_once_and_in_order,
+    with_faults_everything_ends_and_no_node_drops_what_it_received,
+    a_barrier_that_is_late_or_refused_doubles_nothing,
+    more_faults_at_once_lose_nothing_either,
+    naive_loses_under_load_and_the_simulator_sees_it,
+}
+
 fn run(options: Options) -> Outcome {
     campaign(&options, |_, _| {})
 }
@@ -19,9 +42,8 @@ fn assert_faultless(outcome: &Outcome) {
     assert!(told.is_empty(), "{} runs went wrong:\n{}", outcome.failures.len(), told.join("\n"));
 }
 
-#[test]
-fn a_seed_decides_everything() {
-    for seed in 1..=20 {
+fn a_seed_decides_everything(scale: u64) {
+    for seed in 1..=2 * scale {
         let scenario = Scenario { seed, ..Scenario::default() };
         let first = sim::run(&scenario);
         let second = sim::run(&Scenario { trace: true, ..scenario.clone() });
@@ -32,25 +54,26 @@ fn a_seed_decides_everything() {
     }
 }
 
-#[test]
-fn without_a_fault_each_packet_in_is_answered_once_and_in_order() {
-    let outcome = run(Options { runs: 500, faults: 0, ..Options::default() });
+fn without_a_fault_each_packet_in_is_answered_once_and_in_order(scale: u64) {
+    let outcome = run(Options { runs: 50 * scale, faults: 0, ..Options::default() });
     assert_faultless(&outcome);
     let tally = &outcome.tally;
-    assert_eq!((tally.migrations, tally.lost, tally.twice, tally.reordered), (3_000, 0, 0, 0));
-    assert!(tally.raised > 50_000, "there was hardly any traffic: {tally:?}");
+    assert_eq!(
+        (tally.migrations, tally.lost, tally.twice, tally.reordered),
+        (300 * scale, 0, 0, 0)
+    );
+    assert!(tally.raised > 5_000 * scale, "there was hardly any traffic: {tally:?}");
     let exact = Protocol::ALL.into_iter().filter(|protocol| protocol.is_exact());
     for protocol in exact {
         let done = tally.protocols.get(protocol.name()).map_or(0, |ends| ends.done);
-        assert!(done > 50, "{protocol} was hardly tried: {done}");
+        assert!(done > 5 * scale, "{protocol} was hardly tried: {done}");
     }
 }
 
-#[test]
-fn with_faults_everything_ends_and_nobody_forgets_what_it_heard() {
-    let outcome = run(Options { runs: 500, everyday: true, ..Options::default() });
+fn with_faults_everything_ends_and_no_node_drops_what_it_received(scale: u64) {
+    let outcome = run(Options { runs: 50 * scale, everyday: true, ..Options::default() });
     assert_faultless(&outcome);
-    assert!(outcome.tally.faults > 1_000, "hardly anything failed: {:?}", outcome.struck);
+    assert!(outcome.tally.faults > 100 * scale, "hardly anything failed: {:?}", outcome.struck);
     let unseen: Vec<_> = outcome.struck.iter().filter(|(_, count)| **count == 0).collect();
     assert!(unseen.iter().all(|(fault, _)| *fault == "PowerCut"), "never struck: {unseen:?}");
 }
@@ -59,18 +82,18 @@ fn only(fault: Fault) -> Options {
     Options { runs: 100, faults: 1, only: Some(fault), ..Options::default() }
 }
 
-#[test]
-fn a_barrier_that_is_late_or_refused_doubles_nothing() {
+fn a_barrier_that_is_late_or_refused_doubles_nothing(scale: u64) {
     for fault in [Fault::BarrierLate, Fault::BarrierRefused] {
-        let outcome = run(only(fault));
+        let outcome = run(Options { runs: 10 * scale, ..only(fault) });
         assert_faultless(&outcome);
-        assert!(outcome.tally.faults > 50, "{:?}", outcome.tally);
+        assert!(outcome.tally.faults > 5 * scale, "{:?}", outcome.tally);
         assert_eq!((outcome.tally.twice, outcome.tally.reordered), (0, 0), "{fault:?}");
     }
 }
 
 /// The first release did, and so does a cluster with a member that runs it.
 #[test]
+#[ignore = "test-all: slow"]
 fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on() {
     for fault in [Fault::Usurper, Fault::SwitchAway, Fault::ChannelLost] {
         assert_faultless(&run(only(fault)));
@@ -79,23 +102,23 @@ fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on()
     }
 }
 
-#[test]
-fn more_faults_at_once_lose_nothing_either() {
-    let outcome = run(Options { seed: 500_000, runs: 300, faults: 3, ..Options::default() });
+fn more_faults_at_once_lose_nothing_either(scale: u64) {
+    let outcome = run(Options { seed: 500_000, runs: 30 * scale, faults: 3, ..Options::default() });
     assert_faultless(&outcome);
-    assert!(outcome.tally.faults > 1_000, "hardly anything failed: {:?}", outcome.struck);
+    assert!(outcome.tally.faults > 100 * scale, "hardly anything failed: {:?}", outcome.struck);
 }
 
-#[test]
-fn naive_loses_under_load_and_the_simulator_sees_it() {
+fn naive_loses_under_load_and_the_simulator_sees_it(scale: u64) {
     let naive = Some(Protocol::Naive);
-    let outcome = run(Options { runs: 50, faults: 0, protocol: naive, ..Options::default() });
+    let outcome =
+        run(Options { runs: 5 * scale, faults: 0, protocol: naive, ..Options::default() });
     assert_faultless(&outcome);
-    assert!(outcome.tally.lost > 50, "{:?}", outcome.tally);
+    assert!(outcome.tally.lost > 5 * scale, "{:?}", outcome.tally);
 }
 
 #[test]
-fn what_is_broken_on_purpose_is_found_out() {
+#[ignore = "test-all: slow"]
+fn what_is_broken_on_purpose_is_detected() {
     // The fence is a second line: gate and lease stop everything before it does.
     let second_lines = [Mutant::NoFence];
     for &mutant in Mutant::value_variants().iter().filter(|mutant| !second_lines.contains(mutant)) {

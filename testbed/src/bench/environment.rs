@@ -1,4 +1,4 @@
-//! Where an experiment ran: what figures depend on besides the protocols.
+//! The machine and the build that a benchmark ran on.
 
 use serde::Serialize;
 use std::fs;
@@ -22,7 +22,7 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Looks around.
+    /// Describes this machine.
     pub fn here(disk: &'static str, switch: &'static str) -> Self {
         let first = |path: &str| fs::read_to_string(path).unwrap_or_default();
         let cpu = first("/proc/cpuinfo");

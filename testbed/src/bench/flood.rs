@@ -13,17 +13,14 @@
 //! parts of one round, and the median of the rounds counts.
 
 use crate::bench::environment::Environment;
-use crate::cluster::{self, Cluster};
-use crate::load::crowd::{Crowd, FULL, Pace, Seen};
-use crate::load::{Mode, Plan, Shape, Version};
-use crate::rivals::pinned;
-use crate::switches::{self, VirtualSwitch};
-use crate::wait::Failure;
+use crate::bench::load::paced::{FULL, Measurement, Pace, PacedSwitches};
+use crate::bench::load::{Mode, Plan, Shape, Version};
+use crate::harness::{Cluster, Context, Failure, LONG, VirtualSwitch, cluster, switches};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// What is asked for.
+/// The parameters.
 #[derive(Clone, Debug)]
 pub struct Request {
     /// Emulated switches, of which one floods.
@@ -46,10 +43,10 @@ pub struct Request {
     pub baton: Option<PathBuf>,
 }
 
-/// What it came to.
+/// The result.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
-    /// Where it was measured.
+    /// The machine and the build.
     pub environment: Environment,
     /// Emulated switches, of which one flooded.
     pub switches: usize,
@@ -104,7 +101,7 @@ pub struct Part {
 }
 
 impl Outcome {
-    /// Returns whether nobody but the flooder lost anything.
+    /// Returns whether only the flooding switch lost packet-ins.
     pub fn is_good(&self) -> bool {
         // What was raised in the last moment is on its way.
         let raised = self.pace * self.switches as u64 * self.samples.len() as u64;
@@ -114,35 +111,22 @@ impl Outcome {
 
 /// Runs it.
 pub async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Failure> {
-    let mut cluster = Cluster::prepare(cluster::Options {
-        extra: request.extra.clone(),
-        baton: request.baton.clone(),
-        ..cluster::Options::default()
-    })
-    .await?;
-    for node in cluster.ids() {
-        match request.processor {
-            Some(first) => {
-                let processor = if node == MEASURED { first } else { first + 1 };
-                pinned(processor, || cluster.run(node))??;
-            }
-            None => cluster.run(node)?,
-        }
-    }
-    cluster.healthy().await?;
+    let (extra, baton) = (request.extra.clone(), request.baton.clone());
+    let options = cluster::Options { extra, baton, ..Default::default() };
+    let cluster = Cluster::start_pinned(options, request.processor).await?;
     let moving = VirtualSwitch::start(switches::Options::new(MOVING, cluster.controllers()));
     moving.ready(LONG).await?;
     moving.set_rate(MOVING_PACE);
     let plan = plan(request, &cluster);
-    let crowd = blocking(move || Crowd::start(&plan)).await??;
-    let crowd = std::sync::Arc::new(crowd);
+    let paced = blocking(move || PacedSwitches::start(&plan)).await??;
+    let paced = std::sync::Arc::new(paced);
     let mut samples = vec![];
     for number in 0..request.rounds {
-        let round = round(request, &cluster, &crowd, &moving).await?;
-        tell(told(number + 1, request, &round));
+        let round = round(request, &cluster, &paced, &moving).await?;
+        tell(summary(number + 1, request, &round));
         samples.push(round);
     }
-    if crowd.is_broken() {
+    if paced.is_broken() {
         return Err(Failure("a connection has ended".to_owned()));
     }
     Ok(outcome(request, samples))
@@ -165,38 +149,38 @@ fn plan(request: &Request, cluster: &Cluster) -> Plan {
 async fn round(
     request: &Request,
     cluster: &Cluster,
-    crowd: &std::sync::Arc<Crowd>,
+    paced: &std::sync::Arc<PacedSwitches>,
     moving: &VirtualSwitch,
 ) -> Result<Round, Failure> {
     let usual = Pace { flooder: request.pace, others: request.pace };
-    crowd.go(Pace { flooder: 0, others: FULL });
+    paced.go(Pace { flooder: 0, others: FULL });
     tokio::time::sleep(SETTLE).await;
-    let watching = crowd.clone();
+    let watching = paced.clone();
     let all = blocking(move || watching.watch(CAPACITY)).await?;
-    crowd.go(Pace { flooder: 0, others: 0 });
+    paced.go(Pace { flooder: 0, others: 0 });
     tokio::time::sleep(SETTLE).await;
-    let calm = part(request, cluster, crowd, moving, usual).await?;
+    let calm = part(request, cluster, paced, moving, usual).await?;
     let share = all.others / request.switches as f64;
     let flooder = (share * request.times) as u64;
-    let flood = part(request, cluster, crowd, moving, Pace { flooder, ..usual }).await?;
-    crowd.go(usual);
+    let flood = part(request, cluster, paced, moving, Pace { flooder, ..usual }).await?;
+    paced.go(usual);
     tokio::time::sleep(SETTLE).await;
     Ok(Round { capacity: all.others, calm, flood })
 }
 
-/// Has switches go at a pace, and looks: at the others' times first, at migrations then.
+/// Sets the rates, then measures the other switches' latency and the time of migrations.
 async fn part(
     request: &Request,
     cluster: &Cluster,
-    crowd: &std::sync::Arc<Crowd>,
+    paced: &std::sync::Arc<PacedSwitches>,
     moving: &VirtualSwitch,
     pace: Pace,
 ) -> Result<Part, Failure> {
-    crowd.go(pace);
+    paced.go(pace);
     tokio::time::sleep(SETTLE).await;
     let before = shed(cluster).await?;
-    let (watching, time) = (crowd.clone(), Duration::from_secs(request.seconds));
-    let Seen { latency_ns, others, unanswered, flooder, offered } =
+    let (watching, time) = (paced.clone(), Duration::from_secs(request.seconds));
+    let Measurement { latency_ns, others, unanswered, flooder, offered } =
         blocking(move || watching.watch(time)).await?;
     let mut migrations_us = vec![];
     for _ in 0..request.migrations {
@@ -212,18 +196,16 @@ async fn part(
 
 /// Returns how many packet-ins the measured node has shed.
 async fn shed(cluster: &Cluster) -> Result<u64, Failure> {
-    let (_, metrics) = cluster.http(MEASURED, "/metrics").await?;
-    let counts = metrics.lines().filter(|line| line.starts_with("baton_packet_ins_shed_total"));
-    Ok(counts.filter_map(|line| line.split(' ').next_back()?.parse::<u64>().ok()).sum())
+    Ok(cluster.metric(MEASURED, "baton_packet_ins_shed_total").await? as u64)
 }
 
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
-    tokio::task::spawn_blocking(work).await.map_err(|e| Failure::new("the generator", e))
+    tokio::task::spawn_blocking(work).await.context("the generator")
 }
 
-fn told(number: usize, request: &Request, round: &Round) -> String {
+fn summary(number: usize, request: &Request, round: &Round) -> String {
     let Round { capacity, calm, flood } = round;
     let us = |ns: u64| ns as f64 / 1_000.0;
     format!(
@@ -282,7 +264,6 @@ const HOSTS: usize = 100;
 /// How long a pace lasts before it is looked at.
 const SETTLE: Duration = Duration::from_millis(1_500);
 const CAPACITY: Duration = Duration::from_secs(2);
-const LONG: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-/// What a list of figures came to.
+/// The result of a list of figures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Summary {
     /// How many there are.

@@ -1,14 +1,14 @@
 //! `testbed bench`: experiments.
 
-use crate::bench::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::environment::{self, Environment};
-use crate::bench::study::{self, Study, Wanted};
-use crate::bench::{Cell, Outcome, Request, figure, table};
-use crate::fleet::{drain, idle, policy, ranking};
-use crate::output::{Form, save, save_json};
-use crate::proxy::Distribution;
+use crate::bench::fleet::{drain, idle, policy, ranking};
+use crate::bench::handover::cell::{self, Conditions, Delays, Glitch, Stall};
+use crate::bench::handover::study::{self, Study, Wanted};
+use crate::bench::handover::{Cell, Outcome, Request, figure, table};
+use crate::harness::output::{save, save_json};
+use crate::harness::proxy::Distribution;
+use crate::harness::{Context, Failure, Form};
 use crate::verbs::{controllers, flood};
-use crate::wait::Failure;
 use migration::ownership::Protocol;
 use std::path::PathBuf;
 
@@ -33,9 +33,8 @@ pub enum Verb {
 
 /// Measures hand-over protocols side by side in one run: real processes, real sockets, chosen delays.
 ///
-/// Each direction of each connection gets the one-way delay of whoever receives: dS at the source, dT at the
-/// target, dW at the switch. Hand-overs of all cells are made in one shuffled order, and every packet-in is
-/// counted by the oracle.
+/// Each message gets the one-way delay of its receiver: dS at the source, dT at the target, dW at the switch. The hand-overs of
+/// all cells are shuffled together, and the oracle counts every packet-in.
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Options {
@@ -115,18 +114,18 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
 
-/// Runs the experiment; the outcome is there whatever the oracle's verdict.
+/// Runs the experiment; a bad verdict is an outcome, not an error.
 pub async fn migration(options: &Options) -> Result<Outcome, Failure> {
     let request = request(options)?;
     let total: u64 = request.migrations.iter().sum();
     let form = options.output;
     form.say(format!("{} cells, {total} hand-overs", request.cells.len()));
-    let mut outcome = crate::bench::run(&request, |line| eprintln!("{line}")).await?;
+    let mut outcome = crate::bench::handover::run(&request, |line| eprintln!("{line}")).await?;
     form.say(table::text(&outcome.cells));
     let (legend, floors) = (table::legend(&outcome), table::floors(&outcome));
     let prices = table::price_of_tls(&outcome);
@@ -214,7 +213,7 @@ fn write_files(options: &Options, outcome: &Outcome) -> Result<(), Failure> {
     }
     let figures = options.plots.as_ref().map(|directory| (directory, figure::figures(outcome)));
     if let Some((directory, figures)) = &figures {
-        figure::save(figures, directory).map_err(|e| Failure::new(directory.display(), e))?;
+        figure::save(figures, directory).context(directory.display())?;
         options.output.say(format!("{} figures in {}", figures.len(), directory.display()));
     }
     if let Some(path) = &options.markdown {

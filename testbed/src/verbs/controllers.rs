@@ -1,9 +1,9 @@
 //! `testbed bench controllers`: Baton and other controllers side by side.
 
-use crate::load::{Mode, Version};
-use crate::output::{Form, save, save_json};
-use crate::rivals::{self, Outcome, Request, Subject, contestants, table};
-use crate::wait::Failure;
+use crate::bench::load::{Mode, Version};
+use crate::bench::rivals::{self, Outcome, Request, Subject, contestants, table};
+use crate::harness::output::{save, save_json};
+use crate::harness::{Failure, Form};
 use std::path::PathBuf;
 
 /// Measures controllers side by side, each on one processor: how many packet-ins they answer, and how fast.
@@ -12,7 +12,7 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Options {
-    /// Who takes part, besides rivals
+    /// Controllers to measure, besides those of --rival
     #[arg(
         long,
         value_delimiter = ',',
@@ -64,7 +64,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

@@ -1,10 +1,7 @@
 //! `testbed demo`: a cluster, switches under load, hand-overs, and the oracle's verdict.
 
-use crate::cluster::{self, Cluster, Migrated, Phases};
-use crate::oracle::{Percentiles, Report};
-use crate::output::Form;
-use crate::switches::{self, VirtualSwitch};
-use crate::wait::{Failure, wait_until};
+use crate::harness::cluster::Phases;
+use crate::harness::{Failure, Form, Lab, Migrated, Percentiles, Report, VirtualSwitch, cluster};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,12 +27,12 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
 
-/// What a demo came to.
+/// The result of a demo.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
     /// The oracle's verdict.
@@ -51,18 +48,16 @@ pub struct Outcome {
     pub window_us: Percentiles,
 }
 
-/// Runs the demo; the outcome is there whatever the oracle's verdict.
+/// Runs the demo; a bad verdict is an outcome, not an error.
 pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     let form = options.output;
     form.say("starting three controllers");
     let baton = options.baton.clone();
-    let mut cluster =
-        Cluster::start(cluster::Options { baton, ..cluster::Options::default() }).await?;
+    let mut lab = Lab::start(cluster::Options { baton, ..Default::default() }, 0).await?;
     form.say(format!("starting {} switches, each connected to all three", options.switches));
-    let switches: Vec<_> = (1..=options.switches)
-        .map(|dpid| VirtualSwitch::start(switches::Options::new(dpid, cluster.controllers())))
-        .collect();
-    for switch in &switches {
+    (0..options.switches).for_each(|_| lab.add_switch(|switch| switch));
+    let Lab { switches, cluster, .. } = &mut lab;
+    for switch in &*switches {
         let seen = cluster.settled(switch).await?;
         form.say(format!("  switch {} is node {}'s", switch.dpid(), seen.owner.unwrap_or(0)));
     }
@@ -72,8 +67,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
 
     let mut migrations = vec![];
     for number in 1..=options.migrations {
-        let before = loaded.answered();
-        traffic_flows(loaded, before + (options.rate / 4).max(1)).await?;
+        loaded.answers((options.rate / 4).max(1)).await?;
         let owner = cluster.switch(loaded.dpid()).await?.owner;
         let target = target_of(options.seed, number, owner);
         let migrated = cluster.migrate(loaded.dpid(), target).await?;
@@ -88,13 +82,12 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
         cluster.check_alive()?;
         migrations.push(migrated);
     }
-    let before = loaded.answered();
-    traffic_flows(loaded, before + (options.rate / 4).max(1)).await?;
-    // What is missing after this is the oracle's to tell.
+    loaded.answers((options.rate / 4).max(1)).await?;
+    // The oracle reports what is still missing.
     let settled = loaded.settle(SETTLE_LIMIT).await;
     cluster.check_alive()?;
 
-    let report = VirtualSwitch::verdict(&switches);
+    let report = VirtualSwitch::verdict(&lab.switches);
     let phases = || migrations.iter().map(|migrated| migrated.phases.unwrap_or_default());
     let outcome = Outcome {
         report,
@@ -108,14 +101,6 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
         form.say(failure);
     }
     Ok(outcome)
-}
-
-async fn traffic_flows(switch: &VirtualSwitch, until: u64) -> Result<(), Failure> {
-    wait_until("answers", START_LIMIT, async || match switch.answered() {
-        answered if answered >= until => Ok(()),
-        answered => Err(format!("{answered} of {until}")),
-    })
-    .await
 }
 
 /// Returns one of the three nodes that is not the owner.
@@ -158,7 +143,6 @@ fn verdict(Outcome { report, migration_us, .. }: &Outcome) -> String {
     )
 }
 
-const START_LIMIT: Duration = Duration::from_secs(30);
 const SETTLE_LIMIT: Duration = Duration::from_secs(10);
 
 #[cfg(test)]

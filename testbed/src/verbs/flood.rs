@@ -1,8 +1,8 @@
 //! `testbed bench flood`: one switch floods, and the others go on.
 
 use crate::bench::flood::{self, Outcome, Request};
-use crate::output::{Form, save_json};
-use crate::wait::Failure;
+use crate::harness::output::save_json;
+use crate::harness::{Failure, Form};
 use std::path::PathBuf;
 
 /// Measures what a switch that floods costs the others: their time to an answer, what is answered in all, and the time
@@ -40,7 +40,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

@@ -1,8 +1,7 @@
 //! `testbed load`: a controller benchmark in the manner of cbench.
 
-use crate::load::{self, Mode, Outcome, Plan, Shape, Version};
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::bench::load::{self, Mode, Outcome, Plan, Shape, Version};
+use crate::harness::{Failure, Form, credentials};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -36,7 +35,7 @@ pub struct Options {
     /// Seconds to measure, after one to warm up
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub seconds: u64,
-    /// Threads that play switches
+    /// Threads that drive switches
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     pub threads: u64,
     /// Pin threads to processors from this one on
@@ -45,7 +44,7 @@ pub struct Options {
     /// Speak TLS, with a switch's folder as `baton pki issue switch` makes it
     #[arg(long, value_name = "DIR")]
     pub tls: Option<PathBuf>,
-    /// How output looks
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
@@ -65,7 +64,7 @@ pub fn run(options: &Options) -> Result<Outcome, Failure> {
         seconds: options.seconds,
         threads: options.threads as usize,
         processor: options.processor,
-        tls: options.tls.as_deref().map(load::credentials).transpose()?,
+        tls: options.tls.as_deref().map(credentials).transpose()?,
     };
     let outcome = load::run(&plan)?;
     let Outcome { rate, deviation, ready_s, .. } = outcome;

@@ -1,7 +1,6 @@
 //! `testbed model`: every interleaving of one hand-over.
 
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::harness::{Failure, Form};
 use migration::ownership::{Protocol, Rule};
 use migration::protocol::Probe;
 use serde::Serialize;
@@ -23,10 +22,10 @@ pub struct Options {
     /// Packet-ins that the switch raises, at any time.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=4))]
     pub packets: u8,
-    /// Mishaps that may happen, at any time.
+    /// Faults that may happen, at any time.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=3))]
     pub faults: u8,
-    /// What sorts of mishaps, separated by commas; all of them if not given.
+    /// What sorts of faults, separated by commas; all of them if not given.
     #[arg(long, value_enum, value_delimiter = ',')]
     pub sorts: Vec<Sort>,
     /// Asks that even a winner whose power is cut as it finishes loses nothing.
@@ -35,7 +34,7 @@ pub struct Options {
     /// Threads that search.
     #[arg(long, default_value_t = 2)]
     pub threads: usize,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
@@ -49,7 +48,7 @@ pub struct Outcome {
     pub candidates: u8,
     /// Packet-ins.
     pub packets: u8,
-    /// Mishaps at most.
+    /// Faults at most.
     pub faults: u8,
     /// States, properties, and what does not hold.
     #[serde(flatten)]

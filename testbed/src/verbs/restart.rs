@@ -1,10 +1,7 @@
 //! `testbed restart`: a rolling restart under load, and the oracle's verdict.
 
-use crate::cluster::{self, Cluster};
-use crate::output::Form;
-use crate::restart::{self, Restarted};
-use crate::switches::{self, VirtualSwitch};
-use crate::wait::Failure;
+use crate::faults::restart::{self, Restarted};
+use crate::harness::{Failure, Form, Lab, cluster};
 use std::path::PathBuf;
 
 /// Restarts each node in turn under load: SIGTERM, wait for its end, start it again.
@@ -22,25 +19,20 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
 
-/// Runs it; the outcome is there whatever the oracle's verdict.
+/// Runs it; a bad verdict is an outcome, not an error.
 pub async fn run(options: &Options) -> Result<Restarted, Failure> {
     let (form, nodes) = (options.output, options.nodes);
     form.say(format!("starting {nodes} controllers and {} switches", options.switches));
     let like =
         cluster::Options { nodes, baton: options.baton.clone(), ..cluster::Options::default() };
-    let mut cluster = Cluster::start(like).await?;
-    let start = |dpid| VirtualSwitch::start(switches::Options::new(dpid, cluster.controllers()));
-    let switches: Vec<_> = (1..=options.switches).map(start).collect();
-    for switch in &switches {
-        cluster.settled(switch).await?;
-    }
+    let mut lab = Lab::start(like, options.switches).await?;
     form.say(format!("restarting each in turn, under {} packet-ins a second", options.rate));
-    let restarted = restart::rolling(&mut cluster, &switches, options.rate).await?;
+    let restarted = restart::rolling(&mut lab.cluster, &lab.switches, options.rate).await?;
     let report = &restarted.report;
     form.say(format!(
         "{} lost, {} twice of {}; longest gap {} us; {} hand-overs; each node stopped in {:?} ms",

@@ -1,7 +1,6 @@
 //! `testbed sim`: seeded migrations in virtual time, with faults at every boundary.
 
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::harness::{Failure, Form, output};
 use migration::ownership::{Level, Protocol};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -31,13 +30,13 @@ pub struct Options {
     /// Protocol of every migration; any exact one if not given.
     #[arg(long)]
     pub protocol: Option<Protocol>,
-    /// Lets machines lose their power, too: what they had sent may be lost.
+    /// Also cuts the power of machines, which may lose messages that they have sent.
     #[arg(long)]
     pub power_cuts: bool,
-    /// Has other controllers take a switch, switches leave, and barriers be answered late or with an error, too.
+    /// Also injects foreign controllers, departing switches, and late or refused barriers.
     #[arg(long)]
     pub everyday: bool,
-    /// Lets this alone go wrong.
+    /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
     /// Level of the cluster: 1 while one of its members runs release 0.1.
@@ -49,13 +48,13 @@ pub struct Options {
     /// Prints the time line of each run.
     #[arg(long)]
     pub trace: bool,
-    /// Fails unless faults have struck on both sides of every boundary.
+    /// Fails unless faults were injected on both sides of every boundary.
     #[arg(long)]
     pub everywhere: bool,
     /// Threads; as many as there are processors if not given.
     #[arg(long)]
     pub threads: Option<NonZero<usize>>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
@@ -84,7 +83,7 @@ impl Default for Options {
     }
 }
 
-/// What a campaign came to.
+/// The result of a campaign.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
     /// Seed of the first run.
@@ -94,13 +93,13 @@ pub struct Outcome {
     /// What was counted in all of them.
     #[serde(flatten)]
     pub tally: Tally,
-    /// Faults that have struck, by kind.
+    /// Injected faults, by kind.
     pub struck: BTreeMap<String, u64>,
     /// What was to be met, and was not.
     pub missing: Vec<String>,
     /// Runs that went wrong, the lowest seeds first.
     pub failures: Vec<RunFailure>,
-    /// Where faults struck.
+    /// Where faults were injected.
     #[serde(skip)]
     pub coverage: Coverage,
     /// Real time that it took, in milliseconds.
@@ -184,7 +183,7 @@ pub fn campaign(options: &Options, look: impl Fn(u64, &sim::Outcome) + Sync) -> 
     let results: Vec<_> = std::thread::scope(|scope| {
         let handles: Vec<_> =
             (0..threads.map_or(1, NonZero::get)).map(|_| scope.spawn(work)).collect();
-        handles.into_iter().filter_map(|handle| handle.join().ok()).collect()
+        handles.into_iter().map(|handle| handle.join().expect("no run panics")).collect()
     });
     let (mut tally, mut coverage, mut failures) =
         (Tally::default(), Coverage::default(), Vec::new());
@@ -247,17 +246,17 @@ impl Options {
         if self.everyday {
             command += " --everyday";
         }
-        if let Some(only) = self.only.and_then(|fault| clap::ValueEnum::to_possible_value(&fault)) {
-            command += &format!(" --only {}", only.get_name());
+        if let Some(only) = &self.only {
+            command += &format!(" --only {}", output::name(only));
         }
-        if let Some(mutant) = self.mutant.and_then(|m| clap::ValueEnum::to_possible_value(&m)) {
-            command += &format!(" --mutant {}", mutant.get_name());
+        if let Some(mutant) = &self.mutant {
+            command += &format!(" --mutant {}", output::name(mutant));
         }
         command
     }
 }
 
-/// Returns how often what has struck where.
+/// Returns the number of faults by boundary and by kind.
 fn table(coverage: &Coverage) -> String {
     let mut lines =
         vec![format!("{:16}{:>10}{:>9}{:>9}", "boundary", "crossed", "before", "after")];

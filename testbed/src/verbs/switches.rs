@@ -1,9 +1,6 @@
 //! `testbed switches`: virtual switches for controllers that run already.
 
-use crate::oracle::Report;
-use crate::output::Form;
-use crate::switches::{self, VirtualSwitch};
-use crate::wait::Failure;
+use crate::harness::{Failure, Form, Report, VirtualSwitch, switches};
 use serde::Serialize;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -25,7 +22,7 @@ pub struct Options {
     /// How long to run; until interrupted if not given.
     #[arg(long)]
     pub seconds: Option<u64>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
@@ -68,7 +65,7 @@ pub async fn run(
         () = interrupted => {}
     }
     for switch in &switches {
-        // What is missing after this is the oracle's to tell.
+        // The oracle reports what is still missing.
         let _ = switch.settle(SETTLE_LIMIT).await;
     }
     Ok(Outcome { report: VirtualSwitch::verdict(&switches), migrations: 0, seed: 0 })

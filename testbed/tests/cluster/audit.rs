@@ -1,13 +1,7 @@
 //! The audit trail of a real cluster, and datapath ids that are pinned to certificates.
 
-use super::{LONG, Lab, answers, patient};
+use super::common::*;
 use serde_json::Value;
-use testbed::cluster::{Call, Cluster, Options, Tls};
-use testbed::wait::wait_until;
-
-const DONE: i32 = 0;
-const FAILED: i32 = 1;
-const NOT_AUTHORISED: i32 = 8;
 
 async fn call_as(cluster: &Cluster, role: &str, arguments: &[&str]) -> Call {
     let person = cluster.pki().unwrap().folder(&format!("person-{role}"));
@@ -16,42 +10,35 @@ async fn call_as(cluster: &Cluster, role: &str, arguments: &[&str]) -> Call {
 
 /// Waits until `audit list` has an entry like this.
 async fn listed(cluster: &Cluster, actor: &str, action: &str, refused: bool) -> Value {
-    wait_until("an entry of the trail", LONG, async || {
-        let call = cluster.baton(&["audit", "list"]).await.map_err(|error| error.to_string())?;
-        let entries = call.json["entries"].as_array().cloned().unwrap_or_default();
-        let found = entries.into_iter().rev().find(|entry| {
-            entry["actor"] == actor && entry["action"] == action && entry["refused"] == refused
-        });
-        found.ok_or_else(|| call.to_string())
-    })
-    .await
-    .unwrap()
+    let is_it =
+        |it: &&Value| it["actor"] == actor && it["action"] == action && it["refused"] == refused;
+    let find = |list: &Value| items(&list["entries"]).rfind(is_it).cloned();
+    find(&until_json(cluster, "audit list", action, |list| find(list).is_some()).await).unwrap()
 }
 
 /// Waits until all nodes that run have the same trail, and that holds.
 async fn verified(cluster: &Cluster, arguments: &[&str], nodes: usize) -> Value {
-    wait_until("a trail on which all agree", LONG, async || {
-        let call = cluster.baton(&[&["audit", "verify"], arguments].concat()).await;
-        let call = call.map_err(|error| error.to_string())?;
+    until("a trail on which all agree", async || {
+        let call = cluster.baton(&[&["audit", "verify"], arguments].concat()).await?;
         let seen = call.json["nodes"].as_array().cloned().unwrap_or_default();
         let agree = seen.iter().filter(|node| node["says"] == "agrees").count();
         if call.code == DONE && agree == nodes { Ok(call.json) } else { Err(call.to_string()) }
     })
     .await
-    .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_did_what_is_told_alike_by_all_nodes_and_outlives_a_leader() {
-    let options = Options { nodes: 4, tls: Tls::ButSwitches, ..patient() };
-    let mut lab = Lab::with(1, options).await;
+#[ignore = "test-all: slow"]
+async fn the_audit_trail_is_the_same_at_all_nodes_and_outlives_a_leader() {
+    let options = Options { nodes: 4, tls: Tls::ButSwitches, ..long_leases() };
+    let mut lab = start_with(1, options).await;
     let switch = &lab.switches[0];
-    let (dpid, owner) = (switch.dpid().to_string(), lab.owner(switch).await);
+    let (dpid, owner) = (switch.dpid().to_string(), lab.owner(switch).await.unwrap());
     let target = lab.another(owner).to_string();
     let move_it = ["migrate", &*dpid, "--to", &*target, "--reason", "maintenance"];
     let viewer = call_as(&lab.cluster, "viewer", &move_it).await;
     assert_eq!(viewer.code, NOT_AUTHORISED, "{viewer}");
-    // A node tells of refusals a little later; the one that refused this is to be there until then.
+    // A node logs refusals with a delay, so it must stay until this one is in the trail.
     let refused = listed(&lab.cluster, "viewer", "migrate", true).await;
     let operator = call_as(&lab.cluster, "operator", &move_it).await;
     assert_eq!(operator.code, DONE, "{operator}");
@@ -90,12 +77,10 @@ async fn who_did_what_is_told_alike_by_all_nodes_and_outlives_a_leader() {
     let leader = lab.cluster.leader().await.unwrap();
     lab.cluster.kill(leader).await.unwrap();
     let cordon = ["node", "cordon", &*leader.to_string(), "--reason", "it died"];
-    wait_until("another leader", LONG, async || {
-        let call = call_as(&lab.cluster, "operator", &cordon).await;
-        if call.code == DONE { Ok(()) } else { Err(call.to_string()) }
-    })
-    .await
-    .unwrap();
+    let is_new =
+        |it: &Value| it["quorum"] == true && it["leader"].as_u64().is_some_and(|new| new != leader);
+    until_status(&lab.cluster, "another leader", is_new).await;
+    call_as(&lab.cluster, "operator", &cordon).await.done().unwrap();
     let after = verified(&lab.cluster, &against, 2).await;
     let number = |verified: &Value| verified["head"]["sequence"].as_u64().unwrap();
     assert!(number(&after) > number(&before), "{after}");
@@ -111,27 +96,19 @@ async fn who_did_what_is_told_alike_by_all_nodes_and_outlives_a_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_switch_without_the_pinned_certificate_is_turned_away_at_once() {
-    let lab = Lab::with(1, Options { tls: Tls::ButSwitches, ..patient() }).await;
+    let lab = start_with(1, secured()).await;
     let (cluster, switch) = (&lab.cluster, &lab.switches[0]);
     let dpid = switch.dpid().to_string();
     let pinned = call_as(cluster, "admin", &["switch", "pin", &dpid, "--certificate", "s1"]).await;
     assert_eq!(pinned.code, DONE, "{pinned}");
     // Live sessions end, and no new one comes up, at any node.
-    let alone = |seen: &testbed::cluster::Seen| seen.connected.is_empty();
+    let alone = |seen: &SwitchState| seen.connected.is_empty();
     cluster.wait_for_switch(switch.dpid(), "turned away by all", LONG, alone).await.unwrap();
-    wait_until("refusals to be counted", LONG, async || {
-        for node in cluster.ids() {
-            let (_, metrics) =
-                cluster.http(node, "/metrics").await.map_err(|error| error.to_string())?;
-            if !metrics.contains("baton_switches_refused_total{reason=\"pinned\"}") {
-                return Err(format!("node {node}"));
-            }
-        }
-        Ok(())
-    })
-    .await
-    .unwrap();
+    for node in cluster.ids() {
+        until_metric(cluster, node, "baton_switches_refused_total{reason=\"pinned\"}", 1).await;
+    }
     let refused = listed(cluster, "", "session", true).await;
     assert_eq!(refused["object"], format!("switch {dpid}"));
     assert!(
@@ -142,8 +119,8 @@ async fn a_switch_without_the_pinned_certificate_is_turned_away_at_once() {
     assert_eq!(operator.code, NOT_AUTHORISED, "{operator}");
     let unpinned = call_as(cluster, "admin", &["switch", "unpin", &dpid]).await;
     assert_eq!(unpinned.code, DONE, "{unpinned}");
-    lab.settled().await;
+    lab.settled().await.unwrap();
     switch.set_rate(50);
-    answers(switch, 20).await;
+    switch.answers(20).await.unwrap();
     verified(cluster, &[], 3).await;
 }

@@ -1,25 +1,23 @@
-use super::{ALONE, LONG, Lab, answers};
+use super::common::*;
 use bytes::BytesMut;
 use openflow::framing::next_frame;
 use openflow::{Capabilities, Dpid, Features, Frame, Hello, Message, Version, Xid};
 use std::net::SocketAddr;
-use testbed::cluster::{Cluster, Options, Seen};
-use testbed::switches::{self, VirtualSwitch};
-use testbed::wait::wait_until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn garbage_ends_its_own_session_and_no_other() {
-    let mut lab = Lab::start(1).await;
+    let mut lab = start(1).await;
     lab.switches[0].set_rate(500);
-    answers(&lab.switches[0], 100).await;
+    lab.switches[0].answers(100).await.unwrap();
     let master = lab.switches[0].master();
-    let node = lab.cluster.openflow(lab.owner(&lab.switches[0]).await);
+    let node = lab.cluster.openflow(lab.owner(&lab.switches[0]).await.unwrap());
 
     let hello = encoded(Message::Hello(Hello::offering(&Version::ALL).unwrap()));
-    let bombs: [&[u8]; 8] = [
+    let inputs: [&[u8]; 8] = [
         b"GET / HTTP/1.1\r\n\r\n",
         &[0; 4_096],
         &[0xff; 4_096],
@@ -29,25 +27,25 @@ async fn garbage_ends_its_own_session_and_no_other() {
         &[4, 0, 0, 16, 0, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0],
         // A length that never arrives.
         &[4, 0, 0xff, 0xff, 0, 0, 0, 1],
-        // A packet-in before anyone said who it is.
+        // A packet-in before the features reply.
         &[4, 10, 0, 8, 0, 0, 0, 1],
     ];
-    for bomb in bombs {
+    for input in inputs {
         for prefix in [&[][..], &hello] {
-            throw(node, &[prefix, bomb].concat()).await;
+            send_and_close(node, &[prefix, input].concat()).await;
         }
     }
     for cut in 1..hello.len() {
-        throw(node, &hello[..cut]).await;
+        send_and_close(node, &hello[..cut]).await;
     }
     lab.cluster.check_alive().unwrap();
-    answers(&lab.switches[0], 100).await;
+    lab.switches[0].answers(100).await.unwrap();
     assert_eq!(lab.switches[0].master(), master, "the real switch kept its session");
     lab.cluster.healthy().await.unwrap();
 }
 
 /// Sends bytes, half-closes, and waits for the node to close: it must, and must not wait for ever.
-async fn throw(node: SocketAddr, bytes: &[u8]) {
+async fn send_and_close(node: SocketAddr, bytes: &[u8]) {
     let mut stream = TcpStream::connect(node).await.unwrap();
     // The node may be quicker to close than this is to write.
     let _ = stream.write_all(bytes).await;
@@ -62,12 +60,13 @@ async fn read_to_end(stream: &mut TcpStream) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_second_switch_with_the_same_identity_is_turned_away() {
-    let lab = Lab::start(1).await;
+    let lab = start(1).await;
     let switch = &lab.switches[0];
     switch.set_rate(500);
-    answers(switch, 100).await;
-    let owner = lab.owner(switch).await;
+    switch.answers(100).await.unwrap();
+    let owner = lab.owner(switch).await.unwrap();
     for node in lab.cluster.ids() {
         let mut twin = TcpStream::connect(lab.cluster.openflow(node)).await.unwrap();
         let turned_away = timeout(LONG, pretend(&mut twin, switch.dpid())).await;
@@ -75,50 +74,36 @@ async fn a_second_switch_with_the_same_identity_is_turned_away() {
             .unwrap_or_else(|_| panic!("node {node} keeps a second switch {}", switch.dpid()));
     }
     assert_eq!(switch.master(), Some(owner), "the live session stayed");
-    answers(switch, 100).await;
-    switch.settle(LONG).await.unwrap();
-    let report = VirtualSwitch::verdict([switch]);
-    assert!(report.is_exactly_once(), "{report:?}");
+    switch.answers(100).await.unwrap();
+    exactly_once(&lab).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_second_switch_is_turned_away_also_where_the_first_is_not_connected() {
-    let _alone = ALONE.lock().await;
-    let cluster = Cluster::start(Options::default()).await.unwrap();
-    let ways = cluster.controllers();
-    let switch = VirtualSwitch::start(switches::Options::new(7, ways[..2].to_vec()));
-    let owned = |seen: &Seen| seen.owner.is_some() && seen.connected == [1, 2];
+    let mut lab = Lab::new(start_cluster(long_leases()).await);
+    let ways = lab.cluster.controllers();
+    lab.add_switch(|_| switches::Options::new(7, ways[..2].to_vec()));
+    let (cluster, switch) = (&lab.cluster, &lab.switches[0]);
+    let owned = |seen: &SwitchState| seen.owner.is_some() && seen.connected == [1, 2];
     cluster.wait_for_switch(switch.dpid(), "owned", LONG, owned).await.unwrap();
     switch.ready(LONG).await.unwrap();
     switch.set_rate(500);
-    answers(&switch, 100).await;
+    switch.answers(100).await.unwrap();
 
     let options = switches::Options::new(7, ways[2..].to_vec());
     let twin = VirtualSwitch::start(switches::Options { serial: 0xee, ..options });
-    wait_until("its connections to be refused again and again", LONG, async || {
-        let (_, metrics) = cluster.http(3, "/metrics").await.map_err(|e| e.to_string())?;
-        let line = metrics
-            .lines()
-            .find(|line| line.starts_with("baton_switches_refused_total{reason=\"stranger\"}"));
-        let refused = line.and_then(|line| line.split(' ').next_back()?.parse().ok()).unwrap_or(0);
-        if refused > 2 { Ok(()) } else { Err(format!("{refused} times")) }
-    })
-    .await
-    .unwrap();
+    until_metric(cluster, 3, "baton_switches_refused_total{reason=\"stranger\"}", 3).await;
     assert_eq!(twin.master(), None);
     assert!(owned(&cluster.switch(switch.dpid()).await.unwrap()), "it is as it was");
-    answers(&switch, 100).await;
-    switch.settle(LONG).await.unwrap();
-    let report = VirtualSwitch::verdict([&switch]);
-    assert!(report.is_exactly_once(), "{report:?}");
+    switch.answers(100).await.unwrap();
+    exactly_once(&lab).await;
 }
 
 /// Shakes hands as the switch `dpid`, and returns when the controller hangs up.
 async fn pretend(stream: &mut TcpStream, dpid: Dpid) {
-    stream
-        .write_all(&encoded(Message::Hello(Hello::offering(&[Version::V1_3]).unwrap())))
-        .await
-        .unwrap();
+    let hello = encoded(Message::Hello(Hello::offering(&[Version::V1_3]).unwrap()));
+    stream.write_all(&hello).await.unwrap();
     let mut buffer = BytesMut::new();
     while let Ok(1..) = stream.read_buf(&mut buffer).await {
         while let Ok(Some(bytes)) = next_frame(&mut buffer) {

@@ -1,7 +1,7 @@
-use super::ALONE;
+use super::common::*;
 use migration::ownership::Protocol;
 use testbed::bench::environment::Environment;
-use testbed::bench::{Cell, Conditions, Delays, Outcome, Request, figure, run, table};
+use testbed::bench::handover::{Cell, Conditions, Delays, Outcome, Request, figure, run, table};
 
 /// A dozen moves, a half of them without delays, under 500 packet-ins a second.
 fn request() -> Request {
@@ -25,8 +25,9 @@ fn request() -> Request {
 const DELAYS: Delays = Delays { source_us: 3_000, target_us: 5_000, switch_us: 2_000 };
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
-    let _alone = ALONE.lock().await;
+    admit(3).await;
     let outcome: Outcome = run(&request(), |_| ()).await.unwrap();
     assert!(outcome.is_good(), "{}", table::verdict(&outcome));
     assert_eq!((outcome.migrations, outcome.failed), (12, 0));

@@ -1,13 +1,14 @@
 //! Short runs of `testbed faults`, with all of its checks.
 
-use super::ALONE;
+use super::common::*;
 use std::time::Duration;
-use testbed::chaos::leader;
-use testbed::chaos::{self, Kind, Plan};
+use testbed::faults::chaos::leader;
+use testbed::faults::chaos::{self, Kind, Plan};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn randomised_faults_break_no_promise() {
-    let _alone = ALONE.lock().await;
+    admit(5).await;
     let kinds = vec![Kind::Kill, Kind::Stop, Kind::Isolate, Kind::MinorityLeader, Kind::OneWay];
     let plan = Plan {
         nodes: 3,
@@ -27,8 +28,9 @@ async fn randomised_faults_break_no_promise() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn leaders_die_while_nodes_come_and_go() {
-    let _alone = ALONE.lock().await;
+    admit(5).await;
     let plan = leader::Plan { nodes: 3, kills: 2, seed: 31, baton: None };
     let outcome = leader::run(&plan, |line| println!("{line}")).await.unwrap();
     assert!(outcome.is_good(), "{outcome:#?}");

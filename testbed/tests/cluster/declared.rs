@@ -1,13 +1,11 @@
 //! Declared flows, which their switch keeps whatever happens.
 
+use super::common::*;
 use super::pages::{blocks, run};
-use super::{LONG, Lab};
 use openflow::ofctl::parse_flow;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
-use testbed::switches::VirtualSwitch;
-use testbed::wait::wait_until;
 use vswitch::Habits;
 
 const DROP: &str = "priority=100,tcp,tp_dst=23 actions=drop";
@@ -21,72 +19,47 @@ fn at_switch(switch: &VirtualSwitch) -> BTreeSet<String> {
     })
 }
 
-impl Lab {
-    /// Waits until each object of a switch is installed; returns the texts.
-    async fn installed(&self, switch: &str, count: usize) -> Vec<String> {
-        let mut specs = Vec::new();
-        wait_until("the declared flows", LONG, async || {
-            let list = self.cluster.baton(&["flow", "list", switch]).await.unwrap();
-            let objects = list.json["switches"][0]["objects"].as_array().cloned();
-            let objects = objects.unwrap_or_default();
-            specs = objects.iter().map(|it| it["spec"].as_str().unwrap().to_owned()).collect();
-            let is_installed = |object: &Value| object["state"] == "installed";
-            if objects.len() == count && objects.iter().all(is_installed) {
-                Ok(())
-            } else {
-                Err(list.to_string())
-            }
-        })
-        .await
-        .unwrap();
-        specs
-    }
+/// Waits until each object of a switch is installed; returns the texts.
+async fn installed(lab: &Lab, switch: &str, count: usize) -> Vec<String> {
+    let objects =
+        |list: &Value| items(&list["switches"][0]["objects"]).cloned().collect::<Vec<_>>();
+    let is_done = |list: &Value| {
+        objects(list).iter().map(|it| &it["state"]).eq(vec!["installed"; count].iter())
+    };
+    let list = until_json(&lab.cluster, &format!("flow list {switch}"), "the flows", is_done).await;
+    objects(&list).iter().map(|it| it["spec"].as_str().unwrap().to_owned()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_declared_flow_survives_deletion_migration_restart_and_the_death_of_its_owner() {
-    let mut lab = Lab::start(1).await;
-    lab.cluster.baton(&["flow", "add", "s1", DROP]).await.unwrap().done().unwrap();
-    assert_eq!(lab.installed("s1", 1).await, [DROP]);
+    let mut lab = start(1).await;
+    lab.cluster.call(&["flow", "add", "s1", DROP]).await.unwrap();
+    assert_eq!(installed(&lab, "s1", 1).await, [DROP]);
     let before = at_switch(&lab.switches[0]);
     assert_eq!(before.len(), 1);
 
-    let owner = lab.owner(&lab.switches[0]).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     let next = owner % 3 + 1;
     lab.cluster.migrate(lab.switches[0].dpid(), next).await.unwrap();
-    lab.installed("s1", 1).await;
+    installed(&lab, "s1", 1).await;
     assert_eq!(at_switch(&lab.switches[0]), before);
 
     for upset in [VirtualSwitch::delete_flows, VirtualSwitch::restart] {
         upset(&lab.switches[0]);
-        wait_until("the flow", LONG, async || {
-            let now = at_switch(&lab.switches[0]);
-            if now == before { Ok(()) } else { Err(format!("{now:?}")) }
-        })
-        .await
-        .unwrap();
+        until("the flow", async || ensure(at_switch(&lab.switches[0]) == before, "missing")).await;
     }
 
-    let owner = lab.owner(&lab.switches[0]).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     lab.cluster.kill(owner).await.unwrap();
-    lab.installed("s1", 1).await;
-    lab.cluster
-        .baton(&["flow", "delete", "s1", "priority=100,tcp,tp_dst=23"])
-        .await
-        .unwrap()
-        .done()
-        .unwrap();
-    wait_until("the end of the flow", LONG, async || {
-        let now = at_switch(&lab.switches[0]);
-        if now.is_empty() { Ok(()) } else { Err(format!("{now:?}")) }
-    })
-    .await
-    .unwrap();
+    installed(&lab, "s1", 1).await;
+    lab.cluster.call(&["flow", "delete", "s1", "priority=100,tcp,tp_dst=23"]).await.unwrap();
+    until("no flow", async || ensure(at_switch(&lab.switches[0]).is_empty(), "still there")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_people_who_apply_files_at_once_both_get_what_they_declare() {
-    let lab = Lab::patient(1).await;
+    let lab = start(1).await;
     let dir = tempfile::tempdir().unwrap();
     let file = |person: u32| {
         let flow = |port: u32| format!("priority=100,tcp,tp_dst={port},actions=drop");
@@ -102,13 +75,14 @@ async fn two_people_who_apply_files_at_once_both_get_what_they_declare() {
     for done in [first, second] {
         assert_eq!(done.unwrap().code, 0);
     }
-    lab.installed("s1", 80).await;
+    installed(&lab, "s1", 80).await;
     assert_eq!(at_switch(&lab.switches[0]).len(), 80);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn what_no_switch_should_have_is_refused_with_its_reason_and_changes_nothing() {
-    let lab = Lab::start(1).await;
+    let lab = start(1).await;
     let long = "x".repeat(32 << 10);
     for (arguments, code, why) in [
         (vec!["flow", "add", "s1", "tcp,tp_dts=1,actions=drop"], 2, "did you mean tp_dst?"),
@@ -121,13 +95,14 @@ async fn what_no_switch_should_have_is_refused_with_its_reason_and_changes_nothi
         assert!(refused.code == code && refused.stderr.contains(why), "{refused}");
     }
     assert!(at_switch(&lab.switches[0]).is_empty());
-    let list = lab.cluster.baton(&["flow", "list"]).await.unwrap().done().unwrap();
+    let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
     assert_eq!(list["switches"].as_array().unwrap().len(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn flows_of_other_programs_stay_until_somebody_adopts_or_removes_them() {
-    let lab = Lab::start(1).await;
+#[ignore = "test-all: slow"]
+async fn flows_of_other_programs_stay_until_an_operator_adopts_or_removes_them() {
+    let lab = start(1).await;
     let [tcp, udp] = ["priority=5,tcp", "priority=5,udp"];
     for place in [tcp, udp] {
         let flow = format!("{place},cookie=7,actions=output:2");
@@ -143,18 +118,14 @@ async fn flows_of_other_programs_stay_until_somebody_adopts_or_removes_them() {
 
     let flow = format!("{tcp},actions=drop");
     baton(&["flow", "add", "s1", &flow]).await.done().unwrap();
-    wait_until("a flow that is left alone", LONG, async || {
-        let flow = baton(&["flow", "show", "s1", tcp]).await.done().unwrap();
-        if flow["state"] == "taken" { Ok(()) } else { Err(flow.to_string()) }
-    })
-    .await
-    .unwrap();
+    until_json(&lab.cluster, &format!("flow show s1 {tcp}"), "taken", |it| it["state"] == "taken")
+        .await;
     assert_eq!(at_switch(&lab.switches[0]).len(), 0);
     baton(&["flow", "delete", "s1", tcp]).await.done().unwrap();
 
     // However it is written.
     baton(&["flow", "adopt", "s1", "tcp,priority=5"]).await.done().unwrap();
-    assert_eq!(lab.installed("s1", 1).await, ["priority=5,tcp actions=output:2"]);
+    assert_eq!(installed(&lab, "s1", 1).await, ["priority=5,tcp actions=output:2"]);
     assert_eq!(foreign().await, BTreeSet::from([udp.to_owned()]));
 
     baton(&["flow", "remove", "s1", udp, "--dry-run"]).await.done().unwrap();
@@ -162,24 +133,24 @@ async fn flows_of_other_programs_stay_until_somebody_adopts_or_removes_them() {
     baton(&["flow", "remove", "s1", udp]).await.done().unwrap();
     assert!(foreign().await.is_empty());
     assert_eq!(baton(&["flow", "remove", "s1", udp]).await.code, 3);
-    assert_eq!(lab.installed("s1", 1).await.len(), 1);
+    assert_eq!(installed(&lab, "s1", 1).await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_status_tells_what_a_switch_refuses_and_what_a_flow_for_everything_stops() {
-    let lab = Lab::start(1).await;
-    let status = async || lab.cluster.baton(&["status"]).await.unwrap().done().unwrap();
+    let lab = start(1).await;
+    let status = async || lab.cluster.call(&["status"]).await.unwrap();
     let declare = async |flow: &str| {
-        lab.cluster.baton(&["flow", "add", "s1", flow]).await.unwrap().done().unwrap();
+        lab.cluster.call(&["flow", "add", "s1", flow]).await.unwrap();
     };
     let says = async |what: &str, part: Option<&str>| {
-        wait_until("the status", LONG, async || {
+        until("the status", async || {
             let text = status().await[what].to_string();
             let is_so = part.map_or(text == "[]", |part| text.contains(part));
             if is_so { Ok(()) } else { Err(text) }
         })
-        .await
-        .unwrap();
+        .await;
     };
     lab.switches[0].set_habits(Habits { is_full: true, ..Habits::default() });
     declare(DROP).await;
@@ -191,24 +162,26 @@ async fn the_status_tells_what_a_switch_refuses_and_what_a_flow_for_everything_s
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_page_about_declared_flows_works_as_it_stands_there() {
-    let lab = Lab::patient(2).await;
+    let lab = start(2).await;
     let page = include_str!("../../../docs/flows.md");
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("network.yaml"), &blocks(page, "yaml")[0]).unwrap();
     run(page, dir.path(), &lab.cluster.admin()).await;
-    assert_eq!(lab.installed("s1", 2).await.len(), 2);
+    assert_eq!(installed(&lab, "s1", 2).await.len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn one_impossible_flow_at_the_end_of_a_file_leaves_all_of_it_undone() {
-    let lab = Lab::patient(2).await;
+    let lab = start(2).await;
     let file = tempfile::NamedTempFile::new().unwrap();
     let long = serde_json::json!({ "name": "x".repeat(32 << 10), "flow": DROP });
     let text = serde_json::json!({ "switches": { "s1": { "flows": [DROP] }, "s2": { "flows": [DROP, long] } } });
     fs::write(&file, text.to_string()).unwrap();
     let refused = lab.cluster.baton(&["apply", "-f", file.path().to_str().unwrap()]).await.unwrap();
     assert!(refused.code == 4 && refused.stderr.contains("1024 bytes"), "{refused}");
-    let list = lab.cluster.baton(&["flow", "list"]).await.unwrap().done().unwrap();
+    let list = lab.cluster.call(&["flow", "list"]).await.unwrap();
     assert_eq!(list["switches"], serde_json::json!([]));
 }

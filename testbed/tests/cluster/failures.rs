@@ -1,9 +1,9 @@
 //! Hand-overs in which something fails at a moment that the switch sees; `testbed faults migrations` does the
 //! same at every moment.
 
-use super::{ALONE, PATIENT};
+use super::common::*;
 use migration::ownership::Protocol;
-use testbed::faults::{Campaign, Case, Ended, Fault, Phase, Trial, Victim};
+use testbed::faults::handover::{Campaign, Case, Ended, Fault, Phase, Trial, Victim};
 
 const RATE: u64 = 300;
 /// Which of all moments are tried here; every seed is a different choice.
@@ -17,8 +17,8 @@ fn case(protocol: Protocol, victim: Victim, fault: Fault, phase: &str) -> Case {
 }
 
 /// Carries cases out and returns what became of them; fails if anything is wrong.
-async fn all_well(cases: &[Case]) -> Vec<Trial> {
-    let _alone = ALONE.lock().await;
+async fn run_cases(cases: &[Case]) -> Vec<Trial> {
+    admit(4).await;
     let mut campaign = Campaign::new(None, "", RATE, SEED);
     let mut trials = vec![];
     for case in cases {
@@ -42,26 +42,29 @@ fn chosen(fault: Fault) -> Vec<Case> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_is_killed_the_migration_ends_and_nothing_is_lost() {
+#[ignore = "test-all: slow"]
+async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
     let mut cases = chosen(Fault::Kill);
     cases.push(case(Protocol::Erc, Victim::Source, Fault::Kill, "drain"));
-    let trials = all_well(&cases).await;
+    let trials = run_cases(&cases).await;
     // A winner waits five seconds for a source that is only silent, and no longer for one that the log calls dead.
     assert!(trials[cases.len() - 1].longest_gap_us < 4_000_000, "{trials:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_is_frozen_the_migration_ends_and_nothing_is_lost() {
+#[ignore = "test-all: slow"]
+async fn if_any_party_is_frozen_the_migration_ends_and_nothing_is_lost() {
     let mut cases = chosen(Fault::Stop);
-    // A source that wakes long after the commit finds that nobody has waited for it.
+    // The migration finishes without a source that wakes long after the commit.
     cases.push(case(Protocol::Erc, Victim::Source, Fault::Coma, "drain"));
-    let trials = all_well(&cases).await;
+    let trials = run_cases(&cases).await;
     assert_eq!(trials[cases.len() - 1].ended, Ended::Done);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_befalls_the_network_costs_no_more_than_what_only_the_victim_was_sent() {
-    all_well(&[
+#[ignore = "test-all: slow"]
+async fn a_network_fault_costs_no_more_than_what_only_the_victim_was_sent() {
+    run_cases(&[
         case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),
         case(Protocol::Elasticon, Victim::Winner, Fault::Channel, "marker"),
         case(Protocol::Erc, Victim::Source, Fault::Isolate, "marker"),
@@ -74,9 +77,10 @@ async fn what_befalls_the_network_costs_no_more_than_what_only_the_victim_was_se
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_blinks_costs_nothing()
  {
-    let trials = all_well(&[
+    let trials = run_cases(&[
         case(Protocol::Elasticon, Victim::Nobody, Fault::Cancel, "equal"),
         case(Protocol::Erc, Victim::Nobody, Fault::Cancel, "answer"),
         case(Protocol::Erc, Victim::Nobody, Fault::Nothing, "answer"),
@@ -88,10 +92,11 @@ async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
-    let _alone = ALONE.lock().await;
-    // ElastiCon's target hears some thirty packet-ins between its `EQUAL` and the commit.
-    let extra = format!("{PATIENT}[limits]\nheld_packets = 5\n");
+    admit(4).await;
+    // ElastiCon's target receives about thirty packet-ins between its `EQUAL` and the commit.
+    let extra = format!("{LONG_LEASES}[limits]\nheld_packets = 5\n");
     let mut campaign = Campaign::new(None, &extra, RATE, SEED);
     let case = case(Protocol::Elasticon, Victim::Nobody, Fault::Nothing, "equal");
     let trial = campaign.run(&case).await.unwrap();

@@ -1,20 +1,21 @@
 //! The experiments with many switches, each in a short form.
 
-use super::ALONE;
-use testbed::fleet::{Common, drain, idle, policy, ranking};
+use super::common::*;
+use testbed::bench::fleet::{Common, drain, idle, policy, ranking};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs released programs"]
 async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
-    let _alone = ALONE.lock().await;
-    let costs = idle::run(&idle::Options { switches: 0, seconds: 3, common: Common::default() })
-        .await
-        .unwrap();
+    admit_alone().await;
+    let options = idle::Options { switches: 0, seconds: 3, common: Common::default() };
+    let costs = idle::run(&options).await.unwrap();
     assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_drain_opens_several_moves_in_one_entry_and_loses_nothing() {
-    let _alone = ALONE.lock().await;
+    admit_alone().await;
     let options =
         drain::Options { switches: vec![48], rate: 480, parallel: 16, common: Common::default() };
     let drained = &drain::run(&options).await.unwrap()[0];
@@ -22,8 +23,9 @@ async fn a_drain_opens_several_moves_in_one_entry_and_loses_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn ranked_candidates_avoid_a_node_with_bursts() {
-    let _alone = ALONE.lock().await;
+    admit_alone().await;
     let options = ranking::Options {
         nodes: 3,
         candidates: 1,
@@ -37,8 +39,9 @@ async fn ranked_candidates_avoid_a_node_with_bursts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
-    let _alone = ALONE.lock().await;
+    admit(3).await;
     let row =
         |(dpid, rate)| serde_json::json!({ "dpid": format!("{dpid}"), "packet_ins_per_s": rate });
     let rows: Vec<_> = [150, 50, 150, 50].into_iter().enumerate().map(row).collect();

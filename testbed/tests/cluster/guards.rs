@@ -1,15 +1,10 @@
-use super::{LONG, Lab};
-use testbed::wait::wait_until;
-
-/// Exit codes of `baton`, which scripts rely on.
-const USAGE: i32 = 2;
-const NOT_FOUND: i32 = 3;
-const REFUSED: i32 = 4;
+use super::common::*;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn what_makes_no_sense_is_refused_with_its_code_and_changes_nothing() {
-    let mut lab = Lab::start(1).await;
-    let owner = lab.owner(&lab.switches[0]).await;
+    let mut lab = start(1).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     let other = lab.another(owner);
     let dpid = lab.switches[0].dpid().to_string();
     let before = lab.cluster.switches().await.unwrap();
@@ -32,14 +27,12 @@ async fn what_makes_no_sense_is_refused_with_its_code_and_changes_nothing() {
 
     lab.cluster.kill(other).await.unwrap();
     let moves_there = ["migrate", &dpid, "--to", &other_text, "--dry-run"];
-    wait_until("the dead node to be refused", LONG, async || {
-        let call = lab.cluster.baton(&moves_there).await.map_err(|e| e.to_string())?;
+    until("the dead node to be refused", async || {
+        let call = lab.cluster.baton(&moves_there).await?;
         if call.code == REFUSED { Ok(()) } else { Err(call.to_string()) }
     })
-    .await
-    .unwrap();
-    let call = lab.cluster.baton(&["migrate", &dpid, "--to", &other_text]).await.unwrap();
-    assert_eq!(call.code, REFUSED, "{call}");
+    .await;
+    expect(&lab.cluster, &format!("migrate {dpid} --to {other_text}"), REFUSED).await;
 
     lab.cluster.check_alive().unwrap();
     let after = lab.cluster.switches().await.unwrap();
@@ -48,9 +41,10 @@ async fn what_makes_no_sense_is_refused_with_its_code_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_switch_that_moves_already_is_not_moved_again() {
-    let mut lab = Lab::start(1).await;
-    let owner = lab.owner(&lab.switches[0]).await;
+    let mut lab = start(1).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     let mut targets: Vec<u64> = lab.cluster.ids().filter(|node| *node != owner).collect();
     let dpid = lab.switches[0].dpid().to_string();
     // A frozen target keeps the first migration open until its death is noticed; the leader is not the one to
@@ -69,14 +63,7 @@ async fn a_switch_that_moves_already_is_not_moved_again() {
     let refused = lab.cluster.baton_at(asked, &arguments).await.unwrap();
     assert_eq!(refused.code, REFUSED, "{refused}");
     lab.cluster.resume(targets[0]).unwrap();
-    wait_until("the first migration's end", LONG, async || {
-        let list = lab.cluster.baton(&["migration", "list"]).await.map_err(|e| e.to_string())?;
-        let running = list.json["migrations"].as_array().is_none_or(|all| {
-            all.iter().any(|one| !matches!(one["state"].as_str(), Some("done" | "aborted")))
-        });
-        if running { Err(list.stdout) } else { Ok(()) }
-    })
-    .await
-    .unwrap();
-    lab.settled().await;
+    let is_over = |it: &serde_json::Value| it["migrations"][0]["outcome"].is_string();
+    until_json(&lab.cluster, "migration list", "the first migration's end", is_over).await;
+    lab.settled().await.unwrap();
 }

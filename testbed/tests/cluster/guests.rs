@@ -2,61 +2,46 @@
 
 mod hub;
 
-use super::{ALONE, LONG, Lab, answers, master_but, patient};
-use hub::{FLOWS, Hub, Mood};
+use super::common::*;
+use hub::{Behaviour, FLOWS, Hub};
 use openflow::Version;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
-use testbed::cluster::{Cluster, Options, Seen};
-use testbed::switches::{self, Barriers, VirtualSwitch};
-use testbed::wait::wait_until;
+use testbed::harness::switches::Barriers;
 use vswitch::Habits;
 
 type Hubs = BTreeMap<u64, Hub>;
 
 /// For tests in which no guest hangs.
-const PATIENT_MS: u64 = 5_000;
+const LONG_TIMEOUT_MS: u64 = 5_000;
 
-async fn hubs(nodes: u64, version: Version, mood: Mood) -> Hubs {
+async fn hubs(nodes: u64, version: Version, behaviour: Behaviour) -> Hubs {
     let mut hubs = Hubs::new();
     for node in 1..=nodes {
-        hubs.insert(node, Hub::start(version, mood).await);
+        hubs.insert(node, Hub::start(version, behaviour).await);
     }
     hubs
 }
 
-impl Lab {
-    /// Starts a node for each hub, and one switch that speaks every version.
-    async fn hosting(hubs: &Hubs, options: Options, timeout_ms: u64) -> Self {
-        let alone = ALONE.lock().await;
-        let options = Options { nodes: hubs.len() as u64, ..options };
-        let mut cluster = Cluster::prepare(options).await.unwrap();
-        for (&node, Hub { address, .. }) in hubs {
-            let path = cluster.configuration(node);
-            let guest = format!("\n[guest]\naddress = '{address}'\ntimeout_ms = {timeout_ms}\n");
-            fs::write(&path, fs::read_to_string(&path).unwrap() + &guest).unwrap();
-        }
-        cluster.form().await.unwrap();
-        let switch = switches::Options::new(1, cluster.controllers());
-        let switch =
-            VirtualSwitch::start(switches::Options { versions: Version::ALL.into(), ..switch });
-        Self { switches: vec![switch], cluster, _alone: alone }
+/// Starts a node for each hub, and one switch that speaks every version.
+async fn start_hosting(hubs: &Hubs, options: Options, timeout_ms: u64) -> Lab {
+    let options = Options { nodes: hubs.len() as u64, ..options };
+    let mut cluster = prepare_cluster(options).await;
+    for (&node, Hub { address, .. }) in hubs {
+        let path = cluster.configuration(node);
+        let guest = format!("\n[guest]\naddress = '{address}'\ntimeout_ms = {timeout_ms}\n");
+        fs::write(&path, fs::read_to_string(&path).unwrap() + &guest).unwrap();
     }
-
-    /// Waits until `baton status` shows something.
-    async fn shows(&self, what: &str, is_there: impl Fn(&Value) -> bool) {
-        wait_until(what, LONG, async || {
-            let status = self.cluster.baton(&["status"]).await.unwrap();
-            if is_there(&status.json) { Ok(()) } else { Err(status.to_string()) }
-        })
-        .await
-        .unwrap();
-    }
+    cluster.form().await.unwrap();
+    until_status(&cluster, "the second level", |status| status["level"] == 2).await;
+    let mut lab = Lab::new(cluster);
+    lab.add_switch(|switch| switches::Options { versions: Version::ALL.into(), ..switch });
+    lab
 }
 
-async fn until(what: &str, holds: impl Fn() -> bool) {
-    wait_until(what, LONG, async || holds().then_some(()).ok_or_else(String::new)).await.unwrap();
+async fn until_true(what: &str, holds: impl Fn() -> bool) {
+    until(what, async || ensure(holds(), "not yet")).await;
 }
 
 fn guest(status: &Value, node: u64) -> &Value {
@@ -64,36 +49,37 @@ fn guest(status: &Value, node: u64) -> &Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
-    let hubs = hubs(3, Version::V1_3, Mood::Prompt).await;
-    let lab = Lab::hosting(&hubs, patient(), PATIENT_MS).await;
+    let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
+    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
     let switch = &lab.switches[0];
-    lab.settled().await;
+    lab.settled().await.unwrap();
     switch.set_rate(400);
     for buffers in [0, 4_096] {
         switch.set_habits(Habits { buffers, ..Habits::default() });
         for protocol in ["erc", "direct", "erc", "elasticon"].repeat(3) {
-            answers(switch, 20).await;
-            let target = lab.another(lab.owner(switch).await).to_string();
+            switch.answers(20).await.unwrap();
+            let target = lab.another(lab.owner(switch).await.unwrap()).to_string();
             let how = ["--to", &target, "--protocol", protocol];
             lab.cluster.migrate_by(switch.dpid(), &how).await.unwrap();
         }
     }
     for hub in hubs.values() {
         // A hub asks again only after a whole answer.
-        let before = hub.books().dumps.len();
-        until("another dump", || hub.books().dumps.len() > before).await;
+        let before = hub.stats().dumps.len();
+        until_true("another dump", || hub.stats().dumps.len() > before).await;
     }
-    switch.settle(LONG).await.unwrap();
-    let report = VirtualSwitch::verdict([switch]);
+    let report = lab.report(LONG).await;
     assert!(report.is_exactly_once() && report.by.len() == 3, "{report:?}");
     for hub in hubs.values() {
-        until("every guest to see every packet", || hub.books().packet_ins >= report.raised).await;
-        let books = hub.books();
-        assert!(books.buffered > 0 && books.surprises == 0, "{books:?}");
-        assert!(books.dumps.iter().all(|flows| *flows == FLOWS), "{books:?}");
+        until_true("every guest to see every packet", || hub.stats().packet_ins >= report.raised)
+            .await;
+        let stats = hub.stats();
+        assert!(stats.buffered > 0 && stats.unexpected == 0, "{stats:?}");
+        assert!(stats.dumps.iter().all(|flows| *flows == FLOWS), "{stats:?}");
     }
-    lab.shows("writes suppressed, and none replayed", |status| {
+    until_status(&lab.cluster, "writes suppressed, and none replayed", |status| {
         (1..=3)
             .map(|node| guest(status, node))
             .all(|it| it["suppressed"] != 0 && it["replayed"] == 0)
@@ -103,41 +89,43 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn late_answers_reach_the_switch_through_the_new_owner() {
-    let hubs = hubs(2, Version::V1_3, Mood::Prompt).await;
-    let lab = Lab::hosting(&hubs, patient(), PATIENT_MS).await;
+    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
     let switch = &lab.switches[0];
-    lab.settled().await;
-    lab.shows("the second level", |status| status["level"].as_u64() >= Some(2)).await;
-    let source = lab.owner(switch).await;
-    hubs[&source].set(Mood::Hung);
+    lab.settled().await.unwrap();
+
+    let source = lab.owner(switch).await.unwrap();
+    hubs[&source].set(Behaviour::Hung);
     switch.set_rate(400);
-    until("unanswered packet-ins", || switch.waiting() >= 20).await;
-    lab.given(switch, lab.another(source)).await;
-    hubs[&source].set(Mood::Prompt);
-    switch.settle(LONG).await.unwrap();
-    let report = VirtualSwitch::verdict([switch]);
-    assert!(report.is_exactly_once() && switch.deeds(source).answers == 0, "{report:?}");
-    lab.shows("forwarded writes", |status| guest(status, source)["forwarded"].as_u64() >= Some(20))
-        .await;
+    until_true("unanswered packet-ins", || switch.waiting() >= 20).await;
+    place(&lab, switch, lab.another(source)).await;
+    hubs[&source].set(Behaviour::Prompt);
+    let report = lab.report(LONG).await;
+    assert!(report.is_exactly_once() && switch.counters(source).answers == 0, "{report:?}");
+    until_status(&lab.cluster, "forwarded writes", |status| {
+        guest(status, source)["forwarded"].as_u64() >= Some(20)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_node_whose_guest_fails_hands_over_and_takes_nothing_until_it_is_back() {
-    let hubs = hubs(2, Version::V1_3, Mood::Prompt).await;
-    let lab = Lab::hosting(&hubs, patient(), 1_000).await;
+    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+    let lab = start_hosting(&hubs, long_leases(), 1_000).await;
     let switch = &lab.switches[0];
-    lab.settled().await;
-    lab.cluster.baton(&["flow", "add", "s1", "tcp,actions=drop"]).await.unwrap().done().unwrap();
-    until("the declared flow", || switch.look(|it| it.flows().len()) == FLOWS + 1).await;
-    let flow_mods = || switch.deeds(1).flow_mods + switch.deeds(2).flow_mods;
+    lab.settled().await.unwrap();
+    lab.cluster.call(&["flow", "add", "s1", "tcp,actions=drop"]).await.unwrap();
+    until_true("the declared flow", || switch.look(|it| it.flows().len()) == FLOWS + 1).await;
+    let flow_mods = || switch.counters(1).flow_mods + switch.counters(2).flow_mods;
     let before = flow_mods();
     switch.set_rate(200);
-    for (mood, state) in [(Mood::Dead, "down"), (Mood::Hung, "behind")] {
-        let owner = lab.owner(switch).await;
-        hubs[&owner].set(mood);
+    for (behaviour, state) in [(Behaviour::Dead, "down"), (Behaviour::Hung, "behind")] {
+        let owner = lab.owner(switch).await.unwrap();
+        hubs[&owner].set(behaviour);
         master_but(switch, owner).await;
-        answers(switch, 20).await;
-        lab.shows("the failure", |status| {
+        switch.answers(20).await.unwrap();
+        until_status(&lab.cluster, "the failure", |status| {
             guest(status, owner)["state"] == state && status["alarms"][0]["kind"] == "guest-away"
         })
         .await;
@@ -146,86 +134,85 @@ async fn a_node_whose_guest_fails_hands_over_and_takes_nothing_until_it_is_back(
         let refusal = lab.cluster.migrate(switch.dpid(), owner).await.unwrap_err().to_string();
         assert!(refusal.contains(&format!("the guest of node {owner}")), "{refusal}");
 
-        hubs[&owner].set(Mood::Prompt);
-        lab.given(switch, owner).await;
-        answers(switch, 20).await;
+        hubs[&owner].set(Behaviour::Prompt);
+        place(&lab, switch, owner).await;
+        switch.answers(20).await.unwrap();
     }
     assert_eq!(flow_mods(), before, "the guest's restart has changed the switch");
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_move_ends_at_the_other_party_if_a_guest_dies_in_the_midst_of_it() {
-    let hubs = hubs(2, Version::V1_3, Mood::Prompt).await;
-    let lab = Lab::hosting(&hubs, patient(), PATIENT_MS).await;
+    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
     let switch = &lab.switches[0];
     for (is_committed, source_dies) in [(false, false), (false, true), (true, false), (true, true)]
     {
-        lab.settled().await;
+        lab.settled().await.unwrap();
         switch.set_rate(100);
-        let source = lab.owner(switch).await;
+        let source = lab.owner(switch).await.unwrap();
         let target = lab.another(source);
         let (victim, survivor) = if source_dies { (source, target) } else { (target, source) };
         // The source commits at the marker, and ends at the reply to its barrier.
         switch.mute(source, !is_committed);
         switch.set_barriers(Barriers::Late);
         let open = ["migrate", "s1", "--to", &target.to_string(), "--no-wait"];
-        lab.cluster.baton(&open).await.unwrap().done().unwrap();
+        lab.cluster.call(&open).await.unwrap();
         let state = if is_committed { "committed" } else { "open" };
-        lab.shows("the move", |status| status["migrations"][0]["state"] == state).await;
-        hubs[&victim].set(Mood::Dead);
-        let is_known = |seen: &Seen| seen.connected == [survivor];
+        until_status(&lab.cluster, "the move", |status| status["migrations"][0]["state"] == state)
+            .await;
+        hubs[&victim].set(Behaviour::Dead);
+        let is_known = |seen: &SwitchState| seen.connected == [survivor];
         lab.cluster.wait_for_switch(switch.dpid(), "the loss", LONG, is_known).await.unwrap();
         switch.mute(source, false);
         switch.set_barriers(Barriers::Answered);
-        lab.shows("the end of the move", |status| status["migrations"] == json!([])).await;
+        until_status(&lab.cluster, "the end of the move", |status| {
+            status["migrations"] == json!([])
+        })
+        .await;
         assert_eq!(master_but(switch, victim).await, survivor);
-        answers(switch, 20).await;
-        hubs[&victim].set(Mood::Prompt);
+        switch.answers(20).await.unwrap();
+        hubs[&victim].set(Behaviour::Prompt);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_guest_of_an_isolated_owner_writes_nothing() {
-    let hubs = hubs(3, Version::V1_3, Mood::Prompt).await;
+    let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
     let lab =
-        Lab::hosting(&hubs, Options { proxied: true, ..Options::default() }, PATIENT_MS).await;
+        start_hosting(&hubs, Options { proxied: true, ..Options::default() }, LONG_TIMEOUT_MS)
+            .await;
     let switch = &lab.switches[0];
-    lab.settled().await;
-    let owner = lab.owner(switch).await;
-    hubs[&owner].set(Mood::Slow);
+    lab.settled().await.unwrap();
+    let owner = lab.owner(switch).await.unwrap();
+    hubs[&owner].set(Behaviour::Slow);
     switch.set_rate(200);
-    until("unanswered packet-ins", || switch.waiting() >= 20).await;
+    until_true("unanswered packet-ins", || switch.waiting() >= 20).await;
     lab.cluster.isolate(owner).unwrap();
     master_but(switch, owner).await;
-    let before = switch.deeds(owner);
-    hubs[&owner].set(Mood::Prompt);
-    wait_until("the answers to be given up", LONG, async || {
-        let (_, metrics) = lab.cluster.http(owner, "/metrics").await.unwrap();
-        let count = metrics
-            .lines()
-            .find_map(|it| it.strip_prefix("baton_guest_messages_total{kind=\"suppressed\"} "));
-        if count.unwrap().parse::<u64>().unwrap() >= 20 {
-            Ok(())
-        } else {
-            Err(format!("{count:?}"))
-        }
-    })
-    .await
-    .unwrap();
+    let before = switch.counters(owner);
+    hubs[&owner].set(Behaviour::Prompt);
+    until_metric(&lab.cluster, owner, "baton_guest_messages_total{kind=\"suppressed\"}", 20).await;
     // The switch would refuse a slave's writes, so an attempt shows as an error.
-    let after = switch.deeds(owner);
+    let after = switch.counters(owner);
     assert_eq!((after.last_write, after.errors), (before.last_write, before.errors));
-    answers(switch, 20).await;
+    switch.answers(20).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_session_changes_to_the_version_of_a_guest_that_starts_late() {
-    let hubs = hubs(1, Version::V1_0, Mood::Dead).await;
-    let lab = Lab::hosting(&hubs, patient(), PATIENT_MS).await;
+    let hubs = hubs(1, Version::V1_0, Behaviour::Dead).await;
+    let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
     let version = || lab.switches[0].look(|it| it.version(vswitch::ConnectionId(1)));
-    lab.shows("a guest that is down", |status| guest(status, 1)["state"] == "down").await;
+    until_status(&lab.cluster, "a guest that is down", |status| {
+        guest(status, 1)["state"] == "down"
+    })
+    .await;
     assert_eq!(version(), Some(Version::V1_5));
-    hubs[&1].set(Mood::Prompt);
+    hubs[&1].set(Behaviour::Prompt);
     lab.cluster.settled(&lab.switches[0]).await.unwrap();
     assert_eq!(version(), Some(Version::V1_0));
 }

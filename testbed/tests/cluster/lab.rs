@@ -1,14 +1,11 @@
-//! `baton lab`, as somebody uses it who has the program only.
+//! `baton lab`, run as a new user would.
 
+use super::common::*;
 use super::pages::run;
-use super::{ALONE, LONG};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 use std::process::Stdio;
-use testbed::cluster::beside_this_executable;
-use testbed::ports::PortBlock;
-use testbed::wait::wait_until;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{ChildStderr, Command};
 use tokio::time::timeout;
@@ -31,17 +28,18 @@ async fn ask(baton: &Path, admin: &str, arguments: &[&str]) -> Result<Value, Str
     let mut command = Command::new(baton);
     command.args(arguments).args(["-o", "json"]).env("BATON_ADMIN", admin);
     let output = command.output().await.unwrap();
-    let talk = String::from_utf8_lossy(&output.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     if output.status.success() {
         Ok(serde_json::from_slice(&output.stdout).unwrap())
     } else {
-        Err(talk)
+        Err(stderr)
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind() {
-    let _alone = ALONE.lock().await;
+    admit(4).await;
     let baton = beside_this_executable("baton").unwrap();
     let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
     let port = ports.take().unwrap().to_string();
@@ -52,13 +50,13 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let mut said = BufReader::new(lab.stderr.take().unwrap()).lines();
+    let mut printed = BufReader::new(lab.stderr.take().unwrap()).lines();
 
-    let up = line_with(&mut said, "are up").await;
+    let up = line_with(&mut printed, "are up").await;
     assert!(up.starts_with("3 nodes and 3 switches"), "{up}");
-    let variable = line_with(&mut said, "BATON_ADMIN=").await;
+    let variable = line_with(&mut printed, "BATON_ADMIN=").await;
     let admin = variable.split_once('=').unwrap().1.to_owned();
-    let kill = line_with(&mut said, "kill -9").await;
+    let kill = line_with(&mut printed, "kill -9").await;
     let first = kill.split_whitespace().nth(2).unwrap();
 
     let top = ask(&baton, &admin, &["top", "--count", "1"]).await.unwrap();
@@ -67,47 +65,37 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
     assert!(rates.iter().all(|rate| *rate > 1.0) && rates.is_sorted_by(|a, b| a >= b), "{top}");
     assert!((rates.iter().sum::<f64>() - rate(&top)).abs() < 0.1, "{top}");
 
-    wait_until("hosts", LONG, async || {
+    until("hosts", async || {
         let path = ask(&baton, &admin, &["path", "10.0.0.1", "10.0.0.3"]).await?;
-        if path["paths"][0]["transits"].as_array().map(Vec::len) == Some(2) {
-            Ok(())
-        } else {
-            Err(path.to_string())
-        }
+        ensure(path["paths"][0]["transits"].as_array().map(Vec::len) == Some(2), path.to_string())
     })
-    .await
-    .unwrap();
+    .await;
     run(include_str!("../../../docs/network.md"), temp.path(), &admin).await;
     let ports = ask(&baton, &admin, &["switch", "dump", "s1", "ports"]).await.unwrap();
     assert!(ports["rows"][0]["counters"]["rx_packets"].as_u64() > Some(0), "{ports}");
 
     let killed = Command::new("kill").args(["-9", first]).status().await.unwrap();
     assert!(killed.success());
-    line_with(&mut said, "node 1 has ended").await;
-    wait_until("new owners", LONG, async || {
+    line_with(&mut printed, "node 1 has ended").await;
+    until("new owners", async || {
         let switches = ask(&baton, &admin, &["switch", "list"]).await?;
-        let owners: Vec<_> = switches["switches"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|it| it["owner"].as_u64())
-            .collect();
+        let owners: Vec<_> = items(&switches["switches"]).map(|it| it["owner"].as_u64()).collect();
         let are_new = owners.iter().all(|owner| matches!(owner, Some(2 | 3)));
-        if are_new { Ok(()) } else { Err(format!("{owners:?}")) }
+        ensure(are_new, &owners)
     })
-    .await
-    .unwrap();
-    line_with(&mut said, "node 1 is process").await;
+    .await;
+    line_with(&mut printed, "node 1 is process").await;
     // On a machine that is busy the leader takes its time to reach it again.
     wait_until("node 1", 4 * LONG, async || {
-        ask(&baton, &admin, &["status"]).await.and_then(is_healthy)
+        let status = ask(&baton, &admin, &["status"]).await?;
+        ensure(status["verdict"] == "healthy", &status["problems"])
     })
     .await
     .unwrap();
 
     let process = lab.id().unwrap().to_string();
     assert!(Command::new("kill").args(["-INT", &process]).status().await.unwrap().success());
-    let last = line_with(&mut said, "questions of hosts were answered").await;
+    let last = line_with(&mut printed, "questions of hosts were answered").await;
     let answered: u64 = last.split(' ').next().unwrap().parse().unwrap();
     assert!(answered > 100, "{last}");
     assert!(timeout(LONG, lab.wait()).await.unwrap().unwrap().success());
@@ -117,8 +105,4 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
 
 fn rate(of: &Value) -> f64 {
     of["packet_ins_per_s"].as_f64().unwrap()
-}
-
-fn is_healthy(status: Value) -> Result<(), String> {
-    if status["verdict"] == "healthy" { Ok(()) } else { Err(status["problems"].to_string()) }
 }

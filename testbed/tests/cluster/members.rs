@@ -1,35 +1,20 @@
-//! Who is a member when people edit files, move machines and copy them, and when a firewall lets one way through.
+//! Membership after edited configurations, moved or copied machines, and one-way firewalls.
 
-use super::{ALONE, LONG, patient};
+use super::common::*;
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use testbed::cluster::{Cluster, Options, Tls};
-use testbed::proxy::Mode;
-use testbed::wait::wait_until;
-use tokio::time::Instant;
+use testbed::harness::proxy::Mode;
 
 /// One node that has run alone, and two that never have; every configuration names all three as first members.
 async fn grown_by_editing() -> Cluster {
-    let options = Options { nodes: 1, joiners: 2, ..Options::default() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let options = Options { nodes: 1, joiners: 2, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     cluster.stop(1).await.unwrap();
-    name_members(&cluster, &[1, 2, 3]);
+    (1..=3).for_each(|node| set_members(&cluster, node, [(1, 1), (2, 2), (3, 3)]));
     cluster
-}
-
-/// Has the configurations of these nodes name all of them as first members.
-fn name_members(cluster: &Cluster, nodes: &[u64]) {
-    let member = |node: &u64| (node.to_string(), cluster.peer(*node).to_string().into());
-    let members: toml::Table = nodes.iter().map(member).collect();
-    for &node in nodes {
-        edit(&cluster.configuration(node), |it| {
-            let section = toml::Table::from_iter([("members".to_owned(), members.clone().into())]);
-            it.insert("cluster".to_owned(), section.into());
-        });
-    }
 }
 
 fn edit(path: &Path, change: impl FnOnce(&mut toml::Table)) {
@@ -38,11 +23,11 @@ fn edit(path: &Path, change: impl FnOnce(&mut toml::Table)) {
     fs::write(path, configuration.to_string()).unwrap();
 }
 
-/// Returns the command that a node's log says to type, from `--config` on.
-fn told_command(cluster: &Cluster, node: u64) -> Vec<String> {
+/// Returns the join command that a node's log suggests.
+fn suggested_command(cluster: &Cluster, node: u64) -> Vec<String> {
     let log = cluster.log_tail(node);
-    let told = log.rsplit_once("To join that cluster: ").unwrap_or_else(|| panic!("{log}")).1;
-    let line = told.lines().next().unwrap();
+    let reported = log.rsplit_once("To join that cluster: ").unwrap_or_else(|| panic!("{log}")).1;
+    let line = reported.lines().next().unwrap();
     line.split(' ').map(ToOwned::to_owned).collect()
 }
 
@@ -55,18 +40,17 @@ async fn problems(cluster: &Cluster, node: u64) -> Vec<String> {
 /// Waits until `node` names a problem with all of `words` in it.
 async fn says(cluster: &Cluster, node: u64, words: &[&str]) {
     let what = format!("node {node} to say {words:?}");
-    wait_until(&what, LONG, async || {
+    until(&what, async || {
         let problems = problems(cluster, node).await;
         let fits = |problem: &String| words.iter().all(|word| problem.contains(word));
-        if problems.iter().any(fits) { Ok(()) } else { Err(format!("{problems:?}")) }
+        ensure(problems.iter().any(fits), &problems)
     })
-    .await
-    .unwrap();
+    .await;
 }
 
 async fn members_are(cluster: &Cluster, node: u64, expected: &[u64]) {
-    wait_until("the members", LONG, async || {
-        let list = cluster.baton_at(node, &["node", "list"]).await.map_err(|e| e.to_string())?;
+    until("the members", async || {
+        let list = cluster.baton_at(node, &["node", "list"]).await?;
         let nodes = list.json["nodes"].as_array().cloned().unwrap_or_default();
         let votes = |node: &&Value| node["raft"] != "none" && node["raft"] != "learner";
         let up = |node: &&Value| node["state"] == "up";
@@ -74,20 +58,19 @@ async fn members_are(cluster: &Cluster, node: u64, expected: &[u64]) {
         let members: Vec<u64> = members.collect();
         if members == expected { Ok(()) } else { Err(list.to_string()) }
     })
-    .await
-    .unwrap();
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn new_nodes_that_find_a_cluster_say_how_to_join_and_what_they_say_works() {
-    let _alone = ALONE.lock().await;
     let mut cluster = grown_by_editing().await;
     for node in [1, 2, 3] {
         cluster.run(node).unwrap();
     }
     for node in [2, 3] {
         assert!(!cluster.ended(node).await.unwrap());
-        let command = told_command(&cluster, node);
+        let command = suggested_command(&cluster, node);
         let configuration = cluster.configuration(node).display().to_string();
         let member = cluster.peer(1).to_string();
         assert_eq!(command[1..], ["run", "--config", &configuration, "--join", &member]);
@@ -98,8 +81,8 @@ async fn new_nodes_that_find_a_cluster_say_how_to_join_and_what_they_say_works()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_node_with_data_yields_to_the_cluster_that_was_founded_while_it_was_away() {
-    let _alone = ALONE.lock().await;
     let mut cluster = grown_by_editing().await;
     cluster.run(2).unwrap();
     cluster.run(3).unwrap();
@@ -107,16 +90,16 @@ async fn a_node_with_data_yields_to_the_cluster_that_was_founded_while_it_was_aw
     cluster.run(1).unwrap();
     assert!(!cluster.ended(1).await.unwrap(), "two clusters");
     assert!(cluster.log_tail(1).contains("two clusters must not serve the same switches"));
-    // What it says works.
+    // The suggested remedy works.
     fs::rename(cluster.data(1), cluster.data(1).with_extension("old")).unwrap();
     cluster.run(1).unwrap();
     members_are(&cluster, 1, &[1, 2, 3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_first_member_says_whom_it_waits_for() {
-    let _alone = ALONE.lock().await;
-    let mut cluster = Cluster::prepare(Options::default()).await.unwrap();
+#[ignore = "test-all: slow"]
+async fn a_first_member_names_the_missing_members() {
+    let mut cluster = prepare_cluster(long_leases()).await;
     cluster.run(1).unwrap();
     let two = cluster.peer(2).to_string();
     says(&cluster, 1, &["waiting for 2 of 3 members", &two]).await;
@@ -137,11 +120,11 @@ fn moves(cluster: &Cluster, node: u64, place: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_member_that_returns_at_another_address_takes_part_again() {
-    let _alone = ALONE.lock().await;
     for tls in [Tls::Off, Tls::ButSwitches] {
-        let options = Options { joiners: 1, tls, ..Options::default() };
-        let mut cluster = Cluster::start(options).await.unwrap();
+        let options = Options { joiners: 1, tls, ..long_leases() };
+        let mut cluster = start_cluster(options).await;
         cluster.stop(3).await.unwrap();
         moves(&cluster, 3, 4);
         cluster.run(3).unwrap();
@@ -155,69 +138,56 @@ async fn a_member_that_returns_at_another_address_takes_part_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_cluster_whose_members_have_all_moved_finds_itself_again() {
-    let _alone = ALONE.lock().await;
-    let options = Options { joiners: 3, ..Options::default() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let options = Options { joiners: 3, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     for node in [1, 2, 3] {
         cluster.stop(node).await.unwrap();
     }
-    let there = |node: u64| cluster.peer(node + 3).to_string();
+
     for node in [1, 2, 3] {
         moves(&cluster, node, node + 3);
-        edit(&cluster.configuration(node), |it| {
-            for member in [1, 2, 3] {
-                it["cluster"]["members"][&member.to_string()] = there(member).into();
-            }
-        });
+        set_members(&cluster, node, [(1, 4), (2, 5), (3, 6)]);
     }
-    for node in [1, 2, 3] {
-        cluster.run(node).unwrap();
-    }
+    cluster.run_all().unwrap();
     // Node 1 answers operators where node 4 would have.
     members_are(&cluster, 4, &[1, 2, 3]).await;
 }
 
-/// A stranger in plain text knows a member's number, and not what is in its data.
+/// Without TLS, another process can claim a member's id, but does not have its data.
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_else_takes_the_address_of_a_member_away() {
-    let _alone = ALONE.lock().await;
-    let options = Options { joiners: 2, ..Options::default() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+#[ignore = "test-all: slow"]
+async fn no_other_node_takes_the_address_of_a_member_away() {
+    let options = Options { joiners: 2, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     cluster.stop(3).await.unwrap();
     // The same number, with the data of another cluster's node 3.
-    let mut other = Cluster::start(Options::default()).await.unwrap();
+    let mut other = start_cluster(long_leases()).await;
     other.stop(3).await.unwrap();
     let text = fs::read_to_string(cluster.configuration(4)).unwrap();
     fs::write(cluster.configuration(4), text.replace("id = 4", "id = 3")).unwrap();
     copy(&other.data(3), &cluster.data(4));
     // Where its own cluster lives, it would return to that.
     drop(other);
-    name_members_at(&cluster, 4);
+    set_members(&cluster, 4, [(1, 1), (2, 2), (3, 4)]);
     cluster.run(4).unwrap();
-    wait_until("the refusal", LONG, async || {
+    until("the refusal", async || {
         let log = cluster.log_tail(4);
-        if log.contains("different clusters") || log.contains("does not show its data") {
-            Ok(())
-        } else {
-            Err(log)
-        }
+        ensure(log.contains("different clusters") || log.contains("does not show its data"), &log)
     })
-    .await
-    .unwrap();
+    .await;
     cluster.kill(4).await.unwrap();
     cluster.run(3).unwrap();
     members_are(&cluster, 1, &[1, 2, 3]).await;
 }
 
-/// Names the other first members, and node 3 where node `place` is.
-fn name_members_at(cluster: &Cluster, place: u64) {
-    let at = |node: u64, place: u64| (node.to_string(), cluster.peer(place).to_string().into());
-    let members = toml::Table::from_iter([at(1, 1), at(2, 2), at(3, place)]);
-    edit(&cluster.configuration(place), |it| {
-        let section = toml::Table::from_iter([("members".to_owned(), members.into())]);
-        it.insert("cluster".to_owned(), section.into());
-    });
+/// Configures the initial members of `node`. Each is an id, and the node whose address it has.
+fn set_members(cluster: &Cluster, node: u64, members: impl IntoIterator<Item = (u64, u64)>) {
+    let entry = |(id, at): (u64, u64)| (id.to_string(), cluster.peer(at).to_string().into());
+    let members: toml::Table = members.into_iter().map(entry).collect();
+    let section = toml::Table::from_iter([("members".to_owned(), members.into())]);
+    edit(&cluster.configuration(node), |it| drop(it.insert("cluster".to_owned(), section.into())));
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -226,10 +196,10 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn of_a_member_and_its_copy_the_copy_ends_and_the_log_stays_as_it_is() {
-    let _alone = ALONE.lock().await;
-    let options = Options { joiners: 1, ..patient() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let options = Options { joiners: 1, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     cluster.stop(3).await.unwrap();
     copy(&cluster.data(3), &cluster.data(4));
     cluster.run(3).unwrap();
@@ -237,12 +207,9 @@ async fn of_a_member_and_its_copy_the_copy_ends_and_the_log_stays_as_it_is() {
     members_are(&cluster, 1, &[1, 2, 3]).await;
     let text = fs::read_to_string(cluster.configuration(4)).unwrap();
     fs::write(cluster.configuration(4), text.replace("id = 4", "id = 3")).unwrap();
-    // One that says where it is, and one that believes to be where the member is.
+    // The copy advertises first its own address, then the member's.
     for advertised in [4, 3] {
-        name_members_at(&cluster, 4);
-        edit(&cluster.configuration(4), |it| {
-            it["cluster"]["members"]["3"] = cluster.peer(advertised).to_string().into();
-        });
+        set_members(&cluster, 4, [(1, 1), (2, 2), (3, advertised)]);
         let before = applied(&cluster).await;
         cluster.run(4).unwrap();
         assert!(!cluster.ended(4).await.unwrap(), "two processes have one number");
@@ -261,10 +228,10 @@ async fn applied(cluster: &Cluster) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
-    let _alone = ALONE.lock().await;
-    let options = Options { proxied: true, ..patient() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let options = Options { proxied: true, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     members_are(&cluster, 1, &[1, 2, 3]).await;
     let leader = cluster.leader().await.unwrap();
     let cut = leader % 3 + 1;
@@ -276,12 +243,8 @@ async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
     for node in cluster.ids() {
         says(&cluster, node, &[&name, "no log"]).await;
     }
-    let watched = Instant::now();
-    wait_until("some rounds", LONG, async || {
-        if watched.elapsed() > Duration::from_secs(3) { Ok(()) } else { Err(String::new()) }
-    })
-    .await
-    .unwrap();
+    // The log must not grow during several rounds of the leader's checks.
+    tokio::time::sleep(Duration::from_secs(3)).await;
     let grown = applied(&cluster).await - before;
     assert!(grown < 10, "the log grew by {grown} entries");
     cluster.heal();
@@ -289,10 +252,10 @@ async fn a_member_that_no_leader_reaches_shows_at_every_node_with_the_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_process_of_a_removed_node_ends() {
-    let _alone = ALONE.lock().await;
-    let options = Options { joiners: 1, ..Options::default() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let options = Options { joiners: 1, ..long_leases() };
+    let mut cluster = start_cluster(options).await;
     cluster.run_joining(4, 1, None).unwrap();
     members_are(&cluster, 1, &[1, 2, 3, 4]).await;
     for verb in ["drain", "remove"] {

@@ -1,26 +1,25 @@
-use super::{LONG, Lab, answers};
-use testbed::wait::wait_until;
+use super::common::*;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_migration_shows_in_the_metrics_of_its_winner() {
-    let lab = Lab::patient(1).await;
+    let lab = start(1).await;
     let switch = &lab.switches[0];
     switch.set_rate(500);
-    answers(switch, 250).await;
-    let source = lab.owner(switch).await;
+    switch.answers(250).await.unwrap();
+    let source = lab.owner(switch).await.unwrap();
     let winner = lab.another(source);
     lab.cluster.migrate(switch.dpid(), winner).await.unwrap();
-    answers(switch, 250).await;
+    switch.answers(250).await.unwrap();
 
-    wait_until("the migration in the metrics", LONG, async || {
+    until("the migration in the metrics", async || {
         let text = scrape(&lab, winner).await;
         match value(&text, "baton_migration_duration_seconds_count{", &["erc", "done"]) {
             Some(count) if count >= 1.0 => Ok(()),
             count => Err(format!("{count:?} in\n{text}")),
         }
     })
-    .await
-    .unwrap();
+    .await;
     let text = scrape(&lab, winner).await;
     let dpid = switch.dpid().to_string();
     for (name, labels, least) in [
@@ -47,8 +46,9 @@ async fn a_migration_shows_in_the_metrics_of_its_winner() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn health_is_told_truly() {
-    let mut lab = Lab::start(1).await;
+#[ignore = "test-all: slow"]
+async fn liveness_and_readiness_are_accurate() {
+    let mut lab = start(1).await;
     for node in lab.cluster.ids() {
         assert_eq!(lab.cluster.http(node, "/livez").await.unwrap().0, 200);
         assert_eq!(lab.cluster.http(node, "/readyz").await.unwrap().0, 200);
@@ -56,12 +56,11 @@ async fn health_is_told_truly() {
     // One node of three has no majority.
     lab.cluster.kill(2).await.unwrap();
     lab.cluster.kill(3).await.unwrap();
-    wait_until("a node that is alive and not ready", LONG, async || {
-        let ready = lab.cluster.http(1, "/readyz").await.map_err(|e| e.to_string())?;
-        if ready.0 == 503 { Ok(()) } else { Err(format!("{ready:?}")) }
+    until("a node that is alive and not ready", async || {
+        let ready = lab.cluster.http(1, "/readyz").await?;
+        ensure(ready.0 == 503, &ready)
     })
-    .await
-    .unwrap();
+    .await;
     assert_eq!(lab.cluster.http(1, "/livez").await.unwrap().0, 200);
     assert_eq!(lab.cluster.baton_at(1, &["status"]).await.unwrap().code, 5);
 }

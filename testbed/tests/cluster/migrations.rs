@@ -1,36 +1,27 @@
-use super::{LONG, Lab, answers};
-use testbed::switches::VirtualSwitch;
+use super::common::*;
+use futures_util::future::try_join_all;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn sixty_migrations_under_load_lose_nothing_and_double_nothing() {
-    let lab = Lab::patient(3).await;
-    for switch in &lab.switches {
-        switch.set_rate(500);
-    }
+    let lab = start(3).await;
+    lab.set_rate(500);
     let mut shadowed = 0;
     let mut moved = 0;
     for round in 0..20 {
         for switch in &lab.switches {
-            answers(switch, 20).await;
-            let owner = lab.owner(switch).await;
+            switch.answers(20).await.unwrap();
+            let owner = lab.owner(switch).await.unwrap();
             let target = (owner + round % 2) % 3 + 1;
             let migrated = lab.cluster.migrate(switch.dpid(), target).await.unwrap();
             assert_eq!((migrated.source, migrated.winner), (owner, Some(target)));
-            assert_eq!(lab.owner(switch).await, target);
-            lab.agrees(switch).await;
+            assert_eq!(lab.owner(switch).await.unwrap(), target);
+            lab.agrees().await.unwrap();
             shadowed += migrated.shadowed;
             moved += 1;
         }
     }
-    for switch in &lab.switches {
-        answers(switch, 100).await;
-    }
-    for switch in &lab.switches {
-        switch.settle(LONG).await.unwrap();
-    }
-    let report = VirtualSwitch::verdict(&lab.switches);
-    assert!(report.is_exactly_once(), "{report:?}");
-    assert_eq!(report.reordered, 0, "{report:?}");
+    let report = once_and_in_order(&lab).await;
     assert!(moved >= 50 && report.answered > 3_000, "{moved} moves, {report:?}");
     assert!(
         shadowed > 0,
@@ -40,33 +31,16 @@ async fn sixty_migrations_under_load_lose_nothing_and_double_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn switches_move_at_the_same_time() {
-    let lab = Lab::patient(4).await;
-    for switch in &lab.switches {
-        switch.set_rate(300);
-        answers(switch, 50).await;
-    }
+    let lab = start(4).await;
+    lab.set_rate(300);
+    lab.answers(50).await.unwrap();
     for _ in 0..3 {
-        let mut owners = vec![];
-        for switch in &lab.switches {
-            owners.push(lab.owner(switch).await);
-        }
-        let [a, b, c, d] = &lab.switches[..] else { unreachable!("four were started") };
-        let to = |index: usize| lab.another(owners[index]);
-        let (w, x, y, z) = tokio::join!(
-            lab.cluster.migrate(a.dpid(), to(0)),
-            lab.cluster.migrate(b.dpid(), to(1)),
-            lab.cluster.migrate(c.dpid(), to(2)),
-            lab.cluster.migrate(d.dpid(), to(3)),
-        );
-        for migrated in [w, x, y, z] {
-            migrated.unwrap();
-        }
+        let states = lab.cluster.switches().await.unwrap();
+        let onward =
+            |it: &SwitchState| lab.cluster.migrate(it.dpid, lab.another(it.owner.unwrap()));
+        assert_eq!(try_join_all(states.iter().map(onward)).await.unwrap().len(), 4);
     }
-    for switch in &lab.switches {
-        answers(switch, 100).await;
-        switch.settle(LONG).await.unwrap();
-        lab.agrees(switch).await;
-    }
-    let report = VirtualSwitch::verdict(&lab.switches);
-    assert!(report.is_exactly_once(), "{report:?}");
+    lab.answers(100).await.unwrap();
+    exactly_once(&lab).await;
+    lab.agrees().await.unwrap();
 }

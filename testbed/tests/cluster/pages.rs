@@ -1,7 +1,7 @@
 //! Commands in the documentation, run as they stand there.
 
+use super::common::*;
 use std::path::Path;
-use testbed::cluster::beside_this_executable;
 use tokio::process::Command;
 
 /// Returns the code blocks of a language in a page of the documentation.

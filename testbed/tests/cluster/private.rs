@@ -1,26 +1,22 @@
-//! What is a node's own: its data, what is saved of them, its keys, and what it has not told yet.
+//! A node's private state: data, snapshots, keys and pending audit records.
 
-use super::{LONG, patient};
+use super::common::*;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use testbed::cluster::{Cluster, Options, Tls};
-use testbed::wait::wait_until;
-
-const DONE: i32 = 0;
-const NOT_AUTHORISED: i32 = 8;
 
 fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
 }
 
 fn one_node() -> Options {
-    Options { nodes: 1, ..patient() }
+    Options { nodes: 1, ..long_leases() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_else_reads_a_nodes_data_nor_a_saved_snapshot() {
-    let mut cluster = Cluster::start(one_node()).await.unwrap();
+#[ignore = "test-all: slow"]
+async fn no_other_user_reads_a_nodes_data_nor_a_saved_snapshot() {
+    let mut cluster = start_cluster(one_node()).await;
     let data = cluster.data(1);
     assert_eq!(mode(&data), 0o700);
     let dir = tempfile::tempdir().unwrap();
@@ -28,7 +24,7 @@ async fn nobody_else_reads_a_nodes_data_nor_a_saved_snapshot() {
     fs::write(&file, "there before, and open to all").unwrap();
     fs::set_permissions(&file, Permissions::from_mode(0o666)).unwrap();
     let save = ["snapshot", "save", file.to_str().unwrap()];
-    cluster.baton(&save).await.unwrap().done().unwrap();
+    cluster.call(&save).await.unwrap();
     assert_eq!(mode(&file), 0o600);
 
     // As a node of an older release has left it.
@@ -44,8 +40,9 @@ async fn nobody_else_reads_a_nodes_data_nor_a_saved_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_copy_of_a_key_opens_nothing_once_the_key_is_rotated() {
-    let cluster = Cluster::start(Options { tls: Tls::ButSwitches, ..one_node() }).await.unwrap();
+    let cluster = start_cluster(Options { tls: Tls::ButSwitches, ..one_node() }).await;
     let pki = cluster.pki().unwrap();
     let (folder, dir) = (pki.folder("person-operator"), tempfile::tempdir().unwrap());
     for file in ["key.pem", "cert.pem", "ca.pem"] {
@@ -56,16 +53,14 @@ async fn a_copy_of_a_key_opens_nothing_once_the_key_is_rotated() {
     assert_eq!(before.code, DONE, "{before}");
     pki.call(&["rotate", "person-operator"]).await.unwrap();
     cluster.reload(1).unwrap();
-    wait_until("the copy to be refused", LONG, async || {
-        let call = cluster.baton_as(Some(dir.path()), &cordon).await;
-        let call = call.map_err(|error| error.to_string())?;
+    until("the copy to be refused", async || {
+        let call = cluster.baton_as(Some(dir.path()), &cordon).await?;
         if call.code == NOT_AUTHORISED { Ok(()) } else { Err(call.to_string()) }
     })
-    .await
-    .unwrap();
+    .await;
     let owner = cluster.baton_as(Some(&folder), &cordon).await.unwrap();
     assert_eq!(owner.code, DONE, "{owner}");
-    // Whoever wants to be sure, and revokes it by name, does not lock the owner out.
+    // Revoking by name after the rotation does not lock the owner out.
     assert!(pki.call(&["revoke", "person-operator"]).await.is_err());
     cluster.reload(1).unwrap();
     let owner = cluster.baton_as(Some(&folder), &cordon).await.unwrap();
@@ -73,9 +68,10 @@ async fn a_copy_of_a_key_opens_nothing_once_the_key_is_rotated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn what_a_node_has_refused_is_in_the_trail_though_it_stops_at_once() {
     let options = Options { tls: Tls::ButSwitches, ..one_node() };
-    let mut cluster = Cluster::start(options).await.unwrap();
+    let mut cluster = start_cluster(options).await;
     let viewer = cluster.pki().unwrap().folder("person-viewer");
     // The first is told within a second; the others wait for their turn.
     for _ in 0..12 {

@@ -1,16 +1,14 @@
 //! ERC as published, on a switch that tells controllers of each other: a change of role is the marker.
 
-use super::{Lab, answers, patient};
+use super::common::*;
+use super::protocols::{moved, race};
 use migration::ownership::Protocol;
-use openflow::Role;
-use testbed::cluster::{Migrated, Options};
-use testbed::switches;
 
 const RATE: u64 = 500;
 
-async fn telling(nodes: u64) -> Lab {
+async fn start_with_controller_status(nodes: u64) -> Lab {
     let tells = |switch| switches::Options { tells_controllers: true, ..switch };
-    let lab = Lab::with_switches(1, Options { nodes, ..patient() }, tells).await;
+    let lab = start_adjusted(1, Options { nodes, ..long_leases() }, tells).await;
     lab.switches[0].set_rate(RATE);
     lab
 }
@@ -23,44 +21,36 @@ fn markers(migrated: &Migrated) -> (u64, u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_change_of_role_is_the_marker_and_exact() {
-    let lab = telling(3).await;
+    let lab = start_with_controller_status(3).await;
     for round in 0..8 {
         for protocol in [Protocol::Erc, Protocol::ErcEarly, Protocol::ErcM2eS2m] {
-            let owner = lab.owner(&lab.switches[0]).await;
-            let migrated = lab.moved(protocol, (owner + round % 2) % 3 + 1).await;
+            let owner = lab.owner(&lab.switches[0]).await.unwrap();
+            let migrated = moved(&lab, protocol, (owner + round % 2) % 3 + 1).await;
             assert_eq!(markers(&migrated), (0, 2), "{protocol}: {:?}", migrated.messages);
-            lab.agrees(&lab.switches[0]).await;
+            lab.agrees().await.unwrap();
             if protocol == Protocol::ErcM2eS2m {
                 // The hot peer steps back.
-                let owner_again = lab.moved(Protocol::ErcM2sE2m, owner).await;
+                let owner_again = moved(&lab, Protocol::ErcM2sE2m, owner).await;
                 assert_eq!(markers(&owner_again).0, 1, "no role marks it");
-                lab.agrees(&lab.switches[0]).await;
+                lab.agrees().await.unwrap();
             }
         }
     }
-    lab.exactly_once().await;
+    once_and_in_order(&lab).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn three_candidates_race_without_a_packet_out() {
-    let lab = telling(4).await;
-    let switch = &lab.switches[0];
+    let lab = start_with_controller_status(4).await;
+
     for _ in 0..3 {
         for rule in ["first", "ready-first", "score"] {
-            answers(switch, 20).await;
-            let owner = lab.owner(switch).await;
-            let others: Vec<u64> = lab.cluster.ids().filter(|&node| node != owner).collect();
-            let list = others.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
-            let how = ["--candidates", &list, "--rule", rule, "--protocol", "erc"];
-            let migrated = lab.cluster.migrate_by(switch.dpid(), &how).await.unwrap();
+            let migrated = race(&lab, "erc", rule).await;
             assert_eq!(markers(&migrated).0, 0, "{rule}: {:?}", migrated.messages);
-            let winner = migrated.winner.unwrap();
-            lab.agrees(switch).await;
-            let slaves = lab.cluster.ids().filter(|&node| node != winner);
-            let slaves: Vec<_> = slaves.map(|node| (node, Role::Slave)).collect();
-            lab.roles(&slaves).await;
         }
     }
-    lab.exactly_once().await;
+    once_and_in_order(&lab).await;
 }

@@ -1,48 +1,50 @@
 //! REST, as programs use it.
 
+use super::common::*;
 use super::pages::run;
-use super::{LONG, Lab, patient};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Stdio;
-use testbed::cluster::{Options, Tls};
-use testbed::wait::wait_until;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-/// Asks the first node with curl; returns the status and the body.
+/// Asks node 1 with curl. Returns the status and the JSON.
 async fn curl(lab: &Lab, path: &str, arguments: &[&str]) -> (u16, Value) {
-    let admin = lab.cluster.admin();
-    let first = admin.split(',').next().unwrap();
-    let Ok(pki) = lab.cluster.pki() else {
-        return curl_at(&format!("http://{first}{path}"), arguments).await;
-    };
-    curl_as(&pki.folder("person-viewer"), &format!("https://{first}{path}"), arguments).await
+    parsed(curl_text(lab, 1, path, arguments).await)
 }
 
-/// Asks with the certificate in a folder.
-pub(super) async fn curl_as(folder: &Path, url: &str, arguments: &[&str]) -> (u16, Value) {
-    let file = |name: &str| folder.join(name).display().to_string();
-    let [ca, certificate, key] = ["ca.pem", "cert.pem", "key.pem"].map(file);
-    let shown = ["--cacert", &ca, "--cert", &certificate, "--key", &key];
-    curl_at(url, &[&shown, arguments].concat()).await
+/// Asks a node with curl, as a viewer if it speaks TLS.
+pub(super) async fn curl_text(lab: &Lab, node: u64, path: &str, more: &[&str]) -> (u16, String) {
+    let viewer = lab.cluster.pki().ok().map(|pki| pki.folder("person-viewer"));
+    let scheme = if viewer.is_some() { "https" } else { "http" };
+    let url = format!("{scheme}://{}{path}", lab.cluster.admin_address(node));
+    curl_as(viewer.as_deref(), &url, more).await
+}
+
+pub(super) fn parsed((status, body): (u16, String)) -> (u16, Value) {
+    (status, serde_json::from_str(&body).unwrap_or_default())
 }
 
 /// Asks with curl; returns the status and the body.
-pub(super) async fn curl_at(url: &str, arguments: &[&str]) -> (u16, Value) {
+pub(super) async fn curl_as(tls: Option<&Path>, url: &str, arguments: &[&str]) -> (u16, String) {
     let mut curl = Command::new("curl");
+    if let Some(folder) = tls {
+        curl.current_dir(folder)
+            .args(["--cacert", "ca.pem", "--cert", "cert.pem", "--key", "key.pem"]);
+    }
     curl.args(["-sS", "-w", "\n%{http_code}", url]).args(arguments);
     let output = curl.output().await.unwrap();
-    let said = String::from_utf8(output.stdout).unwrap();
-    let (body, code) = said.rsplit_once('\n').unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
+    let (body, code) = printed.rsplit_once('\n').unwrap();
     assert_ne!(code, "000", "{url}: {}", String::from_utf8_lossy(&output.stderr));
-    (code.parse().unwrap(), serde_json::from_str(body).unwrap_or(Value::Null))
+    (code.parse().unwrap(), body.to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs curl"]
 async fn the_page_about_the_api_works_as_it_stands_there() {
-    let lab = Lab::patient(1).await;
+    let lab = start(1).await;
     let admin = lab.cluster.admin();
     let first = admin.split(',').next().unwrap();
     let page = include_str!("../../../docs/api.md").replace("127.0.0.1:6655", first);
@@ -50,22 +52,22 @@ async fn the_page_about_the_api_works_as_it_stands_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs curl"]
 async fn a_program_moves_a_switch_and_is_told_what_is_wrong() {
-    let lab = Lab::start(2).await;
-    let owner = lab.owner(&lab.switches[0]).await;
+    let lab = start(2).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     let next = owner % 3 + 1;
-    let wish =
+    let request =
         format!(r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "by REST"}}"#);
-    let (code, record) = curl(&lab, "/v1/migrations", &["-d", &wish]).await;
+    let (code, record) = curl(&lab, "/v1/migrations", &["-d", &request]).await;
     assert_eq!((code, &record["state"]), (200, &Value::from("done")), "{record}");
-    wait_until("the new owner", LONG, async || {
+    until("the new owner", async || {
         let (_, list) = curl(&lab, &format!("/v1/switches?owner={next}"), &[]).await;
         let dpids = list["switches"].as_array().unwrap().iter().map(|it| it["dpid"].clone());
         let is_there = dpids.into_iter().any(|dpid| dpid == "0000000000000001");
         if is_there { Ok(()) } else { Err(list.to_string()) }
     })
-    .await
-    .unwrap();
+    .await;
 
     for (path, arguments, code, why) in [
         ("/v1/switches/0000000000000009", &[][..], 404, "no switch"),
@@ -82,8 +84,9 @@ async fn a_program_moves_a_switch_and_is_told_what_is_wrong() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs curl"]
 async fn a_viewer_sees_everything_and_changes_nothing() {
-    let lab = Lab::with(1, Options { tls: Tls::ButSwitches, ..patient() }).await;
+    let lab = start_with(1, secured()).await;
     let (code, described) = curl(&lab, "/v1/openapi.json", &[]).await;
     assert_eq!(code, 200);
     let mut changes = 0;
@@ -144,16 +147,16 @@ impl Watcher {
 
 /// `BATON_FAILURES` sets how many nodes the watcher loses.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs curl"]
 async fn a_watcher_that_loses_its_node_goes_on_at_another_without_gap_or_repetition() {
-    let mut lab = Lab::patient(1).await;
+    let mut lab = start(1).await;
     let failures = std::env::var("BATON_FAILURES").map_or(3, |count| count.parse().unwrap());
     let (mut last, mut seen) = (0, Vec::new());
     for failure in 0..failures {
         let node = failure % 3 + 1;
         let mut watcher = Watcher::at(&lab, node, last);
         let flow = format!("priority={},tcp,actions=drop", failure + 1);
-        let declared = lab.cluster.baton(&["flow", "add", "s1", &flow]).await.unwrap();
-        assert_eq!(declared.code, 0, "{declared}");
+        expect(&lab.cluster, &format!("flow add s1 {flow}"), 0).await;
         let mut is_lost = false;
         while let Some(event) = watcher.next().await {
             let revision = event["revision"].as_u64().unwrap();
@@ -163,7 +166,7 @@ async fn a_watcher_that_loses_its_node_goes_on_at_another_without_gap_or_repetit
                 let objects = change["objects"].as_array().unwrap().iter();
                 seen.extend(objects.map(|it| it["spec"].as_str().unwrap().to_owned()));
             }
-            // It hears of the flow, and of other things or not.
+            // Other events may come before the flow.
             if !is_lost
                 && seen.iter().any(|it| *it == format!("priority={},tcp actions=drop", failure + 1))
             {
@@ -174,7 +177,7 @@ async fn a_watcher_that_loses_its_node_goes_on_at_another_without_gap_or_repetit
         assert!(is_lost, "the node went away before it told of the flow");
         lab.cluster.kill(node).await.unwrap();
         lab.cluster.run(node).unwrap();
-        lab.settled().await;
+        lab.settled().await.unwrap();
     }
     let all: Vec<_> = (1..=failures).map(|it| format!("priority={it},tcp actions=drop")).collect();
     assert_eq!(seen, all);

@@ -1,22 +1,21 @@
 //! The state in a file, and a new cluster made of it under the switches of the old one.
 
-use super::{LONG, Lab, answers};
+use super::common::*;
 use std::fs;
 use std::path::{Path, PathBuf};
-use testbed::cluster::Call;
-use testbed::wait::wait_until;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_cluster_that_is_gone_comes_back_from_a_file() {
-    let mut lab = Lab::start(2).await;
+    let mut lab = start(2).await;
     let dpid = lab.switches[0].dpid();
-    let source = lab.owner(&lab.switches[0]).await;
+    let source = lab.owner(&lab.switches[0]).await.unwrap();
     let moved = lab.cluster.migrate(dpid, lab.another(source)).await.unwrap();
     let backup = tempfile::tempdir().unwrap();
     let file = backup.path().join("state.snapshot");
     let path = file.to_str().unwrap();
     let saved = lab.cluster.baton_at(2, &["snapshot", "save", path]).await.unwrap().done().unwrap();
-    let verified = lab.cluster.baton(&["snapshot", "verify", path]).await.unwrap().done().unwrap();
+    let verified = lab.cluster.call(&["snapshot", "verify", path]).await.unwrap();
     assert_eq!(saved, verified);
     assert_eq!(
         (&saved["switches"], &saved["nodes"], &saved["migrations"]),
@@ -38,7 +37,7 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     }
     lab.cluster.run_all().unwrap();
     lab.cluster.healthy().await.unwrap();
-    lab.settled().await;
+    lab.settled().await.unwrap();
     let after = lab.cluster.switch(dpid).await.unwrap();
     assert!(after.token > before.token + (1 << 31), "{before:?}, {after:?}");
     let kept = lab.cluster.migration_at(1, moved.id).await.unwrap();
@@ -47,35 +46,28 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     assert!(history.stdout.contains("\"migrated\""), "{history}");
     let next = lab.cluster.migrate(dpid, lab.another(after.owner.unwrap())).await.unwrap();
     assert!(next.id > moved.id);
-    for switch in &lab.switches {
-        switch.set_rate(200);
-        answers(switch, 100).await;
-    }
+    lab.set_rate(200);
+    lab.answers(100).await.unwrap();
 
-    // A node of the old cluster is a stranger.
+    // A node of the old cluster is refused.
     lab.cluster.stop(3).await.unwrap();
     // It has handed over what it served.
     let token = lab.cluster.switch(dpid).await.unwrap().token;
     fs::rename(lab.cluster.data(3), backup.path().join("new3")).unwrap();
     fs::rename(old(&lab, 3), lab.cluster.data(3)).unwrap();
     lab.cluster.run(3).unwrap();
-    wait_until("the stranger to be refused", LONG, async || {
-        let log = fs::read_to_string(lab.cluster.log(1)).map_err(|e| e.to_string())?;
-        if log.contains("refused a node of another cluster") { Ok(()) } else { Err(log) }
-    })
-    .await
-    .unwrap();
+    until_logged(&lab.cluster, 1, "refused a node of another cluster").await;
     assert_eq!(lab.cluster.http(3, "/readyz").await.unwrap().0, 503);
     assert_eq!(lab.cluster.switch(dpid).await.unwrap().token, token);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_damaged_file_restores_nothing() {
-    let lab = Lab::start(1).await;
+    let lab = start(1).await;
     let backup = tempfile::tempdir().unwrap();
     let file = backup.path().join("state.snapshot");
     let path = file.to_str().unwrap();
-    lab.cluster.baton(&["snapshot", "save", path]).await.unwrap().done().unwrap();
+    lab.cluster.call(&["snapshot", "save", path]).await.unwrap();
     let mut bytes = fs::read(&file).unwrap();
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&file, &bytes).unwrap();
@@ -90,8 +82,7 @@ async fn a_damaged_file_restores_nothing() {
         assert!(refused.stderr.contains("the state: its checksum does not match"), "{refused}");
         assert!(refused.stderr.contains("nothing has changed"), "{refused}");
     }
-    let absent = lab.cluster.baton(&["snapshot", "verify", "/nowhere"]).await.unwrap();
-    assert_eq!(absent.code, 3, "{absent}");
+    expect(&lab.cluster, "snapshot verify /nowhere", 3).await;
 }
 
 async fn restore(lab: &Lab, node: u64, file: &str, more: &[&str]) -> Call {

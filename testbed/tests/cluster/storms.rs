@@ -1,16 +1,16 @@
-//! Hostile peers at a node's ports: those whom it knows lose nothing.
+//! Hostile peers at a node's ports cost established sessions nothing.
 
-use super::{ALONE, LONG, Lab, PATIENT, answers};
+use super::common::*;
 use std::net::Ipv4Addr;
 use std::time::Duration;
-use testbed::storm::{self, Outcome, Plan, greeted};
-use testbed::switches::VirtualSwitch;
+use testbed::faults::storm::{self, Outcome, Plan, greeted};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_storm_at_the_door_costs_sessions_nothing_and_keeps_no_switch_out() {
+#[ignore = "test-all: slow"]
+async fn a_connection_storm_costs_sessions_nothing_and_keeps_no_switch_out() {
     let outcome = storm(false, Ipv4Addr::LOCALHOST).await;
     assert!(counted(&outcome, "crowded") > 0, "the half-open were too many: {outcome:?}");
     // Each connection is counted, and told of once a second at most for each reason.
@@ -18,13 +18,14 @@ async fn a_storm_at_the_door_costs_sessions_nothing_and_keeps_no_switch_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_storm_of_tls_handshakes_does_neither() {
     let outcome = storm(true, Ipv4Addr::new(127, 0, 0, 66)).await;
     assert!(counted(&outcome, "handshake") > 0, "they were never finished: {outcome:?}");
 }
 
 async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
-    let _alone = ALONE.lock().await;
+    admit_alone().await;
     let plan = Plan {
         half_open: 2_000,
         connects_per_second: 1_000,
@@ -33,7 +34,7 @@ async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
         from,
         switches: 2,
         rate: 500,
-        extra: PATIENT.to_owned(),
+        extra: LONG_LEASES.to_owned(),
         baton: None,
     };
     let outcome = storm::run(&plan, |_| {}).await.unwrap();
@@ -47,8 +48,9 @@ fn counted(outcome: &Outcome, reason: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_byte_at_a_time_is_a_greeting_too() {
-    let lab = Lab::patient(1).await;
+    let lab = start(1).await;
     timeout(LONG, greeted(lab.cluster.openflow(1), 1)).await.unwrap().unwrap();
 }
 
@@ -59,24 +61,22 @@ const ERROR: [u8; 12] = [4, 1, 0, 12, 0, 0, 0, 9, 0, 1, 0, 1];
 const FLOOD: usize = 50_000;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn floods_of_echoes_and_errors_are_answered_in_turn_and_not_told_one_by_one() {
-    let lab = Lab::patient(1).await;
+#[ignore = "test-all: slow"]
+async fn floods_of_echoes_and_errors_are_answered_in_turn_and_not_logged_one_by_one() {
+    let lab = start(1).await;
     lab.switches[0].set_rate(500);
-    answers(&lab.switches[0], 100).await;
-    let node = lab.owner(&lab.switches[0]).await;
-    let before = lines(&lab, node);
+    lab.switches[0].answers(100).await.unwrap();
+    let node = lab.owner(&lab.switches[0]).await.unwrap();
+    let before = log_lines(&lab.cluster, node, "");
     let mut stream = greeted(lab.cluster.openflow(node), usize::MAX).await.unwrap();
-    // The errors are behind a last echo: its answer says that all of them were dealt with.
+    // The reply to the last echo shows that all errors were handled.
     let flood = [ECHO.repeat(FLOOD), ERROR.repeat(FLOOD), ECHO.to_vec()].concat();
-    let (others, echoes) =
-        tokio::join!(answers(&lab.switches[0], 200), echoes(&mut stream, &flood));
-    let () = others;
+    let (answered, echoes) = tokio::join!(lab.answers(200), echoes(&mut stream, &flood));
+    answered.unwrap();
     assert_eq!(echoes, FLOOD + 1);
-    let told = lines(&lab, node) - before;
-    assert!(told < 100, "{told} lines for {FLOOD} errors");
-    lab.switches[0].settle(LONG).await.unwrap();
-    let report = VirtualSwitch::verdict(&lab.switches);
-    assert!(report.is_exactly_once(), "{report:?}");
+    let reported = log_lines(&lab.cluster, node, "") - before;
+    assert!(reported < 100, "{reported} lines for {FLOOD} errors");
+    exactly_once(&lab).await;
 }
 
 /// Writes a flood, and returns how many echoes come back.
@@ -84,7 +84,7 @@ async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
     let (mut reader, mut writer) = stream.split();
     let read = async {
         let (mut bytes, mut buffer) = (0, vec![0; 64 << 10]);
-        // An echo's answer is as long as the echo; nothing else comes to a switch that nobody owns yet, or some roles do.
+        // A reply is as long as its echo request. A switch without an owner gets little else.
         while bytes < (FLOOD + 1) * ECHO.len() {
             bytes += reader.read(&mut buffer).await.unwrap();
         }
@@ -94,8 +94,4 @@ async fn echoes(stream: &mut TcpStream, flood: &[u8]) -> usize {
     let (written, echoes) = timeout(LONG, both).await.expect("all echoes");
     written.unwrap();
     echoes
-}
-
-fn lines(lab: &Lab, node: u64) -> usize {
-    std::fs::read_to_string(lab.cluster.log(node)).unwrap().lines().count()
 }

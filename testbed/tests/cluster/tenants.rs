@@ -1,17 +1,13 @@
 //! People of a tenant: they see and change its switches, and no others.
 
-use super::rest::curl_as;
-use super::{Lab, patient};
+use super::common::*;
+use super::rest::{curl_as, parsed};
 use std::path::PathBuf;
-use testbed::cluster::{Options, Tls};
-
-const DONE: i32 = 0;
-const NOT_FOUND: i32 = 3;
-const NOT_AUTHORISED: i32 = 8;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs curl"]
 async fn people_of_a_tenant_see_and_change_its_switches_only() {
-    let lab = Lab::with(3, Options { tls: Tls::ButSwitches, ..patient() }).await;
+    let lab = start_with(3, secured()).await;
     let pki = lab.cluster.pki().unwrap();
     pki.call(&["issue", "person", "bob", "--role", "operator", "--tenant", "blue"]).await.unwrap();
     let label = ["switch", "label", "s1", "tenant=blue"];
@@ -34,13 +30,13 @@ async fn people_of_a_tenant_see_and_change_its_switches_only() {
     let stats = async |path: &str| {
         let admin = lab.cluster.admin();
         let url = format!("https://{}/stats/{path}", admin.split(',').next().unwrap());
-        curl_as(&pki.folder("person-bob"), &url, &[]).await
+        parsed(curl_as(Some(&pki.folder("person-bob")), &url, &[]).await)
     };
     assert_eq!(stats("switches").await.1, serde_json::json!([1]));
     assert_eq!((stats("desc/1").await.0, stats("desc/2").await.0), (200, 404));
 
-    let target = lab.another(lab.owner(&lab.switches[0]).await).to_string();
-    lab.cluster.baton(&["migrate", "s2", "--to", "1", "--atomic"]).await.unwrap().done().unwrap();
+    let target = lab.another(lab.owner(&lab.switches[0]).await.unwrap()).to_string();
+    lab.cluster.call(&["migrate", "s2", "--to", "1", "--atomic"]).await.unwrap();
     for (arguments, code) in [
         (&["migrate", "s1", "--to", &*target][..], DONE),
         (&["flow", "add", "s1", "tcp,tp_dst=23,actions=drop"], DONE),

@@ -1,35 +1,22 @@
-//! Nodes and people who know each other by their certificates.
+//! Authentication of nodes and people by certificates.
 
-use super::{LONG, Lab, answers, patient};
+use super::common::*;
 use std::fs;
 use std::path::Path;
-use testbed::cluster::{Options, Tls};
-use testbed::switches::VirtualSwitch;
-use testbed::wait::wait_until;
-
-/// Exit codes of `baton`, which scripts rely on.
-const DONE: i32 = 0;
-const USAGE: i32 = 2;
-const UNHEALTHY: i32 = 5;
-const NOT_AUTHORISED: i32 = 8;
-
-fn secured() -> Options {
-    Options { tls: Tls::ButSwitches, ..patient() }
-}
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everybody_does_what_a_certificate_says_and_strangers_nothing() {
-    let lab = Lab::with(1, secured()).await;
+async fn a_certificate_grants_its_role_and_others_are_refused() {
+    let lab = start_with(1, secured()).await;
     let (cluster, switch) = (&lab.cluster, &lab.switches[0]);
     let pki = cluster.pki().unwrap();
     let person = |role: &str| pki.folder(&format!("person-{role}"));
-    let (dpid, owner) = (switch.dpid().to_string(), lab.owner(switch).await);
+    let (dpid, owner) = (switch.dpid().to_string(), lab.owner(switch).await.unwrap());
     let target = lab.another(owner).to_string();
     let migrate = ["migrate", &*dpid, "--to", &*target];
 
     let viewed = cluster.baton_as(Some(&person("viewer")), &["status"]).await.unwrap();
     assert_eq!(viewed.code, DONE, "{viewed}");
-    // Each node tells its own session, which the answering one asks for as a node.
+    // Each node reports its own session, which the answering one asks for as a node.
     let shown =
         cluster.baton_as(Some(&person("viewer")), &["switch", "show", &dpid]).await.unwrap();
     let seats = shown.json["seats"].as_array().unwrap();
@@ -62,10 +49,8 @@ async fn everybody_does_what_a_certificate_says_and_strangers_nothing() {
             assert!(call.stderr.contains(hint), "{folder:?} {call}");
         }
     }
-    assert_eq!(lab.owner(switch).await, owner);
-    let logged = cluster
-        .ids()
-        .any(|node| fs::read_to_string(cluster.log(node)).unwrap().contains("refused a request"));
+    assert_eq!(lab.owner(switch).await.unwrap(), owner);
+    let logged = cluster.ids().any(|node| log_lines(cluster, node, "refused a request") > 0);
     assert!(logged, "who was refused what is in a log");
 
     let moved = cluster.baton_as(Some(&person("operator")), &migrate).await.unwrap();
@@ -76,46 +61,37 @@ async fn everybody_does_what_a_certificate_says_and_strangers_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_newcomer_joins_by_its_certificate() {
     let options = Options { joiners: 1, ..secured() };
-    let mut lab = Lab::with(1, options).await;
+    let mut lab = start_with(1, options).await;
     lab.cluster.run_joining(4, 2, None).unwrap();
-    lab.settled().await;
-    assert!(lab.given(&lab.switches[0], 4).await.is_some());
+    lab.settled().await.unwrap();
+    assert!(place(&lab, &lab.switches[0], 4).await.is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn certificates_are_replaced_under_load_and_nobody_notices() {
-    let mut lab = Lab::with(2, secured()).await;
-    for switch in &lab.switches {
-        switch.set_rate(200);
-    }
+#[ignore = "test-all: slow"]
+async fn certificates_are_replaced_under_load_without_effect() {
+    let mut lab = start_with(2, secured()).await;
+    lab.set_rate(200);
     let before = lab.cluster.switches().await.unwrap();
     for node in lab.cluster.ids() {
         let folder = format!("node-{node}");
         lab.cluster.pki().unwrap().call(&["rotate", &folder]).await.unwrap();
         lab.cluster.reload(node).unwrap();
-        let log = lab.cluster.log(node);
-        wait_until("the new certificates", LONG, async || {
-            let log = fs::read_to_string(&log).map_err(|error| error.to_string())?;
-            if log.contains("new certificates are in use") { Ok(()) } else { Err(log) }
-        })
-        .await
-        .unwrap();
-        answers(&lab.switches[0], 50).await;
+
+        until_logged(&lab.cluster, node, "new certificates are in use").await;
+        lab.switches[0].answers(50).await.unwrap();
     }
     assert_eq!(lab.cluster.switches().await.unwrap(), before, "no owner, token or session");
     // Connections that are made anew show the new ones.
-    let owner = lab.owner(&lab.switches[0]).await;
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
     let other = lab.another(owner);
-    lab.given(&lab.switches[1], owner).await;
+    place(&lab, &lab.switches[1], owner).await;
     lab.cluster.kill(other).await.unwrap();
     lab.cluster.run(other).unwrap();
     lab.cluster.healthy().await.unwrap();
-    lab.settled().await;
-    for switch in &lab.switches {
-        switch.settle(LONG).await.unwrap();
-    }
-    let report = VirtualSwitch::verdict(&lab.switches);
-    assert_eq!((report.lost, report.twice), (0, 0), "{report:?}");
+    lab.settled().await.unwrap();
+    nothing_lost(&lab).await;
 }

@@ -1,35 +1,35 @@
 //! `baton web`: the page with a person's rights.
 
-use super::rest::curl_at;
-use super::{Lab, patient};
+use super::common::*;
+use super::rest::{curl_as, parsed};
 use std::process::Stdio;
-use testbed::cluster::{Options, Tls, beside_this_executable};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_page_moves_a_switch_in_the_name_of_whoever_serves_it() {
-    let lab = Lab::with(1, Options { tls: Tls::ButSwitches, ..patient() }).await;
+#[ignore = "test-all: needs curl"]
+async fn the_page_moves_a_switch_in_the_name_of_its_user() {
+    let lab = start_with(1, secured()).await;
     let operator = lab.cluster.pki().unwrap().folder("person-operator");
     let mut web = Command::new(beside_this_executable("baton").unwrap());
     web.args(["web", "--port", "0", "--admin", &lab.cluster.admin()]).arg("--tls").arg(operator);
     let mut web = web.stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-    let mut said = BufReader::new(web.stderr.take().unwrap()).lines();
-    let line = said.next_line().await.unwrap().unwrap();
+    let mut printed = BufReader::new(web.stderr.take().unwrap()).lines();
+    let line = printed.next_line().await.unwrap().unwrap();
     let page = line.split(' ').find(|word| word.starts_with("http://")).expect(&line).to_owned();
 
-    let (code, about) = curl_at(&format!("{page}page.json"), &[]).await;
+    let (code, about) = parsed(curl_as(None, &format!("{page}page.json"), &[]).await);
     assert_eq!(
         (code, &about["name"], &about["role"]),
         (200, &"operator".into(), &"operator".into())
     );
-    let next = lab.another(lab.owner(&lab.switches[0]).await);
-    let wish =
+    let next = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
+    let request =
         format!(r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "dragged"}}"#);
     let migrations = format!("{page}v1/migrations");
-    let foreign = ["-d", &wish, "-H", "Origin: http://elsewhere.example"];
-    assert_eq!(curl_at(&migrations, &foreign).await.0, 403, "a page of another site");
-    let (code, record) = curl_at(&migrations, &["-d", &wish]).await;
+    let foreign = ["-d", &request, "-H", "Origin: http://elsewhere.example"];
+    assert_eq!(parsed(curl_as(None, &migrations, &foreign).await).0, 403, "a page of another site");
+    let (code, record) = parsed(curl_as(None, &migrations, &["-d", &request]).await);
     assert_eq!((code, &record["state"]), (200, &"done".into()), "{record}");
     let trail = lab.cluster.baton(&["audit", "list"]).await.unwrap();
     let entries = trail.json["entries"].as_array().unwrap();

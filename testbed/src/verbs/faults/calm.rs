@@ -1,12 +1,11 @@
-//! `testbed faults calm`: nothing fails, and nobody may be taken for dead.
+//! `testbed faults calm`: checks for false evictions.
 
-use crate::chaos::idle::{self, Outcome, Plan};
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::faults::chaos::idle::{self, Outcome, Plan};
+use crate::harness::{Failure, Form};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Lets nothing fail, and counts the nodes that are taken for dead all the same: there must be none.
+/// Runs without faults, and checks that no node is declared dead.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
     /// Nodes of the cluster.
@@ -24,7 +23,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

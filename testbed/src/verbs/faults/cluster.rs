@@ -1,13 +1,11 @@
 //! `testbed faults cluster`: randomised faults, and everything that must hold whatever fails.
 
-use crate::chaos::{self, Kind, Outcome, Plan};
-use crate::cluster::SmallDisk;
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::faults::chaos::{self, Kind, Outcome, Plan};
+use crate::harness::{Failure, Form, SmallDisk};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Lets randomised faults befall a cluster under load, and checks after each batch that everything held.
+/// Injects random faults into a cluster under load, and checks all invariants after each batch.
 ///
 /// Starts `baton` processes on free loopback ports; only `disk-full` needs root, and is left out without it. Ends at the first violation, and then keeps the
 /// directory with logs and history, and prints the command that replays the run.
@@ -40,7 +38,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

@@ -1,8 +1,7 @@
 //! `testbed faults failover`: how long it takes until another answers.
 
-use crate::chaos::failover::{self, Outcome, Plan};
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::faults::chaos::failover::{self, Outcome, Plan};
+use crate::harness::{Failure, Form};
 use std::path::PathBuf;
 
 /// Kills the owner of a switch again and again, and measures the time to the first answer by another.
@@ -20,7 +19,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

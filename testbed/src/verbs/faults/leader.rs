@@ -1,8 +1,7 @@
 //! `testbed faults leader`: leaders killed one after the other.
 
-use crate::chaos::leader::{self, Outcome, Plan};
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::faults::chaos::leader::{self, Outcome, Plan};
+use crate::harness::{Failure, Form};
 use std::path::PathBuf;
 
 /// Kills the leader of the log again and again, under a stream of migrations, reads and changes of membership.
@@ -22,7 +21,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

@@ -1,9 +1,8 @@
 //! `testbed faults migrations`: what becomes of hand-overs when something fails at every moment of them.
 
-use crate::faults::{Campaign, Case, Fault, Table, Trial, Victim};
-use crate::oracle::Percentiles;
-use crate::output::{Form, save};
-use crate::wait::Failure;
+use crate::faults::handover::{Campaign, Case, Fault, Table, Trial, Victim};
+use crate::harness::output::save;
+use crate::harness::{Failure, Form, Percentiles};
 use migration::ownership::Protocol;
 use serde::Serialize;
 use std::path::PathBuf;
@@ -16,7 +15,7 @@ pub struct Options {
     /// Protocols, separated by commas.
     #[arg(long, value_delimiter = ',', default_value = "erc,elasticon,direct")]
     pub protocols: Vec<Protocol>,
-    /// Parties that faults befall, separated by commas.
+    /// Parties that fail, separated by commas.
     #[arg(
         long,
         value_delimiter = ',',
@@ -44,15 +43,15 @@ pub struct Options {
     /// Where to write the table, in Markdown.
     #[arg(long)]
     pub markdown: Option<PathBuf>,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
 
-/// What a campaign came to.
+/// The result of a campaign.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Outcome {
-    /// Migrations that something befell.
+    /// Migrations with a fault.
     pub migrations: usize,
     /// Cases that could not be carried out, or that a cluster did not get over.
     pub not_carried_out: Vec<String>,
@@ -60,7 +59,7 @@ pub struct Outcome {
     pub wrong: usize,
     /// Packet-ins answered at least once.
     pub answered: u64,
-    /// Packet-ins never answered, though a controller was sent them that the fault has spared.
+    /// Packet-ins never answered, although an unaffected controller received them.
     pub lost: u64,
     /// Packet-ins never answered that only a victim was sent.
     pub unheard_by_survivors: u64,
@@ -81,7 +80,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Returns whether everything held.
+    /// Returns whether all checks passed.
     pub fn is_good(&self) -> bool {
         self.wrong == 0 && self.lost == 0 && self.not_carried_out.is_empty()
     }

@@ -9,13 +9,12 @@ pub mod power;
 pub mod storage;
 pub mod storm;
 
-use crate::chaos;
-use crate::output::Form;
-use crate::wait::Failure;
+use crate::faults::chaos;
+use crate::harness::{Failure, Form};
 use serde::Serialize;
 use std::path::Path;
 
-/// Lets things fail on purpose.
+/// Injects faults.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
     #[command(subcommand)]
@@ -34,7 +33,7 @@ enum What {
     Storm(storm::Options),
 }
 
-/// What a campaign came to.
+/// The result of a campaign.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Outcome {
@@ -46,18 +45,18 @@ pub enum Outcome {
     Leader(Box<chaos::leader::Outcome>),
     /// Of owners killed one after the other.
     Failover(Box<chaos::failover::Outcome>),
-    /// Of nothing at all.
+    /// Of a run without faults.
     Calm(Box<chaos::idle::Outcome>),
     /// Of power cuts.
     Power(power::Outcome),
     /// Of damages to a node's data.
     Storage(storage::Outcome),
-    /// Of connections without number.
-    Storm(Box<crate::storm::Outcome>),
+    /// Of a connection storm.
+    Storm(Box<crate::faults::storm::Outcome>),
 }
 
 impl Outcome {
-    /// Returns whether everything held.
+    /// Returns whether all checks passed.
     pub fn is_good(&self) -> bool {
         match self {
             Self::Migrations(outcome) => outcome.is_good(),
@@ -102,7 +101,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     })
 }
 
-/// Tells what is wrong, and where everything is kept.
+/// Returns what is wrong, and where everything is kept.
 fn say_wrong(form: Form, wrong: &[String], kept: Option<&Path>) {
     for what in wrong {
         form.say(format!("WRONG: {what}"));

@@ -1,8 +1,7 @@
 //! `testbed faults power`: the power fails under a log that is being written.
 
-use crate::output::Form;
-use crate::storage::power::{self, Disk};
-use crate::wait::Failure;
+use crate::faults::storage::power::{self, Disk};
+use crate::harness::{Failure, Form};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -19,7 +18,7 @@ pub struct Options {
     /// Chooses the moments.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
     /// The other end: writes there.
@@ -30,7 +29,7 @@ pub struct Options {
     first: u64,
 }
 
-/// What a campaign came to.
+/// The result of a campaign.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Outcome {
     /// What chose the moments.
@@ -62,14 +61,14 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     }
     let mut disk = Disk::make()?;
     let mut outcome = Outcome { seed: options.seed, ..Outcome::default() };
-    let mut chance = Seeded::new(options.seed);
+    let mut rng = Seeded::new(options.seed);
     let mut acknowledged = BTreeSet::new();
     for round in 1..=options.rounds {
         if round.is_multiple_of(ROUNDS_A_DISK) {
             disk = Disk::make()?;
             acknowledged.clear();
         }
-        let enough = chance.below(MOST_A_ROUND);
+        let enough = rng.below(MOST_A_ROUND);
         let cut = tokio::task::block_in_place(|| power::round(&disk, round * 1_000_000, enough))?;
         outcome.acknowledged += cut.acknowledged.len() as u64;
         acknowledged.extend(cut.acknowledged);
@@ -95,7 +94,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
             Err(failure) => outcome.bad.push(format!("cut {round}: {failure}")),
         }
         options.output.say(format!("cut {round}: {:?}", outcome.bad.last()));
-        // What is damaged is damaged: the next cut needs a disk of its own.
+        // The next cut needs an undamaged disk.
         disk = Disk::make()?;
         acknowledged.clear();
     }

@@ -1,8 +1,7 @@
 //! `testbed faults storage`: flipped bits and short files, each in a copy of a real data directory.
 
-use crate::output::Form;
-use crate::storage::{Case, Ending, Kind, Original};
-use crate::wait::Failure;
+use crate::faults::storage::{Case, Ending, Kind, Original};
+use crate::harness::{Context, Failure, Form};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -21,12 +20,12 @@ pub struct Options {
     /// Chooses the places.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// How output looks.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }
 
-/// What a campaign came to.
+/// The result of a campaign.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Outcome {
     /// What chose the places.
@@ -41,7 +40,7 @@ pub struct Outcome {
     pub unhelpful: Vec<String>,
     /// Starts that found everything as it was.
     pub unharmed: u64,
-    /// Starts that took something else for the truth.
+    /// Starts that accepted damaged data.
     pub silent: Vec<String>,
     /// The same, by file: refused, unharmed, silent.
     pub files: BTreeMap<String, [u64; 3]>,
@@ -110,7 +109,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
         }
         Ok(outcome)
     });
-    campaign.await.map_err(|e| Failure::new("the campaign", e))?
+    campaign.await.context("the campaign")?
 }
 
 #[cfg(test)]

@@ -1,8 +1,7 @@
 //! `testbed faults storm`: a port of a node is stormed, and sessions go on.
 
-use crate::output::Form;
-use crate::storm::{self, Outcome, Plan};
-use crate::wait::Failure;
+use crate::faults::storm::{self, Outcome, Plan};
+use crate::harness::{Failure, Form};
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,13 +15,13 @@ Examples:
   testbed faults storm --half-open 10000 --connects-per-second 10000 --seconds 60 -o json
   testbed faults storm --tls --from 127.0.0.66")]
 pub struct Options {
-    /// Connections that are opened and say half a word; who is hung up on comes again a second later
+    /// Connections that send half a hello; a closed one is reopened a second later
     #[arg(long, default_value_t = 2_000)]
     pub half_open: usize,
-    /// Connections a second that say a first word, wait for an answer and are reset
+    /// Connections a second that send a hello, wait for a reply and are reset
     #[arg(long, default_value_t = 2_000)]
     pub connects_per_second: u32,
-    /// Seconds of each: of calm, of the half-open, and of the connects
+    /// Seconds of each phase: no storm, half-open connections, new connections
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub seconds: u64,
     /// Speak TLS, switches too
@@ -40,7 +39,7 @@ pub struct Options {
     /// The `baton` executable; the one beside this executable if not given
     #[arg(long)]
     pub baton: Option<PathBuf>,
-    /// How output looks
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Form,
 }

@@ -17,13 +17,13 @@ use tokio::task::JoinSet;
 
 pub(super) struct Hub {
     pub(super) address: SocketAddr,
-    mood: watch::Sender<Mood>,
-    books: Arc<Mutex<Books>>,
+    behaviour: watch::Sender<Behaviour>,
+    stats: Arc<Mutex<Stats>>,
     _task: JoinSet<()>,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Mood {
+pub(super) enum Behaviour {
     Prompt,
     /// It keeps its packet-outs until it is prompt again.
     Slow,
@@ -34,19 +34,19 @@ pub(super) enum Mood {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Books {
+pub(super) struct Stats {
     pub(super) packet_ins: u64,
     pub(super) buffered: u64,
     /// Errors, and messages that it has not asked for.
-    pub(super) surprises: u64,
+    pub(super) unexpected: u64,
     /// The number of flows in each whole answer to a request for them.
     pub(super) dumps: Vec<usize>,
 }
 
 /// One connection.
-struct Talk {
+struct Connection {
     channel: Channel,
-    books: Arc<Mutex<Books>>,
+    stats: Arc<Mutex<Stats>>,
     out: Vec<u8>,
     answers: Vec<Message>,
     /// The flows so far, while a request for them is under way.
@@ -60,53 +60,55 @@ const DUMP_EVERY: u64 = 10;
 const XID: Xid = Xid(7);
 
 impl Hub {
-    pub(super) async fn start(version: Version, mood: Mood) -> Self {
+    pub(super) async fn start(version: Version, behaviour: Behaviour) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (mood, books, mut task) = (watch::Sender::new(mood), Arc::default(), JoinSet::new());
-        let (moods, shared) = (mood.subscribe(), Arc::clone(&books));
+        let (behaviour, stats, mut task) =
+            (watch::Sender::new(behaviour), Arc::default(), JoinSet::new());
+        let (behaviours, shared) = (behaviour.subscribe(), Arc::clone(&stats));
         task.spawn(async move {
-            let mut talks = JoinSet::new();
+            let mut connections = JoinSet::new();
             while let Ok((stream, _)) = listener.accept().await {
-                let (channel, books) = (Channel::new(&[version]), Arc::clone(&shared));
-                let talk = Talk { channel, books, out: vec![], answers: vec![], dump: None };
-                talks.spawn(talk.serve(stream, moods.clone()));
+                let (channel, stats) = (Channel::new(&[version]), Arc::clone(&shared));
+                let connection =
+                    Connection { channel, stats, out: vec![], answers: vec![], dump: None };
+                connections.spawn(connection.serve(stream, behaviours.clone()));
             }
         });
-        Self { address, mood, books, _task: task }
+        Self { address, behaviour, stats, _task: task }
     }
 
-    pub(super) fn set(&self, mood: Mood) {
-        self.mood.send_replace(mood);
+    pub(super) fn set(&self, behaviour: Behaviour) {
+        self.behaviour.send_replace(behaviour);
     }
 
-    pub(super) fn books(&self) -> MutexGuard<'_, Books> {
-        self.books.lock().unwrap()
+    pub(super) fn stats(&self) -> MutexGuard<'_, Stats> {
+        self.stats.lock().unwrap()
     }
 }
 
-impl Talk {
+impl Connection {
     async fn serve(
         mut self,
         mut stream: TcpStream,
-        mut moods: watch::Receiver<Mood>,
+        mut behaviours: watch::Receiver<Behaviour>,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
         let mut inbox = BytesMut::with_capacity(1 << 16);
         self.drive(Event::Opened);
         loop {
-            let mood = *moods.borrow_and_update();
-            match mood {
-                Mood::Prompt => {
+            let behaviour = *behaviours.borrow_and_update();
+            match behaviour {
+                Behaviour::Prompt => {
                     std::mem::take(&mut self.answers).into_iter().for_each(|it| self.send(it))
                 }
-                Mood::Slow | Mood::Hung => {}
-                Mood::Dead => return Ok(()),
+                Behaviour::Slow | Behaviour::Hung => {}
+                Behaviour::Dead => return Ok(()),
             }
             stream.write_all(&std::mem::take(&mut self.out)).await?;
             tokio::select! {
-                changed = moods.changed() => changed.map_err(io::Error::other)?,
-                read = stream.read_buf(&mut inbox), if mood != Mood::Hung => if read? == 0 {
+                changed = behaviours.changed() => changed.map_err(io::Error::other)?,
+                read = stream.read_buf(&mut inbox), if behaviour != Behaviour::Hung => if read? == 0 {
                     return Ok(());
                 },
             }
@@ -121,14 +123,14 @@ impl Talk {
         for action in actions {
             match action {
                 channel::Action::Send(frame) => frame.encode(&mut self.out).unwrap(),
-                channel::Action::Up(_) => self.furnish(),
-                channel::Action::Deliver(frame) => self.hear(frame),
+                channel::Action::Up(_) => self.install_flows(),
+                channel::Action::Deliver(frame) => self.receive(frame),
                 _ => {}
             }
         }
     }
 
-    fn furnish(&mut self) {
+    fn install_flows(&mut self) {
         self.send(Message::FlowMod(FlowMod::delete()));
         let ask =
             FlowMod::add().with_actions([Action::Output { port: PortNo::CONTROLLER, max_len: 14 }]);
@@ -139,19 +141,19 @@ impl Talk {
         self.send(Message::FlowMod(ask.with_priority(0)));
     }
 
-    fn hear(&mut self, frame: Frame) {
-        let books = Arc::clone(&self.books);
-        let mut books = books.lock().unwrap();
+    fn receive(&mut self, frame: Frame) {
+        let stats = Arc::clone(&self.stats);
+        let mut stats = stats.lock().unwrap();
         match frame.message {
             Message::PacketIn(packet) => {
                 let is_buffered = packet.buffer_id != BufferId::NO_BUFFER;
-                books.packet_ins += 1;
-                books.buffered += u64::from(is_buffered);
+                stats.packet_ins += 1;
+                stats.buffered += u64::from(is_buffered);
                 let data = if is_buffered { Bytes::new() } else { packet.data };
                 let flood = PacketOut::new([Action::output(PortNo::FLOOD)], data);
                 self.answers
                     .push(Message::PacketOut(PacketOut { buffer_id: packet.buffer_id, ..flood }));
-                if self.dump.is_none() && books.packet_ins.is_multiple_of(DUMP_EVERY) {
+                if self.dump.is_none() && stats.packet_ins.is_multiple_of(DUMP_EVERY) {
                     self.dump = Some(0);
                     let all = MultipartRequestBody::Flow(FlowStatsRequest::all());
                     self.send(Message::MultipartRequest(MultipartRequest::new(all)));
@@ -162,9 +164,9 @@ impl Talk {
                 body: MultipartReplyBody::Flow(flows),
             }) if frame.xid == XID => {
                 self.dump = self.dump.map(|before| before + flows.len());
-                books.dumps.extend(self.dump.take_if(|_| flags.is_empty()));
+                stats.dumps.extend(self.dump.take_if(|_| flags.is_empty()));
             }
-            _ => books.surprises += 1,
+            _ => stats.unexpected += 1,
         }
     }
 

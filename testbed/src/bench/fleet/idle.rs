@@ -1,0 +1,94 @@
+//! `testbed bench idle`: what three nodes cost while nothing happens, beside the first release.
+
+use super::{Common, start};
+use crate::harness::{Context, Failure, Lab, released};
+use serde::Serialize;
+use std::fs;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+/// What is measured.
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// Idle switches
+    #[arg(long, default_value_t = 0)]
+    pub switches: u64,
+    /// How long each program is watched
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    pub seconds: u64,
+    /// The rest.
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// What both programs cost.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Outcome {
+    /// This one.
+    pub now: Cost,
+    /// The first release.
+    pub released: Cost,
+}
+
+/// What three nodes cost together.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Cost {
+    /// How often a thread goes to sleep, and so wakes, in a second.
+    pub wake_ups_per_s: f64,
+    /// Share of one processor.
+    pub processor: f64,
+}
+
+/// Measures one program after the other.
+pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+    let released = cost(options, Some(released::baton(released::FIRST).await?)).await?;
+    let now = cost(options, options.common.baton.clone()).await?;
+    options.common.output.say(format!(
+        "{:.0} wake-ups a second and {:.1} % of a processor: {:.2} and {:.2} of the first release",
+        now.wake_ups_per_s,
+        now.processor * 100.0,
+        now.wake_ups_per_s / released.wake_ups_per_s,
+        now.processor / released.processor,
+    ));
+    Ok(Outcome { now, released })
+}
+
+async fn cost(options: &Options, baton: Option<PathBuf>) -> Result<Cost, Failure> {
+    let lab = start(baton, 3, options.switches, "").await?;
+    let watched = Duration::from_secs(options.seconds);
+    // What follows from the start is over by then.
+    tokio::time::sleep(watched / 2).await;
+    let (before, began) = (threads(&lab)?, Instant::now());
+    tokio::time::sleep(watched).await;
+    let (after, seconds) = (threads(&lab)?, began.elapsed().as_secs_f64());
+    let rate = |place: usize| {
+        let earlier =
+            |thread| before.iter().find(|(it, _)| it == thread).map_or(0, |(_, it)| it[place]);
+        after.iter().map(|(thread, counts)| counts[place] - earlier(thread)).sum::<u64>() as f64
+            / seconds
+    };
+    Ok(Cost { wake_ups_per_s: rate(0), processor: rate(1) / 1e9 })
+}
+
+/// Returns each thread of the nodes with how often it has slept, and the nanoseconds that it has run (proc(5)).
+fn threads(lab: &Lab) -> Result<Vec<(PathBuf, [u64; 2])>, Failure> {
+    let counts = |thread: PathBuf| {
+        let [status, times] =
+            ["status", "schedstat"].map(|it| fs::read_to_string(thread.join(it)).ok());
+        let sleeps = status?
+            .lines()
+            .find_map(|it| it.strip_prefix("voluntary_ctxt_switches:")?.trim().parse().ok());
+        Some((thread, [sleeps?, times?.split(' ').next()?.parse().ok()?]))
+    };
+    let mut all = Vec::new();
+    for node in lab.cluster.ids() {
+        let folder = format!("/proc/{}/task", lab.cluster.process(node)?.pid());
+        let threads = fs::read_dir(&folder).context(&folder)?;
+        all.extend(threads.filter_map(|thread| counts(thread.ok()?.path())));
+    }
+    if all.is_empty() {
+        Err(Failure::new("count wake-ups", "this kernel has no /proc/PID/schedstat"))
+    } else {
+        Ok(all)
+    }
+}

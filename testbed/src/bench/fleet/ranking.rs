@@ -1,0 +1,104 @@
+//! `testbed bench ranking`: migrations to candidates that the cluster ranks, and to random ones, while one node has bursts.
+//!
+//! A burst takes the processor from the node: it is frozen meanwhile, so that the other nodes of this machine feel nothing.
+
+use super::{Common, start};
+use crate::bench::stats::Summary;
+use crate::harness::{Failure, LONG_LEASES, Process};
+use serde::Serialize;
+use std::convert::Infallible;
+use std::time::Duration;
+use tokio::time::sleep;
+use worlds::seeded::Seeded;
+
+/// What is measured.
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// Controller nodes
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(3..=9))]
+    pub nodes: u64,
+    /// Candidates of each migration
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=8))]
+    pub candidates: u8,
+    /// Migrations of each kind
+    #[arg(long, default_value_t = 1_000)]
+    pub migrations: u32,
+    /// Seconds of bursts before the first migration
+    #[arg(long, default_value_t = 16)]
+    pub lead_seconds: u64,
+    /// Decides the random candidates and the bursts
+    #[arg(long, default_value_t = 1)]
+    pub seed: u64,
+    /// The rest.
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// From the request to the outcome, in microseconds.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Outcome {
+    /// With `--auto`.
+    pub ranked_us: Summary,
+    /// With random candidates.
+    pub random_us: Summary,
+}
+
+/// Measures each kind on a cluster of its own: a cluster would learn from the random migrations too.
+pub async fn run(options: &Options) -> Result<Outcome, Failure> {
+    let (ranked_us, random_us) = (measure(options, true).await?, measure(options, false).await?);
+    let (ranked, random) = (ranked_us.p99 as f64 / 1e3, random_us.p99 as f64 / 1e3);
+    options
+        .common
+        .output
+        .say(format!("p99: {ranked:.1} ms ranked, {random:.1} ms random: {:.2}", ranked / random));
+    Ok(Outcome { ranked_us, random_us })
+}
+
+async fn measure(options: &Options, is_ranked: bool) -> Result<Summary, Failure> {
+    let lab = start(options.common.baton.clone(), options.nodes, 1, LONG_LEASES).await?;
+    let (cluster, mut rng) = (&lab.cluster, Seeded::new(options.seed));
+    let leader = cluster.leader().await?;
+    // The lowest number but the leader's: among equal nodes, the ranking prefers it.
+    let bursts = bursts(cluster.process(if leader == 1 { 2 } else { 1 })?, BURST, rng.fork(1));
+    lab.switches[0].set_rate(RATE);
+    let moves = async {
+        sleep(Duration::from_secs(options.lead_seconds)).await;
+        let mut waited = Vec::new();
+        for _ in 0..options.migrations {
+            let mut others: Vec<_> =
+                cluster.ids().filter(|id| lab.switches[0].master() != Some(*id)).collect();
+            rng.shuffle(&mut others);
+            let random: Vec<_> =
+                others.iter().take(options.candidates.into()).map(u64::to_string).collect();
+            let how = match is_ranked {
+                true => format!("--auto={}", options.candidates),
+                false => format!("--candidates={}", random.join(",")),
+            };
+            waited.extend(
+                cluster.baton_at(leader, &["migrate", "s1", &how]).await?.done()?["waited_us"]
+                    .as_u64(),
+            );
+        }
+        Ok(Summary::of(waited))
+    };
+    tokio::select! {
+        waited = moves => waited,
+        never = bursts => match never {},
+    }
+}
+
+/// Freezes a node for `length` at random times. It may be frozen when this is dropped.
+pub async fn bursts(node: Process, length: Duration, mut rng: Seeded) -> Infallible {
+    loop {
+        sleep(Duration::from_millis(rng.around(PAUSE_MS))).await;
+        node.freeze();
+        sleep(length).await;
+        node.thaw();
+    }
+}
+
+const BURST: Duration = Duration::from_millis(40);
+/// Mean time between two bursts.
+const PAUSE_MS: u64 = 60;
+/// Packet-ins a second.
+const RATE: u64 = 200;

@@ -1,0 +1,397 @@
+//! Drives emulated switches over sockets.
+//!
+//! Each thread has a runtime of its own and its share of the switches; nothing is shared but counters.
+
+use super::emulated::Emulated;
+use super::packets::Packets;
+use super::wire::Wire;
+use super::{Mode, Plan, READY_LIMIT};
+use crate::harness::{Context, Failure, Percentiles, process};
+use hdrhistogram::Histogram;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::thread::{JoinHandle, sleep};
+use std::time::{Duration, Instant};
+use tokio::task::LocalSet;
+use tokio::time::timeout;
+
+/// What was seen.
+#[derive(Debug)]
+pub(super) struct Measured {
+    pub(super) per_second: Vec<u64>,
+    pub(super) latency: Option<Percentiles>,
+    pub(super) unanswered: u64,
+    pub(super) ready: Duration,
+    pub(super) served: bool,
+}
+
+/// Counters and flags that the threads share.
+#[derive(Debug, Default)]
+pub(super) struct Progress {
+    answered: AtomicU64,
+    unanswered: AtomicU64,
+    /// Switches of which a first packet-in was answered.
+    pub(super) ready: AtomicUsize,
+    /// Connections that have ended before the benchmark.
+    pub(super) broken: AtomicUsize,
+    /// Whether all switches are ready, and full load is due.
+    full: AtomicBool,
+    pub(super) over: AtomicBool,
+}
+
+/// Connects the switches, and measures once all of them are served.
+pub(super) fn measure(plan: &Plan) -> Result<Measured, Failure> {
+    let progress = Arc::new(Progress::default());
+    let started = Instant::now();
+    let threads: Vec<_> = (0..plan.threads).map(|n| start(plan, n, progress.clone())).collect();
+    let served = serve(plan, &progress, started);
+    let seconds = match &served {
+        Ok(_) => {
+            progress.full.store(true, Ordering::SeqCst);
+            // The first second warms up.
+            (0..=plan.seconds).map(|_| second(&progress)).skip(1).collect()
+        }
+        Err(_) => vec![],
+    };
+    progress.over.store(true, Ordering::SeqCst);
+    let mut latency = histogram();
+    for thread in threads {
+        let recorded = thread.join().map_err(|_| Failure("a thread has panicked".to_owned()))??;
+        latency += recorded;
+    }
+    let latency = (plan.mode == Mode::Latency).then(|| Percentiles::of_histogram(&latency));
+    Ok(Measured {
+        per_second: seconds,
+        latency,
+        unanswered: progress.unanswered.load(Ordering::Relaxed),
+        ready: served?,
+        served: progress.broken.load(Ordering::Relaxed) == 0,
+    })
+}
+
+/// Waits until every switch has had an answer.
+pub(super) fn serve(
+    plan: &Plan,
+    progress: &Progress,
+    started: Instant,
+) -> Result<Duration, Failure> {
+    loop {
+        let ready = progress.ready.load(Ordering::SeqCst);
+        if ready == plan.switches {
+            return Ok(started.elapsed());
+        }
+        if progress.broken.load(Ordering::SeqCst) > 0 {
+            return Err(Failure("a controller has closed a connection".to_owned()));
+        }
+        if started.elapsed() > READY_LIMIT {
+            let all = plan.switches;
+            return Err(Failure(format!("{ready} of {all} switches are served: the rest is not")));
+        }
+        sleep(Duration::from_millis(5));
+    }
+}
+
+/// Returns the answers of a second.
+fn second(progress: &Progress) -> u64 {
+    let (before, started) = (progress.answered.load(Ordering::Relaxed), Instant::now());
+    sleep(Duration::from_secs(1));
+    let answers = progress.answered.load(Ordering::Relaxed) - before;
+    (answers as f64 / started.elapsed().as_secs_f64()) as u64
+}
+
+type Recorded = Result<Histogram<u64>, Failure>;
+
+/// Starts the thread for the switches whose number modulo the thread count is `n`.
+fn start(plan: &Plan, n: usize, progress: Arc<Progress>) -> JoinHandle<Recorded> {
+    let plan = plan.clone();
+    std::thread::spawn(move || {
+        let runtime = runtime(plan.processor.map(|first| first + n))?;
+        let switches = (0..plan.switches).filter(|switch| switch % plan.threads == n);
+        let local = LocalSet::new();
+        let mut tasks = vec![];
+        for switch in switches {
+            let (plan, progress) = (plan.clone(), progress.clone());
+            tasks.push(
+                local.spawn_local(async move { drive(&plan, switch as u64 + 1, &progress).await }),
+            );
+        }
+        local.block_on(&runtime, async {
+            let mut recorded = histogram();
+            for task in tasks {
+                recorded += task.await.context("a switch")??;
+            }
+            Ok(recorded)
+        })
+    })
+}
+
+/// Returns a runtime for the calling thread, which is pinned to `processor` if one is given.
+pub(super) fn runtime(processor: Option<usize>) -> Result<tokio::runtime::Runtime, Failure> {
+    processor.map(process::pin).transpose()?;
+    tokio::runtime::Builder::new_current_thread().enable_all().build().context("a runtime")
+}
+
+/// Drives one switch until the benchmark ends.
+async fn drive(plan: &Plan, dpid: u64, progress: &Progress) -> Recorded {
+    let mut switch = Driver::connect(plan, dpid).await?;
+    let mut recorded = histogram();
+    let ended = switch.run(plan.mode, progress, &mut recorded).await;
+    if ended.is_err() {
+        progress.broken.fetch_add(1, Ordering::SeqCst);
+    }
+    ended
+        .map(|()| recorded)
+        .or_else(|e| if progress.full.load(Ordering::SeqCst) { Ok(histogram()) } else { Err(e) })
+}
+
+/// A connection to one controller.
+struct Link {
+    wire: Wire,
+    switch: Emulated,
+    out: Vec<u8>,
+    /// How much of `out` is written.
+    written: usize,
+}
+
+impl Link {
+    /// Reads what is there; returns how many answers were in it, or nothing if nothing was there.
+    fn read(&mut self, buffer: &mut [u8]) -> Result<Option<u64>, Failure> {
+        match self.wire.read(buffer) {
+            Ok(0) => Err(Failure("the controller has closed a connection".to_owned())),
+            Ok(n) => {
+                let answers = self.switch.read(&buffer[..n], &mut self.out);
+                answers.map(Some).map_err(|e| Failure(e.to_string()))
+            }
+            Err(e) if e.kind() == ErrorKind::WouldBlock => Ok(None),
+            Err(e) => Err(Failure::new("read", e)),
+        }
+    }
+
+    /// Writes what waits; returns whether all of it is written.
+    fn flush(&mut self) -> Result<bool, Failure> {
+        match self.write_out() {
+            Ok(()) => {
+                self.out.clear();
+                self.written = 0;
+                Ok(true)
+            }
+            Err(e) if e.kind() == ErrorKind::WouldBlock => Ok(false),
+            Err(e) => Err(Failure::new("write", e)),
+        }
+    }
+
+    fn write_out(&mut self) -> io::Result<()> {
+        while self.written < self.out.len() {
+            self.written += self.wire.write(&self.out[self.written..])?;
+        }
+        self.wire.flush()
+    }
+}
+
+/// A switch with all of its connections.
+pub(super) struct Driver {
+    links: Vec<Link>,
+    packets: Packets,
+    /// Number of the next packet-in.
+    next: usize,
+    buffer: Vec<u8>,
+}
+
+impl Driver {
+    /// Connects the switch `dpid` to every controller of `plan`.
+    pub(super) async fn connect(plan: &Plan, dpid: u64) -> Result<Self, Failure> {
+        let (packets, mut links) = (Packets::new(plan.version, dpid, plan.shape), vec![]);
+        for &controller in &plan.controllers {
+            let (wire, mut out) = (Wire::open(controller, plan.tls.as_ref()).await?, vec![]);
+            let switch = Emulated::open(plan.version, dpid, &mut out);
+            links.push(Link { wire, switch, out, written: 0 });
+        }
+        Ok(Self { links, packets, next: 0, buffer: vec![0; READ_CHUNK] })
+    }
+
+    async fn run(
+        &mut self,
+        mode: Mode,
+        progress: &Progress,
+        recorded: &mut Histogram<u64>,
+    ) -> Result<(), Failure> {
+        self.get_ready(mode, progress).await?;
+        while !progress.full.load(Ordering::Relaxed) {
+            if progress.over.load(Ordering::Relaxed) {
+                return Ok(());
+            }
+            self.serve_for(Duration::from_millis(20)).await?;
+        }
+        match mode {
+            Mode::Throughput => self.flood(progress).await,
+            Mode::Latency => self.ping(progress, recorded).await,
+        }
+    }
+
+    /// Raises packet-ins until one is answered, then one from each host. In latency mode it also waits for their answers, which
+    /// would otherwise be matched with later packet-ins.
+    pub(super) async fn get_ready(
+        &mut self,
+        mode: Mode,
+        progress: &Progress,
+    ) -> Result<(), Failure> {
+        let mut answers = 0;
+        while answers == 0 {
+            if progress.over.load(Ordering::Relaxed) {
+                return Ok(());
+            }
+            self.raise();
+            answers = self.serve_for(Duration::from_millis(50)).await?;
+        }
+        for _ in 0..self.packets.len() {
+            self.raise();
+            answers += self.serve_for(Duration::ZERO).await?;
+        }
+        while mode == Mode::Latency && answers < self.next as u64 {
+            match self.serve_for(TIMEOUT).await? {
+                // The rest was dropped: a controller may still have been busy with itself.
+                0 => break,
+                more => answers += more,
+            }
+        }
+        progress.ready.fetch_add(1, Ordering::SeqCst);
+        Ok(())
+    }
+
+    /// Queues one packet-in for the master, if there is one.
+    fn raise(&mut self) -> bool {
+        let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master()) else {
+            return false;
+        };
+        link.out.extend(self.packets.nth(self.next));
+        self.next += 1;
+        true
+    }
+
+    /// Queues up to `most` packet-ins, one batch at most, if the master's queue is empty. Returns their number.
+    pub(super) fn raise_some(&mut self, most: u64) -> u64 {
+        let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master()) else {
+            return 0;
+        };
+        if !link.out.is_empty() {
+            return 0;
+        }
+        let mut raised = 0;
+        while raised < most && link.out.len() < BATCH {
+            let bytes = usize::try_from(most - raised).unwrap_or(usize::MAX).min(1 << 20);
+            let room = (BATCH - link.out.len()).min(bytes.saturating_mul(self.packets.size()));
+            let (batch, number) = self.packets.some(self.next, room);
+            link.out.extend(batch);
+            self.next += number;
+            raised += number as u64;
+        }
+        raised
+    }
+
+    /// Reads and writes for as long as that, or until there was an answer; returns how many there were.
+    async fn serve_for(&mut self, limit: Duration) -> Result<u64, Failure> {
+        let until = Instant::now() + limit;
+        loop {
+            let (answers, _) = self.turn()?;
+            let left = until.saturating_duration_since(Instant::now());
+            if answers > 0 || left.is_zero() {
+                return Ok(answers);
+            }
+            // The connection may be a standby's, which stays silent.
+            let _ = timeout(left.min(Duration::from_millis(1)), self.readable()).await;
+        }
+    }
+
+    /// Reads what is there and writes what waits, on all connections.
+    pub(super) fn turn(&mut self) -> Result<(u64, bool), Failure> {
+        let (mut answers, mut moved) = (0, false);
+        for link in &mut self.links {
+            while let Some(number) = link.read(&mut self.buffer)? {
+                (answers, moved) = (answers + number, true);
+            }
+            link.flush()?;
+        }
+        Ok((answers, moved))
+    }
+
+    pub(super) async fn readable(&self) {
+        if let Some(link) =
+            self.links.iter().find(|link| link.switch.is_master()).or(self.links.first())
+        {
+            let _ = link.wire.stream().readable().await;
+        }
+    }
+
+    /// Keeps the master's connection full.
+    async fn flood(&mut self, progress: &Progress) -> Result<(), Failure> {
+        let standing = Duration::from_millis(1);
+        while !progress.over.load(Ordering::Relaxed) {
+            let (answers, mut moved) = self.turn()?;
+            progress.answered.fetch_add(answers, Ordering::Relaxed);
+            if let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master())
+                && link.out.is_empty()
+            {
+                let (batch, number) = self.packets.some(self.next, BATCH);
+                link.out.extend(batch);
+                self.next += number;
+                moved = true;
+            }
+            if moved {
+                tokio::task::yield_now().await;
+            } else {
+                let _ = timeout(standing, self.movable()).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the master's connection can be read or written.
+    pub(super) async fn movable(&self) {
+        match self.links.iter().find(|link| link.switch.is_master()) {
+            Some(link) => {
+                let interest = tokio::io::Interest::READABLE | tokio::io::Interest::WRITABLE;
+                let _ = link.wire.stream().ready(interest).await;
+            }
+            None => self.readable().await,
+        }
+    }
+
+    /// Raises a packet-in when the one before is answered.
+    async fn ping(
+        &mut self,
+        progress: &Progress,
+        recorded: &mut Histogram<u64>,
+    ) -> Result<(), Failure> {
+        while !progress.over.load(Ordering::Relaxed) {
+            let raised = self.raise();
+            let at = Instant::now();
+            let mut answers = 0;
+            while raised && answers == 0 && at.elapsed() < TIMEOUT {
+                answers = self.turn()?.0;
+                if answers == 0 {
+                    let _ = timeout(Duration::from_millis(100), self.readable()).await;
+                }
+            }
+            if answers > 0 {
+                recorded.saturating_record(at.elapsed().as_nanos() as u64);
+                progress.answered.fetch_add(answers, Ordering::Relaxed);
+            } else {
+                progress.unanswered.fetch_add(u64::from(raised), Ordering::Relaxed);
+                self.serve_for(Duration::from_millis(1)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn histogram() -> Histogram<u64> {
+    Histogram::new_with_bounds(1, 60_000_000_000, 3).expect("1 <= bound / 2 and 3 <= 5 digits")
+}
+
+/// How long one packet-in may stay unanswered in latency mode.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// Bytes read at a time.
+const READ_CHUNK: usize = 256 << 10;
+/// Bytes of packet-ins that are put on their way at a time.
+const BATCH: usize = 32 << 10;

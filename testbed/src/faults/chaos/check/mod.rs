@@ -1,0 +1,8 @@
+//! The invariants. Each check is a pure function from observations to violations, and is tested with a hand-written violation.
+
+pub mod linear;
+pub mod ownership;
+pub mod packets;
+pub mod replicas;
+pub mod trail;
+pub mod writers;

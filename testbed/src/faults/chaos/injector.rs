@@ -1,0 +1,344 @@
+//! Injects faults and ends them.
+//!
+//! The network's state is always recomputed from all active faults, so they may overlap and end in any order.
+
+use super::Kind;
+use super::history::{Event, History};
+use super::network::{Delivery, NetworkFault, delivery};
+use super::operator::Operator;
+use super::schedule::{PlannedFault, short_ms};
+use super::workload::Workload;
+use crate::harness::proxy::Mode;
+use crate::harness::{Cluster, Failure, Lab, Proxy, Recipients, SmallDisk, VirtualSwitch};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tokio::time::{Instant, sleep_until};
+use vswitch::USURPER;
+use worlds::seeded::Seeded;
+
+/// Injects one batch of faults.
+#[derive(Debug)]
+pub(super) struct Injector<'a> {
+    cluster: &'a mut Cluster,
+    switches: &'a [VirtualSwitch],
+    links: &'a [Vec<Proxy>],
+    operator: &'a Operator,
+    history: &'a History,
+    small_disk: Option<&'a SmallDisk>,
+    rng: Seeded,
+    active: Vec<Active>,
+    /// The affected nodes, for each switch.
+    affected: Vec<Recipients>,
+    /// How often each kind has begun.
+    begun: BTreeMap<Kind, u64>,
+}
+
+/// A fault that lasts.
+#[derive(Debug)]
+struct Active {
+    ends: Instant,
+    what: What,
+    description: String,
+}
+
+#[derive(Debug)]
+enum What {
+    Down(Vec<u64>),
+    Frozen(u64),
+    NetworkFault(NetworkFault),
+    Channel {
+        switch: usize,
+        node: u64,
+    },
+    /// Something has been done to a switch.
+    Switch(usize),
+    Full(u64),
+}
+
+/// What has happened in a batch.
+#[derive(Debug)]
+pub(super) struct Injected {
+    /// The affected nodes, for each switch.
+    pub(super) affected: Vec<Recipients>,
+    /// How often each kind has begun.
+    pub(super) begun: BTreeMap<Kind, u64>,
+}
+
+impl<'a> Injector<'a> {
+    /// Returns an injector without active faults.
+    pub(super) fn new(workload: &'a mut Workload) -> Self {
+        let Workload { lab, operator, history, small_disk, .. } = workload;
+        let (Lab { cluster, switches, links, .. }, small_disk) = (lab, small_disk.as_ref());
+        let affected = vec![Recipients::default(); switches.len()];
+        let (active, begun) = (vec![], BTreeMap::new());
+        let rng = Seeded::new(0);
+        Self {
+            cluster,
+            switches,
+            links,
+            operator,
+            history,
+            small_disk,
+            rng,
+            active,
+            affected,
+            begun,
+        }
+    }
+
+    /// Begins and ends each of `faults` on time, then heals the cluster.
+    pub(super) async fn inject(mut self, faults: &[PlannedFault]) -> Result<Injected, Failure> {
+        let start = Instant::now();
+        let mut coming = faults.iter().copied().peekable();
+        loop {
+            let now = Instant::now();
+            let over = |active: &Active| active.ends <= now;
+            while let Some(place) = self.active.iter().position(over) {
+                let active = self.active.swap_remove(place);
+                self.end(active)?;
+            }
+            let due = |fault: &PlannedFault| start + Duration::from_millis(fault.begins_ms) <= now;
+            while let Some(fault) = coming.next_if(due) {
+                self.begin(fault).await?;
+            }
+            if self.active.is_empty() && coming.peek().is_none() {
+                break;
+            }
+            self.repeat()?;
+            let ends = self.active.iter().map(|active| active.ends).min();
+            let begins = coming.peek().map(|fault| start + Duration::from_millis(fault.begins_ms));
+            let next = ends.into_iter().chain(begins).min().unwrap_or(now);
+            sleep_until(next.min(now + PERIOD)).await;
+        }
+        self.cluster.heal();
+        self.cluster.run_all()?;
+        Ok(Injected { affected: self.affected, begun: self.begun })
+    }
+
+    async fn begin(&mut self, fault: PlannedFault) -> Result<(), Failure> {
+        self.rng = Seeded::new(fault.dice);
+        let Some(what) = self.what(fault).await? else { return Ok(()) };
+        let description = match &what {
+            What::Down(nodes) => format!("{} {nodes:?}", fault.kind),
+            What::Frozen(node) => format!("{} {node} for {} ms", fault.kind, fault.lasts_ms),
+            What::NetworkFault(network) => format!("{}: {network}", fault.kind),
+            What::Full(node) => format!("{} {node}", fault.kind),
+            What::Switch(switch) => {
+                format!("{}: {}", fault.kind, self.switches[*switch].dpid())
+            }
+            What::Channel { switch, node } => {
+                format!("{}: {} and {node}", fault.kind, self.switches[*switch].dpid())
+            }
+        };
+        *self.begun.entry(fault.kind).or_default() += 1;
+        self.mark(&what, fault);
+        self.history.note(Event::Fault { fault: description.clone(), begins: true });
+        let ends = Instant::now() + Duration::from_millis(fault.lasts_ms);
+        self.active.push(Active { ends, what, description });
+        self.apply_network()
+    }
+
+    /// Chooses a victim and injects the fault, unless it is a network fault. Returns `None` if no victim is left.
+    async fn what(&mut self, fault: PlannedFault) -> Result<Option<What>, Failure> {
+        let nodes: Vec<u64> = self.cluster.ids().collect();
+        let running = self.running();
+        let leads = matches!(fault.kind, Kind::KillLeader | Kind::StopLeader)
+            || matches!(fault.kind, Kind::MinorityLeader | Kind::MajorityLeader);
+        let leader = if leads { self.operator.leader().await } else { None };
+        let leader = leader.filter(|leader| running.contains(leader));
+        let any = self.pick(&running);
+        let one = leader.or(any);
+        Ok(match (fault.kind, one) {
+            (Kind::KillAll, _) => {
+                // All of them first, as the power goes at once.
+                for &node in &nodes {
+                    let _ = self.cluster.kill_at_once(node);
+                }
+                for &node in &nodes {
+                    self.cluster.kill(node).await?;
+                }
+                Some(What::Down(nodes))
+            }
+            (Kind::Kill | Kind::KillLeader, Some(node)) => {
+                self.cluster.kill(node).await?;
+                Some(What::Down(vec![node]))
+            }
+            (Kind::Restart, Some(node)) => {
+                self.cluster.stop(node).await?;
+                Some(What::Down(vec![node]))
+            }
+            (Kind::Stop | Kind::StopLeader, Some(node)) => {
+                self.cluster.pause(node)?;
+                Some(What::Frozen(node))
+            }
+            (Kind::Channel, _) => {
+                let switch = self.rng.below(self.switches.len());
+                let master = self.switches[switch].master();
+                // Half of the time, the victim is the master.
+                let node = master.filter(|_| self.rng.chance(0.5)).or(self.pick(&nodes));
+                node.map(|node| What::Channel { switch, node })
+            }
+            (Kind::SwitchRestart | Kind::FlowsDeleted | Kind::Usurper, _) => {
+                let place = self.rng.below(self.switches.len());
+                let switch = &self.switches[place];
+                match fault.kind {
+                    Kind::SwitchRestart => switch.restart(),
+                    Kind::FlowsDeleted => switch.delete_flows(),
+                    _ => switch.be_usurped(),
+                }
+                Some(What::Switch(place))
+            }
+            (Kind::DiskFull, _) => {
+                let is_full = self.active.iter().any(|it| matches!(it.what, What::Full(_)));
+                let Some(disk) = self.small_disk.filter(|_| !is_full) else { return Ok(None) };
+                disk.fill()?;
+                nodes.last().copied().map(What::Full)
+            }
+            (kind, one) => self.network(kind, one, nodes).map(What::NetworkFault),
+        })
+    }
+
+    fn network(
+        &mut self,
+        kind: Kind,
+        one: Option<u64>,
+        mut nodes: Vec<u64>,
+    ) -> Option<NetworkFault> {
+        self.rng.shuffle(&mut nodes);
+        let one = one.or(nodes.first().copied())?;
+        let others: Vec<u64> = nodes.iter().copied().filter(|&node| node != one).collect();
+        let minority = others.len() / 2;
+        Some(match kind {
+            Kind::Isolate => NetworkFault::Halves(BTreeSet::from([one])),
+            Kind::MinorityLeader => {
+                let with = others.iter().copied().take(minority.saturating_sub(1));
+                NetworkFault::Halves(with.chain([one]).collect())
+            }
+            Kind::MajorityLeader => {
+                NetworkFault::Halves(others.into_iter().take(minority).collect())
+            }
+            Kind::Bridge => NetworkFault::Bridge(one, others.into_iter().take(minority).collect()),
+            Kind::Ring => NetworkFault::Ring(nodes),
+            Kind::OneWay => NetworkFault::OneWay(one, *others.first()?),
+            Kind::Mute => NetworkFault::Mute(one),
+            Kind::Deaf => NetworkFault::Deaf(one),
+            Kind::Delay => NetworkFault::Delay,
+            Kind::Reset => NetworkFault::Reset,
+            _ => return None,
+        })
+    }
+
+    /// Returns the nodes that are started and not frozen.
+    fn running(&self) -> Vec<u64> {
+        let frozen = |node: u64| {
+            self.active.iter().any(|active| matches!(active.what, What::Frozen(it) if it == node))
+        };
+        let nodes = self.cluster.ids();
+        nodes.filter(|&node| self.cluster.is_started(node) && !frozen(node)).collect()
+    }
+
+    fn pick(&mut self, nodes: &[u64]) -> Option<u64> {
+        (!nodes.is_empty()).then(|| nodes[self.rng.below(nodes.len())])
+    }
+
+    /// Records the affected nodes.
+    fn mark(&mut self, what: &What, fault: PlannedFault) {
+        let nodes = match what {
+            What::Down(nodes) => nodes.clone(),
+            What::Frozen(_) if fault.lasts_ms <= short_ms() => vec![],
+            What::Frozen(node) | What::Full(node) => vec![*node],
+            What::NetworkFault(network) => network.strikes(self.cluster.ids().count() as u64),
+            What::Channel { switch, node } => {
+                self.affected[*switch] = self.affected[*switch].with(*node);
+                return;
+            }
+            What::Switch(_) if fault.kind == Kind::FlowsDeleted => vec![],
+            // Whatever it had sent can be answered no more, and the usurper answers nothing.
+            What::Switch(switch) => {
+                let all = self.cluster.ids().chain([USURPER.0]);
+                self.affected[*switch] = all.fold(self.affected[*switch], Recipients::with);
+                return;
+            }
+        };
+        for affected in &mut self.affected {
+            *affected = nodes.iter().fold(*affected, |affected, &node| affected.with(node));
+        }
+    }
+
+    fn end(&mut self, Active { what, description, .. }: Active) -> Result<(), Failure> {
+        match what {
+            What::Down(nodes) => {
+                for node in nodes {
+                    if !self.cluster.is_started(node) {
+                        self.cluster.run(node)?;
+                    }
+                }
+            }
+            What::Full(_) => self.small_disk.map_or(Ok(()), SmallDisk::free)?,
+            // It may have been killed meanwhile.
+            What::Frozen(node) => drop(self.cluster.resume(node)),
+            What::NetworkFault(_) | What::Channel { .. } => self.apply_network()?,
+            What::Switch(_) => {}
+        }
+        self.history.note(Event::Fault { fault: description, begins: false });
+        Ok(())
+    }
+
+    /// Sets all proxies according to the active faults.
+    fn apply_network(&mut self) -> Result<(), Failure> {
+        let network: Vec<NetworkFault> = self.network_faults().cloned().collect();
+        let pairs: Vec<(u64, u64)> = self.pairs().collect();
+        for (from, to) in pairs {
+            let mode = match delivery(&network, from, to) {
+                Delivery::Arrives => Mode::Forward,
+                Delivery::Late => {
+                    Mode::Delay(Duration::from_millis(25 + self.rng.below(101) as u64))
+                }
+                Delivery::Vanishes => Mode::Blackhole,
+            };
+            self.cluster.direct(from, to, mode)?;
+        }
+        for (place, links) in self.links.iter().enumerate() {
+            for (node, link) in (1..).zip(links) {
+                let is_cut = |active: &Active| matches!(active.what, What::Channel { switch, node: n } if (switch, n) == (place, node));
+                let mode = if self.active.iter().any(is_cut) { Mode::Cut } else { Mode::Forward };
+                link.set(mode);
+            }
+        }
+        Ok(())
+    }
+
+    /// Draws new delays and resets connections while those faults are active.
+    fn repeat(&mut self) -> Result<(), Failure> {
+        if self.network_faults().any(|network| *network == NetworkFault::Delay) {
+            self.apply_network()?;
+        }
+        if self.network_faults().any(|network| *network == NetworkFault::Reset) {
+            let pairs: Vec<(u64, u64)> = self.pairs().collect();
+            for (one, other) in pairs {
+                if self.rng.chance(RESETS) {
+                    self.cluster.reset(one, other)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn network_faults(&self) -> impl Iterator<Item = &NetworkFault> {
+        self.active.iter().filter_map(|active| match &active.what {
+            What::NetworkFault(network) => Some(network),
+            _ => None,
+        })
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (u64, u64)> + use<> {
+        let nodes = self.cluster.ids().count() as u64;
+        let pairs = (1..=nodes).flat_map(move |from| (1..=nodes).map(move |to| (from, to)));
+        pairs.filter(|(from, to)| from != to)
+    }
+}
+
+/// Period at which delays are drawn anew, and connections reset.
+const PERIOD: Duration = Duration::from_millis(100);
+/// Share of the links that are reset in each period.
+const RESETS: f64 = 0.15;

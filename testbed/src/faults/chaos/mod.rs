@@ -1,0 +1,34 @@
+//! A cluster of real processes under randomised faults, and what must hold anyway.
+//!
+//! ```text
+//!  clients: linearizable reads, migrations ──┐
+//!  switches: numbered packet-ins ────────────┼──> batch: faults that overlap ──> recovery ──> checks ──> next batch
+//!  injector: faults, drawn from a seed ──────┘
+//! ```
+//!
+//! `schedule` draws faults of each `kind`, and `injector` applies them to a `workload`: a lab with `clients`, which record a
+//! `history`. After `recovery`, `check` looks for violations. `campaign` repeats this. `leader`, `failover` and `idle` are
+//! other runs on the same workload.
+
+mod campaign;
+pub mod check;
+mod churn;
+mod clients;
+pub mod failover;
+pub mod history;
+pub mod idle;
+mod injector;
+mod kind;
+pub mod leader;
+mod network;
+mod operator;
+mod recovery;
+mod schedule;
+mod workload;
+
+pub use campaign::{Outcome, Plan, run};
+pub use churn::Changes;
+pub use kind::Kind;
+pub use network::{Delivery, NetworkFault, delivery};
+pub use operator::Operator;
+pub use schedule::{PlannedFault, Schedule};

@@ -1,0 +1,237 @@
+//! A lab under traffic and client requests, with the checks that follow each recovery.
+
+use super::check::packets::{self, Batch, Verdict};
+use super::check::trail::{Change, Trail};
+use super::check::{ownership, writers};
+use super::clients::Clients;
+use super::history::{self, Event, History};
+use super::operator::Operator;
+use super::recovery::{self, Recovered};
+use crate::faults::responsible::{Commit, Parties};
+use crate::harness::{
+    Cluster, Context, Failure, Lab, Recipients, SmallDisk, VirtualSwitch, cluster,
+};
+use openflow::Dpid;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::time::Instant;
+
+/// The parameters of a workload.
+#[derive(Clone, Debug)]
+pub(super) struct Options {
+    pub(super) nodes: u64,
+    /// Nodes that may join later.
+    pub(super) joiners: u64,
+    pub(super) switches: u64,
+    /// Packet-ins a second of each switch.
+    pub(super) rate: u64,
+    pub(super) seed: u64,
+    /// Clients that read, and clients that move switches.
+    pub(super) clients: (u64, u64),
+    pub(super) baton: Option<PathBuf>,
+    /// Whether the last node's disk can be filled.
+    pub(super) small_disk: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            nodes: 3,
+            joiners: 0,
+            switches: 3,
+            rate: 100,
+            seed: 1,
+            clients: (3, 2),
+            baton: None,
+            small_disk: false,
+        }
+    }
+}
+
+/// A cluster under load.
+pub(super) struct Workload {
+    clients: Clients,
+    pub(super) lab: Lab,
+    pub(super) operator: Operator,
+    pub(super) history: History,
+    trails: BTreeMap<Dpid, Trail>,
+    rate: u64,
+
+    /// The last node's, if it can be filled.
+    pub(super) small_disk: Option<SmallDisk>,
+}
+
+/// The result of the checks after a recovery.
+#[derive(Debug, Default)]
+pub(super) struct Settled {
+    /// How long recovery took, in milliseconds.
+    pub(super) took_ms: u64,
+    /// Packet-ins since the ledger was reset, and all that is wrong.
+    pub(super) verdict: Verdict,
+    /// Changes of ownership that the cluster itself has decided since the last check.
+    pub(super) own_changes: Vec<Change>,
+    /// Runs of the nodes' processes.
+    pub(super) boots: BTreeMap<u64, u64>,
+}
+
+/// What clients were told of their migrations, and what the audit trail tells.
+#[derive(Debug, Default)]
+pub(super) struct Totals {
+    pub(super) operations: u64,
+    pub(super) committed: u64,
+    pub(super) aborted: u64,
+    pub(super) refused: u64,
+    pub(super) unknown: u64,
+    pub(super) changes: BTreeMap<String, u64>,
+}
+
+impl Workload {
+    /// Starts the lab and the clients, and runs the checks once.
+    pub(super) async fn start(options: Options) -> Result<Self, Failure> {
+        let Options { nodes, joiners, switches, rate, seed, clients, baton, small_disk } = options;
+        let base = cluster::Options::default();
+        let options = cluster::Options { nodes, joiners, proxied: true, baton, ..base };
+        let mut cluster = Cluster::prepare(options).await?;
+        let small_disk = small_disk.then(|| SmallDisk::mount(cluster.data(nodes), DISK_MIB));
+        let small_disk = small_disk.transpose()?;
+        cluster.form().await?;
+        let directory = cluster.directory().ok_or_else(|| Failure("no directory".to_owned()))?;
+        let path = directory.join("history.jsonl");
+        let history = History::create(&path).context(path.display())?;
+        let operator = Operator::of(&cluster)?;
+        let lab = Lab::start_proxied(cluster, switches).await?;
+        let dpids: Vec<Dpid> = lab.switches.iter().map(VirtualSwitch::dpid).collect();
+        let clients = Clients::start(&operator, &history, nodes + joiners, &dpids, clients, seed);
+        let trails = dpids.iter().map(|&dpid| (dpid, Trail::default())).collect();
+        let mut workload = Self { clients, lab, operator, history, trails, rate, small_disk };
+        match workload.settle(&[], None).await?.verdict.wrong {
+            wrong if wrong.is_empty() => Ok(workload),
+            wrong => Err(Failure(format!("wrong from the start: {}", wrong.join("; ")))),
+        }
+    }
+
+    /// Resets the ledgers, starts the traffic, and waits for answers at each switch.
+    pub(super) async fn start_traffic(&self) -> Result<(), Failure> {
+        self.lab.switches.iter().for_each(|switch| drop(switch.reset_ledger()));
+        self.lab.set_rate(self.rate);
+        self.lab.answers(self.rate * 3 / 2).await
+    }
+
+    /// Returns the time on each switch's clock.
+    pub(super) fn clocks(&self) -> Vec<Duration> {
+        self.lab.switches.iter().map(VirtualSwitch::now).collect()
+    }
+
+    /// Waits for recovery and runs all checks. For each switch, `affected` has the failed nodes and `first_faults` the time of
+    /// the first fault.
+    pub(super) async fn settle(
+        &mut self,
+        affected: &[Recipients],
+        first_faults: Option<&[Duration]>,
+    ) -> Result<Settled, Failure> {
+        let healed = Instant::now();
+        let _paused = self.clients.pause().await;
+        let recovery =
+            recovery::wait(&mut self.lab, &self.operator, &self.history, RECOVERY_LIMIT).await?;
+        let Recovered { histories, boots, as_of_us, wrong } = recovery;
+        let took_ms = healed.elapsed().as_millis() as u64;
+        self.lab.settled().await?;
+        self.lab.report(QUIET).await;
+        let mut settled = Settled {
+            took_ms,
+            verdict: Verdict { wrong, ..Verdict::default() },
+            ..Settled::default()
+        };
+        for (place, switch) in self.lab.switches.iter().enumerate() {
+            let dpid = switch.dpid();
+            let reported = histories.get(&dpid).cloned().unwrap_or_default();
+            let trail = self.trails.entry(dpid).or_default();
+            let is_new = |change: &&Change| trail.of_token(change.token).is_none();
+            let own = reported.iter().filter(is_new).filter(|change| change.cause != "migrated");
+            let own: Vec<Change> = own.cloned().collect();
+            settled.verdict.wrong.extend(trail.merge(reported));
+            // A node cannot answer its packet-ins once the cluster has taken the switch from it.
+            let affected = affected.get(place).copied().unwrap_or_default();
+            let affected =
+                own.iter().filter_map(|change| change.from).fold(affected, Recipients::with);
+            let first_fault = first_faults.and_then(|times| times.get(place)).copied();
+            let nodes = self.lab.links[place].len() as u64;
+            settled.verdict.add(judge(switch, nodes, trail, affected, first_fault));
+            settled.own_changes.extend(own);
+        }
+        // A migration of unknown outcome may still take effect and be read. The next check covers those reads.
+        let mut history = self.history.entries();
+        history.retain(|entry| !matches!(&entry.event, Event::Read(_) if entry.at_us > as_of_us));
+        settled.verdict.wrong.extend(ownership::check(&history, &self.trails));
+        settled.boots = boots;
+        for what in &settled.verdict.wrong {
+            self.history.note(Event::Wrong { what: what.clone() });
+        }
+        Ok(settled)
+    }
+
+    /// Keeps the logs and data if `verdict` has a violation, and returns their directory.
+    pub(super) fn keep_if_wrong(&mut self, verdict: &Verdict) -> Option<PathBuf> {
+        if verdict.wrong.is_empty() { None } else { self.lab.cluster.keep() }
+    }
+
+    /// Sums up what clients were told.
+    pub(super) fn totals(&self) -> Totals {
+        let entries = self.history.entries();
+        let operations = ownership::operations(&entries);
+        let mut reported = Totals { operations, ..Totals::default() };
+        for entry in &entries {
+            let Event::Migrate(asked) = &entry.event else { continue };
+            *match asked.outcome {
+                history::Outcome::Committed { .. } => &mut reported.committed,
+                history::Outcome::Aborted { .. } => &mut reported.aborted,
+                history::Outcome::Refused { .. } => &mut reported.refused,
+                history::Outcome::Unknown { .. } => &mut reported.unknown,
+            } += 1;
+        }
+        for change in self.trails.values().flat_map(Trail::changes) {
+            *reported.changes.entry(change.cause.clone()).or_default() += 1;
+        }
+        reported
+    }
+}
+
+/// Judges what a switch has seen since its ledger were opened.
+fn judge(
+    switch: &VirtualSwitch,
+    nodes: u64,
+    trail: &Trail,
+    affected: Recipients,
+    first_fault: Option<Duration>,
+) -> Verdict {
+    let (ledger, moments, deeds) = (switch.ledger(), switch.moments(), switch.write_log());
+
+    let named = &named(trail, switch.now());
+    let (ledger, moments, deeds) = (&ledger, &moments, &deeds);
+    let batch = Batch { ledger, moments, deeds, nodes, named, struck: affected, first_fault };
+    let mut verdict = packets::check(batch);
+    verdict.wrong.extend(writers::check(deeds, trail));
+    for what in &mut verdict.wrong {
+        *what = format!("switch {}: {what}", switch.dpid());
+    }
+    verdict
+}
+
+/// Returns when the log named the winners of hand-overs, on the clock of a switch that shows `now`.
+fn named(trail: &Trail, now: Duration) -> Vec<Commit> {
+    let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let named = trail.changes().filter(|change| change.cause == "migrated").filter_map(|change| {
+        let ago = wall.saturating_sub(Duration::from_millis(change.at_ms));
+        let parties = Parties { source: change.from?, winner: change.to };
+        Some(Commit { at: now.checked_sub(ago)?, parties })
+    });
+    named.collect()
+}
+
+/// How long a cluster may take to come back: a cold start waits ten seconds for owners, and switches redial.
+const RECOVERY_LIMIT: Duration = Duration::from_secs(40);
+/// Size of a disk that can be filled: a log and a snapshot have room.
+const DISK_MIB: u64 = 128;
+/// How long nothing may come before what is missing counts as never answered.
+const QUIET: Duration = Duration::from_millis(1_500);

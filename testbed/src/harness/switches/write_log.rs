@@ -1,0 +1,95 @@
+//! The claims and writes that a switch accepted, in order.
+//!
+//! Consecutive writes by one controller share a record, so the log grows with changes of ownership, not with traffic.
+
+use super::watch::is_marker;
+use openflow::Role;
+use serde::Serialize;
+use std::collections::VecDeque;
+use std::time::Duration;
+use vswitch::Change;
+
+/// Something that a controller did to a switch, which accepted it.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+pub struct WriteRecord {
+    /// When, on the switch's clock; the first time.
+    pub at: Duration,
+    /// Number of the controller.
+    pub by: u64,
+    /// What it did.
+    pub what: Act,
+    /// How often in a row.
+    pub times: u64,
+}
+
+/// What a controller can do to a switch.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Act {
+    /// Became master, or claimed to be again, with this generation id.
+    Claimed(u64),
+    /// Changed flows, or had a packet sent that is no marker of a hand-over: those are a candidate's to send.
+    Wrote,
+    /// The switch itself has restarted: it knows of no claim any more.
+    Restarted,
+}
+
+/// The latest records.
+#[derive(Debug, Default)]
+pub(super) struct WriteLog(VecDeque<WriteRecord>);
+
+impl WriteLog {
+    pub(super) fn note(&mut self, at: Duration, by: u64, change: &Change) {
+        let what = match change {
+            Change::Role(Role::Master, generation) => Act::Claimed(generation.0),
+            Change::PacketOut(data) if is_marker(data) => return,
+            Change::Role(..) => return,
+            Change::PacketOut(_) | Change::FlowMod(_) => Act::Wrote,
+        };
+        match self.0.back_mut() {
+            Some(last) if (last.by, last.what) == (by, what) => last.times += 1,
+            _ => self.push(WriteRecord { at, by, what, times: 1 }),
+        }
+    }
+
+    pub(super) fn forget(&mut self, at: Duration) {
+        self.push(WriteRecord { at, by: 0, what: Act::Restarted, times: 1 });
+    }
+
+    pub(super) fn records(&self) -> Vec<WriteRecord> {
+        self.0.iter().copied().collect()
+    }
+
+    fn push(&mut self, record: WriteRecord) {
+        if self.0.len() == MAX_RECORDS {
+            self.0.pop_front();
+        }
+        self.0.push_back(record);
+    }
+}
+
+/// The oldest are forgotten.
+const MAX_RECORDS: usize = 1 << 17;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use openflow::GenerationId;
+
+    #[test]
+    fn a_run_of_writes_is_one_record_and_a_marker_is_none() {
+        let mut write_log = WriteLog::default();
+        let mut note = |by, change: Change| write_log.note(Duration::ZERO, by, &change);
+        let packet = |data: &'static [u8]| Change::PacketOut(Bytes::from_static(data));
+        note(1, Change::Role(Role::Master, GenerationId(7)));
+        note(1, packet(b"x"));
+        note(1, packet(b"y"));
+        note(2, Change::Role(Role::Equal, GenerationId(7)));
+        note(2, packet(b"0123456789ab\x88\xb5BATON\0"));
+        note(1, packet(b"z"));
+        note(2, packet(b"x"));
+        let told: Vec<_> = write_log.records().iter().map(|d| (d.by, d.what, d.times)).collect();
+        assert_eq!(told, [(1, Act::Claimed(7), 1), (1, Act::Wrote, 3), (2, Act::Wrote, 1)]);
+    }
+}
