@@ -29,6 +29,18 @@ def lab() -> Iterator[Lab]:
 
 
 @pytest.fixture
+def own_lab() -> Iterator[Lab]:
+    """A cluster for a test that leaves it degraded."""
+    lab = Lab(nodes=3, switches=4)
+    try:
+        with lab.client() as client:
+            until(lambda: len(client.links()) == len(client.hosts()) == 8, "all links and hosts are known")
+        yield lab
+    finally:
+        lab.stop()
+
+
+@pytest.fixture
 def client(lab: Lab) -> Iterator[Client]:
     """A client of a healthy cluster."""
     with lab.client() as client:

@@ -61,16 +61,14 @@ def test_a_switch_learns(lab: Lab, client: Client) -> None:
     client.withdraw("s1", *(f"learnt {host.mac}" for host in client.hosts() if host.dpid.endswith("1")))
 
 
-def test_a_failed_link_is_told(lab: Lab, client: Client) -> None:
-    # Without discovery frames, a link counts as lost after 9 s.
+def test_a_failed_link_is_told(own_lab: Lab) -> None:
+    # Without discovery frames, a link counts as lost after 9 s. The ring then has a hidden loop, and an alarm.
     kinds = ["dl_type=0x88cc", "dl_type=0x88b5"]
     ends = {"s1": 3, "s2": 4}
-    with running(lab, EXAMPLES / "link_failure.py") as until_said:
+    with own_lab.client() as client, running(own_lab, EXAMPLES / "link_failure.py") as until_said:
         for switch, port in ends.items():
             client.declare(switch, *(f"priority=60000,in_port={port},{kind},actions=drop" for kind in kinds))
         until_said("link failed: s1 port 3 to s2 port 4\n  traffic goes by s1, s4, s3, s2")
-    for switch, port in ends.items():
-        client.withdraw(switch, *(f"priority=60000,in_port={port},{kind}" for kind in kinds))
 
 
 def test_examples_are_short() -> None:
