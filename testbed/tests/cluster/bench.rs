@@ -27,7 +27,7 @@ const DELAYS: Delays = Delays { source_us: 3_000, target_us: 5_000, switch_us: 2
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
-    admit(3).await;
+    admit_alone().await;
     let outcome: Outcome = run(&request(), |_| ()).await.unwrap();
     assert!(outcome.is_good(), "{}", table::verdict(&outcome));
     assert_eq!((outcome.migrations, outcome.failed), (12, 0));

@@ -8,7 +8,7 @@ use testbed::faults::chaos::{self, Kind, Plan};
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn randomised_faults_break_no_promise() {
-    admit(5).await;
+    admit(8).await;
     let kinds = vec![Kind::Kill, Kind::Stop, Kind::Isolate, Kind::MinorityLeader, Kind::OneWay];
     let plan = Plan {
         nodes: 3,
@@ -30,7 +30,7 @@ async fn randomised_faults_break_no_promise() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn leaders_die_while_nodes_come_and_go() {
-    admit(5).await;
+    admit(8).await;
     let plan = leader::Plan { nodes: 3, kills: 2, seed: 31, baton: None };
     let outcome = leader::run(&plan, |line| println!("{line}")).await.unwrap();
     assert!(outcome.is_good(), "{outcome:#?}");

@@ -32,6 +32,7 @@ async fn adds_up(lab: &Lab, flooder: &VirtualSwitch) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn one_that_floods_is_shed_to_the_packet_in_and_others_are_answered() {
+    admit_alone().await;
     let lab = start_with(2, configured(BOUNDED)).await;
     let [quiet, flooder] = &lab.switches[..] else { panic!("two were asked for") };
     quiet.set_rate(100);
@@ -48,6 +49,7 @@ async fn one_that_floods_is_shed_to_the_packet_in_and_others_are_answered() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn one_that_floods_is_handed_over_and_nothing_is_lost_uncounted() {
+    admit_alone().await;
     let lab = start_with(1, configured(BOUNDED)).await;
     let flooder = &lab.switches[0];
     flooder.set_rate(4_000);

@@ -3,9 +3,10 @@
 //! The first members of a cluster must be the same list at every node, so nodes cannot be told apart by the
 //! address that they dial; but on one machine the kernel knows whose socket it is.
 
+use rustix::net::{AddressFamily, Protocol, SocketType, socket};
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Processes of the nodes, which come and go.
@@ -22,8 +23,7 @@ impl Diallers {
 
     /// Returns the node whose process has a socket from `from` to `to`; 0 if none has.
     pub(super) fn find(&self, from: SocketAddr, to: SocketAddr) -> u64 {
-        // The table is no snapshot: a read can skip a line while other sockets close.
-        let Some(inode) = (0..3).find_map(|_| inode_of(from, to)) else { return 0 };
+        let Some(inode) = inode_of(from, to) else { return 0 };
         let socket = format!("socket:[{inode}]");
         let processes = self.lock().clone();
         let found = processes.iter().find(|(_, pid)| holds(**pid, &socket));
@@ -35,22 +35,27 @@ impl Diallers {
     }
 }
 
-/// Finds a socket in the kernel's table: `sl local remote st tx:rx tr:when retr uid timeout inode …`.
-fn inode_of(from: SocketAddr, to: SocketAddr) -> Option<u64> {
-    let table = fs::read_to_string("/proc/net/tcp").ok()?;
-    let (from, to) = (in_table(from)?, in_table(to)?);
-    // The table can be long, so only lines with the address are split.
-    table.lines().filter(|line| line.contains(&from)).find_map(|line| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let ours = words.get(1) == Some(&&*from) && words.get(2) == Some(&&*to);
-        ours.then(|| words.get(9)?.parse().ok())?
-    })
-}
-
-/// An address as the table has it: the bytes of the address in the machine's order, and the port.
-fn in_table(address: SocketAddr) -> Option<String> {
-    let IpAddr::V4(ip) = address.ip() else { return None };
-    Some(format!("{:08X}:{:04X}", u32::from_ne_bytes(ip.octets()), address.port()))
+/// Looks up one TCP socket with sock_diag(7). Reading `/proc/net/tcp` can take longer than a node waits for its peer.
+fn inode_of(from: SocketAddr, to: SocketAddr) -> Option<u32> {
+    const AF_NETLINK: AddressFamily = AddressFamily::from_raw(16);
+    const NETLINK_SOCK_DIAG: u32 = 4;
+    const SOCK_DIAG_BY_FAMILY: [u8; 2] = 20_u16.to_ne_bytes();
+    let (SocketAddr::V4(from), SocketAddr::V4(to)) = (from, to) else { return None };
+    #[rustfmt::skip]
+    let request: &[&[u8]] = &[
+        &72_u32.to_ne_bytes(), &SOCK_DIAG_BY_FAMILY, &1_u16.to_ne_bytes(), &[0; 8], // nlmsghdr, NLM_F_REQUEST
+        &[2, 6, 0, 0], &[0xff; 4],                                                  // IPv4, TCP, any state
+        &from.port().to_be_bytes(), &to.port().to_be_bytes(),
+        &from.ip().octets(), &[0; 12], &to.ip().octets(), &[0; 12],
+        &[0; 4], &[0xff; 8],                                                        // any interface, no cookie
+    ];
+    let protocol = NETLINK_SOCK_DIAG.try_into().ok().map(Protocol::from_raw);
+    let kernel = socket(AF_NETLINK, SocketType::DGRAM, protocol).ok()?;
+    rustix::io::write(&kernel, &request.concat()).ok()?;
+    let mut reply = [0_u8; 88];
+    rustix::io::read(&kernel, &mut reply[..]).ok()?;
+    // The inode is the last field of `inet_diag_msg`.
+    (reply[4..6] == SOCK_DIAG_BY_FAMILY).then_some(u32::from_ne_bytes(*reply.last_chunk()?))
 }
 
 fn holds(pid: i32, socket: &str) -> bool {
