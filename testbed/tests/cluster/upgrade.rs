@@ -239,7 +239,6 @@ async fn data_opens_whole(release: Release) {
         ("meters", "meter list"),
         ("ports", "port list"),
         ("connections", "connection list"),
-        ("placement", "placement"),
     ];
     for (part, line) in first.into_iter().chain(second.into_iter().filter(|_| release.level > 1)) {
         assert!(printed[part].is_object(), "{part}");
@@ -277,5 +276,8 @@ async fn a_snapshot_founds_a_cluster(release: Release) {
     cluster.run_all().unwrap();
     let is_whole = |list: &Value| items(&list["switches"]).count() == release.switches;
     until_json(&cluster, "switch list", "a quorum", is_whole).await;
+    if release.level > 1 {
+        until_json(&cluster, "placement", "its rules", |it| items(&it["rules"]).count() == 4).await;
+    }
     cluster.call(&["audit", "verify"]).await.unwrap();
 }
