@@ -135,7 +135,8 @@ impl Core {
         let due =
             (micros * self.traffic.per_second / 1_000_000).saturating_sub(self.traffic.raised);
         self.traffic.raised += due;
-        due
+        // Catching up fully after a stall would be a burst, and would prolong the stall.
+        due.min(self.traffic.per_second / 4 + 1)
     }
 
     /// Returns the time until the next packet is to be raised.
