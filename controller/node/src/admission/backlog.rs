@@ -1,12 +1,12 @@
-//! Packet-ins that wait for their turn: as the bytes that they came in, oldest first, within bounds.
+//! A bounded FIFO of packet-ins in wire format.
 //!
 //! ```text
 //!  <- take, shed        [ run | run | run ]        push <-
 //!                 oldest                  newest
 //! ```
 //!
-//! A run is what was read at once, without what is no packet-in: nothing is decoded, copied or allocated for
-//! one packet-in, and one that is shed has cost no more than to be read.
+//! A run is a sequence of packet-ins from one read. Nothing is decoded, copied or allocated per packet-in, so a shed one costs only
+//! its read.
 
 use bytes::{Buf, Bytes};
 use migration::gate::Limit;
@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 /// A bounded queue of packet-ins that forgets the oldest.
 #[derive(Debug)]
 pub(crate) struct Backlog {
-    /// Whole messages each, and never none.
+    /// Each has one or more whole messages.
     runs: VecDeque<Run>,
     packets: usize,
     bytes: usize,
@@ -29,12 +29,11 @@ struct Run {
     packets: usize,
 }
 
-/// A run that is shorter is copied, for a slice keeps alive all that was read with it, at most 64 KiB: what
-/// the process holds is no more than 16 times the bound in bytes.
-const WORTH_A_SLICE: usize = 4 << 10;
+/// Shorter runs are copied, because a slice keeps its read buffer of up to 64 KiB alive. Memory thus stays within 16 times the byte
+/// limit.
+const MIN_SLICE: usize = 4 << 10;
 
 impl Backlog {
-    /// Returns a queue in which nothing waits.
     pub(crate) fn new(limit: Limit) -> Self {
         Self { runs: VecDeque::new(), packets: 0, bytes: 0, limit }
     }
@@ -48,19 +47,19 @@ impl Backlog {
         self.packets == 0
     }
 
-    /// Appends `packets` packet-ins, which are all that is in `run`.
+    /// Appends `run`, which consists of `packets` packet-ins.
     pub(crate) fn push(&mut self, run: Bytes, packets: usize) {
         if packets == 0 {
             return;
         }
-        let short = run.len() < WORTH_A_SLICE;
+        let short = run.len() < MIN_SLICE;
         let bytes = if short { Bytes::copy_from_slice(&run) } else { run };
         self.packets += packets;
         self.bytes += bytes.len();
         self.runs.push_back(Run { bytes, packets });
     }
 
-    /// Takes out the oldest packet-ins, at most `most` and no more than stand in one run.
+    /// Dequeues up to `most` packet-ins from the oldest run.
     pub(crate) fn take(&mut self, most: usize) -> Bytes {
         let Some(run) = self.runs.front_mut() else { return Bytes::new() };
         let packets = run.packets.min(most);
@@ -70,7 +69,7 @@ impl Backlog {
         taken
     }
 
-    /// Forgets the oldest packet-ins until the rest is within the bounds; returns how many these were.
+    /// Drops the oldest packet-ins beyond the limits; returns their number.
     pub(crate) fn shed(&mut self) -> usize {
         let before = self.packets;
         while self.packets > self.limit.packets || self.bytes > self.limit.bytes {
@@ -84,7 +83,7 @@ impl Backlog {
         before - self.packets
     }
 
-    /// Forgets all of them; returns how many these were.
+    /// Drops all packet-ins; returns their number.
     pub(crate) fn clear(&mut self) -> usize {
         self.runs.clear();
         self.bytes = 0;
@@ -132,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_taken_in_order_run_by_run() {
+    fn runs_are_dequeued_in_order() {
         let mut backlog = backlog(10, 1_000);
         backlog.push(run(0..3), 3);
         backlog.push(run(0..0), 0);
@@ -164,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_short_does_not_keep_alive_what_was_read_with_it() {
+    fn a_short_run_does_not_retain_its_read_buffer() {
         let read = Bytes::from(vec![0; 64 << 10]);
         let (mut backlog, short) = (backlog(100, 1_000), read.slice(..12));
         backlog.push(short.clone(), 1);

@@ -1,4 +1,4 @@
-//! One session's packet-ins beyond what it may have: how many go on now, and when to look again.
+//! Rate limiting of one session's packet-ins.
 
 use super::backlog::Backlog;
 use crate::config::Admission;
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use network::Budget;
 use std::time::Duration;
 
-/// What a session has read and not dealt with, and what it may.
+/// A session's queued packet-ins and its token buckets.
 #[derive(Debug)]
 pub(crate) struct Queue {
     backlog: Backlog,
@@ -15,35 +15,33 @@ pub(crate) struct Queue {
     own: Ceiling,
     own_burst: u32,
     ceiling: Ceiling,
-    /// On whose account packet-ins are shed that wait still.
+    /// The cause to which shed packet-ins are attributed.
     cause: Cause,
     packets: Budget,
-    /// Whether there has been budget for a look's worth since there was none: a few at a time cost more each.
+    /// Whether the bucket has refilled for one [`POLL_INTERVAL`] since it was empty. Smaller batches cost more per packet.
     is_running: bool,
-    /// Discovery frames that pass all others.
+    /// Limits the discovery frames that bypass the queue.
     discovery: Budget,
-    /// Bytes that may be read when no packet-in may go on, to find what is none among them.
+    /// Limits the bytes read in search of control messages while packet-ins are blocked.
     read_ahead: Budget,
     /// When to read again.
     resumes_at: Duration,
 }
 
-/// Packet-ins that a session which is held back deals with before others have their turn.
+/// Packet-ins that a limited session processes before it yields.
 pub(crate) const QUANTUM: usize = 128;
-/// Time between looks at what may go on.
-pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(1);
-/// Parts of a second whose packet-ins may come at once: five looks' worth, for a timer may be late.
+/// Interval between checks of a blocked queue.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(1);
+/// The burst is the rate divided by this: five poll intervals, because a timer may be late.
 const BURSTS_PER_SECOND: u32 = 200;
-/// Discovery frames a second that pass all others, and at once.
+/// Rate per second and burst of discovery frames that bypass the queue.
 const DISCOVERY: [u32; 2] = [500, 50];
-/// Bytes a second that are read beyond what may go on, and at once: some 300,000 packet-ins, for 3 % of a processor. What
-/// comes beyond that waits in the switch.
+/// Rate per second and burst of read-ahead, in bytes: about 300,000 packet-ins, for 3 % of a processor. The rest waits in the switch.
 const READ_AHEAD: [u32; 2] = [32 << 20, 128 << 10];
 /// Bytes that may be read at once.
 const READ_AT_ONCE: usize = 64 << 10;
 
 impl Queue {
-    /// Returns the queue of a session that has just begun.
     pub(crate) fn new(config: &Admission) -> Self {
         let own = Ceiling::configured(config);
         let mut queue = Self {
@@ -66,7 +64,7 @@ impl Queue {
         queue
     }
 
-    /// Returns whether packet-ins go on as they come, with this ceiling.
+    /// Applies the ceiling, and returns whether packet-ins bypass the queue.
     pub(crate) fn is_open(&mut self, shared: Ceiling, now: Duration) -> bool {
         let ceiling = self.own.min(shared);
         if ceiling != self.ceiling {
@@ -86,23 +84,17 @@ impl Queue {
         self.packets.change(rate, burst, now);
     }
 
-    /// Returns the ceiling that was looked at last.
-    #[cfg(test)]
-    pub(crate) fn ceiling(&self) -> Ceiling {
-        self.ceiling
-    }
-
-    /// Has `packets` packet-ins wait, which are all that is in `run`.
+    /// Queues `run`, which consists of `packets` packet-ins.
     pub(crate) fn push(&mut self, run: Bytes, packets: usize) {
         self.backlog.push(run, packets);
     }
 
-    /// Returns whether a discovery frame may pass what waits.
+    /// Returns whether a discovery frame may bypass the queue.
     pub(crate) fn lets_discovery_pass(&mut self, now: Duration) -> bool {
         self.discovery.spend(now)
     }
 
-    /// Takes out what goes on now: up to `most` of the oldest, as far as the budget goes.
+    /// Dequeues up to `most` packet-ins, as far as tokens allow.
     pub(crate) fn take(&mut self, most: usize, now: Duration) -> (Bytes, usize) {
         let before = self.backlog.len();
         let most = match self.ceiling {
@@ -117,17 +109,17 @@ impl Queue {
         (taken, packets)
     }
 
-    /// Takes out the oldest, whatever the budget says: their place in the stream matters.
+    /// Dequeues the oldest run regardless of tokens, to preserve the stream's order.
     pub(crate) fn take_all(&mut self) -> Bytes {
         self.backlog.take(usize::MAX)
     }
 
-    /// Sheds the oldest that are too many; returns how many, and on whose account.
+    /// Sheds the oldest packet-ins beyond the limit; returns their number and the cause.
     pub(crate) fn shed(&mut self) -> (usize, Cause) {
         (self.backlog.shed(), self.cause)
     }
 
-    /// Forgets all that waits; returns how many that were.
+    /// Drops all packet-ins; returns their number.
     pub(crate) fn clear(&mut self) -> usize {
         self.backlog.clear()
     }
@@ -136,35 +128,35 @@ impl Queue {
         self.backlog.is_empty()
     }
 
-    /// Returns whether something waits that may go on.
-    pub(crate) fn has_turn(&mut self, now: Duration) -> bool {
-        !self.backlog.is_empty() && self.has_budget(now)
+    /// Returns whether a queued packet-in may be processed now.
+    pub(crate) fn is_ready(&mut self, now: Duration) -> bool {
+        !self.backlog.is_empty() && self.has_tokens(now)
     }
 
-    /// Takes note that so many bytes were read and sorted, and whether `more` is likely to be there: once nothing may go on,
-    /// reading goes on in large pieces, or a little later.
-    pub(crate) fn rest(&mut self, bytes: usize, more: bool, now: Duration) {
-        if self.has_budget(now) {
+    /// Records a read, and whether `more` input is likely. Without tokens, reading continues in large chunks or after a pause.
+    pub(crate) fn record_read(&mut self, bytes: usize, more: bool, now: Duration) {
+        if self.has_tokens(now) {
             return;
         }
         self.read_ahead.take(bytes, now);
         if !more {
-            self.resumes_at = now + LOOK_EVERY;
+            self.resumes_at = now + POLL_INTERVAL;
         }
     }
 
     /// Returns whether more may be read.
     pub(crate) fn may_read(&mut self, now: Duration) -> bool {
         let reads_ahead = now >= self.resumes_at && self.read_ahead.look(now) >= READ_AT_ONCE;
-        self.has_budget(now) || reads_ahead
+        self.has_tokens(now) || reads_ahead
     }
 
-    fn has_budget(&mut self, now: Duration) -> bool {
+    fn has_tokens(&mut self, now: Duration) -> bool {
         if self.ceiling == Ceiling::NONE {
             return true;
         }
         let left = self.packets.look(now);
-        self.is_running = left >= self.packets.back_in(LOOK_EVERY) || (self.is_running && left > 0);
+        self.is_running =
+            left >= self.packets.back_in(POLL_INTERVAL) || (self.is_running && left > 0);
         self.is_running
     }
 }
@@ -187,31 +179,27 @@ mod tests {
         })
     }
 
-    fn run(packets: usize) -> (Bytes, usize) {
-        (Bytes::from([4, 10, 0, 12, 0, 0, 0, 0, 0, 0, 0, 0].repeat(packets)), packets)
-    }
-
     fn push(queue: &mut Queue, packets: usize) {
-        let (bytes, packets) = run(packets);
+        let bytes = Bytes::from([4, 10, 0, 12, 0, 0, 0, 0, 0, 0, 0, 0].repeat(packets));
         queue.push(bytes, packets);
     }
 
     #[test]
-    fn without_a_ceiling_everything_goes_on_and_nothing_is_counted() {
+    fn the_queue_is_bypassed_without_a_ceiling() {
         let mut queue = queue(None);
         assert!(queue.is_open(Ceiling::NONE, SECOND));
-        assert!(queue.may_read(SECOND) && !queue.has_turn(SECOND));
+        assert!(queue.may_read(SECOND) && !queue.is_ready(SECOND));
     }
 
     #[test]
-    fn the_budget_lets_so_many_go_on_and_the_rest_waits_its_turn() {
+    fn packet_ins_wait_for_tokens() {
         let mut queue = queue(Some(1_000));
         assert!(!queue.is_open(Ceiling::NONE, SECOND));
         push(&mut queue, 90);
         assert_eq!(queue.take(QUANTUM, SECOND).1, 10, "the burst");
-        assert!(!queue.has_turn(SECOND));
-        assert!(queue.has_turn(SECOND + LOOK_EVERY));
-        assert_eq!(queue.take(QUANTUM, SECOND + 4 * LOOK_EVERY).1, 4);
+        assert!(!queue.is_ready(SECOND));
+        assert!(queue.is_ready(SECOND + POLL_INTERVAL));
+        assert_eq!(queue.take(QUANTUM, SECOND + 4 * POLL_INTERVAL).1, 4);
         push(&mut queue, 40);
         assert_eq!(queue.shed(), (16, Cause::Switch));
         assert_eq!(queue.take_all().len(), 12 * 60, "the rest of a run");
@@ -219,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ceiling_that_is_lifted_lets_all_go_on_in_turns() {
+    fn the_queue_drains_after_its_ceiling_is_lifted() {
         let mut queue = queue(None);
         let share = Ceiling::at(5_000, Cause::Share);
         assert!(!queue.is_open(share, SECOND));
@@ -235,9 +223,9 @@ mod tests {
     fn the_lower_of_two_ceilings_counts_and_is_named() {
         let mut queue = queue(Some(1_000));
         queue.is_open(Ceiling::at(10, Cause::Share), SECOND);
-        assert_eq!((queue.ceiling().per_second(), queue.shed().1), (Some(10), Cause::Share));
+        assert_eq!((queue.ceiling.per_second(), queue.shed().1), (Some(10), Cause::Share));
         queue.is_open(Ceiling::at(5_000, Cause::Share), SECOND);
-        assert_eq!((queue.ceiling().per_second(), queue.shed().1), (Some(1_000), Cause::Switch));
+        assert_eq!((queue.ceiling.per_second(), queue.shed().1), (Some(1_000), Cause::Switch));
     }
 
     #[test]
@@ -246,12 +234,12 @@ mod tests {
         assert!(queue.may_read(SECOND), "it may go on");
         push(&mut queue, 20);
         queue.take(QUANTUM, SECOND);
-        queue.rest(1_000, false, SECOND);
+        queue.record_read(1_000, false, SECOND);
         assert!(!queue.may_read(SECOND), "there was no more");
-        assert!(queue.may_read(SECOND + LOOK_EVERY));
-        queue.rest(READ_AHEAD[1] as usize, true, SECOND + LOOK_EVERY);
-        assert!(!queue.may_read(SECOND + LOOK_EVERY), "that was enough");
-        assert!(queue.may_read(SECOND + 3 * LOOK_EVERY));
+        assert!(queue.may_read(SECOND + POLL_INTERVAL));
+        queue.record_read(READ_AHEAD[1] as usize, true, SECOND + POLL_INTERVAL);
+        assert!(!queue.may_read(SECOND + POLL_INTERVAL), "that was enough");
+        assert!(queue.may_read(SECOND + 3 * POLL_INTERVAL));
         let passed = (0..1_000).filter(|_| queue.lets_discovery_pass(SECOND)).count();
         assert_eq!(passed, DISCOVERY[1] as usize);
     }

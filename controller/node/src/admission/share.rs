@@ -1,10 +1,8 @@
-//! What each may have when there is not enough for all: max-min fair shares.
+//! Max-min fair shares.
 //!
-//! Whoever asks for less than an equal part gets what was asked for, and what that leaves is divided among
-//! the others in the same way: nobody can get more without another who has less getting less yet.
+//! A demand below the equal share is met in full. The rest is divided among the others in the same way.
 
-/// Returns the level up to which each of `demands` is served from `capacity`; if there is enough for all, whoever asks for most
-/// may have what is left besides.
+/// Returns the level up to which each demand is served from `capacity`. Spare capacity goes to the largest demand.
 pub(super) fn level(capacity: u64, demands: impl Iterator<Item = u64>) -> u64 {
     let mut demands: Vec<u64> = demands.collect();
     demands.sort_unstable();
@@ -29,7 +27,7 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_little_gets_it_and_the_rest_is_divided_equally() {
+    fn small_demands_are_met_and_the_rest_is_divided_equally() {
         assert_eq!(served(100, &[10, 20, 30]), [10, 20, 30], "there is enough");
         assert_eq!(served(100, &[10, 80, 80]), [10, 45, 45]);
         assert_eq!(served(100, &[1_000, 5, 5]), [90, 5, 5]);
@@ -40,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_given_that_is_not_there_nor_kept_that_is_wanted() {
+    fn capacity_is_neither_exceeded_nor_wasted() {
         for seed in 0..500_u64 {
             let demands: Vec<u64> = (1..8).map(|n| seed * n * 7_919 % 1_000).collect();
             let given: u64 = served(1_500, &demands).iter().sum();

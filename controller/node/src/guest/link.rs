@@ -26,11 +26,11 @@ enum Socket {
     Open(TcpStream),
 }
 
-/// What has happened to a link.
+/// An event on a link.
 #[derive(Debug)]
 pub(crate) enum LinkEvent {
     Opened,
-    /// Bytes have come.
+    /// Bytes were read.
     Read,
     /// The link must be replaced.
     Failed(io::Error),
@@ -38,11 +38,11 @@ pub(crate) enum LinkEvent {
 
 /// Unwritten bytes beyond which the guest gets no packet-ins.
 const HIGH_WATER: usize = 1 << 20;
-/// Unwritten bytes beyond which the guest is given up.
+/// Unwritten bytes beyond which the link is closed.
 const MAX_UNWRITTEN: usize = 64 << 20;
-/// Bytes that there is room for before each read.
+/// Free bytes in the buffer before each read.
 const READ_CHUNK: usize = 16 << 10;
-const CONNECT_WITHIN: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Link {
     /// Returns a link that connects after a `pause`.
@@ -120,7 +120,7 @@ impl Link {
 }
 
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
-    let stream = timeout(CONNECT_WITHIN, TcpStream::connect(address)).await??;
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     // TCP connects a socket to itself if nobody listens and the kernel happens to choose the same port.
     if stream.local_addr()? == address {
         return Err(io::ErrorKind::ConnectionRefused.into());

@@ -1,7 +1,7 @@
-//! The node's guest: another controller, to which each session plays its switch. The crate [`guest`] decides what is relayed.
+//! The node's guest: another controller, towards which each session acts as its switch. The crate [`guest`] decides what is relayed.
 //!
-//! A node tells the log of a session only while the guest keeps up with that switch. So the loss of a guest is a failover like
-//! the loss of a session, and no placement chooses the node until its guest is back.
+//! A node records a session in the log only while the guest keeps up with that switch. Losing the guest therefore causes a failover,
+//! and no placement chooses the node until its guest is back.
 
 mod link;
 mod versions;

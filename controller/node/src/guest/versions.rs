@@ -13,28 +13,28 @@ use tokio::time::timeout;
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
     hello: Mutex<Option<Hello>>,
-    /// Switches that connect together share one question to the guest.
-    asking: tokio::sync::Mutex<()>,
+    /// Switches that connect together share one connection to the guest.
+    fetching: tokio::sync::Mutex<()>,
 }
 
 /// Time for which a switch waits for the guest's hello.
-const HELLO_WITHIN: Duration = Duration::from_millis(500);
+const HELLO_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Versions {
     /// Connects to the guest to read its hello, unless that is known.
-    pub(crate) async fn ask(&self, address: SocketAddr) {
-        let ask = async {
-            let _turn = self.asking.lock().await;
+    pub(crate) async fn fetch(&self, address: SocketAddr) {
+        let fetch = async {
+            let _guard = self.fetching.lock().await;
             let is_known = self.hello().is_some();
             if !is_known && let Some(message) = first_message(address).await {
                 self.learn(&message);
             }
         };
         // A session that guesses wrongly begins again.
-        let _ = timeout(HELLO_WITHIN, ask).await;
+        let _ = timeout(HELLO_TIMEOUT, fetch).await;
     }
 
-    /// Takes in the first message of a connection.
+    /// Records the first message of a connection, if it is a hello.
     pub(crate) fn learn(&self, message: &Bytes) {
         if let Ok(Frame { message: Message::Hello(hello), .. }) = Frame::decode(message) {
             *self.hello() = Some(hello);

@@ -9,7 +9,7 @@ use migration::ownership::{AlarmKind, Subject};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Keeps both true for the life of the process. Only a node with a guest runs it.
+/// Updates both for the life of the process. Only a node with a guest runs it.
 pub(crate) async fn keep(
     node: NodeId,
     address: SocketAddr,

@@ -1,11 +1,11 @@
-//! How busy the nodes are, as they have told this one. An idle node tells nothing.
+//! The load that nodes have reported to this one. An idle node reports nothing.
 
 use migration::NodeId;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// The strain of each node, and when it told of it.
+/// The load of each node, and when it was reported.
 #[derive(Debug, Default)]
 pub struct Busy(Mutex<BTreeMap<NodeId, (Strain, Instant)>>);
 
@@ -14,37 +14,37 @@ pub struct Busy(Mutex<BTreeMap<NodeId, (Strain, Instant)>>);
 pub(crate) struct Strain {
     /// Tenths of a processor that it spends on packet-ins.
     pub(crate) tenths: u32,
-    /// How long it stands still again and again; 0 if it runs steadily.
+    /// Length of its recurring stalls; 0 if it runs steadily.
     pub(crate) stall_ms: u32,
 }
 
-/// How long a node counts as busy after its last word: longer than the pause between two bursts, as a rule.
-const BELIEVED_FOR: Duration = Duration::from_secs(3);
+/// How long a report is valid: usually longer than the pause between two bursts.
+const REPORT_TTL: Duration = Duration::from_secs(3);
 
 impl Busy {
-    pub(crate) fn note(&self, node: NodeId, strain: Strain) {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        told.insert(node, (strain, Instant::now()));
+    pub(crate) fn note(&self, node: NodeId, load: Strain) {
+        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reports.insert(node, (load, Instant::now()));
     }
 
     /// Returns the tenths of a processor that busy nodes spend on packet-ins.
     pub fn tenths(&self) -> BTreeMap<NodeId, u32> {
-        self.now(|strain| strain.tenths)
+        self.now(|load| load.tenths)
     }
 
     /// Removes the candidates that stall more than twice as long as the steadiest. A race is no protection from them: they win
     /// between two stalls.
     pub fn keep_steady(&self, candidates: &mut Vec<NodeId>) {
-        let stalls = self.now(|strain| strain.stall_ms);
+        let stalls = self.now(|load| load.stall_ms);
         let stall_ms = |node: &NodeId| stalls.get(node).copied().unwrap_or_default();
         let least_ms = candidates.iter().map(stall_ms).min().unwrap_or_default();
         candidates.retain(|node| stall_ms(node) <= least_ms.saturating_mul(2));
     }
 
     fn now(&self, figure: fn(Strain) -> u32) -> BTreeMap<NodeId, u32> {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        told.retain(|_, (_, at)| at.elapsed() < BELIEVED_FOR);
-        told.iter().map(|(&node, &(strain, _))| (node, figure(strain))).collect()
+        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reports.retain(|_, (_, at)| at.elapsed() < REPORT_TTL);
+        reports.iter().map(|(&node, &(load, _))| (node, figure(load))).collect()
     }
 }
 

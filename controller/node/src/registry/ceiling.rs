@@ -1,4 +1,4 @@
-//! How many packet-ins of a switch are answered a second, at most, and on whose account.
+//! The limit on a switch's packet-in rate, and its cause.
 
 use crate::config::Admission;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +10,7 @@ pub(crate) struct Ceiling(u64);
 /// Why a switch has a ceiling.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Cause {
-    /// It asks for more than its fair share while there is not enough for all.
+    /// It exceeds its fair share during overload.
     Share = 1,
     /// The switch's own rate, as configured.
     Switch = 2,
@@ -18,8 +18,8 @@ pub(crate) enum Cause {
     Tenant = 3,
 }
 
-/// A ceiling that one task sets and another looks at.
-#[derive(Debug)]
+/// A ceiling that one task sets and another reads; [`Ceiling::NONE`] by default.
+#[derive(Debug, Default)]
 pub(crate) struct SharedCeiling(AtomicU64);
 
 impl Ceiling {
@@ -63,7 +63,7 @@ impl Ceiling {
 }
 
 impl Cause {
-    /// Returns the name that metrics have for it.
+    /// Returns its label in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Share => "share",
@@ -73,15 +73,9 @@ impl Cause {
     }
 }
 
-impl Default for SharedCeiling {
-    fn default() -> Self {
-        Self(AtomicU64::new(Ceiling::NONE.0))
-    }
-}
-
 impl SharedCeiling {
-    pub(crate) fn look(&self) -> Ceiling {
-        // It says all there is to know: nothing else is to be seen with it.
+    pub(crate) fn get(&self) -> Ceiling {
+        // Relaxed is enough: no other data is published with it.
         Ceiling(self.0.load(Ordering::Relaxed))
     }
 
@@ -97,10 +91,10 @@ mod tests {
     #[test]
     fn a_ceiling_survives_being_shared_and_the_lower_one_counts() {
         let shared = SharedCeiling::default();
-        assert_eq!((shared.look(), shared.look().per_second()), (Ceiling::NONE, None));
+        assert_eq!((shared.get(), shared.get().per_second()), (Ceiling::NONE, None));
         for cause in [Cause::Share, Cause::Switch, Cause::Tenant] {
             shared.set(Ceiling::at(7, cause));
-            assert_eq!((shared.look().per_second(), shared.look().cause()), (Some(7), Some(cause)));
+            assert_eq!((shared.get().per_second(), shared.get().cause()), (Some(7), Some(cause)));
         }
         let (low, high) = (Ceiling::at(0, Cause::Share), Ceiling::at(u64::MAX, Cause::Switch));
         assert_eq!((low.per_second(), high.per_second()), (Some(0), Some(u32::MAX)));

@@ -29,18 +29,19 @@ impl Registry {
         Self { guest, ..Self::default() }
     }
 
+    /// Returns whether the node has a guest.
     pub fn has_guest(&self) -> bool {
         self.guest.is_some()
     }
 
     /// Returns the guest at every switch.
     pub(crate) fn guests(&self) -> Vec<GuestView> {
-        self.lock().values().filter_map(|session| session.card.guest()).collect()
+        self.lock().values().filter_map(|session| session.shared.guest()).collect()
     }
 
     /// Returns whether the session with a switch lives, but its guest has failed.
     pub(crate) fn has_lost_guest(&self, dpid: Dpid) -> bool {
-        let view = self.lock().get(&dpid).and_then(|session| session.card.guest());
+        let view = self.lock().get(&dpid).and_then(|session| session.shared.guest());
         view.is_some_and(|view| view.state >= State::Behind)
     }
 
@@ -51,7 +52,7 @@ impl Registry {
 }
 
 impl Card {
-    pub(crate) fn show_guest(&self, view: &GuestView) {
+    pub(crate) fn set_guest(&self, view: &GuestView) {
         if let Some(shown) = &self.guest {
             shown.lock().unwrap_or_else(PoisonError::into_inner).clone_from(view);
         }

@@ -1,7 +1,7 @@
-//! Where hosts are, as this node knows: sessions look at it for each packet, and tell what they find.
+//! This node's directory of host locations. Sessions read it for each packet, and report changes.
 //!
 //! ```text
-//! session ──> news ──> rounds::hosts ──> directory ──> every session
+//! session ──> queue ──> tasks::hosts ──> directory ──> every session
 //! peers   ──┘                       └──> peers
 //! ```
 //!
@@ -13,49 +13,49 @@ use openflow::Dpid;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, watch};
 
-/// The directory, and what is to go into it.
+/// The directory and its queue of updates.
 #[derive(Debug)]
 pub struct Hosts {
     directory: watch::Sender<Arc<Directory>>,
-    news: mpsc::Sender<HostNews>,
+    sender: mpsc::Sender<HostNews>,
     unread: Mutex<Option<mpsc::Receiver<HostNews>>>,
 }
 
-/// What somebody has heard of hosts.
+/// An update to the directory.
 #[derive(Debug)]
 pub(crate) enum HostNews {
-    /// One has spoken at a switch of this node.
+    /// A host sent a packet at a switch of this node.
     Seen(Dpid, Sighting),
-    /// These are at that switch no more.
+    /// These hosts have left the switch.
     Left(Dpid, Vec<Station>),
-    /// Another node has told of these.
+    /// Another node sent these records.
     Told(Vec<Arc<HostRecord>>),
 }
 
-/// News that may wait; of what is lost, its owner tells again when the host speaks a minute later.
+/// Capacity of the queue. A dropped event is repeated when the host sends a packet a minute later.
 const MAX_UNREAD: usize = 65_536;
 
 impl Default for Hosts {
     fn default() -> Self {
-        let (news, unread) = mpsc::channel(MAX_UNREAD);
-        Self { directory: watch::Sender::default(), news, unread: Mutex::new(Some(unread)) }
+        let (sender, unread) = mpsc::channel(MAX_UNREAD);
+        Self { directory: watch::Sender::default(), sender, unread: Mutex::new(Some(unread)) }
     }
 }
 
 impl Hosts {
-    /// Has the directory take something in soon.
-    pub(crate) fn tell(&self, news: HostNews) {
-        if self.news.try_send(news).is_err() {
-            tracing::debug!(target: log_target::HOSTS, "news of hosts dropped: there are too many");
+    /// Queues an update.
+    pub(crate) fn tell(&self, event: HostNews) {
+        if self.sender.try_send(event).is_err() {
+            tracing::debug!(target: log_target::HOSTS, "dropped a host event: the queue is full");
         }
     }
 
-    /// Returns what is told, once.
+    /// Returns the receiver of updates, once.
     pub(crate) fn unread(&self) -> Option<mpsc::Receiver<HostNews>> {
         self.unread.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    /// Has every session look at this directory from now on.
+    /// Publishes a new directory to all sessions.
     pub(crate) fn publish(&self, directory: &Directory) {
         self.directory.send_replace(Arc::new(directory.clone()));
     }

@@ -1,62 +1,59 @@
-//! What the rest of the node has to say to a session's task.
+//! Messages from the rest of the node to a session's task.
 
 use super::Letter;
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-/// Something for a session's task to deal with.
 #[derive(Debug)]
-pub(crate) enum Word {
-    /// Somebody has written.
+pub(crate) enum Mail {
     Letter(Letter),
-    /// The log has something new about the switch.
+    /// The log has changed for the switch.
     Nudge,
 }
 
-/// Letters and nudges for one task; any number of nudges that it has not heard are one.
+/// Commands and log notifications for one task. Unread notifications are merged.
 ///
-/// A task looks at it at every turn, so that looking costs a lock that hardly ever another wants, and no more.
+/// The task polls it in every iteration, which costs one rarely contended lock.
 #[derive(Debug, Default)]
 pub(crate) struct Mailbox(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    letters: VecDeque<Letter>,
+    commands: VecDeque<Letter>,
     nudged: bool,
     task: Option<Waker>,
 }
 
-/// Letters that may wait for one session's task.
-const MAX_LETTERS: usize = 1_024;
+const MAX_COMMANDS: usize = 1_024;
 
 impl Mailbox {
-    /// Leaves a letter; gives it back if too many wait already.
-    pub(crate) fn post(&self, letter: Letter) -> Result<(), Letter> {
+    /// Queues a command; returns it if the mailbox is full.
+    pub(crate) fn post(&self, command: Letter) -> Result<(), Letter> {
         let mut inner = self.lock();
-        if inner.letters.len() == MAX_LETTERS {
-            return Err(letter);
+        if inner.commands.len() == MAX_COMMANDS {
+            return Err(command);
         }
-        inner.letters.push_back(letter);
+        inner.commands.push_back(command);
         inner.wake();
         Ok(())
     }
 
-    /// Says that the log has something new.
+    /// Notifies the task that the log has changed.
     pub(crate) fn nudge(&self) {
         let mut inner = self.lock();
         inner.nudged = true;
         inner.wake();
     }
 
-    /// Takes a word out, letters first; the task is woken by the next if there is none.
-    pub(crate) fn poll(&self, cx: &mut Context<'_>) -> Poll<Word> {
+    /// Returns the next message, commands first, or registers the task's waker.
+    pub(crate) fn poll(&self, cx: &mut Context<'_>) -> Poll<Mail> {
         let mut inner = self.lock();
-        if let Some(letter) = inner.letters.pop_front() {
-            return Poll::Ready(Word::Letter(letter));
+        if let Some(command) = inner.commands.pop_front() {
+            return Poll::Ready(Mail::Letter(command));
         }
         if std::mem::take(&mut inner.nudged) {
-            return Poll::Ready(Word::Nudge);
+            return Poll::Ready(Mail::Nudge);
         }
         if !inner.task.as_ref().is_some_and(|task| task.will_wake(cx.waker())) {
             inner.task = Some(cx.waker().clone());
@@ -94,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_come_in_their_order_and_nudges_as_one() {
+    fn commands_keep_their_order_and_nudges_merge() {
         let (mailbox, woken) = (Mailbox::default(), Arc::new(Woken::default()));
         let waker = Waker::from(Arc::clone(&woken));
         let mut cx = Context::from_waker(&waker);
@@ -104,16 +101,16 @@ mod tests {
         mailbox.post(Letter::Probe).unwrap();
         mailbox.post(Letter::Stranger).unwrap();
         assert_eq!(woken.0.load(Ordering::Relaxed), 4);
-        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Word::Letter(Letter::Probe))));
-        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Word::Letter(Letter::Stranger))));
-        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Word::Nudge)));
+        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Letter(Letter::Probe))));
+        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Letter(Letter::Stranger))));
+        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Nudge)));
         assert!(mailbox.poll(&mut cx).is_pending());
     }
 
     #[test]
-    fn one_letter_too_many_comes_back() {
+    fn a_full_mailbox_returns_the_command() {
         let mailbox = Mailbox::default();
-        assert!((0..MAX_LETTERS).all(|_| mailbox.post(Letter::Probe).is_ok()));
+        assert!((0..MAX_COMMANDS).all(|_| mailbox.post(Letter::Probe).is_ok()));
         assert!(mailbox.post(Letter::Stranger).is_err());
     }
 }

@@ -1,23 +1,24 @@
 //! The sessions of this node: which task serves which switch, and how to reach it.
 
-mod asked;
 mod busy;
 mod ceiling;
 mod guest;
 mod hosts;
 mod mailbox;
-mod told;
+mod query;
+mod report;
 mod unplugged;
 mod usage;
 
-pub use asked::{Answer, Question, Removal, answer, ask_own, deletions, parts, question, remove};
 pub(crate) use busy::Strain;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use guest::GuestView;
 pub(crate) use hosts::HostNews;
 use hosts::Hosts;
-pub(crate) use mailbox::{Mailbox, Word};
-pub use told::{own_loads, own_session, own_states, words};
+pub(crate) use mailbox::{Mail, Mailbox};
+pub(crate) use query::{Query, QueryResult, Removal};
+pub use query::{answer, ask_own, deletions, parts, question, remove};
+pub use report::{describe_state, own_loads, own_session, own_states};
 use unplugged::Unplugged;
 pub(crate) use usage::Smoother;
 pub use usage::Usage;
@@ -38,12 +39,13 @@ use tokio::sync::{Notify, oneshot};
 #[derive(Debug, Default)]
 pub struct Registry {
     sessions: Mutex<BTreeMap<Dpid, Session>>,
-    /// Switches whose sessions have come or gone, or show something that the log should know.
+    /// Switches whose sessions have opened, closed or changed in a way that the log records.
     touched: Mutex<BTreeSet<Dpid>>,
     changed: Notify,
-    /// What every session is to hear of.
     pub(crate) unplugged: Unplugged,
+    /// Host locations.
     pub hosts: Hosts,
+    /// The load of each node.
     pub busy: busy::Busy,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
@@ -58,9 +60,9 @@ pub struct SessionView {
     pub peer_addr: String,
     /// OpenFlow version that was negotiated.
     pub version: Version,
-    /// Role, as the switch last told it.
+    /// The role that the switch last reported.
     pub role: Role,
-    /// Generation id, as the switch last told it.
+    /// The generation id that the switch last reported.
     pub generation: GenerationId,
     /// What this node does with packet-ins.
     pub gate: Mode,
@@ -68,54 +70,56 @@ pub struct SessionView {
     pub connected_for: Duration,
     /// Packet-ins received on this session.
     pub packet_ins: u64,
-    /// How many of them were shed: there were more than the switch may have.
+    /// How many of them were shed for exceeding the ceiling.
     pub shed: u64,
-    /// What it asks of this node in a second.
+    /// Its load on this node, per second.
     pub usage: Usage,
-    /// How many packet-ins a second it may have answered now; `None` for all that come.
+    /// The current limit in packet-ins a second, if any.
     pub ceiling: Option<u32>,
     /// Messages that the fence kept from the switch.
     pub fenced: u64,
     /// Ports that the switch has.
     pub n_ports: usize,
-    /// What the switch has shown to keep.
+    /// The guarantees that the switch was observed to provide.
     pub guarantees: Guarantees,
     /// How the node's guest serves the switch.
     pub guest: Option<GuestView>,
 }
 
-/// Something for a session's task to deal with.
+/// A command to a session's task.
 #[derive(Debug)]
 pub(crate) enum Letter {
-    /// A party of a hand-over has sent this.
+    /// Handle a message from another party of a hand-over.
     HandOver(HandOver),
     /// A second connection claims the same switch: see whether this one is still alive.
     Probe,
-    /// Somebody wants to know what has become of what is declared for the switch.
+    /// Report the status of the switch's declared objects.
     Declared(oneshot::Sender<Vec<Status>>),
-    /// Somebody asks the switch something.
-    Ask(Box<Question>),
-    /// Somebody wants to be rid of flows.
+    /// Send a multipart request to the switch.
+    Query(Box<Query>),
+    /// Delete flows.
     Remove(Removal),
-    /// Other nodes have sessions with another switch that says the same of itself.
+    /// Close: other nodes have sessions with a different switch that has the same datapath id.
     Stranger,
 }
 
-/// What a session's task shows to the rest of the node; written by that task alone.
+/// The state that a session's task shares with the rest of the node.
 #[derive(Debug)]
 pub struct Card {
     pub(crate) peer_addr: String,
     pub(crate) version: Version,
     pub(crate) since: Instant,
-    /// Those that were shed included.
-    pub(crate) packet_ins: AtomicU64,
-    pub(crate) shed: AtomicU64,
+    /// Packet-ins received, including shed ones.
+    pub packet_ins: AtomicU64,
+    /// Packet-ins shed.
+    pub shed: AtomicU64,
     pub(crate) usage: Mutex<Smoother>,
-    /// Set by the keeper of the intake.
+    /// Set by the admission task. Only the session writes the other fields.
     pub(crate) ceiling: SharedCeiling,
-    pub(crate) fenced: AtomicU64,
+    /// Messages that the fence kept from the switch.
+    pub fenced: AtomicU64,
     pub(crate) face: Mutex<Face>,
-    /// By what the switch is told from another with the same datapath id.
+    /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
     pub(crate) guest: Option<Mutex<GuestView>>,
 }
@@ -123,34 +127,34 @@ pub struct Card {
 #[derive(Clone, Debug)]
 struct Session {
     mailbox: Arc<Mailbox>,
-    card: Arc<Card>,
+    shared: Arc<Card>,
 }
 
-/// A session's place in the registry; dropping it takes the session out.
+/// A session's entry in the registry; dropping it removes the session.
 #[derive(Debug)]
-pub(crate) struct Registration {
+pub struct Registration {
     registry: Arc<Registry>,
     dpid: Dpid,
     pub(crate) mailbox: Arc<Mailbox>,
 }
 
 impl Registry {
-    /// Returns what can be seen of the session with `dpid`.
+    /// Returns a snapshot of the session with `dpid`.
     pub fn session(&self, dpid: Dpid) -> Option<SessionView> {
-        self.lock().get(&dpid).map(|session| session.card.view(dpid))
+        self.lock().get(&dpid).map(|session| session.shared.view(dpid))
     }
 
-    /// Returns what can be seen of every session, by switch.
+    /// Returns a snapshot of every session, ordered by switch.
     pub fn all(&self) -> Vec<SessionView> {
-        self.lock().iter().map(|(&dpid, session)| session.card.view(dpid)).collect()
+        self.lock().iter().map(|(&dpid, session)| session.shared.view(dpid)).collect()
     }
 
     /// Returns how many packet-ins each switch has sent, and how many of them were shed.
     pub(crate) fn packet_ins(&self) -> Vec<(Dpid, u64, u64)> {
         let counts =
-            |card: &Card| [&card.packet_ins, &card.shed].map(|it| it.load(Ordering::Relaxed));
+            |shared: &Card| [&shared.packet_ins, &shared.shed].map(|it| it.load(Ordering::Relaxed));
         let sessions = self.lock();
-        let all = sessions.iter().map(|(&dpid, session)| (dpid, counts(&session.card)));
+        let all = sessions.iter().map(|(&dpid, session)| (dpid, counts(&session.shared)));
         all.map(|(dpid, [packet_ins, shed])| (dpid, packet_ins, shed)).collect()
     }
 
@@ -159,7 +163,7 @@ impl Registry {
         let sessions = self.lock();
         for (dpid, ceiling) in ceilings {
             if let Some(session) = sessions.get(dpid) {
-                session.card.ceiling.set(*ceiling);
+                session.shared.ceiling.set(*ceiling);
             }
         }
         ceilings.iter().filter(|(_, ceiling)| *ceiling != Ceiling::NONE).count()
@@ -170,51 +174,51 @@ impl Registry {
         self.lock().keys().copied().collect()
     }
 
-    /// Returns what is seen of a switch, if this node can serve it.
+    /// Returns what the log should record about a switch, if this node can serve it.
     pub(crate) fn sighting(&self, dpid: Dpid) -> Option<Sighting> {
-        self.lock().get(&dpid).filter(|it| it.card.can_serve()).map(|it| it.card.sighting(dpid))
+        self.lock().get(&dpid).filter(|it| it.shared.can_serve()).map(|it| it.shared.sighting(dpid))
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
-    pub(crate) fn register(self: &Arc<Self>, dpid: Dpid, card: Arc<Card>) -> Option<Registration> {
+    pub fn register(self: &Arc<Self>, dpid: Dpid, shared: Arc<Card>) -> Option<Registration> {
         let mailbox = Arc::new(Mailbox::default());
         let mut sessions = self.lock();
         if sessions.contains_key(&dpid) {
             return None;
         }
-        sessions.insert(dpid, Session { mailbox: Arc::clone(&mailbox), card });
+        sessions.insert(dpid, Session { mailbox: Arc::clone(&mailbox), shared });
         drop(sessions);
         self.touch(dpid);
         Some(Registration { registry: Arc::clone(self), dpid, mailbox })
     }
 
-    /// Hands `letter` to the session with `dpid`; gives it back if there is none, or it is overwhelmed.
-    pub(crate) fn post(&self, dpid: Dpid, letter: Letter) -> Result<(), Letter> {
+    /// Sends `command` to the session with `dpid`; returns it if there is no session or the mailbox is full.
+    pub(crate) fn post(&self, dpid: Dpid, command: Letter) -> Result<(), Letter> {
         let session = self.lock().get(&dpid).cloned();
         match session {
-            Some(session) => session.mailbox.post(letter),
-            None => Err(letter),
+            Some(session) => session.mailbox.post(command),
+            None => Err(command),
         }
     }
 
-    /// Tells the session with `dpid` that the log has something new about its switch.
+    /// Notifies the session with `dpid` that the log has changed for its switch.
     pub(crate) fn nudge(&self, dpid: Dpid) {
         if let Some(session) = self.lock().get(&dpid) {
             session.mailbox.nudge();
         }
     }
 
-    /// Tells every session that the log has something new.
+    /// Notifies every session that the log has changed.
     pub(crate) fn nudge_all(&self) {
         self.lock().values().for_each(|session| session.mailbox.nudge());
     }
 
-    /// Waits until a session has come or gone, or shows something new, since the last wait.
+    /// Waits until a switch was touched since the last wait.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Says that a session's card shows something that the log should know.
+    /// Marks a session as changed in a way that the log records.
     pub(crate) fn touch(&self, dpid: Dpid) {
         self.touched.lock().unwrap_or_else(PoisonError::into_inner).insert(dpid);
         self.changed.notify_one();
@@ -238,7 +242,30 @@ impl Drop for Registration {
 }
 
 impl Card {
-    pub(crate) fn face(&self) -> Face {
+    /// Returns the state of a session that begins now.
+    pub fn new(
+        peer: SocketAddr,
+        version: Version,
+        face: Face,
+        identity: Identity,
+        has_guest: bool,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            peer_addr: peer.to_string(),
+            version,
+            since: Instant::now(),
+            packet_ins: AtomicU64::new(0),
+            shed: AtomicU64::new(0),
+            usage: Mutex::default(),
+            ceiling: SharedCeiling::default(),
+            fenced: AtomicU64::new(0),
+            face: Mutex::new(face),
+            identity: Mutex::new(identity),
+            guest: has_guest.then(Mutex::default),
+        })
+    }
+
+    pub(crate) fn status(&self) -> Face {
         *self.face.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -246,24 +273,24 @@ impl Card {
         self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Shows another face from now on; returns the last.
-    pub(crate) fn show(&self, face: Face) -> Face {
+    /// Replaces the status, and returns the previous one.
+    pub(crate) fn set_status(&self, face: Face) -> Face {
         std::mem::replace(&mut self.face.lock().unwrap_or_else(PoisonError::into_inner), face)
     }
 
-    /// Records a port that the switch has told of.
+    /// Records a port that the switch has reported.
     pub(crate) fn note_port(&self, port: &Port) {
         self.identity.lock().unwrap_or_else(PoisonError::into_inner).note(port);
     }
 
     fn sighting(&self, dpid: Dpid) -> Sighting {
         let identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let Face { generation, probed, .. } = self.face();
+        let Face { generation, probed, .. } = self.status();
         Sighting { dpid, generation, identity, probed }
     }
 
     fn view(&self, dpid: Dpid) -> SessionView {
-        let face = self.face();
+        let face = self.status();
         SessionView {
             dpid,
             peer_addr: self.peer_addr.clone(),
@@ -275,7 +302,7 @@ impl Card {
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
             shed: self.shed.load(Ordering::Relaxed),
             usage: self.usage().rates(),
-            ceiling: self.ceiling.look().per_second(),
+            ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
             n_ports: face.n_ports,
             guarantees: face.guarantees,

@@ -1,4 +1,4 @@
-//! Hosts that were unplugged from some switch, as every session of this node is to hear: they may be anywhere now.
+//! Broadcasts unplugged hosts to all sessions of this node, because they may reappear anywhere.
 
 use network::Station;
 use std::collections::VecDeque;
@@ -8,51 +8,50 @@ use tokio::sync::Notify;
 
 /// The last [`MAX_KEPT`] ports that went down with hosts behind them.
 ///
-/// Sessions look at every tick. Most of the time there is nothing new, which costs them one load and no lock.
+/// Sessions check at every tick. Without a new event that costs one atomic load and no lock.
 #[derive(Debug, Default)]
 pub(crate) struct Unplugged {
-    /// How many there were so far.
-    told: AtomicU64,
+    /// Number of events so far.
+    count: AtomicU64,
     last: Mutex<VecDeque<Arc<[Station]>>>,
-    news: Notify,
+    added: Notify,
 }
 
-/// Ports whose hosts are remembered until every session has looked; more within 100 ms are left to the age of addresses.
+/// Events kept for sessions to read. If more occur within 100 ms, their addresses age out instead.
 const MAX_KEPT: usize = 1_024;
 
 impl Unplugged {
-    /// Tells every session of this node of what was behind one port.
+    /// Notifies every session of the hosts that were behind one port.
     pub(crate) fn tell(&self, stations: &[Station]) {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if last.len() == MAX_KEPT {
             last.pop_front();
         }
         last.push_back(stations.into());
-        self.told.fetch_add(1, Ordering::Release);
-        self.news.notify_one();
+        self.count.fetch_add(1, Ordering::Release);
+        self.added.notify_one();
     }
 
-    /// Waits until something was told since the last wait.
+    /// Waits until an event was added since the last wait.
     pub(crate) async fn changed(&self) {
-        self.news.notified().await;
+        self.added.notified().await;
     }
 
-    /// Returns how many ports were told of so far.
-    pub(crate) fn told(&self) -> u64 {
-        self.told.load(Ordering::Acquire)
+    pub(crate) fn count(&self) -> u64 {
+        self.count.load(Ordering::Acquire)
     }
 
-    /// Returns what was told since `heard` ports were, and counts it there.
-    pub(crate) fn since(&self, heard: &mut u64) -> Vec<Arc<[Station]>> {
-        if self.told() == *heard {
+    /// Returns the events after `cursor`, and advances it.
+    pub(crate) fn since(&self, cursor: &mut u64) -> Vec<Arc<[Station]>> {
+        if self.count() == *cursor {
             return Vec::new();
         }
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        // Under the lock both go together.
-        let told = self.told();
-        let news = usize::try_from(told - *heard).unwrap_or(usize::MAX).min(last.len());
-        *heard = told;
-        last.range(last.len() - news..).cloned().collect()
+        // The count matches the queue while the lock is held.
+        let count = self.count();
+        let added = usize::try_from(count - *cursor).unwrap_or(usize::MAX).min(last.len());
+        *cursor = count;
+        last.range(last.len() - added..).cloned().collect()
     }
 }
 
@@ -66,11 +65,11 @@ mod tests {
     }
 
     #[test]
-    fn each_session_hears_everything_once() {
+    fn each_session_reads_each_event_once() {
         let unplugged = Unplugged::default();
-        let mut early = unplugged.told();
+        let mut early = unplugged.count();
         unplugged.tell(&[station(1)]);
-        let mut late = unplugged.told();
+        let mut late = unplugged.count();
         unplugged.tell(&[station(2), station(3)]);
         let (one, two): (&[_], &[_]) = (&[station(1)], &[station(2), station(3)]);
         assert_eq!(
@@ -82,11 +81,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_is_bounded() {
+    fn the_history_is_bounded() {
         let unplugged = Unplugged::default();
-        let mut heard = 0;
+        let mut cursor = 0;
         (0..MAX_KEPT + 5).for_each(|_| unplugged.tell(&[station(1)]));
-        assert_eq!(unplugged.since(&mut heard).len(), MAX_KEPT);
-        assert_eq!(heard, MAX_KEPT as u64 + 5);
+        assert_eq!(unplugged.since(&mut cursor).len(), MAX_KEPT);
+        assert_eq!(cursor, MAX_KEPT as u64 + 5);
     }
 }

@@ -1,8 +1,8 @@
-//! What a switch asks of its owner, smoothed.
+//! The load that a switch puts on its owner, smoothed.
 
 use std::time::Duration;
 
-/// What a switch has asked for since its session began, or asks for in one second.
+/// A switch's load: totals since its session began, or rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Usage {
     /// Packet-ins, those that were shed included.
@@ -26,7 +26,7 @@ pub(crate) struct Smoother {
 const WINDOW: Duration = Duration::from_secs(5);
 
 impl Smoother {
-    /// Takes in the totals as of `now`.
+    /// Records the totals as of `now`.
     pub(crate) fn note(&mut self, totals: Usage, now: Duration) {
         let Some((before, then)) = self.last.replace((totals, now)).filter(|it| it.1 < now) else {
             return;

@@ -1,4 +1,4 @@
-//! What is declared for a switch, read from the texts of the log.
+//! Parses a switch's declared objects from their text in the log.
 
 use crate::log_target;
 use migration::ownership::{Declarations, Object, ObjectKind};
@@ -15,7 +15,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Returns what is declared now. Only texts that are new are read.
+    /// Returns the declared state, parsing only new texts.
     pub(super) fn read(&mut self, dpid: Dpid, now: Option<Arc<Declarations>>) -> Arc<Target> {
         let now = now.unwrap_or_default();
         if now.revision == self.source.revision {
@@ -28,7 +28,7 @@ impl Reader {
                     ObjectKind::Flow => keep(&self.target.flows, name, &mut flows),
                     ObjectKind::Group => keep(&self.target.groups, name, &mut groups),
                     ObjectKind::Meter => keep(&self.target.meters, name, &mut meters),
-                    // There are few, and all of them make one thing.
+                    // Ports are few, and are combined into one `Vlans`.
                     ObjectKind::Port => false,
                 };
             if is_kept {
@@ -44,7 +44,7 @@ impl Reader {
                 Ok(Spec::Meter(it)) => meters.push(Declared::new(name, it).with_claim(claim)),
                 Ok(Spec::Port(port)) => ports.push(port),
                 Err(error) => {
-                    tracing::warn!(target: log_target::DECLARED, %dpid, %kind, name, %error, "this release cannot read it");
+                    tracing::warn!(target: log_target::DECLARED, %dpid, %kind, name, %error, "this release cannot parse a declared object");
                 }
             }
         }

@@ -3,29 +3,29 @@
 //! ```text
 //! socket ─bytes─> framing ─frames─> channel (pure) ─after the handshake─> Seat (pure) ─┐
 //!   ^                                                                                  │
-//!   └───────────────────────────────── Outbox <──────────── Desk <─────────────────────┘
+//!   └───────────────────────────────── Outbox <────────── Driver <─────────────────────┘
 //! ```
 //!
 //! No step takes a lock that another switch could hold, and no step waits for the log. `Registry::nudge` tells a session
 //! that the log has changed, and separate tasks make the session's proposals.
 
+mod anomalies;
 mod declared;
-mod desk;
-mod guest_desk;
-mod hosting;
+mod dependencies;
+mod driver;
+mod events;
+mod flusher;
+mod guest_driver;
+mod guest_session;
 mod listener;
-mod needs;
 mod network;
-mod news;
 mod outbox;
-mod outflow;
-mod places;
-mod questions;
-mod suspicions;
+mod queries;
+mod slots;
 mod switch;
 mod task;
 mod timers;
 
+pub(crate) use dependencies::Needs;
 pub(crate) use listener::listen;
-pub(crate) use needs::Needs;
-pub(crate) use places::Places;
+pub(crate) use slots::Places;

@@ -1,7 +1,7 @@
-//! What one switch's application has found out that the rest of the network must know.
+//! Reports the events of a switch's application to the cluster.
 
-use super::desk::Desk;
-use crate::registry::words;
+use super::driver::Driver;
+use crate::registry::describe_state;
 use migration::MigrationId;
 use migration::ownership::{AlarmKind, Level, Subject};
 use migration::seat::{Body, HandOver};
@@ -10,11 +10,10 @@ use network::{Behind, Loop, Station, Theft};
 use openflow::PortNo;
 use std::collections::BTreeMap;
 
-impl Desk<'_> {
-    /// Has every switch forget hosts that were behind a port that went down. What is lost on the way is left to the age of
-    /// addresses.
-    pub(super) fn tell_unplugged(&self, stations: &[Station]) {
-        let (io, dpid) = (&*self.io, self.post.dpid);
+impl Driver<'_> {
+    /// Makes every switch forget the hosts behind a port that went down. If a message is lost, the addresses age out.
+    pub(super) fn broadcast_unplugged(&self, stations: &[Station]) {
+        let (io, dpid) = (&*self.io, self.state.dpid);
         io.node.registry.unplugged.tell(stations);
         let others: Vec<_> = io.node.log.consensus.read(|state| {
             let all_read_it = state.level() >= Level::SECOND;
@@ -30,25 +29,25 @@ impl Desk<'_> {
     }
 
     /// Raises an alarm for each port that is blocked for a loop, and clears those of the others.
-    pub(super) fn tell_loops(&self, loops: &[Loop]) {
+    pub(super) fn report_loops(&self, loops: &[Loop]) {
         let alarms = loops.iter().map(|it| ((it.port, kind_of(it)), it.behind.to_string()));
-        self.keep_alarms(&[AlarmKind::Loop, AlarmKind::PortBlocked], alarms.collect());
+        self.set_port_alarms(&[AlarmKind::Loop, AlarmKind::PortBlocked], alarms.collect());
     }
 
-    /// Raises an alarm for each port at which an address is heard that is elsewhere too, and clears those of the others.
-    pub(super) fn tell_thefts(&self, thefts: &[Theft]) {
+    /// Raises an alarm for each port with a flapping MAC address, and clears those of the others.
+    pub(super) fn report_mac_flaps(&self, flaps: &[Theft]) {
         let mut alarms = BTreeMap::new();
-        for theft in thefts {
-            // An alarm has room for one; the next is told when this one is settled.
-            let port = (theft.here.1, AlarmKind::AddressTheft);
-            alarms.entry(port).or_insert_with(|| theft.to_string());
+        for flap in flaps {
+            // An alarm names one address; the next follows when this one is resolved.
+            let port = (flap.here.1, AlarmKind::AddressTheft);
+            alarms.entry(port).or_insert_with(|| flap.to_string());
         }
-        self.keep_alarms(&[AlarmKind::AddressTheft], alarms);
+        self.set_port_alarms(&[AlarmKind::AddressTheft], alarms);
     }
 
-    /// Raises an alarm if the switch does not take something that is declared for it, or clears it.
-    pub(super) fn judge_declared(&self, states: &[Status]) {
-        let (switch, alarms) = (Subject::Switch(self.post.dpid), &self.io.node.alarms);
+    /// Raises an alarm if the switch lacks a declared object, or clears it.
+    pub(super) fn check_declared(&self, states: &[Status]) {
+        let (switch, alarms) = (Subject::Switch(self.state.dpid), &self.io.node.alarms);
         let is_missing = |status: &&Status| {
             let state = &status.state;
             matches!(state, State::Refused(_) | State::Vanished | State::Taken | State::Unsupported)
@@ -57,20 +56,20 @@ impl Desk<'_> {
         let Some(Status { kind, name, state }) = missing.next() else {
             return alarms.clear(&switch, AlarmKind::DeclaredMissing);
         };
-        let (state, error) = words(state);
+        let (state, error) = describe_state(state);
         let error = if error.is_empty() { error } else { format!(" ({error})") };
         let others = missing.count();
         let others = if others == 0 { String::new() } else { format!(", and {others} more") };
         let text = format!(
             "it does not have {kind} {name}, which is declared: {state}{error}{others}; next: baton {kind} list {}",
-            self.post.dpid
+            self.state.dpid
         );
         alarms.raise(switch, AlarmKind::DeclaredMissing, text);
     }
 
-    /// Has the alarms of these kinds about this switch's ports be those in `alarms`, and no others.
-    fn keep_alarms(&self, kinds: &[AlarmKind], alarms: BTreeMap<(PortNo, AlarmKind), String>) {
-        let (ours, all) = (self.post.dpid, &self.io.node.alarms);
+    /// Replaces this switch's port alarms of these kinds with `alarms`.
+    fn set_port_alarms(&self, kinds: &[AlarmKind], alarms: BTreeMap<(PortNo, AlarmKind), String>) {
+        let (ours, all) = (self.state.dpid, &self.io.node.alarms);
         for (about, kind, _) in all.raised() {
             let Subject::Port(dpid, port) = about else { continue };
             if dpid == ours && kinds.contains(&kind) && !alarms.contains_key(&(port, kind)) {

@@ -1,13 +1,12 @@
-//! Bytes on their way to a switch: messages are encoded as they are sent, written in one go, and kept for a
-//! moment: an answer that is on its way when the switch changes hands comes too late, the switch refuses it, and
-//! whoever takes over sends it again.
+//! The output buffer of a session. Messages are encoded when sent, written in batches, and retained briefly: the switch refuses a
+//! command that is in flight when its owner changes, and the new owner sends it again.
 //!
 //! ```text
 //! chunks   [ written, kept ] [ written, kept ] [ written | waiting ] [ waiting   ... ]
 //!            forgotten first                              ^ pending()     ^ messages are appended
 //! ```
 //!
-//! A message stands in one chunk. Nothing is copied to be kept, and what the switch reads slowly moves no bytes.
+//! A message never spans chunks. Neither retention nor a slow switch causes a copy.
 
 use crate::log_target;
 use bytes::Bytes;
@@ -15,20 +14,20 @@ use openflow::{Frame, Message, Version, Xid, framing};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// What waits to be written to one switch, and what was written in the last moments.
+/// Unwritten and recently written messages for one switch.
 #[derive(Debug)]
 pub(crate) struct Outbox {
     version: Version,
     last_number: u32,
     /// Never empty.
     chunks: VecDeque<Chunk>,
-    /// How many chunks are written to their end, the last one never among them.
+    /// Number of fully written chunks; never includes the last.
     done: usize,
-    /// How many bytes of the next are.
+    /// Bytes written of the next chunk.
     written: usize,
-    /// Bytes that wait.
+    /// Unwritten bytes.
     waiting: usize,
-    /// How many of the chunks that are done were so a turn ago.
+    /// Number of chunks that were already done at the last rotation.
     old: usize,
 }
 
@@ -44,11 +43,11 @@ struct Chunk {
 pub(crate) const HIGH_WATER: usize = 256 << 10;
 /// Bytes of a chunk, as long as no message is longer.
 const CHUNK: usize = 64 << 10;
-/// Bytes that there must be room for, or the next chunk begins.
+/// A new chunk begins when fewer bytes are free.
 const ROOM: usize = 2 << 10;
 /// Chunks that are kept at most.
 const KEPT: usize = 8;
-/// What a transaction id counts with: the top bit is the channel's own.
+/// The counter bits of a transaction id. The top bit belongs to the channel.
 const NUMBER: u32 = 0x3fff_ffff;
 /// Bit of a command's transaction id.
 const COMMAND: u32 = 0x4000_0000;
@@ -80,19 +79,19 @@ impl Outbox {
     pub(crate) fn take_back(&mut self, xid: Xid) -> Option<Message> {
         let number = xid.0.checked_sub(COMMAND).filter(|number| *number <= NUMBER)?;
         let ago = |of: u32| self.last_number.wrapping_sub(of) & NUMBER;
-        // Numbers grow, until they start again.
+        // Numbers increase and wrap around.
         let later = self.chunks.partition_point(|chunk| ago(chunk.after) > ago(number));
         let index = later.checked_sub(1).filter(|index| *index <= self.done)?;
         let bytes = &mut self.chunks[index].bytes;
         let written = if index == self.done { self.written } else { bytes.len() };
-        let place = find(&bytes[..written], xid)?;
-        let command = Frame::decode(&Bytes::copy_from_slice(&bytes[place.clone()])).ok()?.message;
-        bytes[place][XID].fill(0);
+        let range = find(&bytes[..written], xid)?;
+        let command = Frame::decode(&Bytes::copy_from_slice(&bytes[range.clone()])).ok()?.message;
+        bytes[range][XID].fill(0);
         Some(command)
     }
 
-    /// Forgets commands that were written before the last turn.
-    pub(crate) fn turn(&mut self) {
+    /// Forgets commands that were written before the previous rotation.
+    pub(crate) fn rotate(&mut self) {
         if self.waiting == 0 && self.written > 0 {
             self.begin_chunk(Vec::new());
         }
@@ -115,7 +114,7 @@ impl Outbox {
         &self.chunks[self.done].bytes[self.written..]
     }
 
-    /// Takes note that the first `n` pending bytes are written.
+    /// Marks the first `n` pending bytes as written.
     pub(crate) fn advance(&mut self, n: usize) {
         self.written += n;
         self.waiting -= n;
@@ -140,7 +139,7 @@ impl Outbox {
         let Some(Chunk { bytes, .. }) = self.chunks.back_mut() else { return };
         let before = bytes.len();
         if let Err(error) = openflow::encode(version, xid, message, bytes) {
-            // No message of ours is too long, nor says what a version lacks that it is sent in.
+            // Not expected: our messages fit the length limit and their version.
             tracing::error!(target: log_target::OUTBOX, %error, kind = message.type_name(), "message not sent");
         }
         self.waiting += bytes.len() - before;
@@ -153,7 +152,7 @@ impl Outbox {
         }
     }
 
-    /// Goes on with the next chunk, as one is written to its end.
+    /// Moves on from a fully written chunk.
     fn next_chunk(&mut self) {
         self.done += 1;
         self.written = 0;
@@ -169,15 +168,15 @@ impl Outbox {
     }
 }
 
-/// Returns where the message with this transaction id stands among whole messages.
+/// Returns the byte range of the message with this transaction id.
 fn find(bytes: &[u8], xid: Xid) -> Option<Range<usize>> {
     let mut at = 0;
     while let Ok(Some(length)) = framing::first_length(&bytes[at..]) {
-        let place = at..at + length;
-        if bytes[place.clone()][XID] == xid.0.to_be_bytes() {
-            return Some(place);
+        let range = at..at + length;
+        if bytes[range.clone()][XID] == xid.0.to_be_bytes() {
+            return Some(range);
         }
-        at = place.end;
+        at = range.end;
     }
     None
 }
@@ -203,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_is_written_in_order_whatever_its_size() {
+    fn messages_of_any_size_are_written_in_order() {
         let big = PacketOut::new(vec![Action::output(PortNo(1))], vec![7; 60_000].into());
         for at_once in [1_000, usize::MAX] {
             let mut out = Outbox::new(Version::V1_3);
@@ -226,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_taken_back_once_it_is_written_and_once() {
+    fn a_written_command_can_be_taken_back_once() {
         let mut out = Outbox::new(Version::V1_3);
         let xids: Vec<Xid> = (0..2_000).map(|number| out.send_command(&command(number))).collect();
         let own = out.send(&Message::BarrierRequest);
@@ -242,29 +241,29 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_known_for_a_turn_at_least_and_for_two_at_most() {
+    fn a_command_is_retained_for_one_to_two_rotations() {
         let mut out = Outbox::new(Version::V1_3);
         let (first, second) = (out.send_command(&command(1)), out.send_command(&command(2)));
         write(&mut out, usize::MAX);
-        out.turn();
+        out.rotate();
         let third = out.send_command(&command(3));
         assert_eq!(out.take_back(first), Some(command(1)));
         write(&mut out, usize::MAX);
-        out.turn();
+        out.rotate();
         assert_eq!(out.take_back(second), None);
         assert_eq!(out.take_back(third), Some(command(3)));
-        out.turn();
-        out.turn();
+        out.rotate();
+        out.rotate();
         assert_eq!((out.chunks.len(), out.done, out.waiting()), (1, 0, 0));
     }
 
     #[test]
-    fn what_waits_outlives_every_turn() {
+    fn unwritten_commands_survive_rotation() {
         let mut out = Outbox::new(Version::V1_3);
         let xid = out.send_command(&command(1));
         out.advance(10);
         for _ in 0..3 {
-            out.turn();
+            out.rotate();
         }
         write(&mut out, usize::MAX);
         assert_eq!(out.take_back(xid), Some(command(1)));
@@ -286,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_start_again() {
+    fn transaction_ids_wrap_around() {
         let mut out = Outbox { last_number: NUMBER - 1_000, ..Outbox::new(Version::V1_3) };
         out.chunks[0].after = out.last_number;
         let xids: Vec<Xid> = (0..2_000).map(|number| out.send_command(&command(number))).collect();

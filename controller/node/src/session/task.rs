@@ -1,12 +1,12 @@
-//! The task of one connection: moves bytes, keeps timers, and asks the pure parts what they mean.
+//! The task of one connection: does the I/O, runs timers, and drives the pure state machines.
 
-mod hosting;
+mod guest_link;
 mod sorting;
 
-use super::hosting::Hosting;
-use super::needs::Needs;
+use super::dependencies::Needs;
+use super::flusher::Flusher;
+use super::guest_session::GuestSession;
 use super::outbox::{HIGH_WATER, Outbox};
-use super::outflow::Outflow;
 use super::switch::Switch;
 use super::timers::{Timer, Timers};
 use crate::admission::Queue;
@@ -14,10 +14,8 @@ use crate::audit::Who;
 use crate::guest::LinkEvent;
 use crate::log_target;
 use crate::metrics::Tally;
-use crate::registry::SharedCeiling;
-use crate::registry::Word;
-use crate::registry::{Card, Letter, Registration, Removal};
-use crate::transport::listener::{Entrance, Guest, Refused, Summons};
+use crate::registry::{Card, Letter, Mail, Registration, Removal};
+use crate::transport::listener::{Guest, Refused, Summons, Transport};
 use baton_pki::tls;
 use bytes::{Bytes, BytesMut};
 use migration::ownership::Identity;
@@ -28,59 +26,63 @@ use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message, Version, Xid};
 use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Serves one connection until it ends, in the runtime that this is called in.
-pub(crate) async fn run(mut entrance: Entrance, guest: Guest, summons: Summons, node: Arc<Needs>) {
-    if let Err(error) = entrance.move_in() {
-        return tracing::warn!(target: log_target::SESSION, peer = %guest.address(), %error, "a connection could not be taken over");
+/// Serves one connection on the current runtime until it ends.
+pub(crate) async fn run(
+    mut transport: Transport,
+    connection: Guest,
+    eviction: Summons,
+    node: Arc<Needs>,
+) {
+    if let Err(error) = transport.reregister() {
+        return tracing::warn!(target: log_target::SESSION, peer = %connection.address(), %error, "cannot move a connection to its runtime");
     }
-    match entrance {
-        Entrance::Plain(stream) => converse(stream, guest, summons, None, node).await,
-        Entrance::Secured(stream, holder) => {
-            Box::pin(converse(stream, guest, summons, Some(holder), node)).await;
+    match transport {
+        Transport::Plain(stream) => run_session(stream, connection, eviction, None, node).await,
+        Transport::Secured(stream, holder) => {
+            Box::pin(run_session(stream, connection, eviction, Some(holder), node)).await;
         }
     }
 }
 
-/// Speaks OpenFlow with whoever is at the other end, until either has enough; `holder` is whose certificate was shown.
-async fn converse<S>(
+/// Runs OpenFlow until either side closes; `holder` is the identity in the client's certificate.
+async fn run_session<S>(
     stream: S,
-    guest: Guest,
-    summons: Summons,
+    connection: Guest,
+    eviction: Summons,
     holder: Option<tls::Identity>,
     node: Arc<Needs>,
 ) where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    let offered = hosting::offer(&node).await;
-    let mut session = Session::new(guest, holder, offered, Arc::clone(&node));
+    let offered = guest_link::offer(&node).await;
+    let mut session = Session::new(connection, holder, offered, Arc::clone(&node));
     let end = tokio::select! {
         biased;
-        why = summons => End::Refused(why),
+        why = eviction => End::Refused(why),
         end = session.serve(stream) => end,
     };
-    session.give_up();
+    session.close();
     if let Some(dpid) = session.switch.as_ref().map(Switch::dpid) {
         node.metrics.session_closed();
         node.alarms.clear_switch(dpid);
-        return tracing::info!(target: log_target::SESSION, %dpid, peer = %session.guest.address(), reason = %end, "session ended");
+        return tracing::info!(target: log_target::SESSION, %dpid, peer = %session.connection.address(), reason = %end, "session ended");
     }
     match end {
-        End::Refused(why) => session.guest.refuse(&why),
-        // They were told when it was said.
-        End::Duplicate(_) | End::Stranger(_) | End::Theft(..) | End::Pinned { .. } => {}
+        End::Refused(why) => session.connection.refuse(&why),
+        // `Session::refuse` has reported these.
+        End::Duplicate(_) | End::Stranger(_) | End::WrongDpid(..) | End::Pinned { .. } => {}
         End::Channel(
             CloseReason::Incompatible { .. }
             | CloseReason::Rejected { code: ErrorCode::HELLO_INCOMPATIBLE, .. },
         ) => {
-            let why = session.blame_guest().unwrap_or_else(|| end.to_string());
-            session.guest.refuse(&Refused::Greeting(why));
+            let why = session.guest_version_error().unwrap_or_else(|| end.to_string());
+            session.connection.refuse(&Refused::Greeting(why));
         }
         End::Closed
         | End::Broken(_)
@@ -88,7 +90,7 @@ async fn converse<S>(
         | End::Channel(_)
         | End::Framing(_)
         | End::Stalled => {
-            session.guest.refuse(&Refused::Greeting(end.to_string()));
+            session.connection.refuse(&Refused::Greeting(end.to_string()));
         }
     }
 }
@@ -102,7 +104,7 @@ enum End {
     Broken(#[from] io::Error),
     #[error("{0}")]
     Channel(CloseReason),
-    #[error("bytes that are no OpenFlow: {0}")]
+    #[error("bytes that are not OpenFlow: {0}")]
     Framing(openflow::Refusal),
     #[error("{0}")]
     Refused(Refused),
@@ -113,10 +115,10 @@ enum End {
     )]
     Stranger(Dpid),
     #[error("the certificate of {0} is bound to other datapath ids than {1}")]
-    Theft(tls::Identity, Dpid),
+    WrongDpid(tls::Identity, Dpid),
     #[error("datapath id {dpid} is pinned to the certificate of switch {pinned}")]
     Pinned { dpid: Dpid, pinned: String },
-    #[error("the switch has read nothing for {} s", STALL.as_secs())]
+    #[error("the switch has read nothing for {} s", STALL_TIMEOUT.as_secs())]
     Stalled,
     #[error(
         "the guest does not speak OpenFlow {0}: the switch is offered the guest's versions when it connects again"
@@ -124,13 +126,13 @@ enum End {
     GuestVersion(Version),
 }
 
-/// What every part of a session may use: a place for messages, timers, and the node.
+/// The outbox, timers and node, shared by all parts of a session.
 pub(crate) struct Io {
     pub(crate) out: Outbox,
     pub(crate) timers: Timers,
     pub(crate) tally: Tally,
-    /// The clock, as read when the messages came in that are being dealt with, or after one that may take
-    /// longer than a packet-in. What is read at once takes about a millisecond.
+    /// The time of the current read, refreshed after any message that may take longer than a packet-in. Handling one read takes about
+    /// a millisecond.
     pub(crate) now: std::time::Instant,
     /// The same moment as time since this node started.
     pub(crate) uptime: Duration,
@@ -166,37 +168,39 @@ impl Io {
 }
 
 struct Session {
-    guest: Guest,
-    /// Whose certificate was shown.
+    connection: Guest,
+    /// The identity in the client's certificate.
     holder: Option<tls::Identity>,
     io: Io,
     channel: Channel,
     /// The versions that the switch was offered.
     offered: Vec<Version>,
-    /// What the channel wants; empty between events.
+    /// The channel's actions; empty between events.
     actions: Vec<Action>,
     switch: Option<Switch>,
     registration: Option<Registration>,
-    /// Packet-ins beyond what the switch may have.
+    /// Packet-ins above the ceiling.
     queue: Queue,
 }
 
-/// Bytes that there is room for before each read; a switch that sends as many at once is given more room.
-const READ_LEAST: usize = 4 << 10;
-/// Bytes that are made room for while little comes, and while much does.
+/// Minimum free bytes before each read. A read of this size selects the large buffer.
+const MIN_READ: usize = 4 << 10;
+/// Read buffer sizes for light and heavy traffic.
 const READ_CHUNKS: [usize; 2] = [8 << 10, 64 << 10];
-/// Bytes of one read after which others have their turn.
+/// The task yields after a read of this many bytes.
 const FAIR_SHARE: usize = 16 << 10;
-/// Bytes of answers that are written at once in the midst of what waits for its turns.
-const WRITE_PIECE: usize = 56 << 10;
+/// Output is batched up to this size while queued packet-ins are ready.
+const WRITE_BATCH: usize = 56 << 10;
 /// How long a switch may leave what we wrote unread.
-const STALL: Duration = Duration::from_secs(10);
-/// How long the end of a session may take to be told.
-const FAREWELL: Duration = Duration::from_secs(1);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long closing the stream may take.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+/// Duration of the handshake, idle and echo timers.
+const CHANNEL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Session {
     fn new(
-        guest: Guest,
+        connection: Guest,
         holder: Option<tls::Identity>,
         offered: Vec<Version>,
         node: Arc<Needs>,
@@ -214,7 +218,7 @@ impl Session {
             node,
         };
         Self {
-            guest,
+            connection,
             holder,
             io,
             channel,
@@ -227,119 +231,119 @@ impl Session {
     }
 
     async fn serve(&mut self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> End {
-        let mut outflow = Outflow::default();
+        let mut flusher = Flusher::default();
         let mut inbox = BytesMut::new();
         let mut stalled_since: Option<Instant> = None;
-        // One for all of them, which is moved only if the next is another.
-        let mut alarm = pin!(sleep_until(Instant::now()));
+        // One sleep serves all timers, and is reset only when the earliest deadline changes.
+        let mut sleep = pin!(sleep_until(Instant::now()));
         let mut last_read = 0;
-        let mut had_enough = false;
+        let mut should_yield = false;
         let mut guest_was_last = false;
         let mut end = self.drive(Event::Opened).err();
         loop {
             let now = Instant::now();
-            // No flood keeps a timer waiting: below, reading comes before the clock.
+            // Timers run first: the poll below prefers reads, so a flood would starve them.
             if end.is_none() {
-                end = self.time(now).err();
+                end = self.fire_timers(now).err();
             }
             self.io.node.load.add(self.io.tally.hand_in(&self.io.node.metrics, now.into_std()));
-            let has_turn = self.io.out.waiting() < HIGH_WATER && self.has_turn(now.into_std());
-            let is_amid = has_turn && self.io.out.waiting() < WRITE_PIECE && end.is_none();
-            // Straight to the socket: a message waits for the next turn only if the switch reads slowly, or if it has more
-            // to be answered at once, which goes in large pieces.
-            if !is_amid && !outflow.is_idle(&self.io.out) {
+            let is_ready = self.io.out.waiting() < HIGH_WATER && self.is_ready(now.into_std());
+            let is_batching = is_ready && self.io.out.waiting() < WRITE_BATCH && end.is_none();
+            // Output is written at once, unless the switch reads slowly or a batch is being filled.
+            if !is_batching && !flusher.is_idle(&self.io.out) {
                 let out = &mut self.io.out;
-                match poll_fn(|cx| Poll::Ready(outflow.poll(cx, &mut stream, out))).await {
+                match poll_fn(|cx| Poll::Ready(flusher.poll(cx, &mut stream, out))).await {
                     Poll::Ready(Ok(())) => stalled_since = None,
                     Poll::Ready(Err(error)) => return End::Broken(error),
                     Poll::Pending => {}
                 }
             }
             if let Some(end) = end {
-                let _ = timeout(FAREWELL, stream.shutdown()).await;
+                let _ = timeout(SHUTDOWN_TIMEOUT, stream.shutdown()).await;
                 return end;
             }
-            if std::mem::take(&mut had_enough) {
+            if std::mem::take(&mut should_yield) {
                 tokio::task::yield_now().await;
             }
-            let waits = !is_amid && !outflow.is_idle(&self.io.out);
-            let stalled_at = waits.then(|| *stalled_since.get_or_insert(now) + STALL);
+            let waits = !is_batching && !flusher.is_idle(&self.io.out);
+            let stalled_at = waits.then(|| *stalled_since.get_or_insert(now) + STALL_TIMEOUT);
             let next = self.io.timers.next().into_iter().chain(stalled_at).min();
-            if let Some(next) = next.filter(|next| *next != alarm.deadline()) {
-                alarm.as_mut().reset(next);
+            if let Some(next) = next.filter(|next| *next != sleep.deadline()) {
+                sleep.as_mut().reset(next);
             }
             let reads = self.io.out.waiting() < HIGH_WATER;
-            // What waits and may go on comes before what is not read yet.
-            let may_read = reads && !has_turn && self.may_read(now.into_std());
+            // Ready packet-ins in the queue come before new input.
+            let may_read = reads && !is_ready && self.may_read(now.into_std());
             if may_read {
                 make_room(&mut inbox, last_read);
             }
-            let turn = poll_fn(|cx| {
-                if let Some(Poll::Ready(word)) =
+            let wakeup = poll_fn(|cx| {
+                if let Some(Poll::Ready(mail)) =
                     self.registration.as_ref().map(|it| it.mailbox.poll(cx))
                 {
-                    return Poll::Ready(Turn::Word(word));
+                    return Poll::Ready(Wakeup::Mail(mail));
                 }
                 // The guest and the switch take turns.
                 if !guest_was_last && let Poll::Ready(event) = self.poll_guest(cx) {
-                    return Poll::Ready(Turn::Guest(event));
+                    return Poll::Ready(Wakeup::Guest(event));
                 }
                 if may_read && let Poll::Ready(read) = pin!(stream.read_buf(&mut inbox)).poll(cx) {
-                    return Poll::Ready(Turn::Read(read));
+                    return Poll::Ready(Wakeup::Read(read));
                 }
-                if waits && let Poll::Ready(moved) = outflow.poll(cx, &mut stream, &mut self.io.out)
+                if waits
+                    && let Poll::Ready(written) = flusher.poll(cx, &mut stream, &mut self.io.out)
                 {
-                    return Poll::Ready(Turn::Moved(moved));
+                    return Poll::Ready(Wakeup::Written(written));
                 }
-                if has_turn {
-                    return Poll::Ready(Turn::Mine);
+                if is_ready {
+                    return Poll::Ready(Wakeup::QueueReady);
                 }
                 if guest_was_last && let Poll::Ready(event) = self.poll_guest(cx) {
-                    return Poll::Ready(Turn::Guest(event));
+                    return Poll::Ready(Wakeup::Guest(event));
                 }
                 match next {
-                    Some(_) => alarm.as_mut().poll(cx).map(|()| Turn::Alarm),
+                    Some(_) => sleep.as_mut().poll(cx).map(|()| Wakeup::Deadline),
                     None => Poll::Pending,
                 }
             });
-            let turn = turn.await;
-            guest_was_last = matches!(turn, Turn::Guest(_));
-            let result = match turn {
-                Turn::Guest(event) => self.hear_guest(event),
-                Turn::Word(Word::Letter(letter)) => self.read_letter(letter),
-                Turn::Word(Word::Nudge) => self.follow_log(),
-                Turn::Read(Ok(0)) => Err(End::Closed),
-                Turn::Read(Ok(n)) => {
+            let wakeup = wakeup.await;
+            guest_was_last = matches!(wakeup, Wakeup::Guest(_));
+            let result = match wakeup {
+                Wakeup::Guest(event) => self.handle_guest(event),
+                Wakeup::Mail(Mail::Letter(command)) => self.handle_command(command),
+                Wakeup::Mail(Mail::Nudge) => self.follow_log(),
+                Wakeup::Read(Ok(0)) => Err(End::Closed),
+                Wakeup::Read(Ok(n)) => {
                     self.io.look_at_clock();
                     last_read = n;
-                    had_enough = n >= FAIR_SHARE;
+                    should_yield = n >= FAIR_SHARE;
                     self.read(&mut inbox)
                 }
-                Turn::Read(Err(error)) => Err(End::Broken(error)),
-                Turn::Mine => {
+                Wakeup::Read(Err(error)) => Err(End::Broken(error)),
+                Wakeup::QueueReady => {
                     self.io.look_at_clock();
-                    self.work_off()
+                    self.process_queue()
                 }
-                Turn::Moved(moved) => {
+                Wakeup::Written(written) => {
                     stalled_since = None;
-                    moved.map_err(End::Broken)
+                    written.map_err(End::Broken)
                 }
-                // The next turn begins with it.
-                Turn::Alarm => match stalled_at {
+                // The next iteration handles the timer.
+                Wakeup::Deadline => match stalled_at {
                     Some(stalled_at) if stalled_at <= Instant::now() => Err(End::Stalled),
                     _ => Ok(()),
                 },
             };
-            had_enough |= self.is_held_back();
+            should_yield |= self.is_throttled();
             end = result.err();
         }
     }
 
-    /// Deals with messages in their order.
+    /// Handles messages in order.
     fn read_frames(&mut self, frames: Frames) -> Result<(), End> {
         for frame in frames {
             match frame {
-                // It is not moved: nearly all that comes goes this way.
+                // The fast path borrows the frame to avoid a move.
                 Ok(ref frame) if self.channel.passes(frame) => self.deliver(frame)?,
                 Ok(frame) => self.drive(Event::Frame(frame))?,
                 Err(refusal) => {
@@ -354,19 +358,19 @@ impl Session {
         Ok(())
     }
 
-    fn read_letter(&mut self, letter: Letter) -> Result<(), End> {
-        match letter {
+    fn handle_command(&mut self, command: Letter) -> Result<(), End> {
+        match command {
             Letter::Probe => self.drive(Event::Timeout(openflow::channel::Timer::Idle)),
-            Letter::Declared(ask) => {
+            Letter::Declared(reply_to) => {
                 let states = self.switch.as_ref().map(Switch::declared_states);
-                // Whoever has asked may have gone.
-                let _ = ask.send(states.unwrap_or_default());
+                // The requester may be gone.
+                let _ = reply_to.send(states.unwrap_or_default());
                 Ok(())
             }
-            Letter::Ask(question) => self.with_switch(|switch, io| switch.ask(io, *question)),
-            Letter::Remove(Removal { flows, tell }) => self.with_switch(|switch, io| {
-                // Whoever has asked may have gone.
-                let _ = tell.send(switch.delete_flows(io, &flows));
+            Letter::Query(query) => self.with_switch(|switch, io| switch.query(io, *query)),
+            Letter::Remove(Removal { flows, reply_to }) => self.with_switch(|switch, io| {
+                // The requester may be gone.
+                let _ = reply_to.send(switch.delete_flows(io, &flows));
             }),
             Letter::Stranger => {
                 let Some(dpid) = self.switch.as_ref().map(Switch::dpid) else { return Ok(()) };
@@ -378,14 +382,14 @@ impl Session {
         }
     }
 
-    fn time(&mut self, now: Instant) -> Result<(), End> {
+    fn fire_timers(&mut self, now: Instant) -> Result<(), End> {
         while let Some(timer) = self.io.timers.expired(now) {
             match timer {
                 Timer::Channel(timer) => self.drive(Event::Timeout(timer))?,
-                // What waits is looked at in every turn.
-                Timer::Intake => {}
+                // Every iteration checks the queue.
+                Timer::Admission => {}
                 Timer::Guest => self.with_switch(|switch, io| {
-                    switch.with_guest(io, Hosting::tick);
+                    switch.with_guest(io, GuestSession::tick);
                 })?,
                 Timer::Seat(timer) => {
                     self.with_switch(|switch, io| switch.handle_timer(io, timer))?
@@ -413,27 +417,27 @@ impl Session {
         self.with_switch(|switch, io| switch.handle_frame(io, frame))
     }
 
-    /// Feeds the channel and carries out what it wants.
+    /// Passes an event to the channel, and applies its actions.
     fn drive(&mut self, event: Event) -> Result<(), End> {
         let mut actions = std::mem::take(&mut self.actions);
         self.channel.handle(event, &mut actions);
-        let mut carried_out = Ok(());
+        let mut result = Ok(());
         for action in actions.drain(..) {
-            carried_out = self.carry_out(action);
-            if carried_out.is_err() {
+            result = self.apply(action);
+            if result.is_err() {
                 break;
             }
         }
         self.actions = actions;
-        carried_out
+        result
     }
 
-    fn carry_out(&mut self, action: Action) -> Result<(), End> {
+    fn apply(&mut self, action: Action) -> Result<(), End> {
         match action {
             Action::Deliver(frame) => self.deliver(&frame)?,
             Action::Send(frame) => self.io.send_frame(&frame),
             Action::SetTimer(timer) => {
-                self.io.timers.set(Timer::Channel(timer), channel_time(timer));
+                self.io.timers.set(Timer::Channel(timer), CHANNEL_TIMEOUT);
             }
             Action::ClearTimer(timer) => self.io.timers.clear(Timer::Channel(timer)),
             Action::Up(info) => self.up(*info)?,
@@ -442,16 +446,16 @@ impl Session {
         Ok(())
     }
 
-    /// Tells the switch that it is not wanted, and the audit trail why; the session ends so.
+    /// Sends the switch an error, audits the refusal, and ends the session.
     fn refuse(&mut self, dpid: Dpid, reason: &'static str, end: End) -> Result<(), End> {
         let node = &self.io.node;
         node.metrics.switch_refused(reason);
-        // A thief's certificate has moved there.
+        // This variant has taken the identity.
         let holder =
-            if let End::Theft(holder, _) = &end { Some(holder) } else { self.holder.as_ref() };
-        let peer = self.guest.address();
+            if let End::WrongDpid(holder, _) = &end { Some(holder) } else { self.holder.as_ref() };
+        let peer = self.connection.address();
         let who = holder.map_or_else(|| Who::at(peer), |it| Who::holder(it, peer));
-        if let Some(others) = self.guest.may_tell(reason) {
+        if let Some(others) = self.connection.may_log(reason) {
             tracing::error!(target: log_target::SESSION, %dpid, %peer, name = who.actor, why = %end, others, "refused a switch");
         }
         node.audit.refused(&who, "session", format!("switch {dpid}"), &end);
@@ -477,84 +481,59 @@ impl Session {
         }
     }
 
-    /// The switch is known: enters it, unless another session speaks for it already.
+    /// Registers the switch after the handshake, unless it has a session already.
     fn up(&mut self, info: SwitchInfo) -> Result<(), End> {
         let dpid = info.dpid;
         if let Some(holder) = self.holder.take_if(|holder| !holder.may_be(dpid)) {
-            return self.refuse(dpid, "dpid", End::Theft(holder, dpid));
+            return self.refuse(dpid, "dpid", End::WrongDpid(holder, dpid));
         }
         self.check_pin(dpid)?;
-        self.guest.admit().map_err(End::Refused)?;
-        let card = Arc::new(Card {
-            peer_addr: self.guest.address().to_string(),
-            version: info.version,
-            since: std::time::Instant::now(),
-            packet_ins: AtomicU64::new(0),
-            shed: AtomicU64::new(0),
-            usage: Mutex::default(),
-            ceiling: SharedCeiling::default(),
-            fenced: AtomicU64::new(0),
-            face: Mutex::new(Face::of(&info)),
-            identity: Mutex::new(Identity::of(&info.ports)),
-            guest: self.io.node.registry.has_guest().then(Mutex::default),
-        });
+        self.connection.admit().map_err(End::Refused)?;
+        let (peer, identity) = (self.connection.address(), Identity::of(&info.ports));
+        let has_guest = self.io.node.registry.has_guest();
+        let shared = Card::new(peer, info.version, Face::of(&info), identity, has_guest);
         self.io.out.set_version(info.version);
-        let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&card)) else {
-            // The live session is asked to prove itself; the newcomer may try again once it is gone.
+        let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&shared)) else {
+            // Probes the existing session. The switch can reconnect once that is gone.
             let _ = self.io.node.registry.post(dpid, Letter::Probe);
             return self.refuse(dpid, "duplicate", End::Duplicate(dpid));
         };
         let holder = self.holder.as_ref().map(tracing::field::display);
-        tracing::info!(target: log_target::SESSION, %dpid, peer = %self.guest.address(), version = %info.version, ports = info.ports.len(), holder, "session up");
+        tracing::info!(target: log_target::SESSION, %dpid, peer = %self.connection.address(), version = %info.version, ports = info.ports.len(), holder, "session up");
         self.io.node.metrics.session_opened();
-        // Whoever pinned the id since it was checked above found no session to tell.
+        // A pin added since the check above found no session to notify.
         registration.mailbox.nudge();
         self.registration = Some(registration);
-        self.switch = Some(Switch::new(&mut self.io, info, card));
+        self.switch = Some(Switch::new(&mut self.io, info, shared));
         Ok(())
     }
 }
 
 /// Makes room for the next read.
 ///
-/// Packets that are kept are slices of what was read, and keep all of it: a chunk takes many reads.
+/// A retained packet is a slice that keeps its whole buffer alive, so many reads share one buffer.
 fn make_room(inbox: &mut BytesMut, last_read: usize) {
     let [little, much] = READ_CHUNKS;
-    let is_calm = last_read < READ_LEAST;
+    let is_calm = last_read < MIN_READ;
     if is_calm && inbox.is_empty() {
         if inbox.capacity() > little {
-            // Whoever was in a flood gives back what it took.
+            // Frees the large buffer after a flood.
             *inbox = BytesMut::with_capacity(little);
         }
-        // If nothing of it is kept, the next read goes where the last one went, which is in the processor's cache still.
+        // Reuses the buffer if no slice of it is retained: it is still in the processor's cache.
         let _ = inbox.try_reclaim(little);
     }
-    if inbox.capacity() - inbox.len() < READ_LEAST {
+    if inbox.capacity() - inbox.len() < MIN_READ {
         inbox.reserve(if is_calm { little } else { much });
     }
 }
 
-/// How long the channel waits.
-fn channel_time(timer: openflow::channel::Timer) -> Duration {
-    match timer {
-        openflow::channel::Timer::Handshake => Duration::from_secs(5),
-        openflow::channel::Timer::Idle => Duration::from_secs(5),
-        openflow::channel::Timer::Echo => Duration::from_secs(5),
-    }
-}
-
-/// What a session's task waits for.
-enum Turn {
-    /// The rest of the node has something to say.
-    Word(Word),
-    /// Something has happened to the link to the node's guest.
+/// Why a session's task woke up.
+enum Wakeup {
+    Mail(Mail),
     Guest(LinkEvent),
-    /// So many bytes were read.
     Read(io::Result<usize>),
-    /// Something was written.
-    Moved(io::Result<()>),
-    /// What waits has its turn.
-    Mine,
-    /// A deadline has come.
-    Alarm,
+    Written(io::Result<()>),
+    QueueReady,
+    Deadline,
 }

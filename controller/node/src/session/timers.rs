@@ -9,31 +9,30 @@ use tokio::time::Instant;
 /// What a session's timer is for.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Timer {
-    /// The channel's own: greeting and keep-alive.
+    /// Handshake and keep-alive.
     Channel(openflow::channel::Timer),
-    /// The seat's.
     Seat(migration::seat::Timer),
-    /// Time to see whether packet-ins that wait may go on.
-    Intake,
-    /// Time to see whether the guest keeps up.
+    /// Checks the queue of packet-ins.
+    Admission,
+    /// Checks whether the guest keeps up.
     Guest,
 }
 
-/// When each timer may run out; setting one anew moves it.
+/// The window in which each timer may fire. Setting a timer again moves it.
 #[derive(Debug, Default)]
 pub(crate) struct Timers(BTreeMap<Timer, RangeInclusive<Instant>>);
 
 /// Timers of this length or more may be late by [`SLACK`], so that a thread wakes once for those of many sessions.
-const UNHURRIED: Duration = Duration::from_secs(1);
+const COARSE: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_millis(100);
-/// How long the routine look at the role waits for another timer, so that an idle session wakes once for both.
+/// How long the routine role check waits for another timer, so that an idle session wakes once for both.
 const LEEWAY: Duration = Duration::from_millis(500);
 
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
         let due = Instant::now() + after;
-        let due = if after < UNHURRIED { due } else { aligned(due.into_std(), SLACK).into() };
-        let is_routine = after >= UNHURRIED && timer == Timer::Seat(migration::seat::Timer::Look);
+        let due = if after < COARSE { due } else { aligned(due.into_std(), SLACK).into() };
+        let is_routine = after >= COARSE && timer == Timer::Seat(migration::seat::Timer::Look);
         self.0.insert(timer, due..=if is_routine { due + LEEWAY } else { due });
     }
 
@@ -46,7 +45,7 @@ impl Timers {
         self.0.values().map(|span| *span.end()).min()
     }
 
-    /// Takes out one timer that has run out by `now`.
+    /// Removes one timer that has expired by `now`.
     pub(crate) fn expired(&mut self, now: Instant) -> Option<Timer> {
         let timer =
             self.0.iter().find(|(_, span)| *span.start() <= now).map(|(timer, _)| *timer)?;
@@ -60,9 +59,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_routine_look_waits_for_another_timer() {
+    fn only_the_routine_role_check_waits_for_another_timer() {
         let look = Timer::Seat(migration::seat::Timer::Look);
-        for (after, together) in [(UNHURRIED, 2), (UNHURRIED / 2, 1)] {
+        for (after, together) in [(COARSE, 2), (COARSE / 2, 1)] {
             let mut timers = Timers::default();
             timers.set(look, after);
             timers.set(Timer::Guest, after + SLACK * 2);

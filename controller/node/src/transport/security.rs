@@ -1,4 +1,4 @@
-//! How each port of a node speaks: TLS, or plain text.
+//! Whether each port of a node uses TLS or plain text.
 
 use crate::config::{self, Config, Port};
 use crate::log_target;
@@ -6,9 +6,9 @@ use baton_pki::certificate::Facts;
 use baton_pki::tls::{Call, Demand, MaterialError, Tls};
 use migration::NodeId;
 
-/// What the ports of a node demand; a cheap handle.
+/// The TLS settings of a node's ports; cheap to clone.
 ///
-/// Whoever accepts or dials asks each time, so that certificates can be changed at any time.
+/// Callers look them up for each connection, so certificates can change at any time.
 #[derive(Clone, Debug, Default)]
 pub struct Security {
     tls: Option<Tls>,
@@ -21,39 +21,38 @@ impl Security {
         let tls = config.tls.dir.as_ref().map(|dir| Tls::load(dir, config.node)).transpose()?;
         for (port, address) in config.listen.all() {
             if config.tls.is_plain(port) && !address.ip().is_loopback() {
-                tracing::warn!(target: log_target::SECURITY, %port, %address, "speaks plain text to the network, as tls.plain asks for");
+                tracing::warn!(target: log_target::SECURITY, %port, %address, "the port accepts plain text from the network, as set in tls.plain");
             }
         }
         Ok(Self { tls, config: config.tls.clone() })
     }
 
-    /// Returns how switches are let in; `None` for plain text, here as below.
+    /// Returns the TLS settings of the OpenFlow port. Here and below, `None` means plain text.
     pub fn switches(&self) -> Option<Demand> {
         self.demand(Port::Openflow)
     }
 
-    /// Returns how other nodes are let in.
+    /// Returns the TLS settings of the peer port.
     pub fn peers(&self) -> Option<Demand> {
         self.demand(Port::Peer)
     }
 
-    /// Returns how people are let in.
+    /// Returns the TLS settings of the admin port.
     pub fn people(&self) -> Option<Demand> {
         self.demand(Port::Admin)
     }
 
-    /// Returns how another node is dialled, if its number is known.
+    /// Returns the TLS settings for dialling another node, whose id may be unknown.
     pub fn dial(&self, node: Option<NodeId>) -> Option<Call> {
         self.of(Port::Peer).map(|tls| tls.call(node))
     }
 
-    /// Returns what the certificates in use say, those of the authorities that are trusted included.
+    /// Describes the certificates in use, including those of trusted CAs.
     pub fn certificates(&self) -> Vec<Facts> {
         self.tls.as_ref().map(Tls::certificates).unwrap_or_default()
     }
 
-    /// Reads the certificates again, for connections from now on; live ones end whose certificate is withdrawn. Those that
-    /// cannot be used change nothing.
+    /// Reloads the certificates, and closes connections whose certificate is no longer trusted. Invalid files change nothing.
     pub fn reload(&self) -> Result<(), MaterialError> {
         self.tls.as_ref().map_or(Ok(()), Tls::reload)
     }

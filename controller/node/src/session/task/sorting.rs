@@ -1,10 +1,10 @@
-//! The way of what a session reads that has a ceiling: control messages pass, packet-ins wait their turn.
+//! Input of a session with a ceiling: control messages pass, packet-ins are queued.
 //!
-//! Only outside of hand-overs, and only by the node that answers: a marker's place among the packet-ins *is* the cut, so a
-//! marker lets all go that waits before it, and what a gate holds or discards goes there in the switch's order.
+//! Only the serving node reorders, and only outside hand-overs. A marker's position among the packet-ins *is* the cut, so a marker
+//! flushes the queue, and a gate that holds or discards gets packet-ins in the switch's order.
 
 use super::{End, FAIR_SHARE, Session};
-use crate::admission::{Glance, LOOK_EVERY, QUANTUM};
+use crate::admission::{Class, POLL_INTERVAL, QUANTUM};
 use crate::session::switch::Switch;
 use crate::session::timers::Timer;
 use bytes::{Bytes, BytesMut};
@@ -14,42 +14,42 @@ use openflow::{Frame, Message};
 use std::time::{Duration, Instant};
 
 impl Session {
-    /// Deals with all whole messages of `inbox`, or has some of them wait.
+    /// Handles or queues all whole messages of `inbox`.
     pub(super) fn read(&mut self, inbox: &mut BytesMut) -> Result<(), End> {
         if !self.sorts() {
             return self.read_frames(framing::take_frames(inbox));
         }
         let all = framing::take_whole(inbox);
         self.sort(&all)?;
-        self.work_off()?;
-        self.queue.rest(all.len(), all.len() >= FAIR_SHARE, self.now());
+        self.process_queue()?;
+        self.queue.record_read(all.len(), all.len() >= FAIR_SHARE, self.now());
         Ok(())
     }
 
-    /// Returns whether others have their turn after every little thing that this session does.
-    pub(super) fn is_held_back(&self) -> bool {
+    /// Returns whether the session yields after each step.
+    pub(super) fn is_throttled(&self) -> bool {
         !self.queue.is_empty()
     }
 
-    /// Returns whether a packet-in waits that may go on.
-    pub(super) fn has_turn(&mut self, now: Instant) -> bool {
-        !self.queue.is_empty() && (self.queue.has_turn(self.clock(now)) || self.keeps_order())
+    /// Returns whether a queued packet-in may be processed now.
+    pub(super) fn is_ready(&mut self, now: Instant) -> bool {
+        !self.queue.is_empty() && (self.queue.is_ready(self.clock(now)) || self.keeps_order())
     }
 
-    /// Returns whether more may be read: what is shed is not free either.
+    /// Returns whether more may be read: shedding costs time too.
     pub(super) fn may_read(&mut self, now: Instant) -> bool {
         let now = self.clock(now);
         let may = self.queue.may_read(now);
         if !may {
-            self.io.timers.set(Timer::Intake, LOOK_EVERY);
+            self.io.timers.set(Timer::Admission, POLL_INTERVAL);
         }
         may
     }
 
-    /// Deals with a turn's worth of what waits, and sheds what is too much.
-    pub(super) fn work_off(&mut self) -> Result<(), End> {
+    /// Processes one quantum of the queue, and sheds the excess.
+    pub(super) fn process_queue(&mut self) -> Result<(), End> {
         if self.keeps_order() {
-            return self.let_all_go();
+            return self.flush_queue();
         }
         let mut left = QUANTUM;
         while left > 0 {
@@ -60,81 +60,81 @@ impl Session {
             left -= packets;
             self.read_frames(Frames::of(run))?;
         }
-        // What may go on does so before more is read.
-        if !self.queue.has_turn(self.now()) {
+        // Packet-ins that have tokens are processed before more is read.
+        if !self.queue.is_ready(self.now()) {
             let (shed, cause) = self.queue.shed();
-            self.tell_shed(shed, cause.name());
+            self.record_shed(shed, cause.name());
         }
         if !self.queue.is_empty() {
-            self.io.timers.set(Timer::Intake, LOOK_EVERY);
+            self.io.timers.set(Timer::Admission, POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// Sheds all that waits: the session is over.
-    pub(super) fn give_up(&mut self) {
+    /// Ends the session, and sheds the whole queue.
+    pub(super) fn close(&mut self) {
         let left = self.queue.clear();
-        self.tell_shed(left, "session");
+        self.record_shed(left, "session");
         if let Some(switch) = &mut self.switch {
             switch.leave(&mut self.io);
         }
     }
 
-    /// Returns whether what is read now may have to wait.
+    /// Returns whether input must go through the queue.
     fn sorts(&mut self) -> bool {
         let Some(ceiling) = self.switch.as_ref().map(Switch::ceiling) else { return false };
         let now = self.now();
         !self.queue.is_open(ceiling, now)
     }
 
-    /// Deals with what is no packet-in, and has the packet-ins between wait.
+    /// Handles control messages, and queues the packet-ins between them.
     fn sort(&mut self, all: &Bytes) -> Result<(), End> {
         if self.keeps_order() {
-            return self.go_on_in_order(all.clone());
+            return self.process_in_order(all.clone());
         }
         let (mut start, mut at, mut packets) = (0, 0, 0);
         while let Ok(Some(length)) = framing::first_length(&all[at..]) {
             let message = at..at + length;
-            let glance = Glance::at(&all[message.clone()]);
-            if self.waits(glance, || all.slice(message.clone())) {
+            let class = Class::peek(&all[message.clone()]);
+            if self.waits(class, || all.slice(message.clone())) {
                 (at, packets) = (message.end, packets + 1);
                 continue;
             }
             self.queue.push(all.slice(start..at), packets);
-            if glance == Glance::Marker {
-                self.let_all_go()?;
+            if class == Class::Marker {
+                self.flush_queue()?;
             }
             self.read_frames(Frames::of(all.slice(message.clone())))?;
             (start, at, packets) = (message.end, message.end, 0);
             // It may have begun a hand-over.
             if self.keeps_order() {
-                return self.go_on_in_order(all.slice(at..));
+                return self.process_in_order(all.slice(at..));
             }
         }
         self.queue.push(all.slice(start..at), packets);
-        // Nothing, or where the framing is lost.
+        // The rest is empty unless framing is lost.
         self.read_frames(Frames::of(all.slice(at..)))
     }
 
-    fn waits(&mut self, glance: Glance, message: impl FnOnce() -> Bytes) -> bool {
-        match glance {
-            Glance::PacketIn => true,
-            Glance::Discovery => {
+    fn waits(&mut self, class: Class, message: impl FnOnce() -> Bytes) -> bool {
+        match class {
+            Class::PacketIn => true,
+            Class::Discovery => {
                 let now = self.now();
                 !self.queue.lets_discovery_pass(now)
             }
             // A host may use the same ethertype.
-            Glance::Marker => !is_marker(&message()),
-            Glance::Control => false,
+            Class::Marker => !is_marker(&message()),
+            Class::Control => false,
         }
     }
 
-    fn go_on_in_order(&mut self, rest: Bytes) -> Result<(), End> {
-        self.let_all_go()?;
+    fn process_in_order(&mut self, rest: Bytes) -> Result<(), End> {
+        self.flush_queue()?;
         self.read_frames(Frames::of(rest))
     }
 
-    fn let_all_go(&mut self) -> Result<(), End> {
+    fn flush_queue(&mut self) -> Result<(), End> {
         while !self.queue.is_empty() {
             let run = self.queue.take_all();
             self.read_frames(Frames::of(run))?;
@@ -146,7 +146,7 @@ impl Session {
         self.switch.as_ref().is_none_or(Switch::keeps_order)
     }
 
-    fn tell_shed(&mut self, packets: usize, reason: &'static str) {
+    fn record_shed(&mut self, packets: usize, reason: &'static str) {
         if let Some(switch) = self.switch.as_mut().filter(|_| packets > 0) {
             switch.shed(&self.io, packets, reason);
         }

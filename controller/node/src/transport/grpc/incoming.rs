@@ -1,9 +1,9 @@
-//! How connections are let in.
+//! The stream of accepted connections that a gRPC server consumes.
 
-use super::guarded::{Caller, Guarded};
+use super::accepted::Guarded;
 use crate::log_target;
-use crate::transport::listener::{Door, Entrance, Guest, Summons};
-use baton_pki::tls::{Demand, H2};
+use crate::transport::listener::{Door, Guest, Summons, Transport};
+use baton_pki::tls::Demand;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,67 +13,62 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
 
-/// Returns the connections that are let in at `door`, for as long as somebody takes them.
+/// Returns the connections that `listener` accepts on `socket`, until the stream is dropped.
 ///
-/// They are greeted in `doors`, and then live where they are taken. `tls` is asked at each, and says `None` for plain text.
+/// Handshakes run on `runtime`; connections then move to the consumer's runtime. `tls` is called for each connection, and returns
+/// `None` for plain text.
 pub fn incoming<F>(
-    door: Arc<Door>,
-    listener: TcpListener,
+    listener: Arc<Door>,
+    socket: TcpListener,
     tls: F,
-    doors: &Handle,
+    runtime: &Handle,
 ) -> impl Stream<Item = Result<Guarded, Infallible>> + Unpin + use<F>
 where
     F: Fn() -> Option<Demand> + Send + Sync + 'static,
 {
     let (server, connections) = mpsc::channel(1);
-    doors.spawn(async move {
-        let greet = {
+    runtime.spawn(async move {
+        let handle = {
             let server = server.clone();
-            move |stream, guest, summons| greet(stream, guest, summons, tls(), server.clone())
+            move |stream, connection, eviction| {
+                handle(stream, connection, eviction, tls(), server.clone())
+            }
         };
         tokio::select! {
-            () = door.open(listener, greet) => {}
+            () = listener.open(socket, handle) => {}
             () = server.closed() => {}
         }
     });
-    ReceiverStream::new(connections).filter_map(move_in)
+    ReceiverStream::new(connections).filter_map(reregister)
 }
 
-/// Somebody who was let in, and the connection.
-type Arrival = (Entrance, Guest, Summons);
+/// A connection after its handshake.
+type Arrival = (Transport, Guest, Summons);
 
-async fn greet(
+async fn handle(
     stream: TcpStream,
-    guest: Guest,
-    mut summons: Summons,
+    connection: Guest,
+    mut eviction: Summons,
     tls: Option<Demand>,
     server: mpsc::Sender<Arrival>,
 ) {
-    match guest.come_in(stream, &mut summons, tls, FIRST_WORD).await {
-        // If nobody takes it, the server has ended.
-        Ok(entrance) => drop(server.send((entrance, guest, summons)).await),
-        Err(why) => guest.refuse(&why),
+    match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await {
+        // Sending fails only if the server has stopped.
+        Ok(transport) => drop(server.send((transport, connection, eviction)).await),
+        Err(why) => connection.refuse(&why),
     }
 }
 
-fn move_in((mut entrance, guest, summons): Arrival) -> Option<Result<Guarded, Infallible>> {
-    let address = guest.address();
-    if let Err(error) = entrance.move_in() {
-        tracing::warn!(target: log_target::INCOMING, %address, %error, "a connection could not be taken over");
+fn reregister(
+    (mut transport, connection, eviction): Arrival,
+) -> Option<Result<Guarded, Infallible>> {
+    let address = connection.address();
+    if let Err(error) = transport.reregister() {
+        tracing::warn!(target: log_target::INCOMING, %address, %error, "cannot move a connection to its runtime");
         return None;
     }
-    Some(Ok(match entrance {
-        Entrance::Plain(stream) => {
-            let caller = Caller { address, identity: None };
-            Guarded::visitor(Box::new(stream), caller, guest, summons)
-        }
-        Entrance::Secured(stream, identity) => {
-            let caller = Caller { address, identity: Some(identity) };
-            let is_http2 = stream.agreed_on(H2);
-            Guarded::member(stream, caller, guest, is_http2)
-        }
-    }))
+    Some(Ok(Guarded::new(transport, connection, eviction)))
 }
 
-/// In plain text clients of HTTP/2 speak first (RFC 9113 §3.4); who does not in this time is heard by its server.
-const FIRST_WORD: Duration = Duration::from_secs(5);
+/// HTTP/2 clients send first in plain text (RFC 9113 §3.4). After this time a silent connection goes to the server anyway.
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -10,12 +10,12 @@
 //!
 //! A port looks up its requirements for each connection, so certificates can change at any time.
 
-mod guarded;
+mod accepted;
 mod incoming;
 #[cfg(test)]
 mod tests;
 
-pub use guarded::{Caller, Guarded};
+pub use accepted::{Caller, Guarded};
 pub use incoming::incoming;
 
 use crate::audit::{Audit, Who};
@@ -28,10 +28,9 @@ use migration::NodeId;
 use std::time::Duration;
 use tonic::transport::Server;
 
-/// Returns a server of HTTP/2, with so many requests under way on one connection, that nobody makes busy for ever by what is no request.
+/// Returns an HTTP/2 server that allows `streams` concurrent requests a connection, and limits the work that other frames cause.
 ///
-/// Beside these bounds of ours: a frame has at most 16 KiB (RFC 9113 §6.5.2), and the server ends a connection after 1,024
-/// streams that it had to reset for errors of the client.
+/// The library adds two limits: 16 KiB a frame (RFC 9113 §6.5.2), and 1,024 streams a connection reset for client errors.
 pub fn server(streams: u32) -> Server {
     Server::builder()
         .max_concurrent_streams(streams)
@@ -40,11 +39,11 @@ pub fn server(streams: u32) -> Server {
         .http2_keepalive_interval(Some(KEEP_ALIVE))
 }
 
-/// Requests that a client has taken back before they were looked at: with one more it is hung up on (CVE-2023-44487).
+/// Streams that a client may reset before they are accepted; one more closes the connection (CVE-2023-44487).
 const MAX_RESETS: usize = 20;
 /// Bytes of a request's headers, all together.
 const MAX_HEADERS: u32 = 16 << 10;
-/// A connection whose other end is gone gives its place back.
+/// Ping interval, which frees the slots of dead connections.
 const KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Returns how the replicated log reaches the other nodes.
@@ -56,16 +55,16 @@ pub(crate) fn dial(security: &Security) -> consensus::Dial {
     })
 }
 
-/// Returns who may speak in a node's name to the replicated log: in TLS, whoever shows that node's certificate.
+/// Returns the check of a Raft message's sender: with TLS, it must match the connection's certificate.
 pub(crate) fn vouch(metrics: Metrics, audit: Audit) -> consensus::Vouch {
     consensus::Vouch::new(move |connection, sender: NodeId| {
         let Some(caller) = connection.get::<Caller>() else { return false };
         match &caller.identity {
-            // In plain text nobody can be told from another.
+            // Plain text has no authentication.
             None => true,
             Some(Identity::Node(node)) if *node == sender => true,
             Some(other) => {
-                tracing::warn!(target: log_target::GRPC, caller = %other, %sender, "refused a message of Raft in the name of another node");
+                tracing::warn!(target: log_target::GRPC, caller = %other, %sender, "refused a Raft message that impersonates another node");
                 metrics.impostor_refused();
                 let object = format!("as node {sender}");
                 audit.refused(&Who::from(caller), "speak", object, "the certificate is another's");

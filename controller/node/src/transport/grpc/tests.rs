@@ -1,6 +1,6 @@
-//! At the door of a node, over loopback.
+//! Tests of a node's gRPC port, over loopback.
 
-use super::guarded::Guarded;
+use super::accepted::Guarded;
 use super::*;
 use crate::audit::Audit;
 use crate::config::Port;
@@ -46,7 +46,7 @@ impl Cluster {
     }
 }
 
-/// A peer port, and who is let in there.
+/// A peer port and its accepted connections.
 struct Server<S> {
     uri: tonic::codegen::http::Uri,
     metrics: Metrics,
@@ -57,13 +57,13 @@ async fn server(
     places: usize,
     tls: impl Fn() -> Option<Demand> + Send + Sync + 'static,
 ) -> Server<impl Stream<Item = Guarded> + Unpin> {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let uri = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
+    let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let uri = format!("http://{}", socket.local_addr().unwrap()).parse().unwrap();
     let metrics = Metrics::new();
     let audit = Audit::new(NodeId(1), metrics.clone());
     let bounds = Bounds { places, ..Bounds::with_places(8) };
-    let door = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
-    let incoming = incoming(door, listener, tls, &Handle::current());
+    let listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
+    let incoming = incoming(listener, socket, tls, &Handle::current());
     let incoming = incoming.map(|connection| connection.unwrap());
     Server { uri, metrics, incoming }
 }
@@ -73,7 +73,7 @@ impl<S: Stream<Item = Guarded> + Unpin> Server<S> {
         TcpStream::connect(self.uri.authority().unwrap().as_str()).await.unwrap()
     }
 
-    /// Greets the next connection, as HTTP/2 does.
+    /// Accepts the next connection and sends first, as an HTTP/2 server does.
     async fn greet(&mut self) -> Guarded {
         let mut connection = self.incoming.next().await.unwrap();
         connection.write_all(b"!").await.unwrap();
@@ -95,7 +95,7 @@ impl<S: Stream<Item = Guarded> + Unpin> Server<S> {
         reasons.iter().map(count).sum()
     }
 
-    /// Comes in plain text, and says what a client of HTTP/2 says first.
+    /// Connects in plain text and sends the HTTP/2 preface.
     async fn client(&self) -> TcpStream {
         let mut stream = self.plain().await;
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
@@ -103,13 +103,13 @@ impl<S: Stream<Item = Guarded> + Unpin> Server<S> {
     }
 }
 
-async fn hung_up_on(stream: &mut TcpStream) {
+async fn closed_by_server(stream: &mut TcpStream) {
     let read = timeout(Duration::from_secs(30), stream.read(&mut [0])).await;
     assert_eq!(read.expect("an end of the connection").unwrap(), 0);
 }
 
 #[tokio::test]
-async fn whose_certificate_was_shown_is_known_and_bytes_go_both_ways() {
+async fn the_caller_is_identified_and_bytes_go_both_ways() {
     let cluster = Cluster::new();
     let (one, two) = (cluster.node(1), cluster.node(2));
     let mut server = server(8, move || one.demand(Port::Peer)).await;
@@ -121,16 +121,16 @@ async fn whose_certificate_was_shown_is_known_and_bytes_go_both_ways() {
     there.write_all(b"?").await.unwrap();
     there.flush().await.unwrap();
     assert_eq!((here.read_u8().await.unwrap(), there.read_u8().await.unwrap()), (b'?', b'!'));
-    assert_eq!(server.refused(&EVERY), 0);
+    assert_eq!(server.refused(&ALL_REASONS), 0);
 }
 
 #[tokio::test]
-async fn strangers_are_refused_counted_and_end_nothing() {
+async fn untrusted_clients_are_refused_and_counted() {
     let (cluster, other) = (Cluster::new(), Cluster::new());
     let one = cluster.node(1);
     let mut server = server(8, move || one.demand(Port::Peer)).await;
     let two = cluster.node(2);
-    let told = |refused: io::Result<_>| why(&refused.map(drop).unwrap_err());
+    let message = |refused: io::Result<_>| why(&refused.map(drop).unwrap_err());
     for (refused, expected) in [
         (
             reach(&server.uri, Some(cluster.ann().into())).await,
@@ -142,17 +142,16 @@ async fn strangers_are_refused_counted_and_end_nothing() {
             "the certificate is signed by nobody whom we trust here",
         ),
     ] {
-        let told = told(refused);
-        assert!(told.contains(expected), "{told}");
+        let message = message(refused);
+        assert!(message.contains(expected), "{message}");
     }
-    // In plain text nobody gets in either, and hears an alert.
-    let mut plain = server.plain().await;
-    plain.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+    // A plain-text client is refused too, with a TLS alert.
+    let mut plain = server.client().await;
     assert_eq!(plain.read_u8().await.unwrap(), 21);
     drop(plain);
     let uri = server.uri.clone();
-    let (_, well) = tokio::join!(server.greet(), reach(&uri, Some(two.call(None))));
-    assert!(well.is_ok());
+    let (_, valid) = tokio::join!(server.greet(), reach(&uri, Some(two.call(None))));
+    assert!(valid.is_ok());
     assert_eq!(server.refused(&["handshake"]), 4);
 }
 
@@ -170,29 +169,30 @@ async fn tls_to_a_plain_port_says_so() {
 }
 
 #[tokio::test]
-async fn who_says_nothing_keeps_nobody_waiting_and_is_hung_up_on() {
+#[ignore = "test-all: slow"]
+async fn a_silent_client_blocks_no_other_and_times_out() {
     let cluster = Cluster::new();
     let (one, two) = (cluster.node(1), cluster.node(2));
     let mut server = server(8, move || one.demand(Port::Peer)).await;
     let mut silent = server.plain().await;
     let uri = server.uri.clone();
-    let (_, well) = tokio::join!(server.greet(), reach(&uri, Some(two.call(None))));
-    assert!(well.is_ok());
+    let (_, valid) = tokio::join!(server.greet(), reach(&uri, Some(two.call(None))));
+    assert!(valid.is_ok());
     assert!(timeout(Duration::from_millis(50), silent.read_u8()).await.is_err(), "it has time");
-    hung_up_on(&mut silent).await;
+    closed_by_server(&mut silent).await;
     assert_eq!(server.refused(&["late"]), 1);
 }
 
-/// Reads the preface, which makes a member of a visitor.
+/// Reads the preface, which admits a pending connection.
 async fn read_preface(connection: &mut Guarded) -> io::Result<()> {
     connection.read_exact(&mut [0; 24]).await.map(drop)
 }
 
-/// Somebody's connection to a server, both ends.
-async fn met(
+/// Connects to a server, and returns both ends.
+async fn connect_pair(
     server: &mut Server<impl Stream<Item = Guarded> + Unpin>,
     call: Call,
-) -> (Guarded, Box<dyn guarded::Wire>) {
+) -> (Guarded, Box<dyn Wire>) {
     let uri = server.uri.clone();
     let (here, there) = tokio::join!(server.greet(), reach(&uri, Some(call)));
     let mut there = there.unwrap();
@@ -214,9 +214,9 @@ async fn a_live_connection_ends_when_its_certificate_is_withdrawn_and_others_go_
     let (ours, theirs) = (one.clone(), two.clone());
     let mut server = server(8, move || ours.demand(Port::Peer)).await;
     let mut other = self::server(8, move || theirs.demand(Port::Peer)).await;
-    let (mut from_two, _two) = met(&mut server, two.call(None)).await;
-    let (mut from_three, mut three_there) = met(&mut server, three.call(None)).await;
-    let (_at_two, mut to_two) = met(&mut other, one.call(Some(NodeId(2)))).await;
+    let (mut from_two, _two) = connect_pair(&mut server, two.call(None)).await;
+    let (mut from_three, mut three_there) = connect_pair(&mut server, three.call(None)).await;
+    let (_at_two, mut to_two) = connect_pair(&mut other, one.call(Some(NodeId(2)))).await;
 
     cluster.pki.revoke("node-2").unwrap().write().unwrap();
     one.reload().unwrap();
@@ -227,7 +227,7 @@ async fn a_live_connection_ends_when_its_certificate_is_withdrawn_and_others_go_
     three_there.flush().await.unwrap();
     assert_eq!(from_three.read_u8().await.unwrap(), b'?');
 
-    // An authority that is trusted no more takes everybody along whom it has signed.
+    // Removing a CA invalidates all certificates that it signed.
     cluster.pki.roll_over(Authority::Node, Validity::days(100)).unwrap().write().unwrap();
     one.reload().unwrap();
     three_there.write_all(b"?").await.unwrap();
@@ -243,7 +243,7 @@ async fn a_live_connection_ends_when_its_certificate_is_withdrawn_and_others_go_
     assert_eq!(end(&mut from_three).await, expected);
 }
 
-/// As the replicated log's own messages are wrapped.
+/// The envelope of Raft messages.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Envelope {
     #[prost(uint64, tag = "1")]
@@ -257,7 +257,7 @@ struct Envelope {
 }
 
 #[tokio::test]
-async fn raft_is_spoken_in_the_name_of_the_certificate_and_in_no_other() {
+async fn a_raft_sender_must_match_its_certificate() {
     let cluster = Cluster::new();
     let (one, two) = (cluster.node(1), cluster.node(2));
     let (metrics, data) = (Metrics::new(), TempDir::new().unwrap());
@@ -267,12 +267,12 @@ async fn raft_is_spoken_in_the_name_of_the_certificate_and_in_no_other() {
     let config = consensus::Config { vouch: vouch(metrics.clone(), audit.clone()), ..config };
     let (_consensus, raft) =
         consensus::Consensus::start(config, Box::new(|_, _, _| {})).await.unwrap();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let uri = format!("http://{}", listener.local_addr().unwrap());
+    let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let uri = format!("http://{}", socket.local_addr().unwrap());
     let tls = move || one.demand(Port::Peer);
     let bounds = Bounds::with_places(8);
-    let door = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
-    let incoming = incoming(door, listener, tls, &Handle::current());
+    let listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
+    let incoming = incoming(listener, socket, tls, &Handle::current());
     let serving = tonic::transport::Server::builder().add_service(raft);
     tokio::spawn(serving.serve_with_incoming(incoming));
 
@@ -304,7 +304,7 @@ async fn raft_is_spoken_in_the_name_of_the_certificate_and_in_no_other() {
 }
 
 #[tokio::test]
-async fn places_are_bounded_and_given_back() {
+async fn slots_are_limited_and_released() {
     let mut server = server(1, || None).await;
     let _first = server.client().await;
     let mut held = server.incoming.next().await.unwrap();
@@ -319,15 +319,16 @@ async fn places_are_bounded_and_given_back() {
 }
 
 #[tokio::test]
-async fn half_a_preface_makes_nobody_a_member() {
+#[ignore = "test-all: slow"]
+async fn a_partial_preface_is_not_admitted() {
     let mut server = server(1, || None).await;
     let mut half = server.plain().await;
     half.write_all(b"PRI * HTTP").await.unwrap();
-    let mut visitor = server.incoming.next().await.unwrap();
-    let refused = timeout(Duration::from_secs(30), read_preface(&mut visitor)).await.unwrap();
-    assert_eq!(refused.unwrap_err().to_string(), "it has not shown in time who it is");
-    drop(visitor);
-    hung_up_on(&mut half).await;
+    let mut pending = server.incoming.next().await.unwrap();
+    let refused = timeout(Duration::from_secs(30), read_preface(&mut pending)).await.unwrap();
+    assert_eq!(refused.unwrap_err().to_string(), "the client did not identify itself in time");
+    drop(pending);
+    closed_by_server(&mut half).await;
     assert_eq!(server.refused(&["late"]), 1);
 }
 
@@ -348,7 +349,7 @@ async fn certificates_are_asked_for_at_each_connection() {
     for times in 1..=2 {
         let client = baton_proto::peer::peer_client::PeerClient::new(channel.clone());
         let request = baton_proto::peer::StandingRequest { node: 1 };
-        // What greets it is no server of HTTP/2.
+        // The other end is not an HTTP/2 server.
         let (_, answer) = tokio::join!(async { drop(server.greet().await) }, async {
             client.clone().standing(request).await
         });
@@ -357,5 +358,5 @@ async fn certificates_are_asked_for_at_each_connection() {
     }
 }
 
-const EVERY: [&str; 7] =
+const ALL_REASONS: [&str; 7] =
     ["crowded", "late", "full", "gone", "greeting", "handshake", "certificate"];

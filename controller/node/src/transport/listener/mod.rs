@@ -1,39 +1,40 @@
-//! The doors of a node: each accepts the connections of one port and limits their number.
+//! Listeners: each accepts the connections of one port and limits their number.
 //!
 //! ```text
 //!                 kernel's queue: BACKLOG
 //!                        | accept
-//!                        v                         full: the source with the most guests here loses its
-//!  doorstep   [ guests: not identified yet   ]     oldest, and the new connection takes that place
-//!             [ Bounds::visitors             ]     late: closed after Bounds::patience
-//!                        | TLS, a step at a time: Turns; OpenFlow's hello; HTTP/2's preface
 //!                        v
-//!  inside     [ members: identified          ]     full: the guest is refused
-//!             [ Bounds::places               ]
+//!  pending    [ not identified yet ]    full: the source with the most connections loses its oldest
+//!             [ Bounds::pending    ]    late: closed after Bounds::timeout
+//!                        | TLS, paced by the Scheduler; OpenFlow's hello; HTTP/2's preface
+//!                        v
+//!  admitted   [ identified         ]    full: the connection is refused
+//!             [ Bounds::capacity   ]
 //! ```
 //!
-//! A guest costs a socket and a small task, and never displaces a member. Closed connections are counted by reason and logged
-//! at most once a second. On a node the doors have their own threads at low priority ([`crate::cli`]), so a flood of
-//! handshakes uses only processor time that nothing else needs.
+//! A pending connection costs a socket and a small task, and never displaces an admitted one. Refusals are counted by reason and
+//! logged at most once a second. Listeners have their own low-priority threads ([`crate::node::Threads`]), so a flood of handshakes
+//! uses only spare processor time.
 
-mod doorstep;
-mod entrance;
-mod guest;
+mod connection;
+mod handshake;
+mod pending;
 mod refused;
+mod scheduler;
 #[cfg(test)]
 mod tests;
-mod turns;
 
-pub(crate) use entrance::Entrance;
-pub use guest::{Guest, Summons};
+pub use connection::{Guest, Summons};
+pub(crate) use handshake::Transport;
 pub use refused::Refused;
 
 use crate::audit::{Audit, Who};
 use crate::config::Port;
 use crate::log_target;
 use crate::metrics::Metrics;
-use doorstep::Doorstep;
-use refused::Notices;
+use pending::PendingConnections;
+use refused::RefusalLog;
+use scheduler::Scheduler;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
@@ -41,81 +42,78 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
-use turns::Turns;
 
-/// One port, and everybody who has come to it.
+/// One port and its connections.
 #[derive(Debug)]
 pub struct Door {
     port: Port,
     bounds: Bounds,
-    doorstep: Mutex<Doorstep>,
-    turns: Turns,
-    places: Arc<Semaphore>,
+    pending: Mutex<PendingConnections>,
+    scheduler: Scheduler,
+    slots: Arc<Semaphore>,
     metrics: Metrics,
-    /// The trail; none where nobody is refused anything.
+    /// `None` for a port without access control.
     audit: Option<Audit>,
-    notices: Notices,
+    refusals: RefusalLog,
 }
 
-/// How many a door holds, and for how long.
+/// The connection limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Guests who have not shown yet who they are.
+    /// Maximum number of connections that have not identified themselves yet.
     pub visitors: usize,
-    /// Time that they have for it.
+    /// Time that a connection has to identify itself.
     pub patience: Duration,
-    /// Members: guests who have shown it.
+    /// Maximum number of admitted connections.
     pub places: usize,
 }
 
 impl Bounds {
-    /// Returns the bounds of a port with this many places.
+    /// Returns the limits of a port that admits `capacity` connections.
     ///
-    /// As many may stand before the door as there are places behind it: whoever belongs to a cluster never pushes others
-    /// out who do, even if all come at once.
+    /// At least as many may be pending, so legitimate clients never evict each other, even if all connect at once.
     pub fn with_places(places: usize) -> Self {
-        Self { visitors: places.max(LEAST_VISITORS), patience: PATIENCE, places }
+        Self { visitors: places.max(MIN_PENDING), patience: HANDSHAKE_TIMEOUT, places }
     }
 }
 
 impl Door {
+    /// Returns a listener without connections. It records refusals in `audit`, if given.
     pub fn new(port: Port, bounds: Bounds, metrics: Metrics, audit: Option<Audit>) -> Arc<Self> {
         Arc::new(Self {
             port,
             bounds,
-            doorstep: Mutex::new(Doorstep::new(bounds.visitors)),
-            turns: Turns::new(std::thread::available_parallelism().map_or(1, usize::from)),
-            places: Arc::new(Semaphore::new(bounds.places)),
+            pending: Mutex::new(PendingConnections::new(bounds.visitors)),
+            scheduler: Scheduler::new(std::thread::available_parallelism().map_or(1, usize::from)),
+            slots: Arc::new(Semaphore::new(bounds.places)),
             metrics,
             audit,
-            notices: Notices::default(),
+            refusals: RefusalLog::default(),
         })
     }
 
-    /// Takes connections from `listener` for ever, and has `greet` look after each in a task of its own.
-    ///
-    /// Runs in the runtime that it is called in, and so does what `greet` returns.
+    /// Accepts connections from `socket` for ever, and spawns `handle` for each on the current runtime.
     pub async fn open<F: Future<Output = ()> + Send + 'static>(
         self: Arc<Self>,
-        listener: TcpListener,
-        greet: impl Fn(TcpStream, Guest, Summons) -> F,
+        socket: TcpListener,
+        handle: impl Fn(TcpStream, Guest, Summons) -> F,
     ) {
-        // Its events are to come in here, wherever it was made.
-        let listener = match listener.into_std().and_then(TcpListener::from_std) {
-            Ok(listener) => listener,
+        // Registers the socket with the current runtime.
+        let socket = match socket.into_std().and_then(TcpListener::from_std) {
+            Ok(socket) => socket,
             Err(error) => {
                 return tracing::error!(target: log_target::LISTENER, port = %self.port, %error, "the port cannot be served");
             }
         };
         loop {
-            match listener.accept().await {
+            match socket.accept().await {
                 Ok((stream, address)) => {
-                    let (guest, summons) = self.enter(address);
+                    let (connection, eviction) = self.add_pending(address);
                     // Whatever goes wrong inside, a panic included, ends this connection only.
-                    tokio::spawn(greet(stream, guest, summons));
+                    tokio::spawn(handle(stream, connection, eviction));
                 }
                 Err(error) => {
-                    self.notices.accept_failed(self.port, &error);
+                    self.refusals.accept_failed(self.port, &error);
                     // Out of file descriptors, most likely: trying at once would only spin.
                     if error.kind() != io::ErrorKind::ConnectionAborted {
                         tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -125,34 +123,34 @@ impl Door {
         }
     }
 
-    /// Takes a newcomer in, in the place of somebody else if need be.
-    fn enter(self: &Arc<Self>, address: SocketAddr) -> (Guest, Summons) {
+    /// Adds a pending connection, evicting another at the limit.
+    fn add_pending(self: &Arc<Self>, address: SocketAddr) -> (Guest, Summons) {
         self.metrics.connection_accepted(self.port);
-        let (ticket, called) = self.doorstep().enter(address.ip());
-        Guest::new(Arc::clone(self), address, ticket, called)
+        let (id, evicted) = self.pending().insert(address.ip());
+        Guest::new(Arc::clone(self), address, id, evicted)
     }
 
-    /// Counts a connection that is not let in, and tells of it.
+    /// Counts, logs and audits a refused connection.
     fn refuse(&self, address: SocketAddr, why: &Refused) {
         self.metrics.connection_refused(self.port, why.name());
-        self.notices.tell(self.port, address, why);
+        self.refusals.log(self.port, address, why);
         let Some(audit) = &self.audit else { return };
         match why {
             Refused::Tls(why) => audit.turned_away(address, self.port, why),
             Refused::Crowded | Refused::Full(_) => {
                 audit.refused(&Who::at(address), "connect", format!("port {}", self.port), why);
             }
-            // Nothing was asked for.
+            // The client requested nothing.
             Refused::Late | Refused::Gone | Refused::Greeting(_) => {}
         }
     }
 
-    fn doorstep(&self) -> MutexGuard<'_, Doorstep> {
-        self.doorstep.lock().unwrap_or_else(PoisonError::into_inner)
+    fn pending(&self) -> MutexGuard<'_, PendingConnections> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Opens a port whose queue in the kernel is as long as a storm needs.
+/// Binds a port with a backlog large enough for a connection flood.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
@@ -160,18 +158,17 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
-/// Has the events of `stream` come in where this is called, and not where it was accepted.
-pub(crate) fn move_in(stream: &mut TcpStream) -> io::Result<()> {
+/// Registers `stream` with the current runtime instead of the one that accepted it.
+pub(crate) fn reregister(stream: &mut TcpStream) -> io::Result<()> {
     let same = std::net::TcpStream::from(stream.as_fd().try_clone_to_owned()?);
     *stream = TcpStream::from_std(same)?;
     Ok(())
 }
 
-/// Connections that the kernel keeps until they are accepted, as far as `net.core.somaxconn` allows: those of 0.4 s at 10,000
-/// a second. Who comes when it is full tries again by itself a second later.
+/// The kernel's accept queue, capped by `net.core.somaxconn`: 0.4 s at 10,000 connections a second. A client that finds it full
+/// retries a second later.
 const BACKLOG: u32 = 4_096;
-/// Guests before the smallest of doors: at 10,000 newcomers a second from one source each has a tenth of a second.
-const LEAST_VISITORS: usize = 1_024;
-/// Time to show who one is.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The lowest limit of pending connections: at 10,000 a second from one source, each has 0.1 s.
+const MIN_PENDING: usize = 1_024;
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

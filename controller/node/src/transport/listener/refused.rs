@@ -1,4 +1,4 @@
-//! Why somebody is not let in, and how it is told.
+//! Reasons for refusing a connection, and their rate-limited logging.
 
 use crate::config::Port;
 use crate::log_target;
@@ -9,31 +9,31 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Why a connection is not let in.
+/// Why a connection is refused.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Refused {
-    /// There was no room for all who had not shown yet who they are.
+    /// It was evicted at the limit of pending connections.
     #[error("a newcomer has its place: too many have not shown who they are")]
     Crowded,
-    /// It has not shown in time who it is.
-    #[error("it has not shown in time who it is")]
+    /// The client did not identify itself in time.
+    #[error("the client did not identify itself in time")]
     Late,
-    /// All places are taken.
+    /// The limit of admitted connections is reached.
     #[error("all {0} places are taken")]
     Full(usize),
-    /// The other end has hung up before it had said anything.
-    #[error("it hung up without a word")]
+    /// The client closed the connection without sending anything.
+    #[error("the client closed the connection without sending anything")]
     Gone,
-    /// It does not greet as the port's protocol has it.
-    #[error("no greeting: {0}")]
+    /// The handshake of the port's protocol failed.
+    #[error("handshake failed: {0}")]
     Greeting(String),
-    /// TLS came to nothing, or the certificate is not for this port.
+    /// The TLS handshake failed, or the certificate is not for this port.
     #[error(transparent)]
     Tls(#[from] tls::Refused),
 }
 
 impl Refused {
-    /// Returns what it is called in metrics.
+    /// Returns its label in metrics.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Crowded => "crowded",
@@ -46,7 +46,7 @@ impl Refused {
         }
     }
 
-    /// Returns whether it may wake somebody: what port scanners do does not.
+    /// Returns whether it deserves a warning; port scans do not.
     fn is_alarming(&self) -> bool {
         match self {
             Self::Late | Self::Gone | Self::Tls(tls::Refused::Silent(_)) => false,
@@ -58,18 +58,18 @@ impl Refused {
     }
 }
 
-/// What was told when: a storm writes one line a second for each reason, and counters have the rest.
+/// Logs at most one line a second for each reason. Metrics count all refusals.
 #[derive(Debug, Default)]
-pub(super) struct Notices(Mutex<BTreeMap<&'static str, Notice>>);
+pub(super) struct RefusalLog(Mutex<BTreeMap<&'static str, LastLine>>);
 
 #[derive(Debug)]
-struct Notice {
+struct LastLine {
     at: Instant,
-    untold: u64,
+    suppressed: u64,
 }
 
-impl Notices {
-    pub(super) fn tell(&self, port: Port, address: SocketAddr, why: &Refused) {
+impl RefusalLog {
+    pub(super) fn log(&self, port: Port, address: SocketAddr, why: &Refused) {
         let Some(others) = self.due(why.name()) else {
             return tracing::trace!(target: log_target::REFUSED, %port, %address, %why, "refused a connection");
         };
@@ -86,46 +86,46 @@ impl Notices {
         }
     }
 
-    /// Returns how many were not told since the last one, if one may be told now.
+    /// Returns the number of lines suppressed since the last one, if a line may be logged now.
     pub(super) fn due(&self, what: &'static str) -> Option<u64> {
         self.due_at(what, Instant::now())
     }
 
     fn due_at(&self, what: &'static str, now: Instant) -> Option<u64> {
-        let mut notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match notices.get_mut(what) {
-            Some(notice) if now < notice.at + EVERY => {
-                notice.untold += 1;
+        let mut refusals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match refusals.get_mut(what) {
+            Some(last) if now < last.at + LOG_INTERVAL => {
+                last.suppressed += 1;
                 None
             }
-            Some(notice) => {
-                notice.at = now;
-                Some(std::mem::take(&mut notice.untold))
+            Some(last) => {
+                last.at = now;
+                Some(std::mem::take(&mut last.suppressed))
             }
             None => {
-                notices.insert(what, Notice { at: now, untold: 0 });
+                refusals.insert(what, LastLine { at: now, suppressed: 0 });
                 Some(0)
             }
         }
     }
 }
 
-const EVERY: Duration = Duration::from_secs(1);
+const LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_storm_is_told_once_a_second_and_by_reason() {
-        let (notices, start) = (Notices::default(), Instant::now());
-        let told = |what, ms| notices.due_at(what, start + Duration::from_millis(ms));
-        assert_eq!(told("late", 0), Some(0));
+    fn each_reason_is_logged_once_a_second() {
+        let (refusals, start) = (RefusalLog::default(), Instant::now());
+        let due = |what, ms| refusals.due_at(what, start + Duration::from_millis(ms));
+        assert_eq!(due("late", 0), Some(0));
         for ms in 1..1_000 {
-            assert_eq!(told("late", ms), None);
+            assert_eq!(due("late", ms), None);
         }
-        assert_eq!(told("full", 500), Some(0), "another reason is another notice");
-        assert_eq!(told("late", 1_000), Some(999));
-        assert_eq!(told("late", 2_000), Some(0));
+        assert_eq!(due("full", 500), Some(0), "each reason has its own limit");
+        assert_eq!(due("late", 1_000), Some(999));
+        assert_eq!(due("late", 2_000), Some(0));
     }
 }

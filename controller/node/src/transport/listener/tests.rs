@@ -1,4 +1,4 @@
-//! Storms at a door, over loopback.
+//! Connection floods at a listener, over loopback.
 
 use super::*;
 use baton_pki::issuer::fixtures::{issue, node, pki};
@@ -13,31 +13,31 @@ use tokio::sync::mpsc;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-/// A port, and who came in there.
-struct Entry {
+/// A port and its accepted connections.
+struct Server {
     address: SocketAddr,
     metrics: Metrics,
-    came_in: mpsc::UnboundedReceiver<(Entrance, Guest, Summons)>,
+    accepted: mpsc::UnboundedReceiver<(Transport, Guest, Summons)>,
 }
 
-async fn port(bounds: Bounds, tls: Option<Arc<ServerConfig>>) -> Entry {
-    let listener = bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let (address, metrics) = (listener.local_addr().unwrap(), Metrics::new());
-    let door = Door::new(Port::Peer, bounds, metrics.clone(), None);
-    let (tell, came_in) = mpsc::unbounded_channel();
-    tokio::spawn(door.open(listener, move |stream, guest, mut summons| {
-        let (tls, tell) = (tls.clone().map(Demand::from), tell.clone());
+async fn port(bounds: Bounds, tls: Option<Arc<ServerConfig>>) -> Server {
+    let socket = bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let (address, metrics) = (socket.local_addr().unwrap(), Metrics::new());
+    let listener = Door::new(Port::Peer, bounds, metrics.clone(), None);
+    let (sender, accepted) = mpsc::unbounded_channel();
+    tokio::spawn(listener.open(socket, move |stream, connection, mut eviction| {
+        let (tls, sender) = (tls.clone().map(Demand::from), sender.clone());
         async move {
-            match guest.come_in(stream, &mut summons, tls, LONG).await {
-                Ok(entrance) => drop(tell.send((entrance, guest, summons))),
-                Err(why) => guest.refuse(&why),
+            match connection.handshake(stream, &mut eviction, tls, LONG).await {
+                Ok(transport) => drop(sender.send((transport, connection, eviction))),
+                Err(why) => connection.refuse(&why),
             }
         }
     }));
-    Entry { address, metrics, came_in }
+    Server { address, metrics, accepted }
 }
 
-impl Entry {
+impl Server {
     async fn dial(&self) -> TcpStream {
         TcpStream::connect(self.address).await.unwrap()
     }
@@ -60,7 +60,7 @@ impl Entry {
 }
 
 /// Returns whether the other end hangs up.
-async fn hung_up_on(stream: &mut TcpStream) -> bool {
+async fn closed_by_server(stream: &mut TcpStream) -> bool {
     // A reset is an end, too.
     matches!(timeout(LONG, stream.read(&mut [0])).await, Ok(Ok(0) | Err(_)))
 }
@@ -72,7 +72,7 @@ fn few(visitors: usize) -> Bounds {
 const LONG: Duration = Duration::from_secs(30);
 
 #[tokio::test]
-async fn the_silent_make_room_and_who_speaks_comes_in() {
+async fn silent_connections_are_evicted_for_new_ones() {
     let mut port = port(few(4), None).await;
     let mut silent = vec![];
     for _ in 0..20 {
@@ -80,61 +80,60 @@ async fn the_silent_make_room_and_who_speaks_comes_in() {
     }
     let mut honest = port.dial().await;
     honest.write_all(b"!").await.unwrap();
-    let (_entrance, guest, summons) = port.came_in.recv().await.unwrap();
+    let (_entrance, connection, eviction) = port.accepted.recv().await.unwrap();
     port.until_refused("crowded", 17).await;
     for gone in &mut silent[..17] {
-        assert!(hung_up_on(gone).await);
+        assert!(closed_by_server(gone).await);
     }
-    guest.admit().unwrap();
-    // A member stays, whoever comes.
+    connection.admit().unwrap();
+    // An admitted connection is never evicted.
     for _ in 0..20 {
         silent.push(port.dial().await);
     }
     port.until_refused("crowded", 36).await;
-    assert!(timeout(Duration::ZERO, summons).await.is_err());
+    assert!(timeout(Duration::ZERO, eviction).await.is_err());
 }
 
 #[tokio::test]
-async fn a_visitor_who_is_sent_away_cannot_become_a_member() {
+async fn an_evicted_connection_cannot_be_admitted() {
     let mut port = port(few(1), None).await;
     let mut slow = port.dial().await;
     slow.write_all(b"!").await.unwrap();
-    let (_entrance, guest, summons) = port.came_in.recv().await.unwrap();
+    let (_entrance, connection, eviction) = port.accepted.recv().await.unwrap();
     let _newcomer = port.dial().await;
-    assert_eq!(timeout(LONG, summons).await.unwrap(), Refused::Crowded);
-    assert_eq!(guest.admit(), Err(Refused::Crowded));
+    assert_eq!(timeout(LONG, eviction).await.unwrap(), Refused::Crowded);
+    assert_eq!(connection.admit(), Err(Refused::Crowded));
 }
 
 #[tokio::test]
-async fn there_is_a_place_for_each_member_and_it_comes_back() {
+async fn an_admitted_connection_holds_one_slot() {
     let mut port = port(Bounds { places: 1, ..few(8) }, None).await;
-    let mut come_in = async || {
+    let mut handshake = async || {
         let mut stream = port.dial().await;
         stream.write_all(b"!").await.unwrap();
-        (port.came_in.recv().await.unwrap().1, stream)
+        (port.accepted.recv().await.unwrap().1, stream)
     };
-    let ((first, _), (second, _)) = (come_in().await, come_in().await);
+    let ((first, _), (second, _)) = (handshake().await, handshake().await);
     first.admit().unwrap();
     first.admit().unwrap();
     assert_eq!(second.admit(), Err(Refused::Full(1)));
     drop(first);
-    come_in().await.0.admit().unwrap();
+    handshake().await.0.admit().unwrap();
 }
 
 #[tokio::test]
-async fn patience_ends_and_who_is_gone_at_once_is_forgotten() {
+async fn silent_and_closed_connections_are_refused() {
     let mut port = port(Bounds { patience: Duration::from_millis(50), ..few(8) }, None).await;
     drop(port.dial().await);
     port.until_refused("gone", 1).await;
     let mut silent = port.dial().await;
-    assert!(hung_up_on(&mut silent).await);
+    assert!(closed_by_server(&mut silent).await);
     assert_eq!((port.refused("late"), port.refused("gone")), (1, 1));
-    assert!(port.came_in.try_recv().is_err());
+    assert!(port.accepted.try_recv().is_err());
 }
 
-/// In a flood of handshakes that are begun and not finished, whoever belongs to the cluster comes in.
 #[tokio::test]
-async fn a_flood_of_handshakes_keeps_nobody_out_who_belongs_here() {
+async fn a_valid_client_connects_during_a_flood_of_unfinished_handshakes() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     issue(&pki, &node(2));
@@ -146,7 +145,7 @@ async fn a_flood_of_handshakes_keeps_nobody_out_who_belongs_here() {
         let mut held = VecDeque::new();
         loop {
             let mut stream = TcpStream::connect(address).await.unwrap();
-            // It may be hung up on already.
+            // The server may have closed it already.
             let _ = stream.write_all(&hello).await;
             held.push_back(stream);
             if held.len() > 64 {
@@ -156,23 +155,23 @@ async fn a_flood_of_handshakes_keeps_nobody_out_who_belongs_here() {
     });
     port.until_refused("crowded", 16).await;
     let started = Instant::now();
-    let came_in = loop {
+    let accepted = loop {
         let stream = TcpStream::connect(address).await.unwrap();
         let name = ServerName::try_from("127.0.0.1").unwrap();
-        let shaken = tokio_rustls::TlsConnector::from(client.clone()).connect(name, stream).await;
-        if shaken.is_err() {
+        let connected =
+            tokio_rustls::TlsConnector::from(client.clone()).connect(name, stream).await;
+        if connected.is_err() {
             assert!(started.elapsed() < LONG, "it never came in");
             continue;
         }
-        if let Ok(Some(came_in)) = timeout(Duration::from_secs(1), port.came_in.recv()).await {
-            break came_in;
+        if let Ok(Some(accepted)) = timeout(Duration::from_secs(1), port.accepted.recv()).await {
+            break accepted;
         }
     };
-    assert!(matches!(came_in.0, Entrance::Secured(..)));
+    assert!(matches!(accepted.0, Transport::Secured(..)));
     flood.abort();
 }
 
-/// Returns how a handshake begins.
 fn client_hello(config: &Arc<ClientConfig>) -> Vec<u8> {
     let name = ServerName::try_from("127.0.0.1").unwrap();
     let mut hello = vec![];

@@ -2,7 +2,7 @@
 
 use super::{End, Session};
 use crate::guest::LinkEvent;
-use crate::session::needs::Needs;
+use crate::session::dependencies::Needs;
 use crate::session::outbox::HIGH_WATER;
 use crate::session::switch::Switch;
 use openflow::Version;
@@ -11,7 +11,7 @@ use std::task::{Context, Poll};
 /// Returns the versions that a new switch is offered.
 pub(super) async fn offer(node: &Needs) -> Vec<Version> {
     if let Some(address) = node.config.guest.address {
-        Box::pin(node.guest_versions.ask(address)).await;
+        Box::pin(node.guest_versions.fetch(address)).await;
     }
     node.guest_versions.offer(&node.config.versions)
 }
@@ -23,7 +23,7 @@ impl Session {
             return Poll::Pending;
         };
         match link.write(cx) {
-            // What the guest said last may tell why it has gone.
+            // The guest's last messages may explain why it closed.
             Err(error) => match link.poll(cx) {
                 Poll::Ready(event) if link.has_room() => Poll::Ready(event),
                 _ => Poll::Ready(LinkEvent::Failed(error)),
@@ -33,10 +33,10 @@ impl Session {
         }
     }
 
-    /// Takes in what has happened to the link. The session ends if a new one would get a version that suits the guest.
-    pub(super) fn hear_guest(&mut self, event: LinkEvent) -> Result<(), End> {
+    /// Handles a link event. The session ends if a new one would negotiate a version that suits the guest.
+    pub(super) fn handle_guest(&mut self, event: LinkEvent) -> Result<(), End> {
         let Some(switch) = &mut self.switch else { return Ok(()) };
-        let heard = switch.with_guest(&mut self.io, |guest, at| guest.handle_link(at, event));
+        let heard = switch.with_guest(&mut self.io, |guest, ctx| guest.handle_link(ctx, event));
         let node = &self.io.node;
         match heard {
             Some(Err(_)) if node.guest_versions.offer(&node.config.versions) != self.offered => {
@@ -47,7 +47,7 @@ impl Session {
     }
 
     /// Returns why a switch was refused for its versions, if the guest has narrowed the offer.
-    pub(super) fn blame_guest(&self) -> Option<String> {
+    pub(super) fn guest_version_error(&self) -> Option<String> {
         let node = &self.io.node;
         if self.offered == node.config.versions {
             return None;

@@ -1,4 +1,4 @@
-//! Questions to the switches of this node's sessions, and what else people want of them.
+//! Multipart requests and flow deletions over this node's sessions, and their encoding between nodes.
 
 use super::{Letter, Registry};
 use baton_proto::peer::SwitchAnswer;
@@ -12,38 +12,38 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tonic::Status;
 
-/// One question, and who waits for the answer.
+/// A multipart request, and the channel for its reply.
 #[derive(Debug)]
-pub struct Question {
+pub(crate) struct Query {
     pub(crate) body: MultipartRequestBody,
-    pub(crate) tell: oneshot::Sender<Answer>,
+    pub(crate) reply_to: oneshot::Sender<QueryResult>,
 }
 
-/// Flows to delete, and who waits to hear whether the switch was asked to.
+/// Flows to delete, and a channel that reports whether the deletions were sent.
 #[derive(Debug)]
-pub struct Removal {
+pub(crate) struct Removal {
     pub(crate) flows: Vec<FlowMod>,
-    pub(crate) tell: oneshot::Sender<bool>,
+    pub(crate) reply_to: oneshot::Sender<bool>,
 }
 
-/// All parts of an answer, or why there is none.
-pub type Answer = Result<Vec<MultipartReplyBody>, String>;
+/// All parts of a reply, or the error.
+pub(crate) type QueryResult = Result<Vec<MultipartReplyBody>, String>;
 
-/// Asks a switch over this node's own session with it.
+/// Sends a multipart request over this node's session, and returns the reply's parts.
 pub async fn ask_own(
     registry: &Registry,
     dpid: Dpid,
     body: MultipartRequestBody,
 ) -> Result<Vec<MultipartReplyBody>, Status> {
-    let (tell, told) = oneshot::channel();
+    let (reply_to, receiver) = oneshot::channel();
     let none = || Status::unavailable("no session with the switch");
-    registry.post(dpid, Letter::Ask(Box::new(Question { body, tell }))).map_err(|_| none())?;
-    let answer = timeout(ANSWER_WITHIN, told).await;
+    registry.post(dpid, Letter::Query(Box::new(Query { body, reply_to }))).map_err(|_| none())?;
+    let answer = timeout(REPLY_TIMEOUT, receiver).await;
     let answer = answer.map_err(|_| Status::deadline_exceeded("the switch does not answer"))?;
     answer.map_err(|_| none())?.map_err(Status::failed_precondition)
 }
 
-/// Returns requests to delete these flows and no others, as another node reads them.
+/// Encodes strict deletions of these flows for another node.
 pub fn deletions(flows: &[FlowStats]) -> Vec<Vec<u8>> {
     let deletion = |flow: &FlowStats| {
         let place = FlowMod::delete_strict().with_table(flow.table_id).with_priority(flow.priority);
@@ -59,28 +59,28 @@ pub async fn remove(registry: &Registry, dpid: Dpid, flows: Vec<Vec<u8>>) -> Res
         Ok(_) | Err(_) => Err(Status::invalid_argument("expected strict deletions of flows")),
     };
     let flows = flows.into_iter().map(read).collect::<Result<_, Status>>()?;
-    let (tell, told) = oneshot::channel();
+    let (reply_to, receiver) = oneshot::channel();
     let no_owner =
-        || Status::unavailable(format!("the owner of switch {dpid} changes now; next: try again"));
-    registry.post(dpid, Letter::Remove(Removal { flows, tell })).map_err(|_| no_owner())?;
-    let is_sent = timeout(ANSWER_WITHIN, told).await;
+        || Status::unavailable(format!("the owner of switch {dpid} is changing; next: try again"));
+    registry.post(dpid, Letter::Remove(Removal { flows, reply_to })).map_err(|_| no_owner())?;
+    let is_sent = timeout(REPLY_TIMEOUT, receiver).await;
     if matches!(is_sent, Ok(Ok(true))) { Ok(()) } else { Err(no_owner()) }
 }
 
-/// Returns a question as another node reads it.
+/// Encodes a multipart request for another node.
 pub fn question(body: MultipartRequestBody) -> Vec<u8> {
     bytes(Message::MultipartRequest(MultipartRequest::new(body)))
 }
 
-/// Answers another node's question.
+/// Runs an encoded multipart request, and encodes the reply.
 pub async fn answer(
     registry: &Registry,
     dpid: Dpid,
     question: Vec<u8>,
 ) -> Result<SwitchAnswer, Status> {
-    let no_question = || Status::invalid_argument("expected a multipart request");
-    let frame = Frame::decode(&Bytes::from(question)).map_err(|_| no_question())?;
-    let Message::MultipartRequest(request) = frame.message else { return Err(no_question()) };
+    let invalid = || Status::invalid_argument("expected a multipart request");
+    let frame = Frame::decode(&Bytes::from(question)).map_err(|_| invalid())?;
+    let Message::MultipartRequest(request) = frame.message else { return Err(invalid()) };
     let parts = ask_own(registry, dpid, request.body).await?.into_iter();
     let reply = |body| MultipartReply { flags: MultipartFlags::empty(), body };
     Ok(SwitchAnswer {
@@ -88,22 +88,22 @@ pub async fn answer(
     })
 }
 
-/// Reads the answer of another node.
+/// Decodes the reply from another node.
 pub fn parts(answer: SwitchAnswer) -> Result<Vec<MultipartReplyBody>, Status> {
     let part = |bytes| match Frame::decode(&Bytes::from(bytes)).map(|frame| frame.message) {
         Ok(Message::MultipartReply(reply)) => Ok(reply.body),
-        Ok(_) | Err(_) => Err(Status::internal("an answer that cannot be read")),
+        Ok(_) | Err(_) => Err(Status::internal("cannot decode the reply")),
     };
     answer.parts.into_iter().map(part).collect()
 }
 
-/// Between nodes all has the form of one version, whatever the switch speaks.
+/// Encodes in the one version used between nodes, whatever the switch's version is.
 fn bytes(message: Message) -> Vec<u8> {
     let mut bytes = Vec::new();
-    // What this version cannot say is not asked, and an empty answer is no message.
+    // Callers request nothing that this version cannot encode, and empty bytes fail to decode.
     let _ = encode(Version::V1_4, Xid(0), &message, &mut bytes);
     bytes
 }
 
 /// How long a switch has for all parts of its answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(4);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(4);

@@ -1,13 +1,11 @@
-//! What a seat finds at a real node: the switch's connection, the clock, the lease, the log, other nodes.
+//! Connects a seat to a real node: the switch's connection, the clock, the lease, the log, other nodes.
 
+use super::anomalies::Anomalies;
 use super::declared::Reader;
-use super::needs::Needs;
-use super::places::Place;
-use super::suspicions::Suspicions;
+use super::dependencies::Needs;
 use super::task::Io;
 use super::timers;
-use crate::registry::Card;
-use crate::registry::{Ceiling, HostNews};
+use crate::registry::{Card, Ceiling, HostNews};
 use crate::tasks::links::Kind;
 use migration::NodeId;
 use migration::ownership::{Op, Ownership};
@@ -18,44 +16,44 @@ use openflow::{Dpid, Message, Xid};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 
-/// What a session keeps for its seat.
-pub(super) struct Post {
+/// The driver's state between calls.
+pub(super) struct DriverState {
     pub(super) dpid: Dpid,
     /// What the rest of the node sees of the switch.
-    pub(super) card: Arc<Card>,
-    pub(super) suspicions: Suspicions,
-    /// Ports of other switches that went down with hosts behind them, as far as this session has heard of them.
+    pub(super) shared: Arc<Card>,
+    pub(super) anomalies: Anomalies,
+    /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
     /// Where hosts are.
     directory: watch::Receiver<Arc<Directory>>,
-    /// The place of the hand-over that this node is a candidate of.
-    place: Option<Place>,
+    /// Held while this node is a candidate in a migration.
+    slot: Option<OwnedSemaphorePermit>,
     declared: Reader,
 }
 
 /// The node, as a seat sees it during one call.
-pub(super) struct Desk<'a> {
+pub(super) struct Driver<'a> {
     pub(super) io: &'a mut Io,
-    pub(super) post: &'a mut Post,
+    pub(super) state: &'a mut DriverState,
 }
 
-impl Post {
-    pub(super) fn new(dpid: Dpid, card: Arc<Card>, node: &Needs) -> Self {
-        let unplugged = node.registry.unplugged.told();
-        let (suspicions, declared) = (Suspicions::default(), Reader::default());
+impl DriverState {
+    pub(super) fn new(dpid: Dpid, shared: Arc<Card>, node: &Needs) -> Self {
+        let unplugged = node.registry.unplugged.count();
+        let (anomalies, declared) = (Anomalies::default(), Reader::default());
         let directory = node.registry.hosts.watch();
-        Self { dpid, card, suspicions, unplugged, directory, place: None, declared }
+        Self { dpid, shared, anomalies, unplugged, directory, slot: None, declared }
     }
 
-    /// Counts what came through the switch that should not, and raises an alarm if one is due.
-    pub(super) fn tell_suspicions(&mut self, stats: Stats, node: &Needs) {
-        self.suspicions.tell(self.dpid, &self.card, stats, node);
+    /// Counts forged frames and excess floods, and raises an alarm if one is due.
+    pub(super) fn report_anomalies(&mut self, stats: Stats, node: &Needs) {
+        self.anomalies.report(self.dpid, &self.shared, stats, node);
     }
 }
 
-impl Outside for Desk<'_> {
+impl Outside for Driver<'_> {
     fn me(&self) -> NodeId {
         self.io.node.log.id
     }
@@ -89,9 +87,9 @@ impl Outside for Desk<'_> {
     }
 
     fn declared(&mut self) -> Arc<Target> {
-        let dpid = self.post.dpid;
+        let dpid = self.state.dpid;
         let now = self.read(|state| state.declared().get(&dpid).cloned());
-        self.post.declared.read(dpid, now)
+        self.state.declared.read(dpid, now)
     }
 
     fn keys(&self) -> Arc<Keyring> {
@@ -99,13 +97,13 @@ impl Outside for Desk<'_> {
     }
 
     fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
-        self.io.node.registry.unplugged.since(&mut self.post.unplugged)
+        self.io.node.registry.unplugged.since(&mut self.state.unplugged)
     }
 
     fn new_directory(&mut self) -> Option<Arc<Directory>> {
         // Most of the time there is none, which costs one load and no lock.
-        let is_new = self.post.directory.has_changed().unwrap_or(false);
-        is_new.then(|| self.post.directory.borrow_and_update().clone())
+        let is_new = self.state.directory.has_changed().unwrap_or(false);
+        is_new.then(|| self.state.directory.borrow_and_update().clone())
     }
 
     fn load(&self) -> u32 {
@@ -113,9 +111,9 @@ impl Outside for Desk<'_> {
     }
 
     fn excess(&self) -> Excess {
-        let card = &self.post.card;
-        let ceiling = Ceiling::configured(&self.io.node.config.admission).min(card.ceiling.look());
-        Excess { shed: card.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
+        let shared = &self.state.shared;
+        let ceiling = Ceiling::configured(&self.io.node.config.admission).min(shared.ceiling.get());
+        Excess { shed: shared.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
     }
 
     fn send(&mut self, message: &Message) -> Xid {
@@ -131,7 +129,7 @@ impl Outside for Desk<'_> {
     }
 
     fn forget_commands(&mut self) {
-        self.io.out.turn();
+        self.io.out.rotate();
     }
 
     fn set_timer(&mut self, timer: Timer, after: Duration) {
@@ -151,50 +149,50 @@ impl Outside for Desk<'_> {
     }
 
     fn take_place(&mut self) -> Result<(), String> {
-        self.post.place = Some(self.io.node.places.take()?);
+        self.state.slot = Some(self.io.node.places.take()?);
         Ok(())
     }
 
     fn give_place_back(&mut self) {
-        self.post.place = None;
+        self.state.slot = None;
     }
 
     fn nudge(&mut self) {
-        self.io.node.registry.nudge(self.post.dpid);
+        self.io.node.registry.nudge(self.state.dpid);
     }
 
-    fn tell_cluster(&mut self, finding: Finding) {
+    fn tell_cluster(&mut self, event: Finding) {
         let (links, hosts) = (&self.io.node.links, &self.io.node.registry.hosts);
-        match finding {
+        match event {
             Finding::LinkSeen(link) => links.seen(Kind::Cable, link),
             Finding::LinkLost(link) => links.lost(Kind::Cable, link),
             Finding::PathSeen(path) => links.seen(Kind::Path, path),
             Finding::PathLost(path) => links.lost(Kind::Path, path),
             Finding::Unplugged(stations) => {
-                self.tell_unplugged(&stations);
-                hosts.tell(HostNews::Left(self.post.dpid, stations));
+                self.broadcast_unplugged(&stations);
+                hosts.tell(HostNews::Left(self.state.dpid, stations));
             }
-            Finding::HostSeen(seen) => hosts.tell(HostNews::Seen(self.post.dpid, seen)),
+            Finding::HostSeen(seen) => hosts.tell(HostNews::Seen(self.state.dpid, seen)),
             Finding::HostsSilent(stations) => {
-                hosts.tell(HostNews::Left(self.post.dpid, stations));
+                hosts.tell(HostNews::Left(self.state.dpid, stations));
             }
-            Finding::Thefts(thefts) => self.tell_thefts(&thefts),
-            Finding::Loops(loops) => self.tell_loops(&loops),
+            Finding::Thefts(flaps) => self.report_mac_flaps(&flaps),
+            Finding::Loops(loops) => self.report_loops(&loops),
         }
     }
 
     fn show(&mut self, face: &Face) {
-        let before = self.post.card.show(*face);
+        let before = self.state.shared.set_status(*face);
         if before.guarantees != face.guarantees {
             self.log_guarantees(before.guarantees, face.guarantees);
         }
         // The log keeps these two.
         if (before.generation, before.probed) != (face.generation, face.probed) {
-            self.io.node.registry.touch(self.post.dpid);
+            self.io.node.registry.touch(self.state.dpid);
         }
     }
 
-    fn report(&mut self, news: News<'_>) {
-        self.take_in(news);
+    fn report(&mut self, event: News<'_>) {
+        self.handle_event(event);
     }
 }

@@ -1,6 +1,6 @@
-//! What a seat tells of itself, as log lines, metrics and alarms.
+//! Turns a seat's events into log lines, metrics and alarms.
 
-use super::desk::Desk;
+use super::driver::Driver;
 use crate::log_target;
 use migration::engine::{Outcome, Side};
 use migration::ownership::{AlarmKind, Migration, Ownership, Subject};
@@ -8,10 +8,10 @@ use migration::seat::{Fate, Guarantees, News, Outside, Party, Refused};
 use openflow::{Dpid, ErrorCode, TableId};
 use std::sync::atomic::Ordering;
 
-impl Desk<'_> {
-    pub(super) fn take_in(&mut self, news: News<'_>) {
-        let (dpid, metrics) = (self.post.dpid, &self.io.node.metrics);
-        match news {
+impl Driver<'_> {
+    pub(super) fn handle_event(&mut self, event: News<'_>) {
+        let (dpid, metrics) = (self.state.dpid, &self.io.node.metrics);
+        match event {
             // Both come with every packet-in.
             News::Heard(Fate::Processed | Fate::Held) => {}
             News::Processed => self.io.tally.packet_in(self.io.now),
@@ -21,7 +21,7 @@ impl Desk<'_> {
                 metrics.released(order, released as u64, held as u64);
             }
             News::Fenced(kind) => {
-                self.post.card.fenced.fetch_add(1, Ordering::Relaxed);
+                self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);
             }
             News::Owns(token) => metrics.owned(dpid, token.is_some()),
@@ -30,7 +30,7 @@ impl Desk<'_> {
                 if let Some(after) = after.filter(|_| self.has_predecessor()) {
                     metrics.taken_over(after.as_secs_f64());
                 }
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %token, ?role, "answers for the switch");
+                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %token, ?role, "serving the switch");
             }
             News::LeaseLapsed => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "no lease: packet-ins are held back")
@@ -53,41 +53,41 @@ impl Desk<'_> {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %migration, "nothing is kept for the winner: the session ended in between");
             }
             News::StrayMarker => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "a marker of no migration")
+                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "received a marker that belongs to no migration")
             }
-            News::ForgedMarker(by) => self.post.suspicions.forged_marker(by),
+            News::ForgedMarker(by) => self.state.anomalies.forged_marker(by),
             News::Unreadable(migration, why) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, %why, "what another node handed over cannot be read");
+                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, %why, "cannot decode the state that another node handed over");
             }
             News::Refused(what, code) => log_refusal(dpid, what, code),
             News::SwitchRestarted => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch has restarted")
             }
             News::NewerElection(generation) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, generation = generation.0, "the switch has heard of a newer election than the log");
-                // The node's presence round tells the log, whose token then grows beyond it.
+                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, generation = generation.0, "the switch has a newer generation id than the log");
+                // The presence task reports it to the log, which raises the token above it.
                 self.io.node.registry.touch(dpid);
             }
             News::MissFlowPut => {
-                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "the flow that asks about packets is missing: it is put again");
+                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "reinstalling the missing table-miss flow");
             }
-            News::MissFlow(taken) => self.judge_miss_flow(taken),
+            News::MissFlow(taken) => self.check_miss_flow(taken),
             News::Metered(is_metered) => metrics.metered(is_metered),
-            News::MeterChanged(deed) => {
-                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, ?deed, "the meter at the switch")
+            News::MeterChanged(change) => {
+                tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, deed = ?change, "changed the packet-in meter")
             }
         }
     }
 
-    /// Returns whether another node owned the switch before: the first owner takes over from nobody.
+    /// Returns whether another node owned the switch before.
     fn has_predecessor(&self) -> bool {
-        let dpid = self.post.dpid;
+        let dpid = self.state.dpid;
         let last = |state: &Ownership| state.switches().get(&dpid)?.history.back()?.from;
         self.read(last).is_some()
     }
 
     fn log_end(&self, party: &Party, outcome: Outcome, record: Option<&Migration>) {
-        let (dpid, side) = (self.post.dpid, party.engine().side());
+        let (dpid, side) = (self.state.dpid, party.engine().side());
         tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
         let was_source = matches!(side, Side::Source | Side::Keeper);
         // One node counts each migration: the winner, or the source if nothing moved.
@@ -101,8 +101,8 @@ impl Desk<'_> {
         }
     }
 
-    fn judge_miss_flow(&self, taken: Result<(), (TableId, ErrorCode)>) {
-        let (switch, alarms) = (Subject::Switch(self.post.dpid), &self.io.node.alarms);
+    fn check_miss_flow(&self, taken: Result<(), (TableId, ErrorCode)>) {
+        let (switch, alarms) = (Subject::Switch(self.state.dpid), &self.io.node.alarms);
         let Err((table, code)) = taken else {
             return alarms.clear(&switch, AlarmKind::MissFlowRefused);
         };
@@ -115,9 +115,9 @@ impl Desk<'_> {
         alarms.raise(switch, AlarmKind::MissFlowRefused, text);
     }
 
-    /// Logs what the switch has turned out to lack, or to have after all.
+    /// Logs changes in the switch's guarantees.
     pub(super) fn log_guarantees(&self, before: Guarantees, now: Guarantees) {
-        let dpid = self.post.dpid;
+        let dpid = self.state.dpid;
         match (before.roles, now.roles) {
             (true, false) => tracing::warn!(target: log_target::SESSION_EVENTS, %dpid,
                 "the switch gives no roles: this node's lease alone decides whether it serves the switch"),
@@ -135,7 +135,7 @@ impl Desk<'_> {
 fn log_refusal(dpid: Dpid, what: Refused, code: ErrorCode) {
     match what {
         Refused::Role if code == ErrorCode::ROLE_STALE => {
-            tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch refused a role: it has heard of a newer election");
+            tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch refused a role: it has a newer generation id");
         }
         Refused::PartyRole => {
             tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %code, "the switch refused a role during a migration")

@@ -1,7 +1,7 @@
-//! A connection that was let in, and who is at its other end.
+//! An accepted connection, and its client's identity.
 
-use crate::transport::listener::{Guest, Refused, Summons};
-use baton_pki::tls::Identity;
+use crate::transport::listener::{Guest, Refused, Summons, Transport};
+use baton_pki::tls::{H2, Identity};
 use baton_proto::connector::Wire;
 use std::io;
 use std::net::SocketAddr;
@@ -10,71 +10,67 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
-/// A connection that was let in.
+/// An accepted connection.
 pub struct Guarded {
     pub(super) wire: Box<dyn Wire>,
+    /// The client.
     pub caller: Caller,
-    guest: Guest,
+    connection: Guest,
     is_http2: bool,
-    /// Of a guest who is a visitor still.
-    visit: Option<Visit>,
+    /// Set until the connection is admitted.
+    pending: Option<Pending>,
 }
 
-/// What a visitor has to do: in plain text that is to speak as a client of HTTP/2 does.
-struct Visit {
-    summons: Summons,
-    /// Bytes of the preface that have not come yet; whether these are the right ones is for the server to say.
+/// A plain-text connection is pending until it has sent the HTTP/2 preface.
+struct Pending {
+    eviction: Summons,
+    /// Bytes of the preface still to read. The server checks their content.
     missing: usize,
 }
 
-/// Who asks, as every request of a connection carries it.
+/// The client of a connection, attached to each of its requests.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Caller {
     /// Where the connection comes from.
     pub address: SocketAddr,
-    /// Whose certificate was shown; none in plain text.
+    /// The identity in the client's certificate; `None` in plain text.
     pub identity: Option<Identity>,
 }
 
 impl Guarded {
-    /// Returns the connection of a guest who has shown a certificate, and whether both sides then agreed on HTTP/2.
-    pub(super) fn member(
-        wire: Box<dyn Wire>,
-        caller: Caller,
-        guest: Guest,
-        is_http2: bool,
-    ) -> Self {
-        Self { wire, caller, guest, is_http2, visit: None }
+    pub(super) fn new(transport: Transport, connection: Guest, eviction: Summons) -> Self {
+        let (is_http2, wire, identity) = match transport {
+            Transport::Plain(stream) => (false, Box::new(stream) as Box<dyn Wire>, None),
+            Transport::Secured(stream, identity) => {
+                (stream.agreed_on(H2), stream as Box<dyn Wire>, Some(identity))
+            }
+        };
+        let pending = identity.is_none().then_some(Pending { eviction, missing: PREFACE.len() });
+        let caller = Caller { address: connection.address(), identity };
+        Self { wire, caller, connection, is_http2, pending }
     }
 
-    /// Returns the connection of a guest who has shown nothing yet.
-    pub(super) fn visitor(
-        wire: Box<dyn Wire>,
-        caller: Caller,
-        guest: Guest,
-        summons: Summons,
-    ) -> Self {
-        let visit = Some(Visit { summons, missing: PREFACE.len() });
-        Self { wire, caller, guest, is_http2: false, visit }
-    }
-
-    /// Returns whether both sides agreed on HTTP/2 when they shook hands, so that this side speaks first.
+    /// Returns whether TLS negotiated HTTP/2, in which case the server sends first.
     pub fn agreed_on_http2(&self) -> bool {
         self.is_http2
     }
 
-    /// Reads for a visitor, who is a member once the preface is there.
-    fn poll_visit(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let Some(visit) = &mut self.visit else { return Poll::Ready(Ok(())) };
-        if let Poll::Ready(why) = Pin::new(&mut visit.summons).poll(cx) {
+    /// Reads from a pending connection, and admits it after the preface.
+    fn poll_preface(
+        &mut self,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let Some(pending) = &mut self.pending else { return Poll::Ready(Ok(())) };
+        if let Poll::Ready(why) = Pin::new(&mut pending.eviction).poll(cx) {
             return Poll::Ready(Err(self.refused(&why)));
         }
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.wire).poll_read(cx, buf))?;
-        visit.missing = visit.missing.saturating_sub(buf.filled().len() - before);
-        if visit.missing == 0 {
-            self.visit = None;
-            if let Err(why) = self.guest.admit() {
+        pending.missing = pending.missing.saturating_sub(buf.filled().len() - before);
+        if pending.missing == 0 {
+            self.pending = None;
+            if let Err(why) = self.connection.admit() {
                 return Poll::Ready(Err(self.refused(&why)));
             }
         }
@@ -82,12 +78,12 @@ impl Guarded {
     }
 
     fn refused(&self, why: &Refused) -> io::Error {
-        self.guest.refuse(why);
+        self.connection.refuse(why);
         io::Error::new(io::ErrorKind::ConnectionRefused, why.to_string())
     }
 }
 
-/// What a client of HTTP/2 says first (RFC 9113 §3.4).
+/// The HTTP/2 client preface (RFC 9113 §3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 impl Connected for Guarded {
@@ -104,8 +100,8 @@ impl AsyncRead for Guarded {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.visit.is_some() {
-            return self.poll_visit(cx, buf);
+        if self.pending.is_some() {
+            return self.poll_preface(cx, buf);
         }
         Pin::new(&mut self.wire).poll_read(cx, buf)
     }

@@ -1,21 +1,21 @@
-//! What a message is, at a glance: its bytes are looked at, and not decoded.
+//! Classifies a message without decoding it.
 
-/// What a whole message is to a session that sorts what it has read.
+/// The class of a message, for admission.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Glance {
-    /// A packet that the switch asks about.
+pub(crate) enum Class {
+    /// An ordinary packet-in.
     PacketIn,
-    /// A packet-in that may be a hand-over's marker: its place in the stream means something.
+    /// A packet-in that may be a hand-over's marker, whose position in the stream matters.
     Marker,
-    /// A packet-in with a discovery frame: while these are lost, so are links.
+    /// A packet-in with a discovery frame. Links time out if these are shed.
     Discovery,
     /// Anything else: roles, barriers, echoes, errors, ports.
     Control,
 }
 
-impl Glance {
-    /// Looks at one whole message.
-    pub(crate) fn at(message: &[u8]) -> Self {
+impl Class {
+    /// Classifies one whole message.
+    pub(crate) fn peek(message: &[u8]) -> Self {
         match message {
             [version, PACKET_IN, ..] => {
                 let frame = from_ethertype(*version, message).unwrap_or_default();
@@ -67,7 +67,9 @@ mod tests {
 
     fn encoded(version: Version, message: Message) -> Vec<u8> {
         let mut bytes = vec![];
-        Frame { version, xid: Xid(1), message }.encode(&mut bytes).expect("it has a form there");
+        Frame { version, xid: Xid(1), message }
+            .encode(&mut bytes)
+            .expect("the version can encode it");
         bytes
     }
 
@@ -84,13 +86,13 @@ mod tests {
     }
 
     #[test]
-    fn a_packet_in_is_told_by_its_ethertype_whatever_the_version_and_the_fields() {
-        let frames: [(&[u8], Glance); 5] = [
-            (b"\xff\xff\xff\xff\xff\xff\x02\0\0\0\0\x02\x88\xb5BEACON\x01", Glance::Discovery),
-            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x88\xb5BATON\0", Glance::Marker),
-            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x88\xcc\x02\x07", Glance::Discovery),
-            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x08\x00\x45", Glance::PacketIn),
-            (b"\x02\0\0", Glance::PacketIn),
+    fn packet_ins_are_classified_by_ethertype_in_every_version() {
+        let frames: [(&[u8], Class); 5] = [
+            (b"\xff\xff\xff\xff\xff\xff\x02\0\0\0\0\x02\x88\xb5BEACON\x01", Class::Discovery),
+            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x88\xb5BATON\0", Class::Marker),
+            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x88\xcc\x02\x07", Class::Discovery),
+            (b"\x02\0\0\0\0\x01\x02\0\0\0\0\x02\x08\x00\x45", Class::PacketIn),
+            (b"\x02\0\0", Class::PacketIn),
         ];
         for version in Version::ALL {
             for (frame, expected) in frames {
@@ -101,11 +103,11 @@ mod tests {
                 }
                 for fields in all {
                     let bytes = encoded(version, packet_in(fields, frame));
-                    assert_eq!(Glance::at(&bytes), expected, "{version} {frame:02x?}");
+                    assert_eq!(Class::peek(&bytes), expected, "{version} {frame:02x?}");
                 }
             }
             let echo = encoded(version, Message::EchoRequest(Bytes::new()));
-            assert_eq!(Glance::at(&echo), Glance::Control);
+            assert_eq!(Class::peek(&echo), Class::Control);
         }
     }
 
@@ -115,8 +117,8 @@ mod tests {
         let mut bytes = encoded(Version::V1_3, packet_in(port, &[0x88; 20]));
         bytes[26..28].copy_from_slice(&[0xff, 0xff]);
         for len in 0..=bytes.len() {
-            let seen = Glance::at(&bytes[..len]);
-            assert!(matches!(seen, Glance::PacketIn | Glance::Control), "{len}: {seen:?}");
+            let seen = Class::peek(&bytes[..len]);
+            assert!(matches!(seen, Class::PacketIn | Class::Control), "{len}: {seen:?}");
         }
     }
 }

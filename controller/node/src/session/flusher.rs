@@ -1,4 +1,4 @@
-//! The way out to a switch: from the outbox into the connection.
+//! Writes the outbox to the switch's connection.
 
 use super::outbox::Outbox;
 use std::io;
@@ -6,20 +6,19 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::AsyncWrite;
 
-/// What a connection was given and has not passed on yet.
 #[derive(Debug, Default)]
-pub(super) struct Outflow {
-    /// Whether the connection may keep bytes to itself, as TLS does.
+pub(super) struct Flusher {
+    /// Whether the stream may have buffered bytes, as TLS does.
     unflushed: bool,
 }
 
-impl Outflow {
-    /// Returns whether all that was sent is with the kernel.
+impl Flusher {
+    /// Returns whether all output has reached the kernel.
     pub(super) fn is_idle(&self, out: &Outbox) -> bool {
         out.waiting() == 0 && !self.unflushed
     }
 
-    /// Writes what `stream` takes; ready once that was anything.
+    /// Writes as much as `stream` accepts; ready after any progress.
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,

@@ -1,6 +1,6 @@
 //! What sessions need of their node.
 
-use super::places::Places;
+use super::slots::Places;
 use crate::alarms::Alarms;
 use crate::audit::Audit;
 use crate::clock::Clock;
@@ -18,17 +18,14 @@ use network::Topology;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// What sessions need of their node.
 pub(crate) struct Needs {
     pub(crate) config: Config,
-    /// What the port for switches demands of whoever connects.
     pub(crate) security: Security,
     pub(crate) clock: Clock,
     pub(crate) log: Log,
     pub(crate) registry: Arc<Registry>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) metrics: Metrics,
-    /// Where refusals are told.
     pub(crate) audit: Audit,
     pub(crate) alarms: Alarms,
     pub(crate) links: Arc<Links>,

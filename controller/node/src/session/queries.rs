@@ -1,47 +1,47 @@
-//! Questions that people ask a switch, and the answers, which may come in many parts.
+//! Matches operators' multipart requests with the switch's replies.
 
-use crate::registry::{Answer, Question};
+use crate::registry::{Query, QueryResult};
 use migration::seat::Outside;
 use openflow::{Frame, Message, MultipartReplyBody, MultipartRequest, Xid};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// The questions of one session that are not answered yet.
+/// The outstanding requests of one session.
 #[derive(Debug, Default)]
-pub(super) struct Questions(BTreeMap<Xid, Open>);
+pub(super) struct Queries(BTreeMap<Xid, Open>);
 
 #[derive(Debug)]
 struct Open {
-    tell: oneshot::Sender<Answer>,
+    reply_to: oneshot::Sender<QueryResult>,
     parts: Vec<MultipartReplyBody>,
-    asked_at: Duration,
+    sent_at: Duration,
 }
 
-/// Questions that may wait at once for one switch.
+/// Maximum outstanding requests per switch.
 const MAX_OPEN: usize = 16;
 /// Parts of one answer, each of up to 64 KiB.
 const MAX_PARTS: usize = 4_096;
-/// Time after which a question no longer takes a place.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Time after which a request no longer counts as outstanding.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-impl Questions {
-    /// Asks the switch, unless too many questions wait.
-    pub(super) fn ask(&mut self, out: &mut impl Outside, question: Question) {
+impl Queries {
+    /// Sends a request, unless too many are outstanding.
+    pub(super) fn send(&mut self, out: &mut impl Outside, query: Query) {
         let now = out.now();
-        // Whoever has asked may have gone.
-        self.0.retain(|_, open| !open.tell.is_closed() && now < open.asked_at + PATIENCE);
-        let Question { body, tell } = question;
+        // The requester may be gone.
+        self.0.retain(|_, open| !open.reply_to.is_closed() && now < open.sent_at + TIMEOUT);
+        let Query { body, reply_to } = query;
         if self.0.len() >= MAX_OPEN {
-            let why = format!("{MAX_OPEN} questions wait for the switch already");
-            return drop(tell.send(Err(why)));
+            let why = format!("{MAX_OPEN} requests to the switch are already outstanding");
+            return drop(reply_to.send(Err(why)));
         }
         let xid = out.send(&Message::MultipartRequest(MultipartRequest::new(body)));
-        self.0.insert(xid, Open { tell, parts: Vec::new(), asked_at: now });
+        self.0.insert(xid, Open { reply_to, parts: Vec::new(), sent_at: now });
     }
 
-    /// Takes in a message if it is an answer; returns whether it is.
-    pub(super) fn hear(&mut self, frame: &Frame) -> bool {
+    /// Consumes a message if it is a reply to a request; returns whether it is.
+    pub(super) fn handle_frame(&mut self, frame: &Frame) -> bool {
         if self.0.is_empty() {
             return false;
         }
@@ -55,11 +55,11 @@ impl Questions {
                     false => Ok(std::mem::take(&mut open.parts)),
                 }
             }
-            Message::Error(error) => Err(format!("the switch refuses to tell: {}", error.code)),
+            Message::Error(error) => Err(format!("the switch refused the request: {}", error.code)),
             _ => return false,
         };
         let Some(open) = self.0.remove(&frame.xid) else { return false };
-        drop(open.tell.send(answer));
+        drop(open.reply_to.send(answer));
         true
     }
 }

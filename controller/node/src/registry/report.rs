@@ -1,4 +1,4 @@
-//! A session, as other nodes and people are told of it.
+//! This node's sessions as API messages.
 
 use super::guest::sum;
 use super::{Letter, Registry, SessionView};
@@ -22,22 +22,23 @@ pub fn own_session(node: NodeId, registry: &Registry, dpid: Dpid) -> Result<Sess
     Ok(session_of(&session, guest))
 }
 
-/// Returns what has become of each object that is declared for a switch, as this node's session with it knows.
+/// Returns the status of a switch's declared objects, according to this node's session.
 pub async fn own_states(registry: &Registry, dpid: Dpid) -> Result<DeclaredStates, Status> {
-    let (tell, told) = oneshot::channel();
+    let (reply_to, receiver) = oneshot::channel();
     let busy = || Status::unavailable("the session with the switch does not answer");
-    registry.post(dpid, Letter::Declared(tell)).map_err(|_| busy())?;
-    let states = timeout(ANSWER_WITHIN, told).await.ok().and_then(Result::ok).ok_or_else(busy)?;
+    registry.post(dpid, Letter::Declared(reply_to)).map_err(|_| busy())?;
+    let states =
+        timeout(REPLY_TIMEOUT, receiver).await.ok().and_then(Result::ok).ok_or_else(busy)?;
     let state = |status: declared::Status| {
-        let (state, error) = words(&status.state);
+        let (state, error) = describe_state(&status.state);
         let (kind, name) = (status.kind.name().to_owned(), status.name.to_string());
         DeclaredState { kind, name, state: state.to_owned(), error }
     };
     Ok(DeclaredStates { states: states.into_iter().map(state).collect() })
 }
 
-/// Returns the name of a state, and what the switch said if it refuses the object.
-pub fn words(state: &State) -> (&'static str, String) {
+/// Returns the name of a state, and the switch's error if it refuses the object.
+pub fn describe_state(state: &State) -> (&'static str, String) {
     let name = match state {
         State::Pending => "pending",
         State::Installed => "installed",
@@ -54,7 +55,7 @@ pub fn words(state: &State) -> (&'static str, String) {
 }
 
 /// How long a session has to answer.
-const ANSWER_WITHIN: Duration = Duration::from_millis(400);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// Returns the load of the switches whose packet-ins this node answers.
 pub fn own_loads(node: NodeId, registry: &Registry) -> Loads {

@@ -1,6 +1,6 @@
-//! What a relay finds at a real node: the seat with its fence, the link to the guest, other nodes.
+//! Connects a relay to a real node: the seat with its fence, the link to the guest, other nodes.
 
-use super::desk::Desk;
+use super::driver::Driver;
 use crate::guest::Link;
 use crate::log_target;
 use guest::{Count, Host};
@@ -13,14 +13,14 @@ use openflow::{Frame, Message, Xid};
 use std::time::Duration;
 
 /// A seat with its node, during one call.
-pub(super) struct Seated<'a> {
+pub(super) struct SeatContext<'a> {
     pub(super) seat: &'a mut Seat<Forwarding>,
-    pub(super) desk: Desk<'a>,
+    pub(super) driver: Driver<'a>,
 }
 
 /// The node, as a relay sees it during one call.
-pub(super) struct GuestDesk<'a, 'b> {
-    pub(super) at: &'a mut Seated<'b>,
+pub(super) struct GuestDriver<'a, 'b> {
+    pub(super) ctx: &'a mut SeatContext<'b>,
     pub(super) link: &'a mut Link,
     pub(super) declared: &'a Target,
     pub(super) counts: &'a mut [u64; Count::ALL.len()],
@@ -31,25 +31,25 @@ pub(super) struct GuestDesk<'a, 'b> {
 /// Bytes of late answers after which the next message between nodes begins.
 const LATE_CHUNK: usize = 256 << 10;
 
-impl GuestDesk<'_, '_> {
+impl GuestDriver<'_, '_> {
     /// Sends the late answers that were collected, if the owner can read them.
     pub(super) fn send_late(&mut self) {
         let Some((owner, bytes)) = self.late.take() else { return };
-        let desk = &mut self.at.desk;
-        if desk.read(Ownership::level) >= Level::SECOND {
-            let (dpid, migration, from) = (desk.post.dpid, MigrationId::default(), desk.me());
-            desk.tell(owner, HandOver { dpid, migration, from, body: Body::Late(bytes) });
+        let driver = &mut self.ctx.driver;
+        if driver.read(Ownership::level) >= Level::SECOND {
+            let (dpid, migration, from) = (driver.state.dpid, MigrationId::default(), driver.me());
+            driver.tell(owner, HandOver { dpid, migration, from, body: Body::Late(bytes) });
         }
     }
 }
 
-impl Host for GuestDesk<'_, '_> {
+impl Host for GuestDriver<'_, '_> {
     fn now(&self) -> Duration {
-        self.at.desk.now()
+        self.ctx.driver.now()
     }
 
     fn say(&self) -> Say {
-        self.at.seat.say(&self.at.desk)
+        self.ctx.seat.say(&self.ctx.driver)
     }
 
     fn declared(&self) -> &Target {
@@ -57,13 +57,13 @@ impl Host for GuestDesk<'_, '_> {
     }
 
     fn send_to_switch(&mut self, message: &Message, xid: Option<Xid>) -> Option<Xid> {
-        let Seated { seat, desk } = self.at;
-        if !seat.lets_guest(desk, message) {
+        let SeatContext { seat, driver } = self.ctx;
+        if !seat.lets_guest(driver, message) {
             return None;
         }
-        let Some(xid) = xid else { return Some(desk.send_command(message)) };
-        let version = desk.post.card.version;
-        desk.io.send_frame(&Frame { version, xid, message: message.clone() });
+        let Some(xid) = xid else { return Some(driver.send_command(message)) };
+        let version = driver.state.shared.version;
+        driver.io.send_frame(&Frame { version, xid, message: message.clone() });
         Some(xid)
     }
 
@@ -73,7 +73,8 @@ impl Host for GuestDesk<'_, '_> {
 
     fn send_to_owner(&mut self, owner: NodeId, message: &Message) {
         let (_, bytes) = self.late.get_or_insert_with(|| (owner, Vec::new()));
-        if let Err(error) = openflow::encode(self.at.desk.post.card.version, Xid(0), message, bytes)
+        if let Err(error) =
+            openflow::encode(self.ctx.driver.state.shared.version, Xid(0), message, bytes)
         {
             tracing::warn!(target: log_target::GUEST_DRIVER, %error, kind = message.type_name(), "late answer not forwarded");
         }
