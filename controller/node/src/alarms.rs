@@ -1,11 +1,11 @@
-//! What is wrong at this node or at its switches, told to the cluster until it is over.
+//! Alarms of this node and its switches, replicated to the cluster until they are cleared.
 //!
 //! ```text
 //!  session, application, timer ── raise, clear ──> Alarms ── difference to the log ──> Op::Alarms ──> `baton status` anywhere
 //! ```
 //!
-//! Raising and clearing never wait. An alarm that comes and goes is one alarm until it has been quiet for a while. While the
-//! cluster has members that know of no alarms, only this node's own status and log tell them.
+//! Raising and clearing never block. A flapping alarm stays raised until its hold-down time has passed. While any member's
+//! release lacks alarms, they show only in this node's own status and log.
 
 use crate::clock::next_round;
 use crate::cluster::log::Log;
@@ -27,61 +27,61 @@ pub struct Alarms(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     raised: Mutex<BTreeMap<(Subject, AlarmKind), Raised>>,
-    news: Notify,
+    changed: Notify,
     metrics: Metrics,
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
 struct Raised {
     text: String,
-    /// Since when its cause is gone.
-    over: Option<Instant>,
+    /// When its cause ended.
+    ended: Option<Instant>,
 }
 
 /// Time for which a cause must be gone before its alarm is cleared.
-const CALM: Duration = Duration::from_secs(3);
+const HOLD_DOWN: Duration = Duration::from_secs(3);
 /// Alarms of one node; more are only logged.
 const MAX_RAISED: usize = 1_000;
-/// Time for more alarms to come, so that they share one entry of the log.
-const GATHER: Duration = Duration::from_millis(20);
+/// Delay that batches alarms into one log entry.
+const BATCH_DELAY: Duration = Duration::from_millis(20);
 /// Time between two comparisons with the log.
-const ROUND_EVERY: Duration = Duration::from_secs(1);
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Alarms {
-    /// Returns alarms of which none is raised.
+    /// Returns an empty set of alarms.
     pub fn new(metrics: Metrics) -> Self {
-        Self(Arc::new(Inner { raised: Mutex::default(), news: Notify::new(), metrics }))
+        Self(Arc::new(Inner { raised: Mutex::default(), changed: Notify::new(), metrics }))
     }
 
     /// Raises an alarm, or gives it another text. The text says what is wrong and what to do, without a full stop.
     pub fn raise(&self, subject: Subject, kind: AlarmKind, text: impl Into<String>) {
         let mut text = text.into();
         text.truncate(text.floor_char_boundary(MAX_ALARM_TEXT));
-        let news = self.look(|raised| {
+        let changed = self.with_raised(|raised| {
             let count = raised.len();
             let known = raised.get(&(subject.clone(), kind));
-            if known.is_some_and(|known| known.text == text && known.over.is_none()) {
+            if known.is_some_and(|known| known.text == text && known.ended.is_none()) {
                 return false;
             }
             if known.is_none() {
                 tracing::warn!(target: log_target::ALARMS, %subject, kind = kind.name(), text, "alarm");
             }
             if known.is_some() || count < MAX_RAISED {
-                raised.insert((subject, kind), Raised { text, over: None });
+                raised.insert((subject, kind), Raised { text, ended: None });
             }
             true
         });
-        if news {
-            self.0.news.notify_one();
+        if changed {
+            self.0.changed.notify_one();
         }
     }
 
-    /// Says that the cause of an alarm is gone.
+    /// Records that the cause of an alarm has ended.
     pub fn clear(&self, subject: &Subject, kind: AlarmKind) {
         self.end(|(about, of)| (about, *of) == (subject, kind));
     }
 
-    /// Says that this node has nothing more to say of a switch: another owns it, or it is gone.
+    /// Clears the alarms of a switch that is gone or has another owner.
     pub fn clear_switch(&self, dpid: Dpid) {
         self.end(|(about, _)| match about {
             Subject::Switch(switch) | Subject::Port(switch, _) => *switch == dpid,
@@ -94,23 +94,23 @@ impl Alarms {
         let copy = |((subject, kind), alarm): (&(Subject, AlarmKind), &Raised)| {
             (subject.clone(), *kind, alarm.text.clone())
         };
-        self.look(|raised| raised.iter().map(copy).collect())
+        self.with_raised(|raised| raised.iter().map(copy).collect())
     }
 
     fn end(&self, ends: impl Fn(&(Subject, AlarmKind)) -> bool) {
         let now = Instant::now();
-        self.look(|raised| {
+        self.with_raised(|raised| {
             for (_, alarm) in raised.iter_mut().filter(|(alarm, _)| ends(alarm)) {
-                alarm.over.get_or_insert(now);
+                alarm.ended.get_or_insert(now);
             }
         });
     }
 
-    /// Drops what has been quiet for long enough.
-    fn settle(&self, now: Instant) {
-        self.look(|raised| {
+    /// Removes alarms whose hold-down time has passed.
+    fn expire(&self, now: Instant) {
+        self.with_raised(|raised| {
             raised.retain(|(subject, kind), alarm| {
-                let lasts = alarm.over.is_none_or(|over| now < over + CALM);
+                let lasts = alarm.ended.is_none_or(|ended| now < ended + HOLD_DOWN);
                 if !lasts {
                     tracing::info!(target: log_target::ALARMS, %subject, kind = kind.name(), "alarm cleared");
                 }
@@ -119,28 +119,31 @@ impl Alarms {
         });
     }
 
-    fn look<R>(&self, look: impl FnOnce(&mut BTreeMap<(Subject, AlarmKind), Raised>) -> R) -> R {
-        // Each critical section leaves the table whole, even if it panics.
+    fn with_raised<R>(
+        &self,
+        f: impl FnOnce(&mut BTreeMap<(Subject, AlarmKind), Raised>) -> R,
+    ) -> R {
+        // The table stays consistent even if a critical section panics.
         let mut raised = self.0.raised.lock().unwrap_or_else(PoisonError::into_inner);
-        let result = look(&mut raised);
+        let result = f(&mut raised);
         self.0.metrics.alarms(raised.keys().map(|(_, kind)| *kind));
         result
     }
 
-    /// Returns what the log should learn of the alarms of this node, as much as fits one entry.
+    /// Returns the alarm changes that the log lacks, as many as fit one entry.
     fn difference(&self, log: &Log, state: &Ownership) -> Option<AlarmChange> {
-        let told: BTreeMap<(Subject, AlarmKind), &str> = state
+        let replicated: BTreeMap<(Subject, AlarmKind), &str> = state
             .alarms()
             .iter()
             .filter(|(Alarm { node: by, .. }, _)| *by == log.id)
             .map(|(alarm, details)| ((alarm.subject.clone(), alarm.kind), details.text.as_str()))
             .collect();
-        self.look(|raised| {
-            let new = raised.iter().filter(|(alarm, it)| told.get(alarm) != Some(&&*it.text));
+        self.with_raised(|raised| {
+            let new = raised.iter().filter(|(alarm, it)| replicated.get(alarm) != Some(&&*it.text));
             let new = new.map(|((subject, kind), it)| (subject.clone(), *kind, it.text.clone()));
             let new: Vec<_> = new.take(MAX_ALARM_CHANGES).collect();
-            let over = told.keys().filter(|alarm| !raised.contains_key(alarm)).cloned();
-            let cleared: Vec<_> = over.take(MAX_ALARM_CHANGES - new.len()).collect();
+            let ended = replicated.keys().filter(|alarm| !raised.contains_key(alarm)).cloned();
+            let cleared: Vec<_> = ended.take(MAX_ALARM_CHANGES - new.len()).collect();
             let boot = log.boot();
             let change = AlarmChange { node: log.id, boot, raised: new, cleared };
             (!change.raised.is_empty() || !change.cleared.is_empty()).then_some(change)
@@ -148,25 +151,25 @@ impl Alarms {
     }
 }
 
-/// Keeps what the log says of this node's alarms true, for the life of the process.
-pub(crate) async fn keep(log: Log, alarms: Alarms) {
+/// Replicates this node's alarms to the log.
+pub(crate) async fn run(log: Log, alarms: Alarms) {
     loop {
         tokio::select! {
-            () = alarms.0.news.notified() => tokio::time::sleep(GATHER).await,
-            () = next_round(ROUND_EVERY) => {}
+            () = alarms.0.changed.notified() => tokio::time::sleep(BATCH_DELAY).await,
+            () = next_round(ROUND_INTERVAL) => {}
         }
-        alarms.settle(Instant::now());
-        let knows = |state: &Ownership| {
+        alarms.expire(Instant::now());
+        let may_report = |state: &Ownership| {
             let boot = log.boot();
             let registered = state.nodes().get(&log.id).is_some_and(|it| it.boot == boot);
             registered && state.level() >= Level::SECOND && !log.is_leaving()
         };
         let difference = || {
             let compare = |state: &Ownership| alarms.difference(&log, state);
-            log.consensus.read(|state| knows(state).then(|| compare(state)).flatten())
+            log.consensus.read(|state| may_report(state).then(|| compare(state)).flatten())
         };
         while difference().is_some() {
-            // A node that gets nothing of the log would never see there what it has told.
+            // A node that receives no log entries would propose the same change for ever.
             if log.consensus.read_linearizable().await.is_err() {
                 break;
             }
@@ -174,11 +177,11 @@ pub(crate) async fn keep(log: Log, alarms: Alarms) {
             match log.propose(Op::Alarms(change)).await.map(|reply| reply.result) {
                 Ok(Ok(_)) => {}
                 Ok(Err(refusal)) => {
-                    tracing::warn!(target: log_target::ALARMS, %refusal, "the cluster does not learn of alarms of this node");
+                    tracing::warn!(target: log_target::ALARMS, %refusal, "the log refused this node's alarms");
                     break;
                 }
                 Err(error) => {
-                    tracing::debug!(target: log_target::ALARMS, %error, "alarms not told to the log yet");
+                    tracing::debug!(target: log_target::ALARMS, %error, "alarms are not in the log yet");
                     break;
                 }
             }
@@ -204,29 +207,29 @@ mod tests {
         alarms.raise(subject.clone(), KIND, "a");
         alarms.clear(&subject, KIND);
         let now = Instant::now();
-        alarms.settle(now);
+        alarms.expire(now);
         assert_eq!(texts(&alarms), ["a"], "it may come back at once");
         alarms.raise(subject.clone(), KIND, "a");
-        alarms.settle(now + CALM * 2);
+        alarms.expire(now + HOLD_DOWN * 2);
         assert_eq!(texts(&alarms), ["a"], "it came back");
         alarms.clear(&subject, KIND);
-        alarms.settle(Instant::now() + CALM);
+        alarms.expire(Instant::now() + HOLD_DOWN);
         assert!(texts(&alarms).is_empty());
     }
 
     #[test]
-    fn a_switch_that_is_gone_takes_the_alarms_of_its_ports_along() {
+    fn clearing_a_switch_clears_the_alarms_of_its_ports() {
         let alarms = Alarms::new(Metrics::new());
         alarms.raise(Subject::Port(Dpid(1), openflow::PortNo(2)), KIND, "port");
         alarms.raise(Subject::Switch(Dpid(2)), KIND, "another switch");
         alarms.raise(Subject::Node(NodeId(1)), KIND, "node");
         alarms.clear_switch(Dpid(1));
-        alarms.settle(Instant::now() + CALM);
+        alarms.expire(Instant::now() + HOLD_DOWN);
         assert_eq!(texts(&alarms), ["node", "another switch"]);
     }
 
     #[test]
-    fn no_more_are_kept_than_the_bound_allows() {
+    fn the_number_and_size_of_alarms_are_bounded() {
         let alarms = Alarms::new(Metrics::new());
         for dpid in 0..=MAX_RAISED as u64 {
             alarms.raise(Subject::Switch(Dpid(dpid)), KIND, "x".repeat(2 * MAX_ALARM_TEXT));

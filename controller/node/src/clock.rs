@@ -1,11 +1,10 @@
-//! The node's clock: durations are monotonic; wall time is for people and for time lines, and goes on while the machine is
-//! suspended.
+//! The node's clock. Durations are monotonic. Wall time is for display and timelines, and includes suspension.
 
 pub(crate) use baton_pki::utc::{millis, moment, unix_ms};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// A clock whose wall time never jumps: the system's is read once, and the rest is counted.
+/// A clock whose wall time never jumps: it reads the system time once, and adds the elapsed time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     started: Instant,
@@ -52,7 +51,7 @@ pub(crate) async fn next_round(period: Duration) {
     tokio::time::sleep_until(aligned(Instant::now(), period).into()).await;
 }
 
-/// Returns the first moment after `at` that is a whole number of periods from a moment that all of this process shares.
+/// Returns the first instant after `at` that is a whole number of periods from a process-wide origin.
 pub(crate) fn aligned(at: Instant, period: Duration) -> Instant {
     static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
     let past = at.saturating_duration_since(*ORIGIN).as_nanos() % period.as_nanos().max(1);

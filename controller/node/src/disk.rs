@@ -1,4 +1,4 @@
-//! What a node does about a full disk: it steps aside in good order, and comes back by itself.
+//! Handling of a full disk: the node stops gracefully, and restarts once there is space.
 //!
 //! ```text
 //!           less than 32 MiB                    64 MiB or more
@@ -8,14 +8,12 @@
 //!     \-- a write finds no room: the log has ended, and nothing of that write was acknowledged
 //! ```
 //!
-//! The first way is the usual one: the log still has room for its last words, its leader hands over, and other
-//! nodes take the switches. The second is for a disk that fills at once; a failed write is never tried again.
-//! Either way the process then replaces itself by a new one, as after a crash: nothing of the old run survives
-//! in memory, the log is read back from the disk and checked as at every start, and the restart that an operator
-//! would ask for needs nobody. The new process first waits for room. Meanwhile it keeps no switch and no vote,
-//! and its HTTP port says what is the matter; switches and the other nodes see a node that is down.
+//! The first path is the usual one: the log has space for its final entries, leadership moves, and other nodes take the
+//! switches. The second is for a disk that fills suddenly; a failed write is never retried. In both cases the process
+//! re-executes itself, so no state survives in memory, and the log is read and checked as at every start. While the new process
+//! waits for space, it serves no switch and does not vote; only its HTTP port answers, with the reason.
 //!
-//! Two marks keep it from going to and fro: a node starts with twice the room that makes it stop.
+//! For hysteresis, a node needs twice as much space to start as to keep running.
 
 use crate::clock::next_round;
 use crate::log_target;
@@ -26,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::interval;
 
-/// Too little room under a directory.
+/// Too little free space under a directory.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("disk full: {dir} has {free} bytes free, and {needed} are needed", dir = .dir.display())]
 pub struct Shortage {
@@ -34,23 +32,24 @@ pub struct Shortage {
     pub dir: PathBuf,
     /// Bytes that are free.
     pub free: u64,
-    /// Bytes with which the node starts.
+    /// Free bytes needed to start.
     pub needed: u64,
 }
 
 impl Shortage {
+    /// Measures the free space under `dir`.
     pub fn under(dir: &Path) -> Self {
-        // What cannot be asked is not known to be full; opening it will say what is wrong.
+        // If the query fails, opening the directory will report the cause.
         let free = free_bytes(dir).unwrap_or(u64::MAX);
-        Self { dir: dir.to_owned(), free, needed: ENOUGH_BYTES }
+        Self { dir: dir.to_owned(), free, needed: HIGH_WATERMARK_BYTES }
     }
 
-    /// Returns whether there is enough room to start.
+    /// Returns whether there is enough space to start.
     pub(crate) fn is_over(&self) -> bool {
         self.free >= self.needed
     }
 
-    /// Tells the operator, who has something to do.
+    /// Logs what the operator must do.
     pub(crate) fn log(&self) {
         tracing::error!(
             target: log_target::DISK,
@@ -61,16 +60,16 @@ impl Shortage {
     }
 }
 
-/// Waits until the room under `dir` runs low.
+/// Waits until free space under `dir` runs low.
 pub(crate) async fn runs_low(dir: &Path) {
-    while Shortage::under(dir).free >= LITTLE_BYTES {
-        next_round(ROUND_EVERY).await;
+    while Shortage::under(dir).free >= LOW_WATERMARK_BYTES {
+        next_round(ROUND_INTERVAL).await;
     }
 }
 
-/// Waits until there is room under `dir`.
-pub(crate) async fn room(dir: &Path) {
-    let mut rounds = interval(ROUND_EVERY);
+/// Waits until there is enough free space under `dir`.
+pub(crate) async fn has_space(dir: &Path) {
+    let mut rounds = interval(ROUND_INTERVAL);
     loop {
         rounds.tick().await;
         let now = Shortage::under(dir);
@@ -81,19 +80,19 @@ pub(crate) async fn room(dir: &Path) {
     }
 }
 
-/// Replaces this process by a new one with the same command line; returns only why it could not.
+/// Re-executes this process with the same command line; returns only on failure.
 pub fn start_anew() -> io::Error {
-    // A disk that fills up again as soon as the node starts shall not be met in a busy loop.
+    // Avoids a busy loop if the disk fills again right after the start.
     std::thread::sleep(PAUSE);
     let mut arguments = std::env::args_os();
     let name = arguments.next().unwrap_or_default();
-    // By this name it is the same program even if its file was replaced meanwhile.
+    // This path names the same program even if its file was replaced.
     std::process::Command::new("/proc/self/exe").arg0(name).args(arguments).exec()
 }
 
-/// With less than this the node steps aside: the log's reserve, and as much for its last words.
-const LITTLE_BYTES: u64 = 2 * RESERVE_BYTES;
-/// With this much it starts.
-const ENOUGH_BYTES: u64 = 2 * LITTLE_BYTES;
-const ROUND_EVERY: Duration = Duration::from_millis(250);
+/// The node stops below this: the log's reserve, and as much again for its final entries.
+const LOW_WATERMARK_BYTES: u64 = 2 * RESERVE_BYTES;
+/// Free space needed to start.
+const HIGH_WATERMARK_BYTES: u64 = 2 * LOW_WATERMARK_BYTES;
+const ROUND_INTERVAL: Duration = Duration::from_millis(250);
 const PAUSE: Duration = Duration::from_secs(1);

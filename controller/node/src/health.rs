@@ -1,4 +1,4 @@
-//! Whether a cluster is well, as one node sees it.
+//! Cluster health, as one node sees it.
 
 use crate::config::Named;
 use consensus::Consensus;
@@ -7,7 +7,7 @@ use migration::ownership::{Life, Ownership, Subject, Switch};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 
-/// How the log fares at one node.
+/// The Raft status of one node.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Health {
     /// Leader, if one is known.
@@ -24,16 +24,16 @@ pub struct Health {
     pub lease_valid: bool,
     /// Members of the cluster.
     pub members: Vec<NodeId>,
-    /// Those of them that do not vote: they are still catching up.
+    /// Members that are catching up and do not vote yet.
     pub learners: Vec<NodeId>,
-    /// Those of them that this node asks in vain, with the reason.
+    /// Members that this node cannot reach, with the reason.
     pub unreachable: BTreeMap<NodeId, String>,
     /// What this node waits for before it takes part.
     pub waits_for: Option<String>,
 }
 
 impl Health {
-    /// Returns how the log fares at this node.
+    /// Returns this node's Raft status.
     pub fn of(consensus: &Consensus) -> Self {
         let status = consensus.status();
         let learners = status.members.iter().filter(|(_, member)| !member.voter);
@@ -50,11 +50,9 @@ impl Health {
             members: status.members.into_keys().collect(),
         }
     }
-}
 
-impl Health {
-    /// Returns what this node waits for if no leader can be elected, since a majority does not answer.
-    fn too_few(&self) -> Option<String> {
+    /// Describes the missing quorum, if too few voters answer to elect a leader.
+    fn missing_quorum(&self) -> Option<String> {
         let is_voter = |node: &&NodeId| !self.learners.contains(node);
         let voters = self.members.iter().filter(is_voter).count();
         let silent = self.unreachable.keys().filter(is_voter).map(|node| format!("node {node}"));
@@ -72,16 +70,16 @@ impl Health {
 /// Whether the cluster does its work.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Verdict {
-    /// All of it, and it could bear the loss of what it is built to lose.
+    /// Fully working, with full redundancy.
     Healthy,
-    /// All of it, but something has failed.
+    /// Fully working, but something has failed.
     Degraded,
-    /// Not all of it.
+    /// Not fully working.
     Unhealthy,
 }
 
 impl Verdict {
-    /// Returns the word for it.
+    /// Returns its name in output and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
@@ -91,23 +89,23 @@ impl Verdict {
     }
 }
 
-/// Something that is not as it should be.
+/// A reason why the cluster is not healthy.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Problem {
     /// The node does not take part yet.
     #[error("node {node} is {what}")]
     Waits {
-        /// Which.
+        /// The node.
         node: NodeId,
-        /// What for.
+        /// What it waits for.
         what: String,
     },
     /// A member whose vote may be needed does not answer.
     #[error("no answer from node {node}: {why}")]
     NoAnswer {
-        /// Which.
+        /// The member.
         node: NodeId,
-        /// Why not.
+        /// The error.
         why: String,
     },
     /// Nothing can change.
@@ -116,19 +114,19 @@ pub enum Problem {
     /// The node may not write to its switches.
     #[error("node {0} is out of contact with the majority: it leaves its switches alone")]
     NoLease(NodeId),
-    /// Nobody answers, although somebody could.
+    /// A connected switch has no working owner.
     #[error("switch {} has no owner that serves it", Named(*.0))]
     Orphan(Dpid),
-    /// Nobody can answer.
+    /// A switch has no connection to a live node.
     #[error("switch {} is connected to no live node", Named(*.0))]
     Unconnected(Dpid),
     /// A node is dead.
     #[error("node {0} is down")]
     NodeDown(NodeId),
-    /// A node has stopped in order.
+    /// A node has stopped gracefully.
     #[error("node {0} has stopped")]
     NodeLeft(NodeId),
-    /// A removal was broken off.
+    /// A removal was interrupted.
     #[error("node {0} has lost its vote, but its removal was broken off: baton node remove {0}")]
     HalfRemoved(NodeId),
     /// A member has no vote yet.
@@ -142,13 +140,13 @@ pub enum Problem {
     /// A rule of the placement does not hold.
     #[error("a rule of the placement does not hold: {0}")]
     BrokenRule(balance::Rule),
-    /// A node tells that something is wrong at it, or at one of its switches.
+    /// A node has raised an alarm.
     #[error("{0}: {1}")]
     Alarm(Subject, String),
 }
 
 impl Problem {
-    /// Returns how bad it is.
+    /// Returns its severity.
     pub fn verdict(&self) -> Verdict {
         match self {
             Self::Waits { .. } | Self::NoLeader(_) | Self::NoLease(_) | Self::Orphan(_) => {
@@ -167,9 +165,9 @@ impl Problem {
     }
 }
 
-/// Returns what is wrong in the eyes of node `id`, the worst first.
+/// Returns the verdict and the problems that node `id` sees, the worst first.
 ///
-/// `alarms` are those that this node knows of, told by the log or by itself.
+/// `alarms` holds both the replicated alarms and this node's own.
 pub fn judge(
     id: NodeId,
     health: &Health,
@@ -177,8 +175,8 @@ pub fn judge(
     alarms: impl IntoIterator<Item = (Subject, String)>,
 ) -> (Verdict, Vec<Problem>) {
     let mut problems = Vec::new();
-    let waits_for = health.waits_for.clone().or_else(|| health.too_few());
-    // What it waits for is the cause of the next two.
+    let waits_for = health.waits_for.clone().or_else(|| health.missing_quorum());
+    // A waiting node has no leader or lease, so only the cause is reported.
     let takes_part = waits_for.is_none();
     problems.extend(waits_for.map(|what| Problem::Waits { node: id, what }));
     if takes_part && health.leader.is_none() {
@@ -214,10 +212,10 @@ pub fn judge(
 /// Returns the switches that no live node has a session with.
 pub fn unconnected(state: &Ownership) -> impl Iterator<Item = Dpid> {
     let switches = state.switches().iter();
-    let dark = move |(dpid, switch): &(&Dpid, &Switch)| {
+    let is_unconnected = move |(dpid, switch): &(&Dpid, &Switch)| {
         !switch.connected.keys().any(|&node| state.can_serve(node, **dpid))
     };
-    switches.filter(dark).map(|(&dpid, _)| dpid)
+    switches.filter(is_unconnected).map(|(&dpid, _)| dpid)
 }
 
 #[cfg(test)]
@@ -225,23 +223,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_of_three_says_for_whom_it_waits() {
+    fn a_node_without_a_quorum_names_the_missing_members() {
         let unreachable = [2, 3].map(|node| (NodeId(node), "refused".to_owned()));
         let alone = Health {
             members: [1, 2, 3].map(NodeId).to_vec(),
             unreachable: unreachable.into(),
             ..Health::default()
         };
-        let told = |health: &Health| {
+        let first_problem = |health: &Health| {
             let (verdict, problems) = judge(NodeId(1), health, &Ownership::default(), []);
             assert_eq!(verdict, Verdict::Unhealthy);
             problems[0].to_string()
         };
         let expected = "node 1 is waiting for 2 of 3 members: no answer from node 2, node 3";
-        assert_eq!(told(&alone), expected);
-        let founding = Health { waits_for: Some("waiting for b".to_owned()), ..Health::default() };
-        assert_eq!(told(&founding), "node 1 is waiting for b");
+        assert_eq!(first_problem(&alone), expected);
+        let bootstrap = Health { waits_for: Some("waiting for b".to_owned()), ..Health::default() };
+        assert_eq!(first_problem(&bootstrap), "node 1 is waiting for b");
         let two = Health { unreachable: [(NodeId(3), String::new())].into(), ..alone };
-        assert_eq!(told(&two), "node 1 knows of no leader: nothing can change");
+        assert_eq!(first_problem(&two), "node 1 knows of no leader: nothing can change");
     }
 }

@@ -1,9 +1,8 @@
-//! Text of others, made harmless for a terminal and for a line of a log.
+//! Escapes untrusted text for terminals and log lines.
 //!
-//! A name or a reason may hold characters that nobody sees and that change what everybody sees: direction marks turn the
-//! rest of a line around, line separators begin a line of their own, zero-width characters make two names look alike. They
-//! are printed as their numbers (`\u{202e}`). Ordinary text of every language stays as it is: some scripts need joiners,
-//! and spaces without a width, between their letters, and emoji are made with them.
+//! Invisible characters can falsify output: direction marks reverse a line, separators start a new one, and zero-width
+//! characters make two names look alike. They are escaped (`\u{202e}`). Ordinary text of every language is unchanged, including
+//! the joiners and zero-width spaces that some scripts and emoji need.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -13,15 +12,15 @@ use std::io::{self, Write};
 pub enum Place {
     /// In a cell of a table, or within a line.
     Line,
-    /// On its own, in lines that we have made, some of them coloured.
+    /// In Baton's own multi-line output, which may be coloured.
     Lines,
-    /// Within JSON, where the number of a character stands for the character.
+    /// In JSON, where an escape keeps the meaning.
     Json,
 }
 
-/// Returns `text` with a number in the place of every character that would do more there than be read.
+/// Returns `text` with control and invisible characters escaped.
 pub fn visible(text: &str, place: Place) -> Cow<'_, str> {
-    // Almost every text: nothing in ASCII but control characters does harm.
+    // Fast path: printable ASCII is harmless.
     if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) {
         return Cow::Borrowed(text);
     }
@@ -32,7 +31,7 @@ pub fn visible(text: &str, place: Place) -> Cow<'_, str> {
         if is_harmless(before, it, rest) || place.allows(it, rest) {
             written.push(it);
         } else {
-            place.write_number(it, &mut written);
+            place.escape(it, &mut written);
         }
         before = Some(it);
     }
@@ -40,7 +39,7 @@ pub fn visible(text: &str, place: Place) -> Cow<'_, str> {
 }
 
 impl Place {
-    /// Returns whether a control character is ours here.
+    /// Returns whether a control character is allowed here.
     fn allows(self, it: char, rest: &str) -> bool {
         match self {
             Self::Line => false,
@@ -49,7 +48,7 @@ impl Place {
         }
     }
 
-    fn write_number(self, it: char, text: &mut String) {
+    fn escape(self, it: char, text: &mut String) {
         match self {
             Self::Line | Self::Lines => text.extend(it.escape_unicode()),
             // RFC 8259 §7: a character beyond the first plane is a pair of surrogates.
@@ -79,16 +78,16 @@ fn is_harmless(before: Option<char>, it: char, rest: &str) -> bool {
         '\u{200b}' => before.is_some_and(has_no_spaces) && after().is_some_and(has_no_spaces),
         // Variation selectors choose among the shapes of the character before them.
         '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}' => {
-            before.is_some_and(|before| !before.is_ascii() && !is_unseen(before))
+            before.is_some_and(|before| !before.is_ascii() && !is_invisible(before))
                 || (before.is_some() && after() == Some('\u{20e3}'))
         }
         '\u{180b}'..='\u{180f}' => before.is_some_and(|it| ('\u{1820}'..'\u{18b0}').contains(&it)),
-        _ => !is_unseen(it),
+        _ => !is_invisible(it),
     }
 }
 
 /// Characters that break or turn lines, or take no room (Unicode: `Bidi_Control`, `Default_Ignorable_Code_Point`, Zl, Zp).
-fn is_unseen(it: char) -> bool {
+fn is_invisible(it: char) -> bool {
     matches!(it,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}'
         | '\u{180b}'..='\u{180f}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
@@ -102,7 +101,7 @@ fn joins(it: char) -> bool {
     let is_script = matches!(it,
         '\u{620}'..='\u{dff}' | '\u{f00}'..='\u{109f}' | '\u{1780}'..='\u{18af}' | '\u{1b00}'..='\u{1c4f}'
         | '\u{a800}'..='\u{abff}' | '\u{fb50}'..='\u{fdff}' | '\u{fe70}'..='\u{fefc}' | '\u{11000}'..='\u{11fff}');
-    is_script && !is_unseen(it)
+    is_script && !is_invisible(it)
 }
 
 /// Scripts that put no spaces between words: Thai to Myanmar, Khmer, Tai, Balinese, Javanese, Cham.
@@ -110,7 +109,7 @@ fn has_no_spaces(it: char) -> bool {
     let is_script = matches!(it,
         '\u{e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{1950}'..='\u{1aaf}' | '\u{1b00}'..='\u{1b7f}'
         | '\u{a980}'..='\u{a9ff}' | '\u{aa00}'..='\u{aadf}');
-    is_script && !is_unseen(it)
+    is_script && !is_invisible(it)
 }
 
 /// Symbols that emoji are made of.
@@ -129,7 +128,7 @@ impl<W: Write> Write for LogLines<W> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(event);
         let (line, end) = text.strip_suffix('\n').map_or((&*text, ""), |line| (line, "\n"));
-        // Within an event a line break is somebody else's.
+        // A line break within an event comes from untrusted text.
         let line = visible(line, self.place);
         let line = if line.contains('\n') { line.replace('\n', "\\n").into() } else { line };
         self.log.write_all(format!("{line}{end}").as_bytes())?;
@@ -146,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_nobody_sees_is_printed_as_its_number() {
+    fn invisible_characters_are_escaped() {
         for (text, expected) in [
             ("fdp\u{202e}txt", "fdp\\u{202e}txt"),
             ("a\u{2066}b\u{2069}", "a\\u{2066}b\\u{2069}"),
@@ -213,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_and_colours_of_ours_are_left_alone_and_no_other_escapes() {
+    fn only_line_breaks_and_colours_pass() {
         let ours = "\x1b[32mhealthy\x1b[0m\nnodes\n";
         assert_eq!(visible(ours, Place::Lines), ours);
         assert_eq!(

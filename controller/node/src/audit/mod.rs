@@ -1,17 +1,15 @@
-//! What a node tells the audit trail by itself: what it refused before it came to a command of the log, what it did
-//! without one, and how often somebody did what fills the trail beyond their share.
+//! Audit records that no log command produces: early refusals, actions outside the log, and changes beyond a client's quota.
 //!
 //! ```text
-//!  whoever refuses ──> Audit: gathered by who, what and host ──> keeper, once a second ──> Op::Note
+//!  refusal ──> Audit: merged by actor, action and host ──> task, once a second ──> Op::Note
 //! ```
 //!
-//! Telling never waits and never fails. Whoever knocks in vain again and again fills no trail: the first refusal is told
-//! within a second, the next ones after one, two, four seconds and so on up to a minute, each time with their number; and
-//! of all that do not fit the table, only how many they are. A node that stops in order tells what is left.
+//! Recording never blocks or fails. Repeated refusals cannot fill the trail: the first is recorded within a second, later ones
+//! as counts after 1, 2, 4 … 64 s. Kinds that do not fit the table are only counted. A graceful shutdown flushes the queue.
 
-mod desk;
+mod queue;
+mod quota;
 pub mod restored;
-mod share;
 
 use crate::clock::{next_round, unix_ms};
 use crate::config::Port;
@@ -20,17 +18,17 @@ use crate::metrics::Metrics;
 use crate::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Refused, Role};
 use consensus::{Consensus, News};
-use desk::{Desk, EVERY};
 use migration::NodeId;
 use migration::ownership::{AuditEntry, Command, Deed, Op, Origin, Ownership, Reply, Verdict};
-use share::Shares;
+use queue::{FLUSH_INTERVAL, Queue};
+use quota::Quotas;
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Where refusals are told; clones tell the same trail.
+/// A cheap handle to this node's audit queue.
 #[derive(Clone, Debug)]
 pub struct Audit(Arc<Inner>);
 
@@ -38,28 +36,28 @@ pub struct Audit(Arc<Inner>);
 struct Inner {
     node: NodeId,
     metrics: Metrics,
-    desk: Mutex<Desk>,
-    /// What everybody but admins may add to the trail by commands of the log.
-    shares: Mutex<Shares>,
-    /// Held by whoever tells the log, so that the last words come last.
-    telling: tokio::sync::Mutex<()>,
+    queue: Mutex<Queue>,
+    /// Limits the entries that non-admins add through log commands.
+    quotas: Mutex<Quotas>,
+    /// Held during a proposal, so that the final flush comes last.
+    proposing: tokio::sync::Mutex<()>,
 }
 
-/// Who asked, as far as that is known.
+/// The client behind a request, as far as it is known.
 #[derive(Clone, Debug)]
 pub struct Who {
     /// The name in a certificate, or the one that was claimed; empty if there is none.
     pub actor: String,
     /// Where the connection came from.
     pub(crate) address: SocketAddr,
-    /// Whether a certificate says so.
+    /// Whether a certificate confirms the name.
     pub certified: bool,
-    /// Whether it says that they are an admin.
+    /// Whether the certificate has the admin role.
     pub(crate) is_admin: bool,
 }
 
 impl Who {
-    /// Returns somebody of whom only the address is known.
+    /// Returns an unauthenticated client.
     pub fn at(address: SocketAddr) -> Self {
         Self { actor: String::new(), address, certified: false, is_admin: false }
     }
@@ -74,7 +72,7 @@ impl Who {
         Self { actor, address, certified: true, is_admin }
     }
 
-    /// Returns from where they asked `node`, as a command of the log carries it.
+    /// Returns the origin of this client's request to `node`.
     pub(crate) fn origin(&self, node: NodeId) -> Origin {
         Origin { node, address: self.address.to_string(), certified: self.certified }
     }
@@ -88,20 +86,17 @@ impl From<&Caller> for Who {
 }
 
 impl Audit {
-    /// Returns the desk of `node`; a task of the node hands on what is told there.
+    /// Returns an empty queue for `node`; a background task proposes its records.
     pub fn new(node: NodeId, metrics: Metrics) -> Self {
-        let (desk, shares, telling) = Default::default();
-        Self(Arc::new(Inner { node, metrics, desk, shares, telling }))
+        let (queue, quotas, proposing) = Default::default();
+        Self(Arc::new(Inner { node, metrics, queue, quotas, proposing }))
     }
 
-    /// Returns the node whose refusals are told here.
     fn node(&self) -> NodeId {
         self.0.node
     }
 
-    /// Tells that `action` on `object` was refused to somebody, and why; alike ones are gathered.
-    ///
-    /// Returns at once, whatever becomes of it.
+    /// Records that `action` on `object` was refused, and why. Similar refusals are merged.
     pub(crate) fn refused(
         &self,
         who: &Who,
@@ -112,7 +107,7 @@ impl Audit {
         self.refused_because(who, action, object, "", why);
     }
 
-    /// The same for somebody who said why they wanted it.
+    /// Records a refusal together with the `reason` that the client gave.
     pub fn refused_because(
         &self,
         who: &Who,
@@ -121,32 +116,31 @@ impl Audit {
         reason: &str,
         why: impl Display,
     ) {
-        let deed = self.deed(who, action, object.into(), Verdict::Refused(why.to_string()));
-        self.gather(who, Deed { reason: reason.to_owned(), ..deed });
+        let record = self.record(who, action, object.into(), Verdict::Refused(why.to_string()));
+        self.gather(who, Deed { reason: reason.to_owned(), ..record });
     }
 
-    /// Returns whether somebody may add one more entry to the trail by a command of the log; of what they do beyond that,
-    /// the trail is told by [`Self::gather`].
+    /// Takes one entry from the client's quota, and returns whether one was left. Changes beyond it go to [`Self::gather`].
     pub fn may_add(&self, who: &Who) -> bool {
         let name = if who.certified { &*who.actor } else { "" };
-        let mut shares = self.0.shares.lock().unwrap_or_else(PoisonError::into_inner);
-        who.is_admin || shares.take(name, Instant::now())
+        let mut quotas = self.0.quotas.lock().unwrap_or_else(PoisonError::into_inner);
+        who.is_admin || quotas.take(name, Instant::now())
     }
 
-    /// Tells of something that somebody did or was refused; what is alike is gathered.
-    pub fn gather(&self, who: &Who, deed: Deed) {
-        let (host, deed) = (who.address.ip(), deed.bounded());
-        let merged = self.desk(|desk| desk.gather(host, deed, Instant::now()));
+    /// Queues a record, merged with similar ones.
+    pub fn gather(&self, who: &Who, record: Deed) {
+        let (host, record) = (who.address.ip(), record.bounded());
+        let merged = self.queue(|queue| queue.merge(host, record, Instant::now()));
         self.count("merged", merged.into());
     }
 
-    /// Tells of something that somebody did, by itself.
-    pub fn tell(&self, deed: Deed) {
-        let lost = self.desk(|desk| desk.enqueue(deed.bounded()));
+    /// Queues a record without merging it.
+    pub fn tell(&self, record: Deed) {
+        let lost = self.queue(|queue| queue.enqueue(record.bounded()));
         self.count("dropped", lost);
     }
 
-    /// Tells that somebody was not let in at a port. Who said nothing was refused nothing.
+    /// Records a refused connection, unless the client sent nothing.
     pub(crate) fn turned_away(&self, address: SocketAddr, port: Port, why: &Refused) {
         let who = match why {
             Refused::Silent(_) => return,
@@ -156,7 +150,7 @@ impl Audit {
         self.refused(&who, "connect", format!("port {port}"), why);
     }
 
-    /// Tells that somebody had `action` on `object` done without a command of the log, and why they said they wanted it.
+    /// Records an action that needed no log command.
     pub fn done(
         &self,
         who: &Who,
@@ -165,12 +159,12 @@ impl Audit {
         reason: &str,
         outcome: impl Into<String>,
     ) {
-        let deed = self.deed(who, action, object.into(), Verdict::Done(outcome.into()));
-        let deed = Deed { reason: reason.to_owned(), ..deed };
-        if self.may_add(who) { self.tell(deed) } else { self.gather(who, deed) }
+        let record = self.record(who, action, object.into(), Verdict::Done(outcome.into()));
+        let record = Deed { reason: reason.to_owned(), ..record };
+        if self.may_add(who) { self.tell(record) } else { self.gather(who, record) }
     }
 
-    fn deed(&self, who: &Who, action: &str, object: String, outcome: Verdict) -> Deed {
+    fn record(&self, who: &Who, action: &str, object: String, outcome: Verdict) -> Deed {
         Deed {
             at_ms: unix_ms(),
             actor: who.actor.clone(),
@@ -183,29 +177,29 @@ impl Audit {
         }
     }
 
-    /// Tells the log what `take` finds at the desk; returns whether there was anything, and it is told.
-    async fn hand_on(
+    /// Proposes the records that `take` returns; returns whether there were any and the log answered.
+    async fn flush(
         &self,
         consensus: &Consensus,
-        take: impl Fn(&mut Desk) -> (Vec<Deed>, u64),
+        take: impl Fn(&mut Queue) -> (Vec<Deed>, u64),
     ) -> bool {
-        let (deeds, lost) = self.desk(&take);
+        let (records, lost) = self.queue(&take);
         self.count("dropped", lost);
-        if deeds.is_empty() {
+        if records.is_empty() {
             return false;
         }
-        let n = deeds.len() as u64;
-        let (actor, op) = (format!("node {}", self.0.node), Op::Note(deeds.clone()));
+        let n = records.len() as u64;
+        let (actor, op) = (format!("node {}", self.0.node), Op::Note(records.clone()));
         let note = Command { actor, at_ms: unix_ms(), origin: None, op };
         match consensus.propose(note).await {
             Ok(Reply { result: Ok(_), .. }) => self.count("noted", n),
             Ok(Reply { result: Err(refusal), .. }) => {
-                tracing::error!(target: log_target::AUDIT, %refusal, "the log takes no incidents: they are not in the audit trail");
+                tracing::error!(target: log_target::AUDIT, %refusal, "the log refused audit records: they are not in the audit trail");
                 self.count("dropped", n);
             }
             Err(error) => {
-                tracing::debug!(target: log_target::AUDIT, %error, "incidents are not in the audit trail yet");
-                let lost = self.desk(|desk| desk.give_back(deeds));
+                tracing::debug!(target: log_target::AUDIT, %error, "records are not in the audit trail yet");
+                let lost = self.queue(|queue| queue.requeue(records));
                 self.count("dropped", lost);
                 return false;
             }
@@ -213,8 +207,8 @@ impl Audit {
         true
     }
 
-    fn desk<R>(&self, look: impl FnOnce(&mut Desk) -> R) -> R {
-        look(&mut self.0.desk.lock().unwrap_or_else(PoisonError::into_inner))
+    fn queue<R>(&self, f: impl FnOnce(&mut Queue) -> R) -> R {
+        f(&mut self.0.queue.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn count(&self, fate: &'static str, n: u64) {
@@ -224,51 +218,51 @@ impl Audit {
     }
 }
 
-/// Hands on what was told, for the life of the process: at least once, should an answer of the log get lost.
-pub(crate) async fn keep(audit: Audit, consensus: Consensus) {
+/// Proposes queued records. Delivery is at least once, because a reply may be lost.
+pub(crate) async fn run(audit: Audit, consensus: Consensus) {
     loop {
-        next_round(EVERY).await;
-        let _alone = audit.0.telling.lock().await;
-        audit.hand_on(&consensus, |desk| desk.take(Instant::now())).await;
+        next_round(FLUSH_INTERVAL).await;
+        let _guard = audit.0.proposing.lock().await;
+        audit.flush(&consensus, |queue| queue.take(Instant::now())).await;
     }
 }
 
-/// Hands on all that is left, due or not, when the node stops in order.
+/// Flushes all records, due or not, during a graceful shutdown.
 pub(crate) async fn close(audit: &Audit, consensus: &Consensus) {
     let all = async {
-        let _alone = audit.0.telling.lock().await;
-        while audit.desk(|desk| !desk.is_empty()) {
-            if !audit.hand_on(consensus, Desk::take_last).await {
+        let _guard = audit.0.proposing.lock().await;
+        while audit.queue(|queue| !queue.is_empty()) {
+            if !audit.flush(consensus, Queue::take_remaining).await {
                 tokio::time::sleep(RETRY).await;
             }
         }
     };
-    if tokio::time::timeout(LAST_WORDS, all).await.is_err() {
+    if tokio::time::timeout(FLUSH_TIMEOUT, all).await.is_err() {
         tracing::warn!(target: log_target::AUDIT, "no leader has taken the last refusals: they are not in the audit trail");
     }
 }
 
-/// Tells each entry of the trail, once it is applied, as an event of the target `audit`, to be shipped elsewhere.
+/// Logs each applied audit entry under the target `audit`, for log shippers.
 ///
-/// A node that starts tells again what it applies again: an entry is known by its number.
+/// A restarted node logs reapplied entries again; the sequence number identifies duplicates.
 #[derive(Debug, Default)]
-pub(crate) struct Echo(AtomicU64);
+pub(crate) struct Logger(AtomicU64);
 
-impl Echo {
-    /// Tells the entries that `news` has brought; those of a snapshot were told by the nodes that applied them.
-    pub(crate) fn hear(&self, state: &Ownership, news: &News) {
+impl Logger {
+    /// Logs new entries. Those in a snapshot were logged by the nodes that applied them.
+    pub(crate) fn observe(&self, state: &Ownership, news: &News) {
         let head = state.trail().head().sequence;
-        let told = self.0.swap(head, Ordering::Relaxed);
+        let recorded = self.0.swap(head, Ordering::Relaxed);
         match news {
-            News::Applied(_) if told < head => state.trail().since(told).for_each(event),
+            News::Applied(_) if recorded < head => state.trail().since(recorded).for_each(event),
             News::Applied(_) | News::Anything => {}
         }
     }
 }
 
 fn event(entry: &AuditEntry) {
-    let AuditEntry { sequence, deed, hash } = entry;
-    let Deed { at_ms, actor, origin, action, object, reason, outcome, times } = deed;
+    let AuditEntry { sequence, deed: record, hash } = entry;
+    let Deed { at_ms, actor, origin, action, object, reason, outcome, times } = record;
     let Origin { node, address, certified } = origin;
     let (refused, outcome) = (outcome.is_refused(), outcome.text());
     tracing::info!(
@@ -279,13 +273,13 @@ fn event(entry: &AuditEntry) {
     );
 }
 
-/// How long a node that stops tries to tell what is left.
-const LAST_WORDS: Duration = Duration::from_secs(2);
+/// Time limit of the final flush.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests {
-    use super::desk::{MAX_KINDS, MAX_WAITING};
+    use super::queue::{MAX_KINDS, MAX_WAITING};
     use super::*;
     use migration::ownership::MAX_DEEDS;
 
@@ -302,9 +296,9 @@ mod tests {
     }
 
     fn take(audit: &Audit, now: Instant) -> Vec<Deed> {
-        let (deeds, lost) = audit.desk(|desk| desk.take(now));
+        let (records, lost) = audit.queue(|queue| queue.take(now));
         audit.count("dropped", lost);
-        deeds
+        records
     }
 
     fn count(audit: &Audit, fate: &str) -> u64 {
@@ -315,18 +309,19 @@ mod tests {
     }
 
     #[test]
-    fn the_first_refusal_is_told_at_once_and_those_like_it_as_their_number() {
+    fn similar_refusals_are_merged_into_a_count() {
         let audit = audit();
         for who in [host(1), host(1), host(2), host(1)] {
             refused(&audit, &who);
         }
-        let told = take(&audit, Instant::now());
-        let told: Vec<_> = told.iter().map(|it| (it.origin.address.as_str(), it.times)).collect();
-        assert_eq!(told, [("10.0.0.1:4711", 3), ("10.0.0.2:4711", 1)]);
+        let recorded = take(&audit, Instant::now());
+        let recorded: Vec<_> =
+            recorded.iter().map(|it| (it.origin.address.as_str(), it.times)).collect();
+        assert_eq!(recorded, [("10.0.0.1:4711", 3), ("10.0.0.2:4711", 1)]);
         assert_eq!(count(&audit, "merged"), 2);
     }
 
-    /// Each handshake that fails costs the other side as much as ours: a few thousand a second at most.
+    /// A failed handshake costs the client as much as the node, which limits them to a few thousand a second.
     #[test]
     fn a_flood_of_bad_handshakes_does_not_flood_the_trail() {
         let (audit, start) = (audit(), Instant::now());
@@ -335,10 +330,10 @@ mod tests {
             for _ in 0..100 {
                 refused(&audit, &host(1));
             }
-            let told = take(&audit, start + Duration::from_secs(second + 1));
-            commands += usize::from(!told.is_empty());
-            entries += told.len();
-            times += told.iter().map(|deed| u64::from(deed.times)).sum::<u64>();
+            let recorded = take(&audit, start + Duration::from_secs(second + 1));
+            commands += usize::from(!recorded.is_empty());
+            entries += recorded.len();
+            times += recorded.iter().map(|record| u64::from(record.times)).sum::<u64>();
         }
         assert!((7..=64).contains(&entries), "{entries} entries in an hour");
         assert_eq!(commands, entries);
@@ -346,7 +341,8 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_from_everywhere_is_told_as_one_number() {
+    #[ignore = "test-all: slow"]
+    fn a_flood_from_many_hosts_is_recorded_as_one_count() {
         let (audit, start) = (audit(), Instant::now());
         let (mut entries, mut times) = (0, 0);
         for second in 0..600 {
@@ -355,31 +351,31 @@ mod tests {
                     refused(&audit, &Who::at(SocketAddr::from(([10, 0, third, last], 1))));
                 }
             }
-            let told = take(&audit, start + Duration::from_secs(second + 1));
-            assert!(told.len() <= MAX_DEEDS);
-            entries += told.len();
-            times += told.iter().map(|deed| u64::from(deed.times)).sum::<u64>();
-            assert!(audit.desk(|desk| desk.kinds() <= MAX_KINDS + 1));
+            let recorded = take(&audit, start + Duration::from_secs(second + 1));
+            assert!(recorded.len() <= MAX_DEEDS);
+            entries += recorded.len();
+            times += recorded.iter().map(|record| u64::from(record.times)).sum::<u64>();
+            assert!(audit.queue(|queue| queue.kinds() <= MAX_KINDS + 1));
         }
         assert!(entries < 2 * 600, "{entries} entries in ten minutes");
         assert!(times > 450_000, "{times} of 600000");
     }
 
     #[test]
-    fn who_has_stopped_is_forgotten_and_told_at_once_again() {
+    fn the_backoff_resets_after_a_quiet_period() {
         let (audit, start) = (audit(), Instant::now());
         refused(&audit, &host(1));
         assert_eq!(take(&audit, start).len(), 0, "it came after that");
         let at = |seconds| Instant::now() + Duration::from_secs(seconds);
         assert_eq!(take(&audit, at(1)).len(), 1);
         assert_eq!(take(&audit, at(60)).len(), 0);
-        assert!(audit.desk(|desk| desk.kinds() == 0));
+        assert!(audit.queue(|queue| queue.kinds() == 0));
         refused(&audit, &host(1));
         assert_eq!(take(&audit, Instant::now()).len(), 1);
     }
 
     #[test]
-    fn while_no_log_takes_them_the_newest_wait_in_order() {
+    fn a_full_queue_keeps_the_newest_records_in_order() {
         let audit = audit();
         let admin = Who { is_admin: true, ..host(1) };
         let done = |number: usize| audit.done(&admin, "node add", number.to_string(), "", "");
@@ -387,24 +383,24 @@ mod tests {
         let taken = take(&audit, Instant::now());
         assert_eq!(taken.len(), MAX_DEEDS);
         (MAX_WAITING..MAX_WAITING + 3).for_each(done);
-        let lost = audit.desk(|desk| desk.give_back(taken));
+        let lost = audit.queue(|queue| queue.requeue(taken));
         audit.count("dropped", lost);
         assert_eq!(count(&audit, "dropped"), 3);
-        let objects = |deeds: Vec<Deed>| deeds.into_iter().map(|deed| deed.object);
-        let mut told = Vec::new();
+        let objects = |records: Vec<Deed>| records.into_iter().map(|record| record.object);
+        let mut recorded = Vec::new();
         loop {
-            let deeds = take(&audit, Instant::now());
-            if deeds.is_empty() {
+            let records = take(&audit, Instant::now());
+            if records.is_empty() {
                 break;
             }
-            told.extend(objects(deeds));
+            recorded.extend(objects(records));
         }
         let expected: Vec<String> = (3..MAX_WAITING + 3).map(|it| it.to_string()).collect();
-        assert_eq!(told, expected);
+        assert_eq!(recorded, expected);
     }
 
     #[test]
-    fn a_name_in_a_certificate_is_told_from_a_claim() {
+    fn only_a_certificate_certifies_a_name() {
         let address = SocketAddr::from(([10, 0, 0, 1], 1));
         let node = Caller { address, identity: Some(Identity::Node(NodeId(2))) };
         let who = Who::from(&node);
@@ -419,34 +415,36 @@ mod tests {
     }
 
     #[test]
-    fn nobody_below_an_admin_fills_the_trail_with_changes() {
+    fn non_admins_cannot_fill_the_trail() {
         let (audit, operator) = (audit(), ann(Role::Operator));
         let mut entries = 0;
         for number in 0..4_100 {
             if audit.may_add(&operator) {
                 entries += 1;
             } else {
-                let deed = audit.deed(
+                let record = audit.record(
                     &operator,
                     "node uncordon",
                     "node 1".to_owned(),
                     Verdict::Done(String::new()),
                 );
-                audit.gather(&operator, Deed { reason: number.to_string(), ..deed });
+                audit.gather(&operator, Deed { reason: number.to_string(), ..record });
             }
         }
         assert!(entries < 300, "{entries} entries");
-        let [told] = &take(&audit, Instant::now())[..] else { panic!("one entry for all others") };
-        assert_eq!((told.object.as_str(), told.times), ("node 1, and others", 4_100 - entries));
-        assert!(
-            (0..4_100).all(|_| audit.may_add(&ann(Role::Admin))),
-            "an admin hides nothing from admins"
+        let [recorded] = &take(&audit, Instant::now())[..] else {
+            panic!("one entry for all others")
+        };
+        assert_eq!(
+            (recorded.object.as_str(), recorded.times),
+            ("node 1, and others", 4_100 - entries)
         );
-        assert!(audit.may_add(&host(2)), "and nobody uses up the share of another");
+        assert!((0..4_100).all(|_| audit.may_add(&ann(Role::Admin))), "admins have no quota");
+        assert!(audit.may_add(&host(2)), "each client has its own quota");
     }
 
     #[test]
-    fn a_refusal_is_not_hidden_among_changes_nor_behind_strangers() {
+    fn changes_and_anonymous_floods_cannot_hide_a_refusal() {
         let (audit, viewer) = (audit(), ann(Role::Viewer));
         while audit.may_add(&viewer) {}
         for third in 0..255 {
@@ -455,15 +453,16 @@ mod tests {
             }
         }
         audit.refused(&viewer, "node remove", "node 2", "ann is a viewer");
-        let mut told = Vec::new();
-        while let deeds @ [_, ..] = &take(&audit, Instant::now())[..] {
-            told.extend(deeds.iter().map(|deed| (deed.actor.clone(), deed.object.clone())));
+        let mut recorded = Vec::new();
+        while let records @ [_, ..] = &take(&audit, Instant::now())[..] {
+            recorded
+                .extend(records.iter().map(|record| (record.actor.clone(), record.object.clone())));
         }
-        assert!(told.contains(&("ann".to_owned(), "node 2".to_owned())), "{told:?}");
+        assert!(recorded.contains(&("ann".to_owned(), "node 2".to_owned())), "{recorded:?}");
     }
 
     #[test]
-    fn what_is_left_is_taken_at_the_end_though_it_is_not_due() {
+    fn the_final_flush_ignores_the_backoff() {
         let audit = audit();
         refused(&audit, &host(1));
         assert_eq!(take(&audit, Instant::now()).len(), 1);
@@ -471,8 +470,8 @@ mod tests {
             refused(&audit, &host(1));
         }
         assert_eq!(take(&audit, Instant::now()).len(), 0, "it has to wait a second");
-        let (last, _) = audit.desk(Desk::take_last);
-        assert_eq!(last.iter().map(|deed| deed.times).collect::<Vec<_>>(), [3]);
-        assert!(audit.desk(|desk| desk.is_empty()));
+        let (last, _) = audit.queue(Queue::take_remaining);
+        assert_eq!(last.iter().map(|record| record.times).collect::<Vec<_>>(), [3]);
+        assert!(audit.queue(|queue| queue.is_empty()));
     }
 }

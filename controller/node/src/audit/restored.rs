@@ -1,7 +1,7 @@
-//! Who has restored a node's data, told to the audit trail of the new cluster as soon as there is one.
+//! Records a snapshot restore in the audit trail of the new cluster.
 //!
-//! All members are restored from the same file to the same state, each on its own machine: who did it, and when, differs, so
-//! it cannot be part of that state. It waits in `DATA_DIR/restored` until the log has it.
+//! All members restore the same state from one file. The actor and time differ per machine, so they cannot be part of that
+//! state: they stay in `DATA_DIR/restored` until the log has them.
 
 use super::Audit;
 use crate::log_target;
@@ -12,22 +12,24 @@ use serde::{Deserialize, Serialize};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// What a restore leaves in the data directory.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Restored {
+    /// Unix time of the restore.
     pub at_ms: u64,
-    /// Who did it, as far as the machine knows.
+    /// The local user who ran the restore.
     pub actor: String,
-    /// Of what it was made.
+    /// The source of the data.
     pub from: String,
+    /// The reason that the user gave.
     pub reason: String,
 }
 
 impl Restored {
-    /// Leaves it in `dir`, durably.
+    /// Writes it durably to `dir`.
     pub fn leave(&self, dir: &Path) -> io::Result<()> {
         let mut options = OpenOptions::new();
         let mut file = options.write(true).create_new(true).mode(0o600).open(dir.join(NAME))?;
@@ -36,7 +38,7 @@ impl Restored {
         File::open(dir)?.sync_all()
     }
 
-    fn deed(self, node: NodeId) -> Deed {
+    fn record(self, node: NodeId) -> Deed {
         let Self { at_ms, actor, from, reason } = self;
         Deed {
             at_ms,
@@ -52,27 +54,27 @@ impl Restored {
     }
 }
 
-/// Tells the trail of a restore, if there was one since this node ran last.
-pub(crate) async fn tell(dir: &Path, audit: &Audit, consensus: &Consensus) {
+/// Records a pending restore in the audit trail.
+pub(crate) async fn report(dir: PathBuf, audit: Audit, consensus: Consensus) {
     let path = dir.join(NAME);
     let Ok(text) = fs::read(&path) else { return };
     let restored: Restored = match serde_json::from_slice(&text) {
         Ok(restored) => restored,
         Err(error) => {
             let path = path.display();
-            return tracing::warn!(target: log_target::RESTORED, %path, %error, "this does not say who has restored the data: the audit trail misses it");
+            return tracing::warn!(target: log_target::RESTORED, %path, %error, "unreadable restore record: it is missing from the audit trail");
         }
     };
     let node = audit.node();
     let (actor, at_ms) = (format!("node {node}"), restored.at_ms);
-    let op = Op::Note(vec![restored.deed(node)]);
+    let op = Op::Note(vec![restored.record(node)]);
     let note = Command { actor, at_ms, origin: None, op };
     while consensus.propose(note.clone()).await.is_err() {
         tokio::time::sleep(RETRY).await;
     }
     if let Err(error) = fs::remove_file(&path) {
         let path = path.display();
-        tracing::warn!(target: log_target::RESTORED, %path, %error, "it stays, and the audit trail is told again at the next start");
+        tracing::warn!(target: log_target::RESTORED, %path, %error, "cannot delete the restore record: it is audited again at the next start");
     }
 }
 

@@ -1,12 +1,12 @@
-//! Moves that the cluster plans by itself, with the crate [`balance`]: `round` spreads the load, and `rules` keeps the placement.
+//! Automatic migrations, planned with [`balance`]: `load` spreads the load, and `rules` enforces the placement.
 //!
-//! Both run at the leader of the log, and put each plan there as a group migration.
+//! Both run on the leader, which proposes each plan as a group migration.
 
-mod round;
+mod load;
 mod rules;
 
-pub(crate) use round::keep;
-pub(crate) use rules::keep as keep_rules;
+pub(crate) use load::run;
+pub(crate) use rules::run as enforce_rules;
 
 use crate::cluster::log::Log;
 use crate::log_target;
@@ -14,16 +14,16 @@ use balance::{Input, Meter, Move, NodeId, Plan};
 use baton_proto::admin::ListLoadsReply;
 use migration::ownership::{GroupMove, GroupOrder, Motive, Op, Ownership};
 
-/// Takes in how many packet-ins switches have sent until now.
-pub fn count(meter: &mut Meter, told: &ListLoadsReply, now_ms: u64) {
-    for load in &told.loads {
+/// Feeds the switches' packet-in totals to `meter`.
+pub fn count(meter: &mut Meter, reply: &ListLoadsReply, now_ms: u64) {
+    for load in &reply.loads {
         if let Ok(dpid) = load.dpid.parse() {
             meter.count(dpid, NodeId(load.node), load.packet_ins, now_ms);
         }
     }
 }
 
-/// Returns the cluster with the loads that a meter has counted.
+/// Returns `input` with the loads that `meter` has measured.
 pub fn weighed(mut input: Input, meter: &Meter) -> Input {
     for (&dpid, switch) in &mut input.switches {
         switch.load = meter.load(dpid);
@@ -31,23 +31,23 @@ pub fn weighed(mut input: Input, meter: &Meter) -> Input {
     input
 }
 
-/// Returns whether nobody else moves switches: the cluster does not get in the way of an operator or a drain.
-fn is_still(state: &Ownership) -> bool {
+/// Returns whether no switch is being moved. Automatic moves yield to operators and drains.
+fn is_idle(state: &Ownership) -> bool {
     state.running_groups().next().is_none()
         && state.nodes().values().all(|node| node.running_drain().is_none())
         && state.switches().values().all(|switch| switch.migration.is_none())
 }
 
-/// Has the moves of a plan made in turn. The rest is dropped if one fails, since the next look plans anew.
+/// Starts a plan's moves, one at a time. A failure cancels the rest, since the next check makes a new plan.
 async fn begin(log: &Log, actor: String, motive: Motive, plan: Plan) {
     if plan.moves.is_empty() {
         return;
     }
     // The reasons of all moves share one entry of the log.
-    let room = consensus::MAX_COMMAND_BYTES / 2 / plan.moves.len().min(MAX_MOVES);
+    let max_reason_bytes = consensus::MAX_COMMAND_BYTES / 2 / plan.moves.len().min(MAX_MOVES);
     let step = |Move { dpid, to, reason, .. }| {
         let mut reason = format!("{motive} {reason}");
-        reason.truncate(reason.floor_char_boundary(room));
+        reason.truncate(reason.floor_char_boundary(max_reason_bytes));
         GroupMove { dpid, to, reason }
     };
     let moves = plan.moves.into_iter().take(MAX_MOVES).map(step).collect();

@@ -1,4 +1,4 @@
-//! Puts into the log what somebody asked for, and turns the log's answer into a gRPC status.
+//! Proposes a client's change to the log, and converts the reply to a gRPC status.
 
 use crate::audit::Who;
 use crate::clock::unix_ms;
@@ -9,33 +9,35 @@ use std::error::Error;
 use std::sync::Arc;
 use tonic::Status;
 
-/// Who asks for a change, and why.
+/// The author of a change, and its reason.
 #[derive(Clone, Debug, Default)]
 pub struct Asker {
+    /// The name in the audit trail.
     pub actor: String,
+    /// The reason that the client gave.
     pub reason: String,
-    /// From where, for the audit trail.
+    /// The request's origin, for the audit trail.
     pub origin: Option<Origin>,
-    /// Whose share of the trail it takes; nobody's for what follows from a request.
+    /// The client whose audit quota is charged; `None` for follow-up commands.
     pub who: Option<Who>,
 }
 
 impl Asker {
-    /// Returns somebody who asked `node`, and said why.
+    /// Returns the author of a request to `node`.
     pub fn of(who: &Who, node: NodeId, reason: impl Into<String>) -> Self {
         let (actor, reason) = (who.actor.clone(), reason.into());
         Self { actor, reason, origin: Some(who.origin(node)), who: Some(who.clone()) }
     }
 }
 
-/// Puts `op` into the log in somebody's name.
+/// Proposes `op` on a client's behalf.
 pub async fn propose(consensus: &Consensus, asker: Asker, op: Op) -> Result<Done, Status> {
     let Asker { actor, origin, .. } = asker;
     let reply = consensus.propose(Command { actor, at_ms: unix_ms(), origin, op }).await;
     reply.map_err(unavailable).and_then(done)
 }
 
-/// Returns what the log has done, or why not.
+/// Converts the log's reply.
 pub fn done(reply: Reply) -> Result<Done, Status> {
     reply.result.map_err(|refusal| {
         let mut status = refused(&refusal);
@@ -44,11 +46,12 @@ pub fn done(reply: Reply) -> Result<Done, Status> {
     })
 }
 
-/// Returns whether it was the log that refused, so that it is in the audit trail.
+/// Returns whether the log itself refused, in which case the refusal is already audited.
 pub fn is_in_the_trail(status: &Status) -> bool {
     status.source().is_some_and(|source| source.is::<Refusal>())
 }
 
+/// Converts a refusal of the log.
 pub fn refused(refusal: &Refusal) -> Status {
     match refusal.kind() {
         Kind::NotFound => Status::not_found(refusal.to_string()),
@@ -56,6 +59,7 @@ pub fn refused(refusal: &Refusal) -> Status {
     }
 }
 
+/// Converts a failed proposal.
 pub fn unavailable(error: ProposeError) -> Status {
     Status::unavailable(error.to_string())
 }

@@ -1,73 +1,73 @@
-//! Tells tasks what entries of the log have changed, so that each looks again only at what concerns it.
+//! Notifies tasks of what log entries have changed, so that each rereads only what concerns it.
 
 use consensus::News;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::broadcast::{self, Receiver};
 
-/// News of the log for one task. A clone is for another task, which has seen nothing yet.
+/// One task's subscription to state changes. A clone starts as a new subscriber.
 #[derive(Debug)]
 pub struct Feed {
-    news: Receiver<News>,
+    changes: Receiver<News>,
     is_new: bool,
 }
 
 impl Clone for Feed {
     fn clone(&self) -> Self {
-        Self { news: self.news.resubscribe(), is_new: true }
+        Self { changes: self.changes.resubscribe(), is_new: true }
     }
 }
 
-/// Returns a feed, and the function that tells news to all its clones.
+/// Returns a feed, and the function that publishes to all its clones.
 pub fn start() -> (impl Fn(News) + Send + Sync + 'static, Feed) {
-    let (sender, news) = broadcast::channel(MAX_UNREAD);
-    // Nobody may be listening.
-    let tell = move |news| drop(sender.send(news));
-    (tell, Feed { news, is_new: true })
+    let (sender, changes) = broadcast::channel(MAX_UNREAD);
+    // There may be no subscriber.
+    let publish = move |changes| drop(sender.send(changes));
+    (publish, Feed { changes, is_new: true })
 }
 
 impl Feed {
-    /// Waits for news, and returns it; `None` once the log has ended.
+    /// Waits for the next change; returns `None` once the log has stopped.
     ///
-    /// The first news, and any after too many unread entries, is that anything may have changed.
+    /// A new or lagging subscriber receives `Anything`.
     pub async fn next(&mut self) -> Option<News> {
-        if let Some(news) = self.take() {
-            return Some(news);
+        if let Some(changes) = self.take() {
+            return Some(changes);
         }
-        match self.news.recv().await {
-            Ok(news) => Some(news),
+        match self.changes.recv().await {
+            Ok(changes) => Some(changes),
             Err(RecvError::Lagged(_)) => Some(News::Anything),
             Err(RecvError::Closed) => None,
         }
     }
 
-    /// Waits for news that `concerns` the task, and skips all other.
+    /// Waits for a change that `concerns` the task, and skips all others.
     pub async fn next_that(&mut self, concerns: impl Fn(&News) -> bool) -> Option<News> {
         loop {
-            let news = self.next().await?;
-            if concerns(&news) {
-                return Some(news);
+            let changes = self.next().await?;
+            if concerns(&changes) {
+                return Some(changes);
             }
         }
     }
 
-    /// Returns all news since the last call, if there is any.
+    /// Returns all changes since the last call, merged.
     pub fn take(&mut self) -> Option<News> {
         let mut all = std::mem::take(&mut self.is_new).then_some(News::Anything);
         loop {
-            let news = match self.news.try_recv() {
-                Ok(news) => news,
+            let changes = match self.changes.try_recv() {
+                Ok(changes) => changes,
                 Err(TryRecvError::Lagged(_)) => News::Anything,
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return all,
             };
             match &mut all {
-                Some(all) => all.add(news),
-                None => all = Some(news),
+                Some(all) => all.add(changes),
+                None => all = Some(changes),
             }
         }
     }
 }
 
-/// Entries that a slow task may leave unread before it has to look at everything.
+/// Unread entries after which a slow task must reread the whole state.
 const MAX_UNREAD: usize = 64;
 
 #[cfg(test)]
@@ -76,29 +76,29 @@ mod tests {
     use migration::ownership::Changes;
     use openflow::Dpid;
 
-    fn news(dpids: impl IntoIterator<Item = u64>) -> News {
+    fn changes(dpids: impl IntoIterator<Item = u64>) -> News {
         let switches = dpids.into_iter().map(Dpid).collect();
         News::Applied(Changes { switches, ..Changes::default() })
     }
 
     #[tokio::test]
-    async fn news_are_gathered_and_the_first_is_that_anything_may_have_changed() {
-        let (tell, mut feed) = start();
-        tell(news([1]));
+    async fn changes_are_merged_and_a_new_subscriber_reads_everything() {
+        let (publish, mut feed) = start();
+        publish(changes([1]));
         assert_eq!((feed.next().await, feed.take()), (Some(News::Anything), None));
-        tell(news([2]));
-        tell(news([3]));
+        publish(changes([2]));
+        publish(changes([3]));
         assert_eq!(feed.clone().take(), Some(News::Anything));
-        assert_eq!(feed.next().await, Some(news([2, 3])));
-        drop(tell);
+        assert_eq!(feed.next().await, Some(changes([2, 3])));
+        drop(publish);
         assert_eq!(feed.next().await, None);
     }
 
     #[test]
-    fn whoever_leaves_too_much_unread_has_to_look_at_everything() {
-        let (tell, mut feed) = start();
+    fn a_lagging_subscriber_reads_everything() {
+        let (publish, mut feed) = start();
         feed.take();
-        (0..=MAX_UNREAD as u64).for_each(|n| tell(news([n])));
+        (0..=MAX_UNREAD as u64).for_each(|n| publish(changes([n])));
         assert_eq!((feed.take(), feed.take()), (Some(News::Anything), None));
     }
 }

@@ -1,4 +1,4 @@
-//! Hosts, as nodes tell each other of them.
+//! The wire format of host records between nodes.
 
 use baton_proto::peer;
 use network::{HostRecord, MAX_ADDRESSES, Station};
@@ -25,8 +25,8 @@ pub(super) fn encode(record: &HostRecord) -> peer::Host {
     }
 }
 
-/// Returns what another node has told, if it makes sense.
-pub(super) fn record_of(host: &peer::Host) -> Option<HostRecord> {
+/// Decodes a record from another node, if it is valid.
+pub(super) fn decode(host: &peer::Host) -> Option<HostRecord> {
     let address = MacAddr(host.address.as_slice().try_into().ok()?);
     let ip = |bytes: &Vec<u8>| {
         let v4 = <[u8; 4]>::try_from(bytes.as_slice()).map(IpAddr::from);
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_survives_the_wire_and_nonsense_does_not() {
+    fn records_round_trip_and_invalid_ones_are_rejected() {
         let record = HostRecord {
             station: Station { vlan: 7, address: MacAddr([2, 0, 0, 0, 0, 1]) },
             dpid: Dpid(3),
@@ -67,10 +67,10 @@ mod tests {
             heard_s: 9,
         };
         let host = encode(&record);
-        assert_eq!(record_of(&host), Some(record.clone()));
+        assert_eq!(decode(&host), Some(record.clone()));
         let mixed = [&[vec![1, 2, 3]], &host.ips[..], &host.ips[..]].concat();
-        assert_eq!(record_of(&peer::Host { ips: mixed, ..host.clone() }), Some(record));
-        assert_eq!(record_of(&peer::Host { address: vec![1; 5], ..host.clone() }), None);
-        assert_eq!(record_of(&peer::Host { vlan: 1 << 16, ..host }), None);
+        assert_eq!(decode(&peer::Host { ips: mixed, ..host.clone() }), Some(record));
+        assert_eq!(decode(&peer::Host { address: vec![1; 5], ..host.clone() }), None);
+        assert_eq!(decode(&peer::Host { vlan: 1 << 16, ..host }), None);
     }
 }

@@ -1,4 +1,4 @@
-//! A node that joins a running cluster: it asks any member, again and again, until it votes.
+//! Joining a running cluster: the node repeats its request to any member until it is a voter.
 //!
 //! ```text
 //!  newcomer                       any member                      leader
@@ -10,9 +10,8 @@
 //!     |---- Join ... ---------------->|---- caught up: a voter ------>|
 //! ```
 //!
-//! Whatever was done before the newcomer or a leader died is not done twice, so that it simply asks again. An empty disk
-//! may be that of a node which lost what it voted for. So a newcomer takes nothing from anybody before it was told
-//! that its number has never voted; from then on its own disk holds everything that it votes for.
+//! Each step is idempotent, so the node retries after it or the leader crashes. An empty disk may belong to a node that lost its
+//! votes. So the node accepts no Raft messages until the cluster confirms that its id has never voted.
 
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
@@ -29,7 +28,7 @@ use tokio::task::JoinSet;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
-/// Where a cluster is found, and whose place is taken in it.
+/// The cluster to join, and the node to replace.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Join {
     /// Peer addresses of members, tried in turn.
@@ -38,15 +37,15 @@ pub struct Join {
     pub replaces: Option<NodeId>,
 }
 
-/// Asks until this node votes; fails only with what asking again would not change.
-pub(crate) async fn join(node: &Member, wish: &Join) -> Result<(), String> {
-    let mut told = String::new();
-    let mut replaced = wish.replaces.is_none() || votes(&node.log);
+/// Retries until this node is a voter; fails only on a permanent error.
+pub(crate) async fn join(node: &Member, options: &Join) -> Result<(), String> {
+    let mut last_progress = String::new();
+    let mut replaced = options.replaces.is_none() || votes(&node.log);
     while !(replaced && votes(&node.log)) {
-        for address in &wish.members {
-            let asks_for_leave = node.log.consensus.is_held_back();
-            let news = match ask(node, wish, address).await {
-                Ok(_) if asks_for_leave => {
+        for address in &options.members {
+            let needs_permission = node.log.consensus.is_held_back();
+            let progress = match request_join(node, options, address).await {
+                Ok(_) if needs_permission => {
                     node.log.consensus.let_in();
                     break;
                 }
@@ -56,30 +55,30 @@ pub(crate) async fn join(node: &Member, wish: &Join) -> Result<(), String> {
                     break;
                 }
                 Ok(Some(behind)) => format!("{address}: {behind} entries of the log are missing"),
-                Err(status) if is_final(&status) => {
+                Err(status) if is_permanent(&status) => {
                     return Err(format!("{address}: {}", status.message()));
                 }
                 Err(status) => format!("{address}: {}", status.message()),
             };
-            if news != told {
-                node.log.consensus.wait_for(Some(format!("joining: {news}")));
-                told = news;
+            if progress != last_progress {
+                node.log.consensus.wait_for(Some(format!("joining: {progress}")));
+                last_progress = progress;
             }
         }
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     node.log.consensus.wait_for(None);
     Ok(())
 }
 
-/// Waits until somebody lets this node in, which nobody has told whom to ask.
-pub(crate) async fn be_let_in(node: &Member) {
+/// Waits until an operator adds this node, which knows no member's address.
+pub(crate) async fn wait_until_added(node: &Member) {
     let (id, address) = (node.log.id, &node.address);
     node.log.consensus.wait_for(Some(format!(
         "waiting to be let in: type at a member: baton node add {id} {address}; or, for a new cluster of this node alone, add to its configuration: [cluster] members = {{ {id} = \"{address}\" }}"
     )));
     while !votes(&node.log) {
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     node.log.consensus.wait_for(None);
 }
@@ -89,8 +88,7 @@ pub(crate) fn votes(log: &Log) -> bool {
     log.consensus.status().members.get(&log.id).is_some_and(|member| member.voter)
 }
 
-/// Returns whether another node says that this one was removed for ever: a removed node hears of no leader, and so
-/// cannot learn it from the log.
+/// Asks the other nodes whether this one was removed. A removed node has no leader, so its own log cannot show that.
 pub(crate) async fn was_removed(node: &Member) -> bool {
     let mut asked = JoinSet::new();
     for (other, address) in others(node) {
@@ -105,7 +103,7 @@ pub(crate) async fn was_removed(node: &Member) -> bool {
     false
 }
 
-/// Returns where other nodes of the cluster may be: as the log has it, and as this node's own configuration does.
+/// Returns the other nodes' addresses, from both the log and the configuration.
 pub(crate) fn others(node: &Member) -> BTreeSet<(NodeId, String)> {
     let members = node.log.consensus.status().members.into_iter();
     let known = members.map(|(id, member)| (id, member.address));
@@ -120,12 +118,11 @@ pub(crate) async fn standing(
     other: NodeId,
     address: &str,
 ) -> Result<StandingReply, Status> {
-    let mut peer = dial(security, Some(other), address, CONNECT_WITHIN).await?;
+    let mut peer = dial(security, Some(other), address, CONNECT_TIMEOUT).await?;
     Ok(peer.standing(StandingRequest { node: node.0 }).await?.into_inner())
 }
 
-/// Returns whether the member at `address`, of a build that does not say so itself, belongs to a cluster that would take this
-/// node, which has no data, as a newcomer.
+/// Returns whether the member at `address`, which runs an older release, would let this empty node join its cluster.
 pub(crate) async fn could_join(node: &Member, address: &str) -> bool {
     let request = JoinRequest {
         node: node.log.id.0,
@@ -133,20 +130,20 @@ pub(crate) async fn could_join(node: &Member, address: &str) -> bool {
         release: Some(Release::own().into()),
         ..JoinRequest::default()
     };
-    match dial(&node.security, None, address, CONNECT_WITHIN).await {
+    match dial(&node.security, None, address, CONNECT_TIMEOUT).await {
         Ok(mut peer) => peer.join(request).await.is_ok(),
         Err(_) => false,
     }
 }
 
-/// Returns the command that was typed to start this process, with `--join MEMBER`.
+/// Returns this process's command line with `--join MEMBER` appended.
 pub(crate) fn command(typed: impl Iterator<Item = String>, member: &str) -> String {
     let joined = ["--join".to_owned(), member.to_owned()];
     let words: Vec<String> = typed.chain(joined).map(|word| quoted(&word)).collect();
     words.join(" ")
 }
 
-/// Returns a word as a shell has to be given it.
+/// Quotes a word for the shell.
 fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-:=,@%+".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
@@ -155,17 +152,17 @@ fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// What shows that a node has a member's data, where nobody has a certificate.
+/// Proof that a node has a member's data, for clusters without certificates.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Proof {
-    /// Mark of the cluster.
+    /// Id of the cluster.
     pub(crate) cluster: u64,
-    /// The last run of the node that its data know of.
+    /// The node's last boot id, according to its data.
     pub(crate) last_boot: u64,
 }
 
-/// Asks the member at `address` to have the cluster know this node at another address, `here`.
-pub(crate) async fn tell_address(
+/// Asks the member at `address` to change this node's address to `here`.
+pub(crate) async fn announce_address(
     node: &Member,
     address: &str,
     here: &str,
@@ -182,21 +179,21 @@ pub(crate) async fn tell_address(
         last_boot,
         release: Some(Release::own().into()),
     };
-    let mut peer = dial(&node.security, None, address, ANSWER_WITHIN).await?;
+    let mut peer = dial(&node.security, None, address, REPLY_TIMEOUT).await?;
     peer.join(request).await.map(drop)
 }
 
-/// Asks one member; returns how many entries are missing until this node can vote.
-async fn ask(node: &Member, wish: &Join, address: &str) -> Result<Option<u64>, Status> {
+/// Sends one join request; returns how many entries this node lacks before it can vote.
+async fn request_join(node: &Member, options: &Join, address: &str) -> Result<Option<u64>, Status> {
     let request = JoinRequest {
         node: node.log.id.0,
         address: node.address.clone(),
-        replaces: wish.replaces.map(|replaced| replaced.0),
+        replaces: options.replaces.map(|replaced| replaced.0),
         remembers: !node.log.consensus.is_held_back(),
         release: Some(Release::own().into()),
         ..JoinRequest::default()
     };
-    let mut peer = dial(&node.security, None, address, ANSWER_WITHIN).await?;
+    let mut peer = dial(&node.security, None, address, REPLY_TIMEOUT).await?;
     let reply = peer.join(request).await?.into_inner();
     Ok(Some(reply.behind).filter(|behind| *behind > 0))
 }
@@ -211,27 +208,27 @@ pub(crate) async fn dial(
     let unreachable = |error| Status::unavailable(connector::why(&error));
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unreachable)?;
     let endpoint =
-        endpoint.connect_timeout(CONNECT_WITHIN.min(answer_within)).timeout(answer_within);
+        endpoint.connect_timeout(CONNECT_TIMEOUT.min(answer_within)).timeout(answer_within);
     let security = security.clone();
     let channel = connector::connect(&endpoint, move || security.dial(node)).await;
     Ok(PeerClient::new(channel.map_err(unreachable)?))
 }
 
-fn is_final(status: &Status) -> bool {
+fn is_permanent(status: &Status) -> bool {
     use Code::{FailedPrecondition, InvalidArgument, NotFound, PermissionDenied};
     [FailedPrecondition, InvalidArgument, NotFound, PermissionDenied].contains(&status.code())
 }
 
-const ASK_EVERY: Duration = Duration::from_millis(100);
-const CONNECT_WITHIN: Duration = Duration::from_secs(1);
-const ANSWER_WITHIN: Duration = Duration::from_secs(8);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(8);
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_command_to_join_can_be_typed() {
+    fn the_join_command_is_quoted_for_the_shell() {
         let typed = ["/usr/bin/baton", "run", "--config", "/my nodes/it's.toml"];
         let command = command(typed.map(str::to_owned).into_iter(), "10.0.0.1:6654");
         let expected = r"/usr/bin/baton run --config '/my nodes/it'\''s.toml' --join 10.0.0.1:6654";

@@ -1,15 +1,14 @@
-//! How nodes come to know each other's keys for discovery frames ([`Keyring`]).
+//! Exchange of the keys that sign discovery frames ([`Keyring`]).
 //!
 //! ```text
 //! node 1                                    node 2
 //!    | random key, in memory only              |
-//!    |==== stream for hand-overs, in TLS ====> |  first of all, and then every TELL_EVERY
-//!    |     DiscoveryKey { key, its clock }     |  believed if the certificate is node 1's
+//!    |==== stream for hand-overs, in TLS ====> |  first of all, and then every ANNOUNCE_INTERVAL
+//!    |     DiscoveryKey { key, its clock }     |  accepted if the certificate is node 1's
 //!    |                                         |  sessions look at the keyring at every tick
 //! ```
 //!
-//! A key is on no disk, in no log, and in no entry of Raft; it ends with the process. It is told again every now and then
-//! because no two clocks go equally fast.
+//! A key exists only in memory, and is never logged or replicated. It is resent periodically to correct clock drift.
 
 use crate::clock::Clock;
 use aws_lc_rs::{constant_time, hmac};
@@ -21,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// The key of this run of the node, and those of the others.
+/// The discovery keys of this process and of the other nodes.
 pub(crate) struct Discovery {
     me: NodeId,
     id: u64,
@@ -30,24 +29,24 @@ pub(crate) struct Discovery {
     keys: watch::Sender<Arc<Keyring>>,
 }
 
-/// Bytes of a key: as many as its hash gives (RFC 2104 §3).
+/// Key length in bytes, equal to the hash length (RFC 2104 §3).
 const SECRET: usize = 32;
-/// Time between two tellings of a key to the same node: clocks that differ by 100 ppm are 6 ms apart after it.
-pub(crate) const TELL_EVERY: Duration = Duration::from_secs(60);
+/// Interval between announcements of a key: clocks that differ by 100 ppm drift 6 ms in it.
+pub(crate) const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Why a key was not taken.
+/// Why a key was rejected.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
-pub(crate) enum NotTaken {
-    /// It has another length than ours.
+pub(crate) enum KeyError {
+    /// Its length is wrong.
     #[error("a key of {0} bytes, and {SECRET} are expected; links of its switches are not found")]
     Length(usize),
-    /// So many nodes have told one that there is no room.
-    #[error("too many nodes have told a key; links of its switches are not found")]
-    NoRoom,
+    /// The keyring is full.
+    #[error("too many nodes have sent a key; links of its switches are not found")]
+    Full,
 }
 
 impl Discovery {
-    /// Makes the key of this run.
+    /// Generates this process's key.
     pub(crate) fn start(me: NodeId, clock: Clock) -> Result<Self, getrandom::Error> {
         let (id, mut secret) = (getrandom::u64()?, [0; SECRET]);
         getrandom::fill(&mut secret)?;
@@ -55,28 +54,29 @@ impl Discovery {
         Ok(Self { me, id, secret, clock, keys: watch::Sender::new(Arc::new(keys)) })
     }
 
-    /// Returns the keys as of now.
+    /// Returns the current keys.
     pub(crate) fn keys(&self) -> Arc<Keyring> {
         self.keys.borrow().clone()
     }
 
-    /// Returns what another node must know to believe this one's discovery frames.
-    pub(crate) fn tell(&self) -> DiscoveryKey {
+    /// Returns what another node needs to verify this node's discovery frames.
+    pub(crate) fn announcement(&self) -> DiscoveryKey {
         let clock_ms = u64::try_from(self.clock.elapsed().as_millis()).unwrap_or(u64::MAX);
         DiscoveryKey { node: self.me.0, id: self.id, secret: self.secret.to_vec(), clock_ms }
     }
 
-    /// Takes in what another node tells.
-    pub(crate) fn hear(&self, told: &DiscoveryKey) -> Result<(), NotTaken> {
-        if told.secret.len() != SECRET {
-            return Err(NotTaken::Length(told.secret.len()));
+    /// Stores another node's key.
+    pub(crate) fn receive(&self, announced: &DiscoveryKey) -> Result<(), KeyError> {
+        if announced.secret.len() != SECRET {
+            return Err(KeyError::Length(announced.secret.len()));
         }
-        let key = Key::new(told.id, Hmac::new(&told.secret));
-        let (mut taken, now) = (false, self.clock.elapsed());
+        let key = Key::new(announced.id, Hmac::new(&announced.secret));
+        let (mut accepted, now) = (false, self.clock.elapsed());
         self.keys.send_modify(|keys| {
-            taken = Arc::make_mut(keys).hear(Signer(told.node), key, told.clock_ms, now);
+            accepted =
+                Arc::make_mut(keys).hear(Signer(announced.node), key, announced.clock_ms, now);
         });
-        if taken { Ok(()) } else { Err(NotTaken::NoRoom) }
+        if accepted { Ok(()) } else { Err(KeyError::Full) }
     }
 }
 
@@ -103,7 +103,7 @@ impl Secret for Hmac {
     }
 }
 
-/// Says whose it is, and nothing of the key.
+/// Omits the key.
 impl fmt::Debug for Discovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Discovery").field("me", &self.me).finish_non_exhaustive()
@@ -119,9 +119,9 @@ mod tests {
     }
 
     #[test]
-    fn each_run_has_a_key_of_its_own_and_none_is_shown() {
+    fn each_process_has_its_own_key_and_never_prints_it() {
         let (first, second) = (node(1), node(1));
-        let (one, two) = (first.tell(), second.tell());
+        let (one, two) = (first.announcement(), second.announcement());
         assert_ne!((one.id, &one.secret), (two.id, &two.secret));
         let numbers = format!("{:?}", &one.secret[..4]);
         let numbers = numbers.trim_matches(['[', ']']);
@@ -142,9 +142,9 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_another_length_is_not_taken() {
-        let short = DiscoveryKey { secret: vec![7; SECRET - 1], ..node(1).tell() };
-        assert_eq!(node(2).hear(&short), Err(NotTaken::Length(31)));
-        assert_eq!(node(2).hear(&node(1).tell()), Ok(()));
+    fn a_key_of_the_wrong_length_is_rejected() {
+        let short = DiscoveryKey { secret: vec![7; SECRET - 1], ..node(1).announcement() };
+        assert_eq!(node(2).receive(&short), Err(KeyError::Length(31)));
+        assert_eq!(node(2).receive(&node(1).announcement()), Ok(()));
     }
 }

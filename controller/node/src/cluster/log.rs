@@ -1,4 +1,4 @@
-//! The replicated log, as this node takes part in it: what all that it does by itself is made of.
+//! The handle through which this node's own tasks read the replicated log and propose to it.
 
 use crate::clock::Clock;
 use crate::cluster::feed::Feed;
@@ -18,24 +18,23 @@ pub(crate) struct Log {
     pub(crate) id: NodeId,
     pub(crate) consensus: Consensus,
     pub(crate) lease: Lease,
-    /// Tells what each entry has changed, once it is applied here.
+    /// Reports what each applied entry has changed.
     pub(crate) feed: Feed,
     clock: Clock,
     metrics: Metrics,
     runtime: Handle,
-    run: Arc<Run>,
+    incarnation: Arc<Incarnation>,
 }
 
-/// This run of the process, as the log knows it.
-struct Run {
+/// This incarnation of the node.
+struct Incarnation {
     boot: AtomicU64,
-    /// Whether it is about to end, and tells the log nothing more.
+    /// Whether the node is stopping, and no longer reports its state.
     leaving: AtomicBool,
 }
 
 impl Log {
-    /// Returns the log for a process that has just started; proposals that nobody waits for run in the runtime that this is
-    /// called in.
+    /// Returns the handle. Background proposals run on the caller's runtime.
     pub(crate) fn new(
         id: NodeId,
         consensus: Consensus,
@@ -43,29 +42,39 @@ impl Log {
         clock: Clock,
         metrics: Metrics,
     ) -> Self {
-        let run = Run { boot: AtomicU64::new(clock.unix_us()), leaving: AtomicBool::new(false) };
+        let incarnation =
+            Incarnation { boot: AtomicU64::new(clock.unix_us()), leaving: AtomicBool::new(false) };
         let (lease, runtime) = (consensus.lease(), Handle::current());
-        Self { id, consensus, lease, feed, clock, metrics, runtime, run: Arc::new(run) }
+        Self {
+            id,
+            consensus,
+            lease,
+            feed,
+            clock,
+            metrics,
+            runtime,
+            incarnation: Arc::new(incarnation),
+        }
     }
 
-    /// Returns the number of this run, which grows from one to the next.
+    /// Returns the boot id, which grows with each incarnation.
     pub(crate) fn boot(&self) -> u64 {
-        self.run.boot.load(Ordering::Relaxed)
+        self.incarnation.boot.load(Ordering::Relaxed)
     }
 
-    /// Goes on as another run: the cluster took the last one for dead.
-    pub(crate) fn begin_anew(&self) -> u64 {
-        self.run.boot.fetch_add(1, Ordering::Relaxed) + 1
+    /// Starts a new incarnation, after the cluster has declared this one dead.
+    pub(crate) fn next_incarnation(&self) -> u64 {
+        self.incarnation.boot.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Returns whether this node is about to end.
+    /// Returns whether this node is stopping.
     pub(crate) fn is_leaving(&self) -> bool {
-        self.run.leaving.load(Ordering::SeqCst)
+        self.incarnation.leaving.load(Ordering::SeqCst)
     }
 
-    /// Has this node tell the log nothing more of itself.
+    /// Stops this node's reports to the log.
     pub(crate) fn begin_to_leave(&self) {
-        self.run.leaving.store(true, Ordering::SeqCst);
+        self.incarnation.leaving.store(true, Ordering::SeqCst);
     }
 
     /// Proposes `op` in this node's name, and waits until it is carried out.
@@ -73,18 +82,18 @@ impl Log {
         self.measured(self.consensus.propose(self.command(op))).await
     }
 
-    /// The same as a decision of the log's leader: it is void once another node leads.
+    /// Proposes `op` as the leader; it is void once another node leads.
     pub(crate) async fn decide(&self, op: Op) -> Result<Reply, ProposeError> {
         self.measured(self.consensus.propose_as_leader(self.command(op))).await
     }
 
-    /// The same, in the name of the person who asked for what follows from it.
+    /// Proposes `op` as the leader, on behalf of `actor`.
     pub(crate) async fn decide_for(&self, actor: String, op: Op) -> Result<Reply, ProposeError> {
         let command = Command { actor, ..self.command(op) };
         self.measured(self.consensus.propose_as_leader(command)).await
     }
 
-    /// Proposes `op` without waiting; what comes of it shows in the log.
+    /// Proposes `op` without waiting for the result.
     pub(crate) fn propose_aside(&self, op: Op) {
         let log = self.clone();
         self.runtime.spawn(async move {

@@ -1,4 +1,4 @@
-//! This node as a member of its cluster, or as one that would like to be: what it needs to ask others about that.
+//! The context for founding a cluster, joining one, and changing this node's address.
 
 use crate::cluster::log::Log;
 use crate::transport::security::Security;
@@ -6,14 +6,14 @@ use migration::NodeId;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// This node, and where the others are.
+/// This node as a current or future member.
 #[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) log: Log,
     pub(crate) security: Security,
-    /// Where others reach this node.
+    /// This node's advertised peer address.
     pub(crate) address: String,
-    /// The first members of the cluster, as the configuration names them.
+    /// The configured initial members.
     pub(crate) founders: BTreeMap<NodeId, String>,
     pub(crate) data_dir: PathBuf,
 }

@@ -1,14 +1,14 @@
-//! Hand-over messages and news of hosts between nodes: one long-lived gRPC stream in each direction between every two, FIFO.
+//! Hand-over messages and host updates between nodes, over one long-lived FIFO gRPC stream per direction and pair.
 //!
-//! A message to a node that cannot be reached is dropped and counted: every hand-over has timers that see
-//! to what must happen then, and what waits for a node that comes back would only be stale. It is told anew of all hosts.
+//! Messages to an unreachable node are dropped and counted: hand-overs have timeouts, and queued messages would be stale. A node
+//! that reconnects receives all hosts again.
 
 use crate::audit::{Audit, Who};
+use crate::cluster::address_change;
 use crate::cluster::asker::Asker;
-use crate::cluster::founding;
-use crate::cluster::hosts::{encode, record_of};
-use crate::cluster::keys::{Discovery, TELL_EVERY};
-use crate::cluster::moving;
+use crate::cluster::bootstrap;
+use crate::cluster::hosts::{decode, encode};
+use crate::cluster::keys::{ANNOUNCE_INTERVAL, Discovery};
 use crate::cluster::releases::{Release, Releases, Stream};
 use crate::cluster::roster::{self, Standing};
 use crate::log_target;
@@ -45,7 +45,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Ways to every other node.
+/// The streams to all other nodes.
 pub(crate) struct Peers {
     me: NodeId,
     links: Mutex<BTreeMap<NodeId, mpsc::Sender<Outgoing>>>,
@@ -56,12 +56,12 @@ pub(crate) struct Peers {
     security: Security,
     discovery: Arc<Discovery>,
     releases: Releases,
-    /// Where streams run, whoever asks for them: not among the sessions with switches.
+    /// Runs the streams, apart from the switch sessions.
     runtime: Handle,
     itself: Weak<Self>,
 }
 
-/// What waits for one node.
+/// A queued message.
 enum Outgoing {
     HandOver(HandOver),
     Hosts(Arc<[Arc<HostRecord>]>),
@@ -76,7 +76,7 @@ const MAX_WAITING: usize = 4_096;
 const MAX_MESSAGE: usize = 1 << 20;
 /// Longest address of a node, in bytes.
 const MAX_ADDRESS: usize = 300;
-const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 impl Peers {
@@ -104,12 +104,12 @@ impl Peers {
         })
     }
 
-    /// Returns what the other nodes run, as they say when they speak to this one.
+    /// Returns the releases that the other nodes have announced.
     pub(crate) fn releases(&self) -> Releases {
         self.releases.clone()
     }
 
-    /// Returns the service that other nodes stream to. It makes long answers in the runtime that this is called in.
+    /// Returns the peer service. It builds large replies on the caller's runtime.
     pub(crate) fn service(self: &Arc<Self>) -> PeerServer<Inbound> {
         PeerServer::new(Inbound(Arc::clone(self), Handle::current()))
             .max_decoding_message_size(MAX_MESSAGE)
@@ -123,34 +123,34 @@ impl Peers {
         }
     }
 
-    /// Tells all other nodes of hosts, once all of them can read it.
-    pub(crate) fn tell_hosts(&self, mut records: Vec<Arc<HostRecord>>) {
+    /// Sends host records to all other nodes, if the cluster's level allows it.
+    pub(crate) fn broadcast_hosts(&self, mut records: Vec<Arc<HostRecord>>) {
         if records.is_empty() {
             return;
         }
-        let others = self.listeners();
+        let others = self.recipients();
         while !records.is_empty() {
             let rest = records.split_off(records.len().min(MAX_HOSTS));
             let part: Arc<[_]> = std::mem::replace(&mut records, rest).into();
             for to in &others {
-                // What is lost is told again when the host speaks a minute later.
+                // A lost record is sent again when the host is seen a minute later.
                 drop(self.link(*to).try_send(Outgoing::Hosts(Arc::clone(&part))));
             }
         }
     }
 
-    /// Tells all nodes how busy this one is.
-    pub(crate) fn tell_busy(&self, strain: Strain) {
+    /// Sends this node's load to all nodes.
+    pub(crate) fn broadcast_load(&self, strain: Strain) {
         self.registry.busy.note(self.me, strain);
         let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
-        for to in self.listeners() {
-            // It is told again soon.
+        for to in self.recipients() {
+            // The next report follows soon.
             drop(self.link(to).try_send(Outgoing::Busy(busy)));
         }
     }
 
-    /// Returns the other nodes that are up; none while a node of the first level is among them.
-    fn listeners(&self) -> Vec<NodeId> {
+    /// Returns the other nodes that are up; none while the cluster is at level 1.
+    fn recipients(&self) -> Vec<NodeId> {
         self.consensus.read(|state| {
             let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
             let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());
@@ -158,7 +158,7 @@ impl Peers {
         })
     }
 
-    /// Returns the hosts at switches of this node, for a node that may know none.
+    /// Returns the hosts at this node's switches, for a newly connected node.
     fn own_hosts(&self) -> Vec<Arc<HostRecord>> {
         let own: BTreeSet<Dpid> = self.consensus.read(|state| {
             let all = state.switches().iter().filter(|_| state.level() >= Level::SECOND);
@@ -193,7 +193,7 @@ impl Peers {
         }
     }
 
-    /// Takes what came over a connection of `who`, node `caller` by its certificate, if that is known.
+    /// Handles one envelope. `caller` is the node named in the connection's certificate, if any.
     fn receive(
         &self,
         caller: Option<NodeId>,
@@ -210,30 +210,30 @@ impl Peers {
         }
         match &envelope.discovery_key {
             Some(key) if self.receive_key(caller, who, key) => {
-                stream.tells(NodeId(key.node), Release::told(envelope.release.as_ref()));
+                stream.record(NodeId(key.node), Release::from_wire(envelope.release.as_ref()));
             }
             Some(_) => {}
             None if !envelope.hosts.is_empty() => {
-                let records = envelope.hosts.iter().filter_map(record_of).map(Arc::new);
+                let records = envelope.hosts.iter().filter_map(decode).map(Arc::new);
                 self.registry.hosts.tell(HostNews::Told(records.collect()));
             }
             None => self.receive_message(caller, who, &envelope.payload),
         }
     }
 
-    /// Returns whether it was said in its own name.
+    /// Stores a key; returns false if the sender is an impostor.
     fn receive_key(&self, caller: Option<NodeId>, who: Option<&Who>, key: &DiscoveryKey) -> bool {
         let object = || "a key for discovery frames".to_owned();
         if self.is_impostor(caller, who, NodeId(key.node), object) {
             return false;
         }
-        if let Err(why) = self.discovery.hear(key) {
+        if let Err(why) = self.discovery.receive(key) {
             tracing::warn!(target: log_target::PEERS, node = key.node, %why, "dropped a key for discovery frames");
         }
         true
     }
 
-    /// Returns whether who shows the certificate of `caller` speaks in the name of another, which is counted and told.
+    /// Returns whether `caller` claims to be another node, and counts and audits that.
     fn is_impostor(
         &self,
         caller: Option<NodeId>,
@@ -296,7 +296,7 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Ou
                 }
             }
         }
-        // What was meant for the node while it could not be reached is stale by the time that it can.
+        // Messages queued during the outage are stale.
         let mut dropped = 0;
         while messages.try_recv().is_ok() {
             dropped += 1;
@@ -316,7 +316,7 @@ async fn stream_to(
     messages: &mut mpsc::Receiver<Outgoing>,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))?
-        .connect_timeout(CONNECT_WITHIN)
+        .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(Duration::from_secs(2))
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true);
@@ -325,14 +325,14 @@ async fn stream_to(
     let (sender, receiver) = mpsc::channel(64);
     let mut acks =
         PeerClient::new(channel).hand_over(ReceiverStream::new(receiver)).await?.into_inner();
-    let mut key_due = tokio::time::interval(TELL_EVERY);
+    let mut key_due = tokio::time::interval(ANNOUNCE_INTERVAL);
     let mut knows_hosts = false;
     loop {
         tokio::select! {
-            // What a hand-over is about may hang on a link: keys come first.
+            // Keys come first, because a hand-over may depend on a discovered link.
             biased;
             _ = key_due.tick() => {
-                let discovery_key = Some(peers.discovery.tell());
+                let discovery_key = Some(peers.discovery.announcement());
                 let release = Some(Release::own().into());
                 sender.send(Envelope { discovery_key, release, ..Envelope::default() }).await?;
                 if !std::mem::replace(&mut knows_hosts, true) {
@@ -352,7 +352,7 @@ async fn stream_to(
                 }
                 None => return Ok(()),
             },
-            // Nothing is acknowledged: the answer only shows that the other side is still there.
+            // The reply stream acknowledges nothing; it only shows that the peer is alive.
             ack = acks.next() => match ack {
                 Some(Ok(Ack {})) => {}
                 Some(Err(status)) => return Err(status.into()),
@@ -379,8 +379,8 @@ fn node_of<T>(request: &Request<T>) -> Option<NodeId> {
 pub(crate) struct Inbound(Arc<Peers>, Handle);
 
 impl Inbound {
-    /// Makes an answer that may be long on another thread than the log's.
-    async fn aside<T: Send + 'static, F: Future<Output = Result<T, Status>> + Send + 'static>(
+    /// Builds a large reply off the log's thread.
+    async fn offload<T: Send + 'static, F: Future<Output = Result<T, Status>> + Send + 'static>(
         &self,
         answer: impl FnOnce(Arc<Registry>) -> F,
     ) -> Result<Response<T>, Status> {
@@ -423,14 +423,14 @@ impl Peer for Inbound {
             ));
         }
         if let Some(caller) = caller.filter(|caller| *caller != NodeId(node)) {
-            tracing::warn!(target: log_target::PEERS, %caller, %node, "refused to let a node in: another asks for it");
+            tracing::warn!(target: log_target::PEERS, %caller, %node, "refused a join request in the name of another node");
             let why = format!(
                 "the certificate of node {caller} lets in node {caller}, not node {node}; nothing has changed: use the folder of node {node}"
             );
             self.0.refuse_impostor(who.as_ref(), "node join", format!("node {node}"), &why);
             return Err(Status::permission_denied(why));
         }
-        let release = Release::told(release.as_ref());
+        let release = Release::from_wire(release.as_ref());
         let level = self.0.consensus.read(Ownership::level);
         if release.supports < level {
             return Err(Status::failed_precondition(format!(
@@ -443,7 +443,8 @@ impl Peer for Inbound {
         }
         if remembers {
             let is_certified = caller.is_some();
-            moving::check(&self.0.consensus, &self.0.security, is_certified, &request).await?;
+            address_change::check(&self.0.consensus, &self.0.security, is_certified, &request)
+                .await?;
         }
         let newcomer = Newcomer {
             node: NodeId(node),
@@ -456,10 +457,10 @@ impl Peer for Inbound {
         let asker = Asker { actor: format!("node {node}"), origin, ..Asker::default() };
         let before = Standing::of(&self.0.consensus, newcomer.node, &address);
         let admitted = roster::add(&self.0.consensus, newcomer, asker).await?;
-        let news = before.news(admitted).filter(|_| remembers);
-        if let (Some(who), Some(news)) = (who, news) {
+        let outcome = before.news(admitted).filter(|_| remembers);
+        if let (Some(who), Some(outcome)) = (who, outcome) {
             let object = format!("node {node} at {address}");
-            self.0.audit.done(&who, "node join", object, "", news);
+            self.0.audit.done(&who, "node join", object, "", outcome);
         }
         let behind = match admitted {
             Admitted::Voter => 0,
@@ -481,7 +482,7 @@ impl Peer for Inbound {
         request: Request<SessionRequest>,
     ) -> Result<Response<DeclaredStates>, Status> {
         let dpid = dpid_of(&request.get_ref().dpid)?;
-        self.aside(|registry| async move { own_states(&registry, dpid).await }).await
+        self.offload(|registry| async move { own_states(&registry, dpid).await }).await
     }
 
     async fn ask_switch(
@@ -490,7 +491,7 @@ impl Peer for Inbound {
     ) -> Result<Response<SwitchAnswer>, Status> {
         let SwitchQuestion { dpid, question } = request.into_inner();
         let dpid = dpid_of(&dpid)?;
-        self.aside(|registry| async move { registry::answer(&registry, dpid, question).await })
+        self.offload(|registry| async move { registry::answer(&registry, dpid, question).await })
             .await
     }
 
@@ -502,7 +503,7 @@ impl Peer for Inbound {
 
     async fn show_loads(&self, _: Request<LoadsRequest>) -> Result<Response<Loads>, Status> {
         let me = self.0.me;
-        self.aside(|registry| async move { Ok(own_loads(me, &registry)) }).await
+        self.offload(|registry| async move { Ok(own_loads(me, &registry)) }).await
     }
 
     async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
@@ -514,7 +515,7 @@ impl Peer for Inbound {
         request: Request<StandingRequest>,
     ) -> Result<Response<StandingReply>, Status> {
         let node = NodeId(request.into_inner().node);
-        let belonging = founding::belonging(&self.0.consensus, node);
+        let belonging = bootstrap::belonging(&self.0.consensus, node);
         let standing = self.0.consensus.read(|state| StandingReply {
             removed: state.retired().contains_key(&node),
             known: state.nodes().contains_key(&node),
@@ -570,11 +571,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_tells_its_own_key_only() {
+    async fn a_node_announces_its_own_key_only() {
         let (peers, _dir) = peers().await;
         let three = Discovery::start(NodeId(3), Clock::start()).unwrap();
         let release = Some(Release::own().into());
-        let key = Envelope { discovery_key: Some(three.tell()), release, ..Envelope::default() };
+        let key =
+            Envelope { discovery_key: Some(three.announcement()), release, ..Envelope::default() };
         let stream = peers.releases.stream();
         let knows_three = || format!("{:?}", peers.discovery.keys()).contains("Signer(3)");
         peers.receive(Some(NodeId(2)), None, &stream, &key);
@@ -589,21 +591,21 @@ mod tests {
     async fn a_node_joins_in_its_own_name_only() {
         let (peers, _dir) = peers().await;
         let inbound = Inbound(peers, Handle::current());
-        let asks = async |identity, node| {
-            let wish =
+        let request_join = async |identity, node| {
+            let join =
                 JoinRequest { node, address: "127.0.0.1:1".to_owned(), ..Default::default() };
-            let mut request = Request::new(wish);
+            let mut request = Request::new(join);
             let address = "127.0.0.1:4711".parse().unwrap();
             request.extensions_mut().insert(Caller { address, identity });
             inbound.join(request).await
         };
         let two = || Some(Identity::Node(NodeId(2)));
-        let refused = asks(two(), 3).await.unwrap_err();
+        let refused = request_join(two(), 3).await.unwrap_err();
         assert_eq!(refused.code(), Code::PermissionDenied);
         assert!(refused.message().contains("use the folder of node 3"), "{refused}");
         assert!(impostors(&inbound.0));
         for (identity, node) in [(two(), 2), (None, 3)] {
-            let asked = asks(identity, node).await;
+            let asked = request_join(identity, node).await;
             assert!(
                 asked.as_ref().err().map(Status::code) != Some(Code::PermissionDenied),
                 "{asked:?}"
@@ -612,23 +614,23 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_release_that_is_too_old_for_the_cluster_is_not_let_in() {
+    async fn a_release_below_the_cluster_level_cannot_join() {
         let (peers, _dir) = peers().await;
         let inbound = Inbound(peers, Handle::current());
         let op = Op::Raise(Level::SECOND);
         let raise = Command { actor: String::new(), at_ms: 0, origin: None, op };
         inbound.0.consensus.propose(raise).await.unwrap();
-        let asks = async |release| {
+        let request_join = async |release| {
             let address = "127.0.0.1:7777".to_owned();
-            let wish = JoinRequest { node: 2, address, release, ..JoinRequest::default() };
-            inbound.join(Request::new(wish)).await
+            let join = JoinRequest { node: 2, address, release, ..JoinRequest::default() };
+            inbound.join(Request::new(join)).await
         };
-        let refused = asks(None).await.unwrap_err();
+        let refused = request_join(None).await.unwrap_err();
         assert_eq!(refused.code(), Code::FailedPrecondition);
         for part in ["level 2", "Baton 0.1.0", env!("CARGO_PKG_VERSION")] {
             assert!(refused.message().contains(part), "{part}: {refused}");
         }
-        let new = asks(Some(Release::own().into())).await;
+        let new = request_join(Some(Release::own().into())).await;
         assert!(!new.is_err_and(|status| status.message().contains("level")));
     }
 }

@@ -1,4 +1,4 @@
-//! Questions to other nodes, over their peer ports.
+//! Queries to other nodes, over their peer ports.
 
 use crate::cluster::joining::dial;
 use crate::registry::{Registry, own_loads};
@@ -22,7 +22,7 @@ pub fn peer_of(state: &Ownership, node: NodeId) -> Option<(NodeId, String)> {
     Some((node, state.nodes().get(&node)?.addresses.peer.clone()))
 }
 
-/// Asks every one of `nodes` at its peer address, all at once; the node itself gives its `own` answer.
+/// Queries all `nodes` concurrently; `own` answers for this node.
 pub async fn ask_each<T, F, G>(
     id: NodeId,
     security: &Security,
@@ -39,7 +39,7 @@ where
         let (security, ask) = (security.clone(), ask.clone());
         let asking = (other != id).then(|| {
             tokio::spawn(async move {
-                let peer = dial(&security, Some(other), &address, ANSWER_WITHIN).await;
+                let peer = dial(&security, Some(other), &address, REPLY_TIMEOUT).await;
                 let peer = peer.map_err(|status| {
                     let why = status.message();
                     Status::unavailable(format!("no answer from {address}: {why}"))
@@ -86,7 +86,7 @@ pub async fn loads(
     reply
 }
 
-/// How long another node has for its answer.
-const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+/// Time limit for a reply.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// Bytes of an answer: 100,000 switches need a third of it.
 const MAX_ANSWER: usize = 16 << 20;

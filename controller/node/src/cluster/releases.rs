@@ -3,13 +3,13 @@
 //! ```text
 //!  node 1 (0.1)     node 2 (0.2)     node 3 (0.2, leads)
 //!     |                 |==== stream for hand-overs: "0.2, level 2" ===>|
-//!     |==== the same stream, and not a word of releases ===============>|   0.1 knows of no levels: the cluster stays at 1
+//!     |==== the same stream, without any announcement =================>|   0.1 knows of no levels: the cluster stays at 1
 //!     x (restarts as 0.2)                                               |
 //!     |==== "0.2, level 2" ============================================>|   all members support 2: Op::Raise(2)
 //! ```
 //!
-//! A node says it whenever it opens a stream, and its word holds as long as the stream does: whoever returns to an older program
-//! opens a new one. The leader raises the level only with a living word of every member, so that a member that is down holds it back.
+//! A node announces its release on each new stream. The announcement expires with the stream, since the node may be downgraded.
+//! The leader needs a current announcement from every member, so a member that is down blocks the raise.
 
 use crate::clock::next_round;
 use crate::cluster::log::Log;
@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// A release, as far as others must know it.
+/// A release, as announced to other nodes.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Release {
     /// Its number.
@@ -38,13 +38,13 @@ impl Release {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), supports: Level::NEWEST }
     }
 
-    /// Returns the release that says nothing of itself.
+    /// Returns the first release, which sends no announcement.
     pub fn first() -> Self {
         Self { version: "0.1.0".to_owned(), supports: Level::FIRST }
     }
 
-    /// Takes note of what a node says of its release, if it says anything.
-    pub(crate) fn told(release: Option<&peer::Release>) -> Self {
+    /// Decodes an announcement, or its absence.
+    pub(crate) fn from_wire(release: Option<&peer::Release>) -> Self {
         let Some(peer::Release { version, supports }) = release else { return Self::first() };
         let version =
             version.chars().filter(|char| char.is_ascii_graphic()).take(MAX_VERSION).collect();
@@ -58,19 +58,19 @@ impl From<Release> for peer::Release {
     }
 }
 
-/// What the other nodes run, as they say; a cheap handle.
+/// A cheap handle to the releases that other nodes have announced.
 #[derive(Clone, Debug, Default)]
 pub struct Releases(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// The stream that each node's word came by, and the word.
-    told: Mutex<BTreeMap<NodeId, (u64, Release)>>,
+    /// Each node's release, with the id of the stream that announced it.
+    announced: Mutex<BTreeMap<NodeId, (u64, Release)>>,
     streams: AtomicU64,
-    news: Notify,
+    changed: Notify,
 }
 
-/// A stream of another node, which vouches for what came by it.
+/// An inbound stream. Dropping it withdraws its announcements.
 #[derive(Debug)]
 pub(crate) struct Stream {
     releases: Releases,
@@ -80,42 +80,42 @@ pub(crate) struct Stream {
 impl Releases {
     /// Returns what `node` runs, if it has a stream to this one.
     pub fn of(&self, node: NodeId) -> Option<Release> {
-        self.told(|told| told.get(&node).map(|(_, release)| release.clone()))
+        self.announced(|announced| announced.get(&node).map(|(_, release)| release.clone()))
     }
 
-    /// Begins a stream of another node.
+    /// Registers an inbound stream.
     pub(crate) fn stream(&self) -> Stream {
         Stream { releases: self.clone(), id: self.0.streams.fetch_add(1, Ordering::Relaxed) }
     }
 
-    fn told<R>(&self, look: impl FnOnce(&mut BTreeMap<NodeId, (u64, Release)>) -> R) -> R {
-        look(&mut self.0.told.lock().unwrap_or_else(PoisonError::into_inner))
+    fn announced<R>(&self, f: impl FnOnce(&mut BTreeMap<NodeId, (u64, Release)>) -> R) -> R {
+        f(&mut self.0.announced.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 impl Stream {
-    /// Takes note of what `node` said by this stream.
-    pub(crate) fn tells(&self, node: NodeId, release: Release) {
-        self.releases.told(|told| {
-            let room = told.len() < MAX_NODES || told.contains_key(&node);
-            room.then(|| told.insert(node, (self.id, release)))
+    /// Records the release that `node` announced on this stream.
+    pub(crate) fn record(&self, node: NodeId, release: Release) {
+        self.releases.announced(|announced| {
+            let fits = announced.len() < MAX_NODES || announced.contains_key(&node);
+            fits.then(|| announced.insert(node, (self.id, release)))
         });
-        self.releases.0.news.notify_one();
+        self.releases.0.changed.notify_one();
     }
 }
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        self.releases.told(|told| told.retain(|_, (by, _)| *by != self.id));
+        self.releases.announced(|announced| announced.retain(|_, (by, _)| *by != self.id));
     }
 }
 
 /// As the leader, raises the cluster's level once every member supports more.
-pub(crate) async fn keep(log: Log, releases: Releases) {
+pub(crate) async fn run(log: Log, releases: Releases) {
     loop {
         tokio::select! {
-            () = releases.0.news.notified() => {}
-            () = next_round(LOOK_EVERY) => {}
+            () = releases.0.changed.notified() => {}
+            () = next_round(CHECK_INTERVAL) => {}
         }
         let status = log.consensus.status();
         if !status.leader.is_me {
@@ -140,14 +140,13 @@ pub(crate) async fn keep(log: Log, releases: Releases) {
     }
 }
 
-/// Returns the highest level that all members support, if each of them has said what it does.
+/// Returns the highest level that all members support, if all have announced theirs.
 fn common(supported: impl Iterator<Item = Option<Level>>) -> Option<Level> {
     let supported = supported.collect::<Option<Vec<Level>>>()?;
     supported.into_iter().min()
 }
 
-/// Time between two looks at the members.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Nodes whose releases are kept.
 const MAX_NODES: usize = 4_096;
 /// Characters of a version.
@@ -167,11 +166,11 @@ mod tests {
     }
 
     #[test]
-    fn a_word_ends_with_its_stream_and_not_with_an_older_one() {
+    fn an_announcement_expires_only_with_its_own_stream() {
         let releases = Releases::default();
         let (old, new) = (releases.stream(), releases.stream());
-        old.tells(NodeId(2), Release::own());
-        new.tells(NodeId(2), Release::first());
+        old.record(NodeId(2), Release::own());
+        new.record(NodeId(2), Release::first());
         drop(old);
         assert_eq!(releases.of(NodeId(2)), Some(Release::first()));
         drop(new);
@@ -179,11 +178,11 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_says_nothing_runs_the_first_release() {
-        assert_eq!(Release::told(None), Release::first());
-        let told = peer::Release { version: "1.0\u{1b}[31m\n".to_owned(), supports: 0 };
+    fn no_announcement_means_the_first_release() {
+        assert_eq!(Release::from_wire(None), Release::first());
+        let announced = peer::Release { version: "1.0\u{1b}[31m\n".to_owned(), supports: 0 };
         assert_eq!(
-            Release::told(Some(&told)),
+            Release::from_wire(Some(&announced)),
             Release { version: "1.0[31m".to_owned(), supports: Level::FIRST }
         );
     }

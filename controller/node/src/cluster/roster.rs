@@ -1,4 +1,4 @@
-//! Adds nodes to the cluster and removes them, each in steps: a request that was broken off can be repeated.
+//! Adds and removes members in idempotent steps, so that an interrupted request can be repeated.
 //!
 //! - Add: refused for a number that was ever removed; then a learner, then a voter; then the node that it replaces is retired.
 //! - Remove: refused while the node serves a switch; then it is no member; then it is retired.
@@ -12,16 +12,19 @@ use tokio::net::lookup_host;
 use tokio::time::timeout;
 use tonic::Status;
 
-/// Whether a node is a member, and votes, at an address.
+/// A node's membership at a given address.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Standing {
+    /// Not a member at this address.
     Stranger,
+    /// A member without a vote.
     Learner,
+    /// A voting member.
     Voter,
 }
 
 impl Standing {
-    /// Returns how a node stands that is to be reached at `address`.
+    /// Returns the membership of `node` at `address`.
     pub fn of(consensus: &Consensus, node: NodeId, address: &str) -> Self {
         match consensus.status().members.get(&node) {
             Some(member) if member.address != address => Self::Stranger,
@@ -31,8 +34,7 @@ impl Standing {
         }
     }
 
-    /// Returns what has changed for a node that stood so, in the words of the audit trail; nothing if it only waits on, or
-    /// was let in before.
+    /// Returns the audit text for the step from this state to `admitted`, if anything changed.
     pub fn news(self, admitted: Admitted) -> Option<&'static str> {
         match (self, admitted) {
             (Self::Stranger | Self::Learner, Admitted::Voter) => Some("it is a voter"),
@@ -44,21 +46,21 @@ impl Standing {
     }
 }
 
-/// Refuses an address (`HOST:PORT`) whose host has no address: its node would be a member that nobody reaches.
+/// Refuses a `HOST:PORT` that does not resolve, since the member would be unreachable.
 pub async fn check_address(address: &str) -> Result<(), Status> {
     let refused =
         |why: String| Status::failed_precondition(format!("{address} cannot be resolved: {why}"));
-    match timeout(RESOLVE_WITHIN, lookup_host(address)).await {
+    match timeout(RESOLVE_TIMEOUT, lookup_host(address)).await {
         Ok(Ok(mut found)) => match found.next() {
             Some(_) => Ok(()),
             None => Err(refused("the name has no address".to_owned())),
         },
         Ok(Err(error)) => Err(refused(error.to_string())),
-        Err(_) => Err(refused(format!("no answer within {} s", RESOLVE_WITHIN.as_secs()))),
+        Err(_) => Err(refused(format!("no answer within {} s", RESOLVE_TIMEOUT.as_secs()))),
     }
 }
 
-/// Lets a node in, as far as one request takes it.
+/// Advances a node's join as far as one request can.
 pub async fn add(
     consensus: &Consensus,
     newcomer: Newcomer,
@@ -90,7 +92,7 @@ pub async fn add(
     Ok(admitted)
 }
 
-/// Takes a node out for ever; `dead` says that whoever asks knows that it will never come back.
+/// Removes a node permanently. With `dead`, the operator asserts that it will never return.
 pub async fn remove(
     consensus: &Consensus,
     node: NodeId,
@@ -105,7 +107,7 @@ pub async fn remove(
         if !is_member && !is_retired && !state.nodes().contains_key(&node) {
             return Err(refused(&Refusal::UnknownNode(node)));
         }
-        // An earlier request was broken off when it had taken the vote: whatever its disk holds, it cannot come back.
+        // An interrupted request has already removed its vote, so it cannot return.
         let is_down = state.nodes().get(&node).is_some_and(|node| node.life == Life::Down);
         let dead = dead || (is_down && !is_member);
         state.check_remove(node, dead).map_err(|refusal| refused(&refusal))?;
@@ -123,7 +125,7 @@ async fn retire(consensus: &Consensus, node: NodeId, asker: Asker) -> Result<(),
     propose(consensus, asker, Op::Retire { node, reason }).await.map(drop)
 }
 
-/// A leader's no is a guard's.
+/// Reports a leader's refusal as a failed precondition.
 fn failed(error: ProposeError) -> Status {
     match error {
         ProposeError::Refused(why) => Status::failed_precondition(why),
@@ -132,7 +134,7 @@ fn failed(error: ProposeError) -> Status {
 }
 
 /// Name servers answer in less, or not at all.
-const RESOLVE_WITHIN: Duration = Duration::from_secs(3);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {

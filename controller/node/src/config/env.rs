@@ -3,7 +3,7 @@
 use super::ConfigError;
 use toml::{Table, Value};
 
-/// Puts what the environment says in place of what the file says.
+/// Applies the environment's overrides to `table`.
 ///
 /// A value is read as TOML where it is TOML (`3`, `["1.3"]`, `{ 1 = "a:1" }`), and is text otherwise.
 pub(super) fn override_with(
@@ -12,7 +12,7 @@ pub(super) fn override_with(
 ) -> Result<Vec<Override>, ConfigError> {
     let mut overrides = Vec::new();
     for (variable, text) in variables {
-        let Some((section, key)) = place_of(&variable) else { continue };
+        let Some((section, key)) = key_of(&variable) else { continue };
         let entry = table.entry(section.clone()).or_insert_with(|| Value::Table(Table::new()));
         let Value::Table(section_table) = entry else {
             let problem = "the file has a value there, not a section; make it a [section]";
@@ -32,7 +32,7 @@ pub(super) struct Override {
 }
 
 /// `BATON_ADMIN` and others without a double underscore are the command line's, not a node's.
-fn place_of(variable: &str) -> Option<(String, String)> {
+fn key_of(variable: &str) -> Option<(String, String)> {
     let (section, key) = variable.strip_prefix("BATON_")?.split_once("__")?;
     Some((section.to_lowercase(), key.to_lowercase()))
 }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn other_variables_are_not_ours() {
+    fn other_variables_are_ignored() {
         let table = overridden(&[("BATON_ADMIN", "x"), ("PATH", "x"), ("NODE__ID", "7")]);
         assert_eq!(table, "[node]\nid = 1".parse().unwrap());
     }

@@ -1,15 +1,15 @@
-//! What is wrong with a configuration, in one line.
+//! One-line configuration errors.
 
 use super::mistakes;
 use std::fmt;
 
-/// A key that cannot be as it is: `node.toml: timing.lease_ms: must be …, not 100`.
+/// An invalid key: `node.toml: timing.lease_ms: must be …, not 100`.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{origin}: {line}{key}{problem}", line = Line(.line), key = Prefix(.key))]
 pub struct ConfigError {
     /// The file, or the environment variable that overrides it.
     pub origin: String,
-    /// Line of the file, from 1, if it is one line that is wrong.
+    /// Line of the file, from 1, if known.
     pub line: Option<usize>,
     /// Section and key, like `node.id`; empty if the whole file is meant.
     pub key: String,
@@ -31,7 +31,7 @@ impl ConfigError {
         self
     }
 
-    /// Takes over what the deserializer found, as one line with the nearest key that exists.
+    /// Converts a deserializer error, and suggests the nearest key for an unknown one.
     pub(super) fn from_toml(error: &toml::de::Error) -> Self {
         let message = error.message();
         let key = keys_of(error);
@@ -50,14 +50,14 @@ impl ConfigError {
             }
             None => {
                 let name = key.rsplit('.').next().unwrap_or_default();
-                let problem = mistakes::in_type(name, message);
+                let problem = mistakes::type_error(name, message);
                 Self::new(key, problem.unwrap_or_else(|| message.replace('\n', ", ")))
             }
         }
     }
 }
 
-/// A line before what is wrong there.
+/// Formats an optional line number as a prefix.
 struct Line<'a>(&'a Option<usize>);
 
 impl fmt::Display for Line<'_> {
@@ -66,7 +66,7 @@ impl fmt::Display for Line<'_> {
     }
 }
 
-/// A key before its problem.
+/// Formats a key as a prefix, unless it is empty.
 struct Prefix<'a>(&'a str);
 
 impl fmt::Display for Prefix<'_> {
@@ -77,7 +77,7 @@ impl fmt::Display for Prefix<'_> {
 
 /// Returns the closest of `known`, if it is close enough to be what was meant.
 pub(super) fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
-    let (distance, near) = known.iter().map(|known| (edits(word, known), *known)).min()?;
+    let (distance, near) = known.iter().map(|known| (edit_distance(word, known), *known)).min()?;
     (distance <= word.len().max(near.len()) / 2).then_some(near)
 }
 
@@ -85,7 +85,7 @@ fn join(section: &str, key: &str) -> String {
     if section.is_empty() { key.to_owned() } else { format!("{section}.{key}") }
 }
 
-/// The deserializer keeps its path to itself, except at the end of its text: "\nin `node.id`\n".
+/// Extracts the key path, which the deserializer exposes only at the end of its message.
 fn keys_of(error: &toml::de::Error) -> String {
     let text = error.to_string();
     let path = text.trim_end().rsplit_once("\nin `").and_then(|(_, path)| path.strip_suffix('`'));
@@ -93,13 +93,13 @@ fn keys_of(error: &toml::de::Error) -> String {
 }
 
 /// Reads serde's "unknown field `x`, expected `a` or `b`".
-fn unknown_key(message: &str) -> Option<(&str, Vec<&str>)> {
+pub(super) fn unknown_key(message: &str) -> Option<(&str, Vec<&str>)> {
     let mut quoted = message.strip_prefix("unknown field ")?.split('`').skip(1).step_by(2);
     Some((quoted.next()?, quoted.collect()))
 }
 
 /// Levenshtein's distance.
-fn edits(a: &str, b: &str) -> usize {
+fn edit_distance(a: &str, b: &str) -> usize {
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, x) in a.bytes().enumerate() {
         let mut diagonal = row[0];

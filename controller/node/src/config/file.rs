@@ -47,8 +47,8 @@ pub struct File {
 }
 
 impl File {
-    /// Puts this user's home directory in the place of `~` in all paths.
-    pub(super) fn at_home(mut self) -> Result<Self, ConfigError> {
+    /// Expands `~` in all paths.
+    pub(super) fn expand_home(mut self) -> Result<Self, ConfigError> {
         let paths =
             [("node.data_dir", Some(&mut self.node.data_dir)), ("tls.dir", self.tls.dir.as_mut())];
         for (key, path) in paths {
@@ -66,7 +66,7 @@ impl File {
 pub struct NodeSection {
     /// Number of this node.
     pub id: u64,
-    /// Where everything that lasts is kept.
+    /// Directory of all persistent data.
     pub data_dir: PathBuf,
 }
 
@@ -82,7 +82,7 @@ pub struct ListenSection {
     pub admin: String,
     /// For metrics and health.
     pub http: String,
-    /// Host that the others are told for a wildcard address.
+    /// Host that is advertised for a wildcard address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advertise: Option<String>,
 }
@@ -102,7 +102,7 @@ pub struct TlsSection {
     /// This node's folder of certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
-    /// Ports that speak plain text all the same.
+    /// Ports that never use TLS.
     pub plain: Vec<Port>,
 }
 
@@ -110,7 +110,7 @@ pub struct TlsSection {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClusterSection {
-    /// First members: node id (TOML's keys are strings) and peer address.
+    /// Initial members: node id (TOML's keys are strings) and peer address.
     pub members: BTreeMap<String, String>,
 }
 
@@ -120,11 +120,11 @@ pub struct ClusterSection {
 pub struct TimingSection {
     /// Period of the leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// Least silence of the leader before an election.
+    /// Minimum election timeout.
     pub election_min_ms: u64,
-    /// Greatest silence of the leader before an election.
+    /// Maximum election timeout.
     pub election_max_ms: u64,
-    /// How long contact with a majority counts.
+    /// Duration of a lease.
     pub lease_ms: u64,
     /// Silence after which a node counts as dead.
     pub detect_ms: u64,
@@ -180,21 +180,21 @@ impl Default for LimitsSection {
     }
 }
 
-/// `[admission]`: packet-ins, when there are too many
+/// `[admission]`: packet-in rate limits
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct AdmissionSection {
     /// Packet-ins a second that are answered to one switch; 0 for no bound.
     pub switch_rate: u32,
-    /// Packet-ins of one switch that are answered at once.
+    /// Burst size of one switch, in packet-ins.
     pub switch_burst: u32,
     /// Packet-ins a second that are answered to all switches of one tenant; 0 for no bound.
     pub tenant_rate: u32,
-    /// Packet-ins of one switch that wait when it has had its share.
+    /// Packet-ins queued for a switch that exceeds its share.
     pub waiting_packets: usize,
-    /// Bytes of packet-ins of one switch that wait then.
+    /// Size of that queue in bytes.
     pub waiting_bytes: usize,
-    /// Whether a switch that goes on for too long is metered, if it can be.
+    /// Whether a switch that keeps exceeding its share gets a meter, if it supports one.
     pub meters: bool,
 }
 
@@ -219,7 +219,7 @@ pub struct OpenflowSection {
     pub versions: Vec<String>,
     /// Table for Baton's own flows.
     pub table: u64,
-    /// The same for single switches, by datapath id or Mininet's name.
+    /// Overrides per switch, by datapath id or Mininet's name.
     pub tables: BTreeMap<String, u64>,
     /// Whether ARP and neighbour solicitations for known hosts are answered in their name.
     pub answer_arp: bool,

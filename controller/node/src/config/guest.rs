@@ -11,7 +11,7 @@ use std::time::Duration;
 pub struct Guest {
     /// Where it listens for switches; nothing if the node has no guest.
     pub address: Option<SocketAddr>,
-    /// The times that it is given.
+    /// Its timeouts.
     pub patience: Patience,
     /// Whether it may be on another machine.
     pub plain: bool,
@@ -24,9 +24,9 @@ pub struct GuestSection {
     /// Where it listens for switches, `IP:PORT`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// Time that it has to answer an echo request.
+    /// Timeout of an echo request.
     pub timeout_ms: u64,
-    /// Time in which it gets to know a switch.
+    /// Time that it gets to set up a new switch.
     pub warm_up_ms: u64,
     /// Whether plain text may cross the network.
     pub plain: bool,
@@ -56,16 +56,16 @@ impl Guest {
 
     /// Returns the same guest at another address, or what is wrong with that address.
     pub fn at(self, text: &str, listen: &Listen) -> Result<Self, String> {
-        let is_definite = |it: &SocketAddr| it.port() != 0 && !it.ip().is_unspecified();
-        let Some(address) = text.parse().ok().filter(is_definite) else {
+        let is_specific = |it: &SocketAddr| it.port() != 0 && !it.ip().is_unspecified();
+        let Some(address) = text.parse().ok().filter(is_specific) else {
             return Err(format!("expected IP:PORT, like 127.0.0.1:6633, not {text:?}"));
         };
         let is_local = address.ip().is_loopback();
-        let takes = |own: SocketAddr| {
+        let collides = |own: SocketAddr| {
             own == address
                 || (is_local && own.ip().is_unspecified() && own.port() == address.port())
         };
-        if let Some((port, _)) = listen.all().into_iter().find(|(_, own)| takes(*own)) {
+        if let Some((port, _)) = listen.all().into_iter().find(|(_, own)| collides(*own)) {
             return Err(format!(
                 "{address} is this node's own listen.{port}; let the guest listen on another port"
             ));

@@ -1,22 +1,23 @@
-//! `~` at the beginning of a path, which only shells replace, and not everywhere.
+//! Expansion of a leading `~` in paths.
 
 use std::path::{Path, PathBuf};
 
-/// Returns a path with the home directory of this user in the place of `~`, alone or before a slash.
+/// Replaces a leading `~`, alone or before a slash, by the user's home directory.
 pub fn expand(path: &Path) -> Result<PathBuf, NoHome> {
     let Ok(rest) = path.strip_prefix("~") else { return Ok(path.to_owned()) };
     let home = std::env::home_dir().filter(|home| !home.as_os_str().is_empty()).ok_or(NoHome)?;
     Ok(if rest.as_os_str().is_empty() { home } else { home.join(rest) })
 }
 
-/// Returns the folder that a variable names, or the usual one, which may begin with `~` (XDG Base Directory Specification: a
-/// relative path in such a variable is invalid).
-pub fn folder(variable: &str, usual: &str) -> PathBuf {
-    let told = std::env::var_os(variable).map(PathBuf::from).filter(|path| path.is_absolute());
-    told.unwrap_or_else(|| usual.into())
+/// Returns the folder in `variable`, or else `default`, which may begin with `~`. A relative path in the variable is ignored
+/// (XDG Base Directory Specification).
+pub fn folder(variable: &str, default: &str) -> PathBuf {
+    let configured =
+        std::env::var_os(variable).map(PathBuf::from).filter(|path| path.is_absolute());
+    configured.unwrap_or_else(|| default.into())
 }
 
-/// Nobody knows what `~` stands for.
+/// The user has no home directory.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("~ stands for your home directory, and this user has none; write the whole path")]
 pub struct NoHome;

@@ -1,7 +1,7 @@
-//! How much is logged: a level as people write it, as directives of `tracing_subscriber::EnvFilter`.
+//! Converts `log.level` to directives of `tracing_subscriber::EnvFilter`.
 //!
-//! `EnvFilter` takes every word that is no level for the name of a module, and then logs that module alone: a slip of the
-//! pen would silence all errors. So a word alone has to be a level here, or a module that exists.
+//! `EnvFilter` treats an unknown word as a module, and logs only that module, so a typo would silence all errors. Here a bare
+//! word must be a level or a known module.
 
 use super::error::nearest;
 use tracing_subscriber::EnvFilter;
@@ -12,7 +12,7 @@ pub fn directives(written: &str) -> Result<String, String> {
     let mut all = None;
     let mut single = Vec::new();
     for part in written.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-        // A span may stand before the level, and may hold a sign of equality: module[span{key=value}]=level.
+        // A span may precede the level, and may contain `=`: module[span{key=value}]=level.
         let after_span = part.rfind(']').unwrap_or_default();
         match part[after_span..].rsplit_once('=') {
             Some((module, level)) => {
@@ -28,8 +28,7 @@ pub fn directives(written: &str) -> Result<String, String> {
         return Err(unknown(written));
     }
     let ours = all.into_iter().flat_map(|level| {
-        // What libraries say below a warning is for those who work on them. What Raft warns of happens at every election, and
-        // what matters of it is told by `consensus`.
+        // Libraries log only warnings and errors. Raft warns at every election, and `consensus` logs what matters of that.
         let libraries = level.min(LevelFilter::WARN).to_string();
         let raft = format!("openraft={}", level.min(LevelFilter::ERROR));
         OURS.map(|module| format!("{module}={level}")).into_iter().chain([libraries, raft])
@@ -61,7 +60,7 @@ fn unknown(word: &str) -> String {
 }
 
 const LEVELS: [&str; 6] = ["error", "warn", "info", "debug", "trace", "off"];
-/// Our crates that log, and the echo of the audit trail.
+/// Baton's own log targets.
 const OURS: [&str; 3] = ["controller", "consensus", "audit"];
 /// Libraries that log most.
 const LIBRARIES: [&str; 9] =
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_level_goes_by_its_usual_names() {
+    fn common_spellings_of_levels_are_accepted() {
         for (level, expected) in [
             ("warning", "12ab"),
             ("WARN", "12ab"),
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_of_the_pen_silences_nothing_but_is_refused() {
+    fn a_misspelt_level_is_refused() {
         for wrong in ["", " ", ",", "info.", "loud", "infos", "a=loud", "a=", "warn;info", "[a"] {
             let error = directives(wrong).unwrap_err();
             assert!(error.starts_with("expected error, warn, info, debug, trace, off"), "{error}");

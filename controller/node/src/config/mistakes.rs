@@ -1,22 +1,22 @@
-//! What people mean who write TOML for the first time, or paste it: the cause, and the line as it has to be.
+//! Diagnoses common TOML mistakes, and suggests the corrected line.
 
 use super::ConfigError;
 use toml::de::{DeTable, DeValue};
 
-/// Returns the problem of a text that is not TOML.
-pub(super) fn in_syntax(text: &str, error: &toml::de::Error) -> ConfigError {
+/// Explains a syntax error.
+pub(super) fn syntax_error(text: &str, error: &toml::de::Error) -> ConfigError {
     let start = error.span().map_or(0, |span| span.start).min(text.len());
-    let number = number_of(text, start);
+    let number = line_number(text, start);
     let line = text.lines().nth(number - 1).unwrap_or_default();
     let problem = match cause(line) {
-        Some((cause, right)) => format!("{cause}: write {right}"),
+        Some((cause, corrected)) => format!("{cause}: write {corrected}"),
         None => error.message().replace('\n', ", "),
     };
     ConfigError::new("", problem).on(Some(number))
 }
 
-/// Returns the problem of a value whose type is another, if it is text that should be none or the other way round.
-pub(super) fn in_type(name: &str, message: &str) -> Option<String> {
+/// Explains a type error that missing or extra quotes cause.
+pub(super) fn type_error(name: &str, message: &str) -> Option<String> {
     let (found, expected) = message.strip_prefix("invalid type: ")?.rsplit_once(", expected ")?;
     let (kind, value) = found.split_once(' ')?;
     let value = value.trim_matches(['"', '`']);
@@ -42,18 +42,18 @@ pub(super) fn line_of(text: &str, key: &str) -> Option<usize> {
             table.iter().find_map(|(name, value)| Some((name, value, is_meant(name.get_ref())?)));
         let (name, value, left) = found?;
         match (left.strip_prefix('.'), value.get_ref()) {
-            (None, _) => return Some(number_of(text, name.span().start)),
+            (None, _) => return Some(line_number(text, name.span().start)),
             (Some(left), DeValue::Table(inner)) => (table, rest) = (inner, left),
             (Some(_), _) => return None,
         }
     }
 }
 
-fn number_of(text: &str, place: usize) -> usize {
-    text.as_bytes()[..place].iter().filter(|&&byte| byte == b'\n').count() + 1
+fn line_number(text: &str, offset: usize) -> usize {
+    text.as_bytes()[..offset].iter().filter(|&&byte| byte == b'\n').count() + 1
 }
 
-/// Returns why a line is no TOML, and the line as it has to be.
+/// Returns why a line is invalid TOML, and its correction.
 fn cause(line: &str) -> Option<(&'static str, String)> {
     let line = line.trim();
     if is_toml(line) {
@@ -75,12 +75,12 @@ fn cause(line: &str) -> Option<(&'static str, String)> {
         ),
         ("a line ends without ; or ,", bare()),
         ("text needs quotes", in_quotes()),
-        ("a value follows a sign of equality", equals()),
-        ("a value follows a sign of equality", equals_quoted()),
-        ("a section stands in brackets", header().filter(|_| is_header)),
+        ("a value follows an equals sign", equals()),
+        ("a value follows an equals sign", equals_quoted()),
+        ("a section name needs brackets", header().filter(|_| is_header)),
     ]
     .into_iter()
-    .find_map(|(cause, right)| Some((cause, right.filter(|right| is_toml(right))?)))
+    .find_map(|(cause, corrected)| Some((cause, corrected.filter(|corrected| is_toml(corrected))?)))
 }
 
 fn is_toml(line: &str) -> bool {
@@ -96,7 +96,7 @@ fn straight(it: char) -> char {
     }
 }
 
-/// Puts quotes around each word of a value that is nothing else, such as an address or a path.
+/// Quotes the bare words in a value, such as addresses and paths.
 fn quoted(value: &str) -> String {
     let (value, comment) = value.split_once(" #").unwrap_or((value, ""));
     let is_nested = value.trim().starts_with(['{', '[']);
@@ -131,8 +131,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_shown_as_it_has_to_be() {
-        for (line, right) in [
+    fn the_corrected_line_is_suggested() {
+        for (line, corrected) in [
             ("data_dir = “/var/lib/baton”", "data_dir = \"/var/lib/baton\""),
             ("data_dir = „/var/lib/baton“", "data_dir = \"/var/lib/baton\""),
             ("data_dir = ‘/var/lib/baton’", "data_dir = '/var/lib/baton'"),
@@ -151,8 +151,8 @@ mod tests {
             ("data_dir: /var/lib/baton", "data_dir = \"/var/lib/baton\""),
             ("[node", "[node]"),
         ] {
-            let found = cause(line).map(|(_, right)| right);
-            assert_eq!(found.as_deref(), Some(right), "{line}");
+            let found = cause(line).map(|(_, corrected)| corrected);
+            assert_eq!(found.as_deref(), Some(corrected), "{line}");
         }
         assert_eq!(cause("id = = 1"), None);
         assert_eq!(cause("???"), None);

@@ -38,22 +38,21 @@ use std::time::Duration;
 pub struct Config {
     /// This node.
     pub node: NodeId,
-    /// Where everything that lasts is kept.
+    /// Directory of all persistent data.
     pub data_dir: PathBuf,
     /// Addresses to bind.
     pub listen: Listen,
-    /// Who may listen in, and who is believed.
+    /// Encryption and authentication.
     pub tls: Tls,
-    /// Addresses that the others are told.
+    /// Addresses advertised to others.
     pub advertised: Addresses,
-    /// First members of the cluster, this node included, with their peer addresses (`host:port`); none for a node
-    /// that joins it, or waits to be let in.
+    /// Initial members, this node included, with their peer addresses (`host:port`); empty for a node that joins later.
     pub members: BTreeMap<NodeId, String>,
-    /// Periods and limits of time.
+    /// Intervals and timeouts.
     pub timing: Timing,
-    /// Bounds of memory and patience.
+    /// Resource limits.
     pub limits: Limits,
-    /// What becomes of packet-ins when there are too many.
+    /// Packet-in rate limits.
     pub admission: Admission,
     /// Versions that are offered to switches, lowest first.
     pub versions: Vec<Version>,
@@ -65,7 +64,7 @@ pub struct Config {
     pub guest: Guest,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
-    /// What is logged, and how it looks.
+    /// Log level and format.
     pub log: Log,
 }
 
@@ -87,26 +86,26 @@ pub struct Listen {
 pub struct Tls {
     /// This node's folder of certificates, as `baton pki issue node` makes it; without one, all ports speak plain text.
     pub dir: Option<PathBuf>,
-    /// Ports that speak plain text whatever there is.
+    /// Ports that never use TLS.
     pub plain: Vec<Port>,
 }
 
-/// Periods and limits of time.
+/// Intervals and timeouts.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Timing {
     /// Period of the leader's heartbeats.
     pub heartbeat: Duration,
-    /// Least silence of the leader before an election.
+    /// Minimum election timeout.
     pub election_min: Duration,
-    /// Greatest silence of the leader before an election.
+    /// Maximum election timeout.
     pub election_max: Duration,
-    /// How long contact with a majority counts.
+    /// Duration of a lease.
     pub lease: Duration,
     /// Silence after which a node counts as dead.
     pub detect: Duration,
     /// How long a switch without an owner waits for all nodes to connect.
     pub settle: Duration,
-    /// How long a lost session may take to come back before the log is told.
+    /// How long a switch may take to reconnect before its session is reported lost.
     pub grace: Duration,
     /// How long a node that is asked to stop hands its switches over.
     pub drain: Duration,
@@ -114,10 +113,10 @@ pub struct Timing {
     pub balance: Duration,
 }
 
-/// Bounds of memory and patience.
+/// Resource limits.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Limits {
-    /// What is held back for one switch.
+    /// Packet-ins buffered for one switch.
     pub held: Limit,
     /// Migrations that the node takes part in at once as a candidate.
     pub inbound_migrations: usize,
@@ -125,25 +124,25 @@ pub struct Limits {
     pub sessions: usize,
 }
 
-/// What becomes of packet-ins when there are too many.
+/// Packet-in rate limits.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Admission {
     /// Packet-ins a second that are answered to one switch, at most.
     pub switch_rate: Option<u32>,
-    /// Packet-ins of one switch that are answered at once, if there is a rate.
+    /// Burst size of one switch, if it has a rate.
     pub switch_burst: u32,
     /// Packet-ins a second that are answered to all switches of one tenant, at most.
     pub tenant_rate: Option<u32>,
-    /// Packet-ins of one switch that wait when it has had its share.
+    /// Packet-ins queued for a switch that exceeds its share.
     pub waiting: Limit,
-    /// Whether a switch that goes on for too long is metered, if it can be.
+    /// Whether a switch that keeps exceeding its share gets a meter, if it supports one.
     pub meters: bool,
 }
 
-/// What is logged, and how it looks.
+/// Log level and format.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Log {
-    /// For people or for programs.
+    /// Text or JSON.
     pub format: LogFormat,
     /// Directives of `tracing_subscriber::EnvFilter`.
     pub level: String,
@@ -155,28 +154,28 @@ impl Config {
         include_str!("example.toml")
     }
 
-    /// Reads a file, and the environment over it: of a node that is one of the first members, or waits to be let in.
+    /// Loads a file with the environment's overrides, for an initial member or a node that waits to be added.
     pub fn load(path: &Path) -> Result<(File, Self), ConfigError> {
-        Self::open(path, Self::must_be_named)
+        Self::open(path, Self::must_list_self)
     }
 
-    /// Reads the same of a node that joins a running cluster, whose first members it need not know.
+    /// Like [`Self::load`], for a joining node, which `cluster.members` need not list.
     pub fn load_to_join(path: &Path) -> Result<(File, Self), ConfigError> {
         Self::open(path, |_| Ok(()))
     }
 
-    fn open(path: &Path, rule: Rule) -> Result<(File, Self), ConfigError> {
+    fn open(path: &Path, check: Check) -> Result<(File, Self), ConfigError> {
         let origin = path.display().to_string();
         let bytes = std::fs::read(path).map_err(|error| {
             let problem = format!("cannot be read: {error}; `baton config example` prints one");
             ConfigError::new("", problem).at(&origin)
         })?;
         let text = text::decode(&bytes).map_err(|why| ConfigError::new("", why).at(&origin))?;
-        Self::read(&origin, &text, variables(), rule)
+        Self::read(&origin, &text, variables(), check)
     }
 
-    /// Returns the configuration of a node on its own, for a start without a file: it listens on loopback, and its data is
-    /// among this user's.
+    /// Returns the configuration for a start without a file: a single node on loopback, with its data in the user's state
+    /// directory.
     pub fn alone() -> Result<Self, ConfigError> {
         let dir = folder("XDG_STATE_HOME", "~/.local/state").join("baton");
         let dir = toml::Value::String(dir.to_string_lossy().into_owned());
@@ -184,11 +183,11 @@ impl Config {
             "[node]\nid = 1\ndata_dir = {dir}\n[cluster]\nmembers = {{ 1 = \"127.0.0.1:6654\" }}\n"
         );
         let origin = "no configuration file";
-        Self::read(origin, &text, variables(), Self::must_be_named).map(|(_, config)| config)
+        Self::read(origin, &text, variables(), Self::must_list_self).map(|(_, config)| config)
     }
 
-    /// Refuses members without this node: it would wait for ever.
-    fn must_be_named(&self) -> Result<(), ConfigError> {
+    /// Refuses a member list without this node, which would wait for ever.
+    fn must_list_self(&self) -> Result<(), ConfigError> {
         let node = self.node;
         if self.members.is_empty() || self.members.contains_key(&node) {
             return Ok(());
@@ -199,31 +198,31 @@ impl Config {
         Err(ConfigError::new("cluster.members", problem))
     }
 
-    /// Reads the text of a file called `origin`, and `variables` over it.
+    /// Parses the text of the file `origin`, with overrides from `variables`.
     pub fn parse(
         origin: &str,
         text: &str,
         variables: impl IntoIterator<Item = (String, String)>,
     ) -> Result<(File, Self), ConfigError> {
-        Self::read(origin, text, variables, Self::must_be_named)
+        Self::read(origin, text, variables, Self::must_list_self)
     }
 
     fn read(
         origin: &str,
         text: &str,
         variables: impl IntoIterator<Item = (String, String)>,
-        rule: Rule,
+        check: Check,
     ) -> Result<(File, Self), ConfigError> {
         let text = &text::tidy(text);
         let mut table: toml::Table =
-            text.parse().map_err(|error| mistakes::in_syntax(text, &error).at(origin))?;
+            text.parse().map_err(|error| mistakes::syntax_error(text, &error).at(origin))?;
         let overrides = env::override_with(&mut table, variables)?;
         let checked = table
             .try_into::<File>()
             .map_err(|error| ConfigError::from_toml(&error))
-            .and_then(File::at_home)
+            .and_then(File::expand_home)
             .and_then(|file| Ok((file.clone(), Self::try_from(file)?)))
-            .and_then(|(file, config)| rule(&config).map(|()| (file, config)));
+            .and_then(|(file, config)| check(&config).map(|()| (file, config)));
         checked.map_err(|error| {
             match overrides.iter().find(|set| error.key.starts_with(&set.path)) {
                 Some(culprit) => error.at(&culprit.variable),
@@ -242,8 +241,8 @@ fn variables() -> impl Iterator<Item = (String, String)> {
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }
 
-/// What must hold of a configuration beside what holds of its parts.
-type Rule = fn(&Config) -> Result<(), ConfigError>;
+/// An additional check of the whole configuration.
+type Check = fn(&Config) -> Result<(), ConfigError>;
 
 impl TryFrom<File> for Config {
     type Error = ConfigError;
@@ -258,14 +257,14 @@ impl TryFrom<File> for Config {
         let tls = Tls::of(file.tls, &listen)?;
         let own = match (members.get(&node), &file.listen.advertise) {
             (Some(own), _) => own.clone(),
-            (None, host) => listen.peer_from_outside(host.as_deref())?,
+            (None, host) => listen.advertised_peer(host.as_deref())?,
         };
         Ok(Self {
             node,
             data_dir: file.node.data_dir,
             listen,
             tls,
-            advertised: listen.seen_from_outside(&own),
+            advertised: listen.advertised(&own),
             members,
             timing: Timing::try_from(&file.timing)?,
             limits: Limits::try_from(&file.limits)?,
@@ -324,7 +323,7 @@ impl Tls {
         Err(ConfigError::new(format!("listen.{port}"), problem))
     }
 
-    /// Returns whether a port speaks plain text: those of HTTP always do.
+    /// Returns whether a port uses plain text; the HTTP port always does.
     pub fn is_plain(&self, port: Port) -> bool {
         port == Port::Http || self.dir.is_none() || self.plain.contains(&port)
     }
@@ -354,7 +353,7 @@ impl Listen {
     }
 
     /// Returns the peer address of a node that is not among the first members.
-    fn peer_from_outside(&self, advertised: Option<&str>) -> Result<String, ConfigError> {
+    fn advertised_peer(&self, advertised: Option<&str>) -> Result<String, ConfigError> {
         let address = match advertised {
             Some(host) => format!("{host}:{}", self.peer.port()),
             None if self.peer.ip().is_unspecified() => {
@@ -374,9 +373,8 @@ impl Listen {
         Err(ConfigError::new("listen.advertise", problem))
     }
 
-    /// Returns what the others are told: a wildcard address says nothing to them, so there the host of
-    /// this node's own entry among the members stands in.
-    fn seen_from_outside(&self, own: &str) -> Addresses {
+    /// Returns the addresses to advertise. The host of `own` replaces wildcard addresses.
+    fn advertised(&self, own: &str) -> Addresses {
         let host = own.rsplit_once(':').map_or(own, |(host, _)| host);
         let seen = |address: SocketAddr| {
             if address.ip().is_unspecified() {
@@ -448,22 +446,21 @@ impl TryFrom<&file::AdmissionSection> for Admission {
     type Error = ConfigError;
 
     fn try_from(section: &file::AdmissionSection) -> Result<Self, ConfigError> {
-        let within = |key: &str, value: usize, least: usize, most: usize| {
-            let problem = format!("must be {least} to {most}, not {value}");
-            let fits = (least..=most).contains(&value);
-            let refused = || ConfigError::new(format!("admission.{key}"), problem);
-            if fits { Ok(value) } else { Err(refused()) }
-        };
         let rate = |rate: u32| (rate > 0).then_some(rate);
-        let burst = within("switch_burst", section.switch_burst as usize, 1, 1_000_000)?;
+        let burst = within("admission.switch_burst", section.switch_burst as usize, 1, 1_000_000)?;
         Ok(Self {
             switch_rate: rate(section.switch_rate),
             switch_burst: burst as u32,
             tenant_rate: rate(section.tenant_rate),
             waiting: Limit {
-                packets: within("waiting_packets", section.waiting_packets, 1, 1_000_000)?,
+                packets: within(
+                    "admission.waiting_packets",
+                    section.waiting_packets,
+                    1,
+                    1_000_000,
+                )?,
                 // Room for the largest OpenFlow message.
-                bytes: within("waiting_bytes", section.waiting_bytes, 1 << 16, 1 << 30)?,
+                bytes: within("admission.waiting_bytes", section.waiting_bytes, 1 << 16, 1 << 30)?,
             },
             meters: section.meters,
         })
@@ -474,24 +471,19 @@ impl TryFrom<&file::LimitsSection> for Limits {
     type Error = ConfigError;
 
     fn try_from(section: &file::LimitsSection) -> Result<Self, ConfigError> {
-        let within = |key: &str, value: usize, least: usize, most: usize| {
-            let problem = format!("must be {least} to {most}, not {value}");
-            let fits = (least..=most).contains(&value);
-            if fits { Ok(value) } else { Err(ConfigError::new(format!("limits.{key}"), problem)) }
-        };
         Ok(Self {
             held: Limit {
-                packets: within("held_packets", section.held_packets, 1, 10_000_000)?,
+                packets: within("limits.held_packets", section.held_packets, 1, 10_000_000)?,
                 // Room for the largest OpenFlow message.
-                bytes: within("held_bytes", section.held_bytes, 1 << 16, 1 << 40)?,
+                bytes: within("limits.held_bytes", section.held_bytes, 1 << 16, 1 << 40)?,
             },
             inbound_migrations: within(
-                "inbound_migrations",
+                "limits.inbound_migrations",
                 section.inbound_migrations,
                 1,
                 65_536,
             )?,
-            sessions: within("sessions", section.sessions, 1, 65_536)?,
+            sessions: within("limits.sessions", section.sessions, 1, 65_536)?,
         })
     }
 }
@@ -504,6 +496,11 @@ impl TryFrom<file::LogSection> for Log {
         let level = directives(&level).map_err(|why| ConfigError::new("log.level", why))?;
         Ok(Self { format, level })
     }
+}
+
+fn within(key: &str, value: usize, min: usize, max: usize) -> Result<usize, ConfigError> {
+    let problem = format!("must be {min} to {max}, not {value}");
+    if (min..=max).contains(&value) { Ok(value) } else { Err(ConfigError::new(key, problem)) }
 }
 
 fn node_id(key: &str, text: &str) -> Result<NodeId, ConfigError> {

@@ -26,9 +26,9 @@ pub fn in_decimal(number: &str) -> Option<Dpid> {
 
 /// Returns the name of a switch's bridge, as Mininet gives it: `s` and the datapath id in decimal digits.
 ///
-/// A larger id is not counted, but made from a MAC address, and its bridge has another name.
+/// A larger id derives from a MAC address, and its bridge has another name.
 pub fn bridge(dpid: Dpid) -> Option<String> {
-    (1..=MAX_COUNTED).contains(&dpid.0).then(|| format!("s{}", dpid.0))
+    (1..=MAX_BRIDGE_NUMBER).contains(&dpid.0).then(|| format!("s{}", dpid.0))
 }
 
 /// A switch in a message: its datapath id, and the name of its bridge.
@@ -45,14 +45,14 @@ impl fmt::Display for Named {
 }
 
 /// Highest datapath id that is taken for the number of a bridge.
-const MAX_COUNTED: u64 = 999_999;
+const MAX_BRIDGE_NUMBER: u64 = 999_999;
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_switch_goes_by_each_of_its_names() {
+    fn every_spelling_of_a_switch_is_accepted() {
         for name in [
             "10",
             "0x10",
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bridge_has_a_name_if_its_id_was_counted() {
+    fn only_small_ids_have_bridge_names() {
         assert_eq!(Named(Dpid(16)).to_string(), "0000000000000010 (s16)");
         assert_eq!(Named(Dpid(0xa2b3_c4d5_e6f7)).to_string(), "0000a2b3c4d5e6f7");
         assert_eq!(bridge(Dpid(0)), None);

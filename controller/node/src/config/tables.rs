@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 /// The table for Baton's own flows, of every switch.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct FlowTables {
-    /// Where nothing else is said.
+    /// The table of switches without an override.
     pub default: u8,
-    /// Of single switches.
+    /// Overrides per switch.
     pub single: BTreeMap<Dpid, u8>,
 }
 
@@ -35,7 +35,7 @@ impl TryFrom<&OpenflowSection> for FlowTables {
         for (name, &number) in &section.tables {
             let key = format!("openflow.tables.{name}");
             let Some(dpid) = switch(name) else {
-                let problem = "no switch is called so; expected a datapath id, like 0x1 or \
+                let problem = "invalid switch name; expected a datapath id, like 0x1 or \
                      00:00:00:00:00:00:00:01, or Mininet's name for it, like s1";
                 return Err(ConfigError::new(key, problem));
             };
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_switch_goes_by_each_of_its_names() {
+    fn every_spelling_of_a_switch_is_accepted() {
         for name in ["s1", "1", "0x1", "00:00:00:00:00:00:00:01", "0000000000000001"] {
             let tables = read(&[(name, 100)]).unwrap();
             let found = [Dpid(1), Dpid(2)].map(|dpid| tables.of(dpid));
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn the_manual_s_example_works() {
+    fn the_documented_example_works() {
         let manual = include_str!("../../../../docs/switches.md");
         let example = manual.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
         let text = format!("[node]\nid = 1\ndata_dir = \"d\"\n{}", example.unwrap());
@@ -90,9 +90,9 @@ mod tests {
     #[test]
     fn a_mistake_is_explained() {
         let cases: [(&[(&str, u64)], &str); 5] = [
-            (&[("h1", 1)], "openflow.tables.h1: no switch is called so"),
-            (&[("s", 1)], "openflow.tables.s: no switch is called so"),
-            (&[("s1x", 1)], "openflow.tables.s1x: no switch is called so"),
+            (&[("h1", 1)], "openflow.tables.h1: invalid switch name"),
+            (&[("s", 1)], "openflow.tables.s: invalid switch name"),
+            (&[("s1x", 1)], "openflow.tables.s1x: invalid switch name"),
             (&[("s1", 255)], "openflow.tables.s1: a table's number is 0 to 254, not 255"),
             (&[("0x1", 1), ("s1", 1)], "0x1 is the same switch, 0000000000000001; name it once"),
         ];

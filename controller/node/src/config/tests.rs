@@ -15,7 +15,7 @@ fn parse(text: &str) -> Result<Config, String> {
 fn parse_with(text: &str, variables: &[(&str, &str)]) -> Result<Config, String> {
     let variables = variables.iter().map(|(name, value)| (name.to_string(), value.to_string()));
     let parsed = Config::parse("node.toml", text, variables);
-    // Where a key stands is tested apart.
+    // Line numbers are tested separately.
     let without_line = |error: ConfigError| match error.key.as_str() {
         "" => error,
         _ => error.on(None),
@@ -60,8 +60,30 @@ fn the_example_names_every_key_and_says_what_it_is() {
     }
 }
 
+/// Returns the keys that the parser accepts under `header`, which it lists when it meets an unknown one.
+fn accepted_keys(header: &str) -> Vec<String> {
+    let refusal = toml::from_str::<File>(&format!("{header}\nunknown = 1")).unwrap_err();
+    let (_, keys) = error::unknown_key(refusal.message()).unwrap();
+    keys.into_iter().map(str::to_owned).collect()
+}
+
 #[test]
-fn experiments_and_bounds_are_off_and_generous_unless_asked_for() {
+fn the_reference_lists_exactly_the_accepted_keys() {
+    let rows = include_str!("../../../../docs/configuration.md").lines();
+    let mut documented: Vec<&str> =
+        rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next()).collect();
+    let mut accepted = Vec::new();
+    for section in accepted_keys("") {
+        let keys = accepted_keys(&format!("[{section}]"));
+        accepted.extend(keys.iter().map(|key| format!("{section}.{key}")));
+    }
+    documented.sort_unstable();
+    accepted.sort_unstable();
+    assert_eq!(documented, accepted);
+}
+
+#[test]
+fn lab_settings_and_limits_have_safe_defaults() {
     let config = parse(MINIMAL).unwrap();
     assert!(!config.unsafe_protocols);
     assert_eq!(config.limits.inbound_migrations, 16);
@@ -70,14 +92,14 @@ fn experiments_and_bounds_are_off_and_generous_unless_asked_for() {
 }
 
 #[test]
-fn the_effective_file_reads_as_itself() {
+fn the_effective_file_round_trips() {
     let (file, config) = Config::parse("node.toml", MINIMAL, []).unwrap();
     let written = toml::to_string(&file).unwrap();
     assert_eq!(parse(&written), Ok(config));
 }
 
 #[test]
-fn others_are_told_a_reachable_address() {
+fn advertised_addresses_are_reachable() {
     let config = with("listen", "admin = \"0.0.0.0:9\"\n[tls]\nplain = [\"admin\"]").unwrap();
     assert_eq!(config.advertised.admin, "b:9");
     assert_eq!(config.advertised.peer, "b:2");
@@ -85,7 +107,7 @@ fn others_are_told_a_reachable_address() {
 }
 
 #[test]
-fn plain_text_to_the_network_is_asked_for_by_name() {
+fn plain_text_beyond_loopback_needs_an_opt_in() {
     for (port, remedy) in [
         ("openflow", "set tls.dir (baton pki issue node ID --host HOST)"),
         ("peer", "set tls.dir (baton pki issue node ID --host HOST)"),
@@ -106,7 +128,7 @@ fn plain_text_to_the_network_is_asked_for_by_name() {
 }
 
 #[test]
-fn what_is_missing_is_named() {
+fn a_missing_key_is_named() {
     let missing = "missing; `baton config example` shows every key";
     for (key, line) in [("node.id", "id = 2\n"), ("node.data_dir", "data_dir = \"d\"\n")] {
         let error = parse(&MINIMAL.replace(line, "")).unwrap_err();
@@ -154,7 +176,7 @@ fn every_key_refuses_another_type() {
 }
 
 #[test]
-fn what_is_out_of_range_is_refused_with_the_bound() {
+fn range_errors_name_the_bound() {
     for (section, line, expected) in [
         (
             "listen",
@@ -304,7 +326,7 @@ fn broken_toml_is_one_line_with_its_number() {
 }
 
 #[test]
-fn nesting_without_end_is_refused_and_overflows_nothing() {
+fn deep_nesting_is_refused_without_a_stack_overflow() {
     let deep = [("[", "]"), ("{ a = ", " }")].map(|(open, close)| {
         format!("[node]\nid = {}1{}\n", open.repeat(100_000), close.repeat(100_000))
     });

@@ -1,7 +1,6 @@
-//! The text of a configuration, as editors, spreadsheets, web pages and chat programs save it.
+//! Normalises configuration text from editors, spreadsheets, web pages and chat programs.
 //!
-//! What they add around a text has no meaning for us, so it is taken away: marks of byte order, line ends of other systems,
-//! spaces that are not spaces, and the fence of a code block. Every line keeps its number.
+//! It removes byte order marks, foreign line endings, Unicode spaces and Markdown fences. Line numbers stay the same.
 
 /// Returns the text of a file: in UTF-8, or in UTF-16, as Windows saves "Unicode".
 pub fn decode(bytes: &[u8]) -> Result<String, String> {
@@ -28,7 +27,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Returns a text as TOML and YAML want it.
+/// Normalises a text for the TOML and YAML parsers.
 pub fn tidy(text: &str) -> String {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let text = text.replace("\r\n", "\n").replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n");
@@ -38,18 +37,18 @@ pub fn tidy(text: &str) -> String {
 /// Empties the lines around a code block of Markdown, if the text is one.
 fn without_fence(text: &str) -> String {
     let mut lines: Vec<&str> = text.split('\n').collect();
-    let is_written = |line: &&str| !line.trim().is_empty();
-    let first = lines.iter().position(is_written).unwrap_or_default();
+    let has_text = |line: &&str| !line.trim().is_empty();
+    let first = lines.iter().position(has_text).unwrap_or_default();
     let opens = |mark: &&str| lines[first].trim_start().starts_with(mark);
     let Some(fence) = ["```", "~~~"].into_iter().find(opens) else { return text.to_owned() };
     lines[first] = "";
-    if let Some(last) = lines.iter().rposition(is_written).filter(|&it| lines[it].trim() == fence) {
+    if let Some(last) = lines.iter().rposition(has_text).filter(|&it| lines[it].trim() == fence) {
         lines[last] = "";
     }
     lines.join("\n")
 }
 
-/// Puts ordinary spaces in the place of others, except in strings and comments, where any character may stand.
+/// Replaces Unicode spaces by ASCII spaces, except in strings and comments.
 fn plain_spaces(text: &str) -> String {
     let mut within = None;
     let mut escaped = false;
@@ -61,14 +60,14 @@ fn plain_spaces(text: &str) -> String {
             _ => {}
         }
         escaped = within == Some('"') && it == '\\' && !escaped;
-        let is_space = !it.is_ascii() && it.is_whitespace() || UNSEEN.contains(&it);
+        let is_space = !it.is_ascii() && it.is_whitespace() || ZERO_WIDTH.contains(&it);
         if within.is_none() && is_space { ' ' } else { it }
     };
     text.chars().map(plain).collect()
 }
 
-/// Characters without a width, which web pages and chat programs put between others.
-const UNSEEN: [char; 3] = ['\u{200b}', '\u{2060}', '\u{feff}'];
+/// Zero-width characters, which web pages and chat programs insert.
+const ZERO_WIDTH: [char; 3] = ['\u{200b}', '\u{2060}', '\u{feff}'];
 
 #[cfg(test)]
 mod tests {
@@ -77,7 +76,7 @@ mod tests {
     const TEXT: &str = "# für ann\n[node]\nid = 1\n";
 
     #[test]
-    fn a_text_is_the_same_in_every_encoding_that_says_what_it_is() {
+    fn utf8_and_utf16_decode_to_the_same_text() {
         let utf16 = |mark: &str, bytes: fn(u16) -> [u8; 2]| {
             format!("{mark}{TEXT}").encode_utf16().flat_map(bytes).collect::<Vec<u8>>()
         };
@@ -98,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_add_around_a_text_is_taken_away_and_lines_keep_their_numbers() {
+    fn normalising_keeps_line_numbers() {
         for (text, expected) in [
             ("a = 1\r\nb = 2\r\n", "a = 1\nb = 2\n"),
             ("a = 1\rb = 2\r", "a = 1\nb = 2\n"),

@@ -1,12 +1,9 @@
-//! Limits how often one message is logged: what happens at each packet, connection or tick would bury everything else, and
-//! fill the disk.
+//! Rate-limits log messages, so that per-packet or per-connection events cannot bury others or fill the disk.
 //!
-//! A message with the same text is logged a few times, and then now and then. Whatever its text, one place in the code
-//! logs some hundred at once, and then one a second. The next one that is logged says how many were left out. Messages for
-//! those who look for something (DEBUG, TRACE) are not limited, and neither is the echo of the audit trail, which is to be
-//! complete.
+//! Each call site and each distinct text has a token bucket. The next message that passes reports how many were suppressed.
+//! DEBUG, TRACE and audit events are never limited.
 
-use super::RAFT_ENDS;
+use super::RAFT_MUTED;
 use crate::log_target;
 use std::collections::HashMap;
 use std::fmt::{self, Write};
@@ -22,55 +19,55 @@ use tracing_subscriber::layer::Context;
 
 /// Drops events that come too often.
 #[derive(Debug, Default)]
-pub(super) struct Limit(Mutex<Seen>);
+pub(super) struct Limit(Mutex<Buckets>);
 
 #[derive(Debug, Default)]
-struct Seen {
-    /// By the place in the code, with the number of those that were left out since the last one.
-    places: HashMap<Identifier, (Bucket, u64)>,
-    /// By the place and the text.
+struct Buckets {
+    /// Per call site, with the number of events suppressed since the last one.
+    callsites: HashMap<Identifier, (Bucket, u64)>,
+    /// Per call site and text.
     texts: HashMap<(Identifier, u64), Bucket>,
 }
 
-/// How often one message may still be logged.
+/// A token bucket.
 #[derive(Debug)]
 struct Bucket {
     left: u32,
     since: Instant,
 }
 
-/// How many at once, and the time after which there may be one more.
+/// Burst size and refill interval.
 #[derive(Clone, Copy, Debug)]
 struct Rate {
     burst: u32,
     every: Duration,
 }
 
-const OF_A_PLACE: Rate = Rate { burst: 200, every: Duration::from_secs(1) };
-const OF_A_TEXT: Rate = Rate { burst: 5, every: Duration::from_secs(10) };
-/// Texts that are remembered; beyond that, those that have been quiet are forgotten.
+const CALLSITE_RATE: Rate = Rate { burst: 200, every: Duration::from_secs(1) };
+const TEXT_RATE: Rate = Rate { burst: 5, every: Duration::from_secs(10) };
+/// Texts that are tracked; at this limit, idle ones are evicted.
 const MAX_TEXTS: usize = 4_096;
 const UNLIMITED: &str = "audit";
 
 impl<S: Subscriber> Layer<S> for Limit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
-        let about = event.metadata();
-        if about.target().starts_with("openraft") && RAFT_ENDS.load(Ordering::Relaxed) {
+        let metadata = event.metadata();
+        if metadata.target().starts_with("openraft") && RAFT_MUTED.load(Ordering::Relaxed) {
             return false;
         }
-        if *about.level() > Level::INFO
-            || [UNLIMITED, log_target::LOG_LIMIT].contains(&about.target())
+        if *metadata.level() > Level::INFO
+            || [UNLIMITED, log_target::LOG_LIMIT].contains(&metadata.target())
         {
             return true;
         }
         let mut text = Text::default();
         event.record(&mut text);
-        let due = self.due(about.callsite(), text.0.finish(), Instant::now());
+        let due = self.due(metadata.callsite(), text.0.finish(), Instant::now());
         if let Some(untold @ 1..) = due {
             tracing::warn!(
                 target: log_target::LOG_LIMIT,
                 untold,
-                place = about.target(),
+                place = metadata.target(),
                 "messages like the next one were left out"
             );
         }
@@ -81,17 +78,17 @@ impl<S: Subscriber> Layer<S> for Limit {
 impl Limit {
     /// Returns how many were left out since the last one, if one may be logged now.
     fn due(&self, place: Identifier, text: u64, now: Instant) -> Option<u64> {
-        let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let Seen { places, texts } = &mut *seen;
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Buckets { callsites, texts } = &mut *buckets;
         if texts.len() >= MAX_TEXTS {
-            texts.retain(|_, bucket| now < bucket.since + OF_A_TEXT.every);
+            texts.retain(|_, bucket| now < bucket.since + TEXT_RATE.every);
         }
         let has_room = texts.len() < MAX_TEXTS;
         let full = |rate: Rate| Bucket { left: rate.burst, since: now };
         let same = (place.clone(), text);
-        let same = has_room.then(|| texts.entry(same).or_insert_with(|| full(OF_A_TEXT)));
-        let (all, untold) = places.entry(place).or_insert_with(|| (full(OF_A_PLACE), 0));
-        if same.is_none_or(|same| same.take(OF_A_TEXT, now)) && all.take(OF_A_PLACE, now) {
+        let same = has_room.then(|| texts.entry(same).or_insert_with(|| full(TEXT_RATE)));
+        let (all, untold) = callsites.entry(place).or_insert_with(|| (full(CALLSITE_RATE), 0));
+        if same.is_none_or(|same| same.take(TEXT_RATE, now)) && all.take(CALLSITE_RATE, now) {
             return Some(std::mem::take(untold));
         }
         *untold += 1;
@@ -116,7 +113,7 @@ impl Bucket {
     }
 }
 
-/// Hash of what an event says in words: numbers count things, and differ each time.
+/// Hash of an event's fields, without integers, which differ each time.
 #[derive(Default)]
 struct Text(DefaultHasher);
 
@@ -164,20 +161,20 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_with_each_packet_is_logged_a_few_times() {
+    fn per_packet_messages_are_limited() {
         let same = || (0..10_000).for_each(|floods| tracing::warn!(dpid = "1", floods, "dropped"));
         assert_eq!(logged(same), 5);
-        let strangers =
+        let distinct =
             || (0..10_000).for_each(|port| tracing::warn!(peer = %format!("a:{port}"), "refused"));
         let start = Instant::now();
-        let logged = logged(strangers);
-        // One more a second, each behind one that says how many were left out.
+        let logged = logged(distinct);
+        // One more a second, each preceded by the suppressed count.
         let most = 200 + 2 * (start.elapsed().as_secs() as usize + 1);
         assert!((200..=most).contains(&logged), "{logged}");
     }
 
     #[test]
-    fn other_messages_are_logged_and_so_is_what_was_asked_for() {
+    fn distinct_debug_and_audit_messages_pass() {
         let switches = || (0..100).for_each(|dpid| tracing::info!(dpid = %dpid, "session up"));
         assert_eq!(logged(switches), 100);
         assert_eq!(logged(|| (0..999).for_each(|_| tracing::debug!("a packet"))), 999);
@@ -188,13 +185,13 @@ mod tests {
     fn a_clean_stop_ends_without_errors_of_raft() {
         let error = || tracing::error!(target: "openraft", "raft stopped");
         assert_eq!(logged(error), 1);
-        super::super::end_raft();
+        super::super::mute_raft();
         assert_eq!(logged(error), 0);
         assert_eq!(logged(|| tracing::error!("the disk is full")), 1);
     }
 
     #[test]
-    fn the_next_one_says_how_many_were_left_out() {
+    fn the_next_message_reports_the_suppressed_count() {
         let (limit, start) = (Limit::default(), Instant::now());
         let place = || {
             static PLACE: tracing::callsite::DefaultCallsite =
@@ -205,15 +202,15 @@ mod tests {
             };
             Identifier(&PLACE)
         };
-        let told = |seconds| limit.due(place(), 7, start + Duration::from_secs(seconds));
+        let admit_at = |seconds| limit.due(place(), 7, start + Duration::from_secs(seconds));
         for _ in 0..5 {
-            assert_eq!(told(0), Some(0));
+            assert_eq!(admit_at(0), Some(0));
         }
         for _ in 0..9 {
-            assert_eq!(told(9), None);
+            assert_eq!(admit_at(9), None);
         }
-        assert_eq!(told(10), Some(9));
-        assert_eq!(told(10), None);
-        assert_eq!(told(100), Some(1));
+        assert_eq!(admit_at(10), Some(9));
+        assert_eq!(admit_at(10), None);
+        assert_eq!(admit_at(100), Some(1));
     }
 }

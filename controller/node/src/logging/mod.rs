@@ -1,4 +1,4 @@
-//! The log of a node: one event a line on standard error, as text or JSON, and none without end.
+//! Rate-limited logging to standard error, one event a line, as text or JSON.
 
 mod limit;
 
@@ -14,28 +14,28 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload::Handle;
 use tracing_subscriber::util::SubscriberInitExt;
 
-/// Ends what the Raft library says: once it is asked to stop, it takes for an error that the other nodes go on talking to it.
-pub(crate) fn end_raft() {
-    RAFT_ENDS.store(true, Ordering::Relaxed);
+/// Mutes the Raft library, which logs messages from other nodes as errors once it is stopping.
+pub(crate) fn mute_raft() {
+    RAFT_MUTED.store(true, Ordering::Relaxed);
 }
 
 /// Whether this process has asked the Raft library to stop.
-static RAFT_ENDS: AtomicBool = AtomicBool::new(false);
+static RAFT_MUTED: AtomicBool = AtomicBool::new(false);
 
-/// Logs by other directives from now on.
+/// Replaces the log filter.
 pub fn set(directives: &str) {
-    if let Some(change) = CHANGE.get() {
+    if let Some(change) = SET_FILTER.get() {
         change(EnvFilter::builder().parse_lossy(directives));
     }
 }
 
 /// Changes the filter of this process's log.
-static CHANGE: OnceLock<Box<dyn Fn(EnvFilter) + Send + Sync>> = OnceLock::new();
+static SET_FILTER: OnceLock<Box<dyn Fn(EnvFilter) + Send + Sync>> = OnceLock::new();
 
-fn keep<S: 'static>(handle: Handle<EnvFilter, S>) {
+fn store_handle<S: 'static>(handle: Handle<EnvFilter, S>) {
     let change = move |filter| drop(handle.reload(filter));
     // There is one log in a process.
-    let _ = CHANGE.set(Box::new(change));
+    let _ = SET_FILTER.set(Box::new(change));
 }
 
 /// Lines that may wait for a slow reader; later ones are dropped.
@@ -53,19 +53,19 @@ pub fn start(log: &Log, colours: bool) -> WorkerGuard {
     let writer = NonBlockingBuilder::default().buffered_lines_limit(MAX_WAITING);
     let (writer, guard) = writer.thread_name("baton-stderr").finish(io::stderr());
     let lines = move || LogLines { log: writer.clone(), place };
-    // A line that nobody can read any more is no reason to stop: to tell of it on standard error would end the thread.
+    // Ignore write errors: reporting one on a closed standard error would panic.
     let events = tracing_subscriber::fmt().with_writer(lines).log_internal_errors(false);
     match log.format {
         LogFormat::Text => {
             let events = events.with_ansi(colours).with_env_filter(filter);
             let events = events.with_filter_reloading();
-            keep(events.reload_handle());
+            store_handle(events.reload_handle());
             events.finish().with(Limit::default()).init();
         }
         LogFormat::Json => {
             let events = events.json().flatten_event(true).with_env_filter(filter);
             let events = events.with_filter_reloading();
-            keep(events.reload_handle());
+            store_handle(events.reload_handle());
             events.finish().with(Limit::default()).init();
         }
     }

@@ -4,19 +4,19 @@ use super::Format;
 use std::cmp::Reverse;
 
 impl Format {
-    /// Returns the format that the values of `Accept` prefer; the classic one if they name none that there is.
+    /// Returns the format that `Accept` prefers, or the classic one if none matches.
     pub fn preferred<'a>(accept: impl IntoIterator<Item = &'a str>) -> Self {
         let ranges = accept.into_iter().flat_map(|value| split(value, ','));
         let ranges: Vec<Range> =
             ranges.enumerate().map(|(at, text)| Range::new(at, text)).collect();
         let wanted = Self::ALL.into_iter().filter_map(|format| {
-            // The range that describes a format best decides about it.
+            // The most specific range decides a format's quality.
             let covering =
                 ranges.iter().filter_map(|range| Some((range.precision(format)?, range)));
             let (precision, range) = covering.max_by_key(|(precision, _)| *precision)?;
             let is_named = precision > Precision::Kind;
-            // Of two that are wanted alike, what is named goes before a wildcard, then what comes first.
-            let rank = Reverse((range.quality, is_named, Reverse(range.place)));
+            // At equal quality, a named type beats a wildcard, and then the earlier one wins.
+            let rank = Reverse((range.quality, is_named, Reverse(range.position)));
             (range.quality > 0).then_some((rank, format))
         });
         wanted.min_by_key(|(rank, _)| *rank).map_or(Self::Classic, |(_, format)| format)
@@ -31,7 +31,7 @@ struct Range {
     /// In thousandths.
     quality: u16,
     /// Position in the list.
-    place: usize,
+    position: usize,
 }
 
 /// How closely a range describes a format.
@@ -49,15 +49,15 @@ enum Precision {
 
 impl Range {
     /// Reads a range. Parameters other than `version` and `q` say nothing that distinguishes our formats.
-    fn new(place: usize, text: &str) -> Self {
+    fn new(position: usize, text: &str) -> Self {
         let mut parts = split(text, ';').map(str::trim);
         let media_type = parts.next().unwrap_or_default().to_ascii_lowercase();
-        let mut range = Self { media_type, version: None, quality: 1000, place };
+        let mut range = Self { media_type, version: None, quality: 1000, position };
         for (name, value) in parts.filter_map(|part| part.split_once('=')) {
             let value = value.trim().trim_matches('"');
             match name.trim().to_ascii_lowercase().as_str() {
                 "version" => range.version = Some(value.to_owned()),
-                // What is no number is ignored, as if it were not there.
+                // An invalid number is ignored.
                 "q" => {
                     let quality = value.parse::<f32>().map_or(1.0, |q| q.clamp(0.0, 1.0));
                     range.quality = (quality * 1000.0).round() as u16;
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_what_there_is_not_gets_the_classic_format() {
+    fn unsupported_requests_get_the_classic_format() {
         for accept in [
             "",
             ",;=,",

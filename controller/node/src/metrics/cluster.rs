@@ -1,21 +1,21 @@
-//! How the cluster is, as one node sees it at a scrape.
+//! Cluster health, as one node sees it at a scrape.
 
-use super::at_zero;
+use super::{ByState, Reason, at_zero};
 use crate::health::{Problem, Verdict, unconnected};
 use migration::ownership::Ownership;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder};
+use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::metrics::{MetricType, TypedMetric};
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 #[derive(Debug, Default)]
 pub(super) struct Cluster {
-    verdict: Family<Judged, Gauge>,
-    problems: Family<Why, Gauge>,
-    switches: Family<Served, Gauge>,
+    verdict: Family<ByVerdict, Gauge>,
+    problems: Family<Reason, Gauge>,
+    switches: Family<ByState, Gauge>,
     pub(super) certificates: Certificates,
 }
 
@@ -31,34 +31,37 @@ impl Cluster {
         let help = "Time until a certificate in use ends";
         let certificates = cluster.certificates.clone();
         registry.register_with_unit("certificate_remaining", help, Unit::Seconds, certificates);
-        at_zero(&cluster.verdict, VERDICTS.map(|it| Judged { verdict: it.name() }));
-        at_zero(&cluster.problems, REASONS.map(|reason| Why { reason }));
-        at_zero(&cluster.switches, ["served", "orphaned", "unreachable"].map(Served::new));
+        at_zero(&cluster.verdict, VERDICTS.map(|it| ByVerdict { verdict: it.name() }));
+        at_zero(&cluster.problems, REASONS.map(|reason| Reason { reason }));
+        at_zero(
+            &cluster.switches,
+            ["served", "orphaned", "unreachable"].map(|state| ByState { state }),
+        );
         cluster
     }
 
     pub(super) fn show(&self, verdict: Verdict, problems: &[Problem], state: &Ownership) {
         for one in VERDICTS {
             let is_it = one == verdict;
-            self.verdict.get_or_create(&Judged { verdict: one.name() }).set(is_it.into());
+            self.verdict.get_or_create(&ByVerdict { verdict: one.name() }).set(is_it.into());
         }
         for reason in REASONS {
             let count = problems.iter().filter(|problem| name(problem) == reason).count();
-            self.problems.get_or_create(&Why { reason }).set(gauge(count));
+            self.problems.get_or_create(&Reason { reason }).set(gauge(count));
         }
         let (orphaned, unreachable) = (state.orphans().count(), unconnected(state).count());
         let served = state.switches().len().saturating_sub(orphaned + unreachable);
         for (what, count) in
             [("served", served), ("orphaned", orphaned), ("unreachable", unreachable)]
         {
-            self.switches.get_or_create(&Served::new(what)).set(gauge(count));
+            self.switches.get_or_create(&ByState { state: what }).set(gauge(count));
         }
     }
 }
 
 const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
 
-/// Every word that [`name`] has.
+/// Every value that [`name`] returns.
 const REASONS: [&str; 13] = [
     "waiting",
     "no-answer",
@@ -97,7 +100,7 @@ fn gauge(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
-/// The certificates of a node: those that it has no more are gone with the next scrape.
+/// The node's current certificates; replaced ones disappear at the next scrape.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Certificates(Arc<Mutex<Vec<(Certificate, i64)>>>);
 
@@ -115,7 +118,7 @@ impl EncodeMetric for Certificates {
     }
 
     fn metric_type(&self) -> MetricType {
-        Self::TYPE
+        MetricType::Gauge
     }
 
     fn is_empty(&self) -> bool {
@@ -123,29 +126,9 @@ impl EncodeMetric for Certificates {
     }
 }
 
-impl TypedMetric for Certificates {
-    const TYPE: MetricType = MetricType::Gauge;
-}
-
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Judged {
+struct ByVerdict {
     verdict: &'static str,
-}
-
-#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Why {
-    reason: &'static str,
-}
-
-#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Served {
-    state: &'static str,
-}
-
-impl Served {
-    fn new(state: &'static str) -> Self {
-        Self { state }
-    }
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]

@@ -36,8 +36,8 @@ impl Collector for Folder {
 fn size(dir: &Path) -> u64 {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let size_of = |entry: fs::DirEntry| match entry.metadata() {
-        Ok(about) if about.is_dir() => size(&entry.path()),
-        Ok(about) => about.blocks() * BLOCK,
+        Ok(metadata) if metadata.is_dir() => size(&entry.path()),
+        Ok(metadata) => metadata.blocks() * BLOCK,
         Err(_) => 0,
     };
     entries.map(size_of).sum()
@@ -53,7 +53,7 @@ mod tests {
     use tempfile::TempDir;
 
     #[test]
-    fn all_files_below_count_as_what_they_take_and_links_lead_nowhere() {
+    fn size_is_recursive_and_does_not_follow_symlinks() {
         let dir = TempDir::new().unwrap();
         let below = dir.path().join("a/b");
         fs::create_dir_all(&below).unwrap();

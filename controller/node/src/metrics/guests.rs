@@ -1,8 +1,7 @@
-//! How the node's guest fares, and what becomes of its messages.
+//! The state of the guest's connections, and counts of its messages.
 
-use super::Kind;
+use super::{ByState, Kind};
 use guest::{Count, State};
-use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -12,14 +11,9 @@ use std::time::Duration;
 
 #[derive(Debug, Default)]
 pub(crate) struct Guests {
-    connections: Family<InState, Gauge>,
+    connections: Family<ByState, Gauge>,
     behind: Gauge<f64, AtomicU64>,
     messages: Family<Kind, Counter>,
-}
-
-#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct InState {
-    state: &'static str,
 }
 
 impl Guests {
@@ -39,7 +33,7 @@ impl Guests {
     pub(crate) fn show(&self, states: impl Iterator<Item = State> + Clone, behind: Duration) {
         for state in State::ALL {
             let count = states.clone().map(|it| i64::from(it == state)).sum();
-            self.connections.get_or_create(&InState { state: state.name() }).set(count);
+            self.connections.get_or_create(&ByState { state: state.name() }).set(count);
         }
         self.behind.set(behind.as_secs_f64());
     }

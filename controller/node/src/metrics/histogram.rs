@@ -1,4 +1,4 @@
-//! Histograms of durations that cost whoever observes two additions, and no lock.
+//! Lock-free histograms of durations: an observation costs two additions.
 
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::{MetricType, TypedMetric};
@@ -13,19 +13,19 @@ pub(super) struct Histogram(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// One more than there are bounds: what is above all of them.
+    /// One bucket per bound, and one for `+Inf`.
     buckets: [AtomicU64; BOUNDS_US.len() + 1],
     sum_ns: AtomicU64,
 }
 
 impl Histogram {
-    /// Counts a duration of `seconds`; what is no duration counts as 0.
+    /// Records a duration; negative values and NaN count as 0.
     pub(super) fn observe(&self, seconds: f64) {
         // The cast saturates, and takes NaN for 0.
         self.count((seconds * 1e9) as u64, 1);
     }
 
-    /// Counts `time` as often as that.
+    /// Records `times` observations of `time`.
     pub(super) fn observe_many(&self, time: Duration, times: u64) {
         let ns = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         self.count(ns, times);

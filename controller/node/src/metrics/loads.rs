@@ -1,6 +1,6 @@
 //! The smoothed load of each switch that this node answers for.
 
-use super::{Shown, Switch};
+use super::{Displayed, Switch};
 use baton_proto::admin::Load;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -31,7 +31,7 @@ impl Loads {
             let Ok(dpid) = load.dpid.parse() else { continue };
             let values = [load.packet_ins_per_s, load.messages_per_s, load.processor];
             for (family, value) in self.0.iter().zip(values) {
-                family.get_or_create(&Switch { dpid: Shown(dpid) }).set(value);
+                family.get_or_create(&Switch { dpid: Displayed(dpid) }).set(value);
             }
         }
     }

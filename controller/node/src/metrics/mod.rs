@@ -55,7 +55,7 @@ struct Inner {
     switches: Switches,
     raft: Raft,
     disk: Disk,
-    doors: Doors,
+    access: Access,
     alarms: alarms::Alarms,
     guests: guests::Guests,
     loads: loads::Loads,
@@ -67,14 +67,14 @@ impl Metrics {
     /// Returns the metrics of a node, which count from zero.
     pub fn of(node: NodeId, data_dir: &Path) -> Self {
         Self::register(|registry| {
-            // A label of every series would change them all, and queries can join this one.
+            // Queries can join this series, so the others need no node label.
             let number = Info::new([("node", node.to_string())]);
             registry.register("node", "Number of the node", number);
             registry.register_collector(Box::new(Folder::new(data_dir)));
         })
     }
 
-    /// Returns metrics that count from zero, without those that are known of a node only.
+    /// Returns metrics without the node id and the data directory's size.
     pub fn new() -> Self {
         Self::register(|_| {})
     }
@@ -91,7 +91,7 @@ impl Metrics {
             switches: Switches::register(registry),
             raft: Raft::register(registry),
             disk: Disk::register(registry),
-            doors: Doors::register(registry),
+            access: Access::register(registry),
             alarms: alarms::Alarms::register(registry),
             guests: guests::Guests::register(registry),
             loads: loads::Loads::register(registry),
@@ -111,7 +111,7 @@ impl Metrics {
         self.0.switches.sessions.dec();
     }
 
-    /// Counts a connection of a switch that was refused, by why.
+    /// Counts a refused switch connection.
     pub fn switch_refused(&self, reason: &'static str) {
         self.0.switches.refused.get_or_create(&Reason { reason }).inc();
     }
@@ -126,40 +126,40 @@ impl Metrics {
         self.0.switches.floods_refused.inc_by(n);
     }
 
-    /// Counts discovery frames in our name that were not believed, by why.
+    /// Counts rejected discovery frames that look like Baton's.
     pub fn discovery_refused(&self, reason: DropReason, n: u64) {
         let reason = Reason { reason: reason.name() };
         self.0.switches.discovery_refused.get_or_create(&reason).inc_by(n);
     }
 
-    /// Counts packets that said that they were markers of a hand-over, by who sent them.
+    /// Counts forged hand-over markers, by sender.
     pub fn markers_forged(&self, by: &'static str, n: u64) {
         self.0.switches.markers_forged.get_or_create(&Forger { by }).inc_by(n);
     }
 
-    /// Counts packet-ins that are answered by nobody, by why.
+    /// Counts packet-ins that no node answers.
     pub fn packet_ins_shed(&self, reason: &'static str, n: u64) {
         self.0.switches.shed.get_or_create(&Reason { reason }).inc_by(n);
     }
 
-    /// Notes how many switches may have only so many packet-ins answered.
+    /// Sets the number of rate-limited switches.
     pub fn switches_limited(&self, n: usize) {
         self.0.switches.limited.set(i64::try_from(n).unwrap_or(i64::MAX));
     }
 
-    /// Notes that a meter of this node is at one more switch, or at one less.
+    /// Counts a meter as installed or removed.
     pub fn metered(&self, is_metered: bool) {
         self.0.switches.metered.inc_by(if is_metered { 1 } else { -1 });
     }
 
     /// Notes whether this node owns a switch.
     pub fn owned(&self, dpid: Dpid, owned: bool) {
-        self.0.switches.owned.get_or_create(&Switch { dpid: Shown(dpid) }).set(owned.into());
+        self.0.switches.owned.get_or_create(&Switch { dpid: Displayed(dpid) }).set(owned.into());
     }
 
-    /// Notes that a switch is no part of the network any more.
+    /// Removes the series of a forgotten switch.
     pub fn forgotten(&self, dpid: Dpid) {
-        self.0.switches.owned.remove(&Switch { dpid: Shown(dpid) });
+        self.0.switches.owned.remove(&Switch { dpid: Displayed(dpid) });
     }
 
     /// Observes for how long a node had been silent when this leader had declared it dead.
@@ -183,7 +183,7 @@ impl Metrics {
         self.0.migrations.dropped.inc_by(n);
     }
 
-    /// Counts what became of `held` packet-ins of which an order let `released` go.
+    /// Counts `released` of `held` packet-ins as replayed, and the rest as dropped.
     pub fn released(&self, order: Order, released: u64, held: u64) {
         match order {
             Order::Release | Order::ReleaseAll | Order::Drop => {
@@ -210,14 +210,14 @@ impl Metrics {
         self.0.migrations.finished(migration);
     }
 
-    /// Takes over what is known only at the moment of a scrape.
+    /// Updates the Raft metrics for a scrape.
     pub fn refresh(&self, health: &Health, log: &consensus::Metrics) {
         self.0.raft.refresh(health, log);
         let members = health.members.iter().map(|member| Candidate { candidate: member.0 });
         at_zero(&self.0.migrations.probe, members);
     }
 
-    /// Notes how the cluster is, as this node sees it.
+    /// Sets the cluster's health, as this node sees it.
     pub fn judged(&self, verdict: Verdict, problems: &[Problem], state: &Ownership) {
         self.0.cluster.show(verdict, problems, state);
     }
@@ -227,7 +227,7 @@ impl Metrics {
         self.0.cluster.certificates.show(left);
     }
 
-    /// Notes what the switches of this node have counted; those that are not named have told nothing.
+    /// Sets the counters of the switches that answered.
     pub fn traffic(&self, counts: Vec<(Dpid, Counts)>) {
         self.0.traffic.show(counts);
     }
@@ -237,7 +237,7 @@ impl Metrics {
         self.0.loads.show(loads);
     }
 
-    /// Notes how much room is left on the disk, and whether the node waits for more.
+    /// Sets the free disk space, and whether the node waits for more.
     pub fn disk(&self, free_bytes: u64, full: bool) {
         self.0.disk.free.set(free_bytes);
         self.0.disk.full.set(full.into());
@@ -253,24 +253,24 @@ impl Metrics {
         &self.0.guests
     }
 
-    /// Counts a connection that was taken in at a port of this node.
+    /// Counts an accepted connection.
     pub fn connection_accepted(&self, port: Port) {
-        self.0.doors.accepted.get_or_create(&Door { port: port.to_string() }).inc();
+        self.0.access.accepted.get_or_create(&ByPort { port: port.to_string() }).inc();
     }
 
-    /// Counts a connection that was hung up on before it was anybody's, by why.
+    /// Counts a connection that was closed before authentication.
     pub fn connection_refused(&self, port: Port, reason: &'static str) {
-        self.0.doors.refused.get_or_create(&Knock { port: port.to_string(), reason }).inc();
+        self.0.access.refused.get_or_create(&Refusal { port: port.to_string(), reason }).inc();
     }
 
     /// Counts a message in the name of another node than the one whose certificate was shown.
     pub fn impostor_refused(&self) {
-        self.0.doors.impostors.inc();
+        self.0.access.impostors.inc();
     }
 
-    /// Counts incidents for the audit trail: `noted` there, `merged` into another, or `dropped` for want of room.
+    /// Counts audit records: `noted` in the trail, `merged` into another, or `dropped`.
     pub fn audit_incidents(&self, fate: &'static str, n: u64) {
-        self.0.doors.incidents.get_or_create(&Fate { fate }).inc_by(n);
+        self.0.access.incidents.get_or_create(&Fate { fate }).inc_by(n);
     }
 
     /// Returns every metric in the OpenMetrics text format.
@@ -307,15 +307,15 @@ where
     }
 }
 
-/// About hand-overs.
-#[derive(Debug)]
+/// Metrics of migrations.
+#[derive(Debug, Default)]
 struct Migrations {
-    total: Family<Ended, Counter>,
+    total: Family<Outcome, Counter>,
     duration: Family<Run, Histogram>,
     phase: Family<Phase, Histogram>,
     window: Family<Protocol, Histogram>,
     probe: Family<Candidate, Histogram>,
-    races: Family<Won, Counter>,
+    races: Family<WinnerRank, Counter>,
     buffered: Counter,
     shadowed: Counter,
     replayed: Counter,
@@ -327,16 +327,11 @@ impl Migrations {
         let packets = Family::<Packets, Counter>::default();
         let disposed = |disposition| packets.get_or_create_owned(&Packets { disposition });
         let metrics = Self {
-            total: Family::default(),
-            duration: Family::default(),
-            phase: Family::default(),
-            window: Family::default(),
-            probe: Family::default(),
-            races: Family::default(),
             buffered: disposed("buffered"),
             shadowed: disposed("shadowed"),
             replayed: disposed("replayed"),
             dropped: disposed("dropped"),
+            ..Self::default()
         };
         let s = || Unit::Seconds;
         let help = "Finished migrations";
@@ -360,10 +355,10 @@ impl Migrations {
     fn begin_at_zero(&self) {
         at_zero(
             &self.races,
-            (1..=ownership::MAX_CANDIDATES).map(|winner_rank| Won { winner_rank }),
+            (1..=ownership::MAX_CANDIDATES).map(|winner_rank| WinnerRank { winner_rank }),
         );
         for protocol in ownership::Protocol::ALL.map(ownership::Protocol::name) {
-            at_zero(&self.total, ["done", "aborted"].map(|outcome| Ended { protocol, outcome }));
+            at_zero(&self.total, ["done", "aborted"].map(|outcome| Outcome { protocol, outcome }));
             let run = |rule: Rule| Run { protocol, rule: rule.name(), outcome: "done" };
             at_zero(&self.duration, Rule::ALL.map(run));
             at_zero(&self.phase, PHASES.map(|phase| Phase { protocol, phase }));
@@ -374,7 +369,7 @@ impl Migrations {
     fn finished(&self, migration: &Migration) {
         let outcome = migration.state.name();
         let (protocol, rule) = (migration.protocol.name(), migration.rule.name());
-        self.total.get_or_create(&Ended { protocol, outcome }).inc();
+        self.total.get_or_create(&Outcome { protocol, outcome }).inc();
         let (State::Done, Some(winner), Some(report)) =
             (&migration.state, migration.winner, &migration.report)
         else {
@@ -384,11 +379,11 @@ impl Migrations {
             report.phases(migration.source, winner);
         let place = migration.candidates.iter().position(|candidate| *candidate == winner);
         if let Some(place) = place.filter(|_| migration.candidates.len() > 1) {
-            self.races.get_or_create(&Won { winner_rank: place + 1 }).inc();
+            self.races.get_or_create(&WinnerRank { winner_rank: place + 1 }).inc();
         }
         self.buffered.inc_by(report.buffered);
         self.shadowed.inc_by(report.shadowed);
-        // What was skipped has no duration.
+        // A skipped phase has no duration.
         let observe = |histogram: &Histogram, us: u64| {
             if us > 0 {
                 histogram.observe_us(us);
@@ -397,7 +392,7 @@ impl Migrations {
         let run = Run { protocol, rule, outcome };
         observe(&self.duration.get_or_create(&run), total_us);
         observe(&self.window.get_or_create(&Protocol { protocol }), window_us);
-        // Whoever had not answered in time has no probe.
+        // A candidate that did not answer in time has no probe.
         for &candidate in &migration.candidates {
             if let Some(us) = report.probe_us(migration.source, candidate) {
                 self.probe.get_or_create(&Candidate { candidate: candidate.0 }).observe_us(us);
@@ -410,14 +405,14 @@ impl Migrations {
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Won {
+struct WinnerRank {
     winner_rank: usize,
 }
 
 const PHASES: [&str; 4] = ["invite", "drain", "take-over", "commit"];
 
-/// About sessions with switches.
-#[derive(Debug)]
+/// Metrics of switch sessions.
+#[derive(Debug, Default)]
 struct Switches {
     sessions: Gauge,
     owned: Family<Switch, Gauge>,
@@ -438,23 +433,7 @@ struct Switches {
 
 impl Switches {
     fn register(registry: &mut Registry) -> Self {
-        let metrics = Self {
-            sessions: Gauge::default(),
-            owned: Family::default(),
-            messages: Family::default(),
-            packet_ins: Counter::default(),
-            packet_in: Histogram::default(),
-            discarded: Counter::default(),
-            refused: Family::default(),
-            fenced: Family::default(),
-            floods_refused: Counter::default(),
-            discovery_refused: Family::default(),
-            markers_forged: Family::default(),
-            shed: Family::default(),
-            limited: Gauge::default(),
-            metered: Gauge::default(),
-            failover: Family::default(),
-        };
+        let metrics = Self::default();
         let s = || Unit::Seconds;
         registry.register("sessions", "Open sessions with switches", metrics.sessions.clone());
         let help = "Whether this node owns the switch";
@@ -510,7 +489,7 @@ impl Switches {
     }
 }
 
-/// What changes a switch, and is fenced.
+/// Message types that change a switch, and are fenced.
 const FENCED: [MessageType; 11] = [
     MessageType::EXPERIMENTER,
     MessageType::SET_CONFIG,
@@ -525,7 +504,7 @@ const FENCED: [MessageType; 11] = [
     MessageType::BUNDLE_ADD_MESSAGE,
 ];
 
-/// About the disk under the data directory.
+/// Metrics of the data directory's disk.
 #[derive(Debug, Default)]
 struct Disk {
     free: Gauge<u64, AtomicU64>,
@@ -543,16 +522,16 @@ impl Disk {
     }
 }
 
-/// About who is let in.
+/// Metrics of connections and authentication.
 #[derive(Debug, Default)]
-struct Doors {
-    accepted: Family<Door, Counter>,
-    refused: Family<Knock, Counter>,
+struct Access {
+    accepted: Family<ByPort, Counter>,
+    refused: Family<Refusal, Counter>,
     impostors: Counter,
     incidents: Family<Fate, Counter>,
 }
 
-impl Doors {
+impl Access {
     fn register(registry: &mut Registry) -> Self {
         let metrics = Self::default();
         let help = "Connections accepted at a port";
@@ -569,8 +548,11 @@ impl Doors {
 
     fn begin_at_zero(&self) {
         for port in [Port::Openflow, Port::Peer, Port::Admin, Port::Http] {
-            at_zero(&self.accepted, [Door { port: port.to_string() }]);
-            at_zero(&self.refused, REFUSED.map(|reason| Knock { port: port.to_string(), reason }));
+            at_zero(&self.accepted, [ByPort { port: port.to_string() }]);
+            at_zero(
+                &self.refused,
+                REFUSED.map(|reason| Refusal { port: port.to_string(), reason }),
+            );
         }
         at_zero(&self.incidents, ["noted", "merged", "dropped"].map(|fate| Fate { fate }));
     }
@@ -581,12 +563,12 @@ const REFUSED: [&str; 7] =
     ["crowded", "late", "full", "gone", "greeting", "handshake", "certificate"];
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Door {
+struct ByPort {
     port: String,
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Knock {
+struct Refusal {
     port: String,
     reason: &'static str,
 }
@@ -597,7 +579,7 @@ struct Fate {
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Ended {
+struct Outcome {
     protocol: &'static str,
     outcome: &'static str,
 }
@@ -632,7 +614,7 @@ struct Packets {
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
 struct Switch {
-    dpid: Shown<Dpid>,
+    dpid: Displayed<Dpid>,
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
@@ -661,11 +643,16 @@ struct Reason {
     reason: &'static str,
 }
 
-/// A label that is written as people write it.
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-struct Shown<T>(T);
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct ByState {
+    state: &'static str,
+}
 
-impl<T: fmt::Display> EncodeLabelValue for Shown<T> {
+/// A label value that is formatted with `Display`.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+struct Displayed<T>(T);
+
+impl<T: fmt::Display> EncodeLabelValue for Displayed<T> {
     fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> Result<(), fmt::Error> {
         write!(encoder, "{}", self.0)
     }

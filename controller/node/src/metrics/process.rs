@@ -1,5 +1,7 @@
-//! What the system knows of this process, by the names that every Prometheus client uses.
+//! The standard Prometheus process metrics. Those from `/proc` are omitted on systems without it.
 
+use procfs_core::FromRead;
+use procfs_core::process::{LimitValue, Limits, Stat, Status};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::counter::ConstCounter;
@@ -15,10 +17,10 @@ pub(super) fn register(registry: &mut Registry) {
     registry.register_collector(Box::new(Process { started: now.as_secs_f64() }));
 }
 
-/// Looks at `/proc/self` at each scrape.
+/// Reads `/proc/self` at each scrape.
 #[derive(Debug)]
 struct Process {
-    /// In seconds since 1970. A node that replaces its process by a new one has started anew.
+    /// Unix time in seconds. Unlike the kernel's value, it is reset when the node re-executes itself.
     started: f64,
 }
 
@@ -31,43 +33,32 @@ impl Collector for Process {
         let help = "Start time of the process since unix epoch in seconds";
         let started = ConstGauge::new(self.started);
         add("process_start_time", help, Some(Unit::Seconds), &started)?;
-        if let Some(seconds) = read("stat").as_deref().and_then(cpu_seconds) {
+        if let Ok(stat) = Stat::from_file("/proc/self/stat") {
             let help = "Total user and system CPU time spent in seconds";
-            add("process_cpu", help, Some(Unit::Seconds), &ConstCounter::new(seconds))?;
+            add("process_cpu", help, Some(Unit::Seconds), &ConstCounter::new(cpu_seconds(&stat)))?;
         }
-        if let Some(kib) = read("status").as_deref().and_then(|it| number(it, "VmRSS:")) {
+        if let Ok(Status { vmrss: Some(kib), .. }) = Status::from_file("/proc/self/status") {
             let help = "Resident memory size in bytes";
             let bytes = ConstGauge::new(kib * 1024);
             add("process_resident_memory", help, Some(Unit::Bytes), &bytes)?;
         }
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
-            // One of them reads the folder.
+            // The listing itself takes one descriptor.
             let open = ConstGauge::new(open.count().saturating_sub(1) as u64);
             add("process_open_fds", "Number of open file descriptors", None, &open)?;
         }
-        if let Some(most) = read("limits").as_deref().and_then(|it| number(it, "Max open files")) {
+        if let Ok(limits) = Limits::from_file("/proc/self/limits")
+            && let LimitValue::Value(max) = limits.max_open_files.soft_limit
+        {
             let help = "Maximum number of open file descriptors";
-            add("process_max_fds", help, None, &ConstGauge::new(most))?;
+            add("process_max_fds", help, None, &ConstGauge::new(max))?;
         }
         Ok(())
     }
 }
 
-fn read(file: &str) -> Option<String> {
-    fs::read_to_string(format!("/proc/self/{file}")).ok()
-}
-
-/// Returns the processor time in `/proc/self/stat`: the 14th and 15th field, after a name that may contain spaces.
-fn cpu_seconds(stat: &str) -> Option<f64> {
-    let (_, fields) = stat.rsplit_once(") ")?;
-    let ticks = |field: usize| fields.split(' ').nth(field - 3)?.parse::<u64>().ok();
-    Some((ticks(14)? + ticks(15)?) as f64 / TICKS_A_SECOND)
-}
-
-/// Returns the number that follows a name at the start of a line.
-fn number(text: &str, name: &str) -> Option<u64> {
-    let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
-    rest.split_whitespace().next()?.parse().ok()
+fn cpu_seconds(stat: &Stat) -> f64 {
+    (stat.utime + stat.stime) as f64 / TICKS_A_SECOND
 }
 
 /// Linux's `USER_HZ`, whatever the kernel's own clock does.
@@ -78,13 +69,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_proc_says_is_read() {
-        let stat = "7 (a) b (c) S 1 7 7 0 -1 4194560 1 0 0 0 150 25 0 0 20 0 1 0 9 0 0";
-        assert_eq!(cpu_seconds(stat), Some(1.75));
-        assert_eq!(cpu_seconds("7 (a) S 1"), None);
-        let limits =
-            "Limit   Soft Limit   Hard Limit\nMax open files     1024     4096     files\n";
-        assert_eq!(number(limits, "Max open files"), Some(1024));
-        assert_eq!(number("Max open files  unlimited", "Max open files"), None);
+    fn cpu_time_is_user_plus_system_time() {
+        let stat = format!("7 (a) b (c) S 1 7 7 0 -1 4194560 1 0 0 0 150 25{}", " 0".repeat(37));
+        assert_eq!(cpu_seconds(&Stat::from_read(stat.as_bytes()).unwrap()), 1.75);
     }
 }

@@ -1,18 +1,18 @@
-//! What is known of the log: taken over from `consensus` at each scrape.
+//! Raft metrics, copied from `consensus` at each scrape.
 
 use super::histogram::Histogram;
 use crate::health::Health;
 use consensus::HistogramSnapshot;
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
+use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::metrics::{MetricType, TypedMetric};
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// About the log and the other nodes.
+/// Metrics of the log and the peers.
 #[derive(Debug, Default)]
 pub(super) struct Raft {
     lease_valid: Gauge,
@@ -100,10 +100,6 @@ impl EncodeMetric for Mirror {
     }
 
     fn metric_type(&self) -> MetricType {
-        Self::TYPE
+        MetricType::Histogram
     }
-}
-
-impl TypedMetric for Mirror {
-    const TYPE: MetricType = MetricType::Histogram;
 }

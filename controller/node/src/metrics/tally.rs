@@ -1,18 +1,17 @@
-//! What one session counts by itself until its batch of messages is dealt with: plain numbers, which no
-//! other processor touches.
+//! Per-session counters, flushed to the shared metrics after each batch to avoid contention.
 
 use super::{Message, Metrics};
 use prometheus_client::metrics::counter::Counter;
 use std::time::{Duration, Instant};
 
-/// Counts of one session that are in no metric yet.
+/// The unflushed counts of one session.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     messages: Vec<Messages>,
     packet_ins: u64,
-    /// When the first of them came.
+    /// Arrival time of the batch's first packet-in.
     began: Option<Instant>,
-    /// Messages that were handed in since the session began.
+    /// Messages flushed since the session began.
     pub(crate) all_messages: u64,
     /// Time that its packet-ins took.
     pub(crate) busy: Duration,
@@ -23,7 +22,7 @@ pub(crate) struct Tally {
 struct Messages {
     label: Message,
     counter: Counter,
-    news: u64,
+    pending: u64,
 }
 
 impl Tally {
@@ -43,20 +42,20 @@ impl Tally {
         self.packet_ins += 1;
     }
 
-    /// Brings the metrics up to date, as a batch is answered; returns how long its packet-ins took.
+    /// Flushes the counts of an answered batch; returns how long its packet-ins took.
     ///
-    /// Answers are written together: what the last of them took, all took.
+    /// Answers are written together, so all have the latency of the last.
     pub(crate) fn hand_in(&mut self, metrics: &Metrics, now: Instant) -> Duration {
-        // The busiest types come to the front, where each message finds its own soonest.
+        // Move frequent types to the front, to shorten the linear search.
         for later in 1..self.messages.len() {
-            if self.messages[later].news > self.messages[later - 1].news {
+            if self.messages[later].pending > self.messages[later - 1].pending {
                 self.messages.swap(later - 1, later);
             }
         }
         for messages in &mut self.messages {
-            if messages.news > 0 {
-                self.all_messages += messages.news;
-                messages.counter.inc_by(std::mem::take(&mut messages.news));
+            if messages.pending > 0 {
+                self.all_messages += messages.pending;
+                messages.counter.inc_by(std::mem::take(&mut messages.pending));
             }
         }
         let Some(began) = self.began.take() else { return Duration::ZERO };
@@ -69,16 +68,16 @@ impl Tally {
     }
 
     fn message(&mut self, metrics: &Metrics, label: Message) {
-        // A session sees a handful of types, and each by the same name each time.
+        // A session sees few types, and their names are static, so pointers can be compared.
         let same = |known: &&mut Messages| {
             std::ptr::eq(known.label.r#type, label.r#type)
                 && std::ptr::eq(known.label.direction, label.direction)
         };
         if let Some(known) = self.messages.iter_mut().find(same) {
-            known.news += 1;
+            known.pending += 1;
             return;
         }
         let counter = metrics.0.switches.messages.get_or_create_owned(&label);
-        self.messages.push(Messages { label, counter, news: 1 });
+        self.messages.push(Messages { label, counter, pending: 1 });
     }
 }

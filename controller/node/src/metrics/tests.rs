@@ -46,17 +46,16 @@ fn migration(state: State) -> Migration {
     }
 }
 
-/// Everything but the buckets, which are alike for all histograms, and what a process uses; sorted, since a family has no
-/// order.
+/// Returns the sorted lines, without histogram buckets and process values.
 fn without_buckets(exposition: &str) -> String {
     let lines = exposition.lines().filter(|line| !line.contains("_bucket{"));
-    let mut lines: Vec<_> = lines.map(steady).collect();
+    let mut lines: Vec<_> = lines.map(stable).collect();
     lines.sort_unstable();
     lines.join("\n") + "\n"
 }
 
-/// Returns a sample without its value if that is the process's own.
-fn steady(line: &str) -> &str {
+/// Strips the value from a process sample.
+fn stable(line: &str) -> &str {
     if line.starts_with("process_") { line.split(' ').next().unwrap() } else { line }
 }
 
@@ -73,7 +72,7 @@ fn used() -> Metrics {
     let (arrived, took) = (Instant::now(), Duration::from_micros(150));
     tally.packet_in(arrived);
     assert_eq!(tally.hand_in(&metrics, arrived + took), took);
-    assert_eq!(tally.hand_in(&metrics, arrived + 2 * took), Duration::ZERO, "it was handed in");
+    assert_eq!(tally.hand_in(&metrics, arrived + 2 * took), Duration::ZERO, "already flushed");
     metrics.fenced("OFPT_FLOW_MOD");
     metrics.floods_refused(3);
     metrics.markers_forged("host", 4);
@@ -175,8 +174,8 @@ fn every_series_is_there_before_anything_happens() {
         "baton_migration_probe",
     ];
     let is_late = |name: &&&str| late.iter().any(|it| name.starts_with(it));
-    let born_later = series(&used).difference(&series(&new)).filter(|it| !is_late(it)).count();
-    assert_eq!(born_later, 0, "{new}");
+    let missing = series(&used).difference(&series(&new)).filter(|it| !is_late(it)).count();
+    assert_eq!(missing, 0, "{new}");
 }
 
 #[test]
@@ -186,7 +185,7 @@ fn names_types_and_labels_are_an_interface() {
     assert_eq!(exposition, expected, "\n{exposition}");
 }
 
-/// What scrapers of each format read, but for the lines about families.
+/// Returns the lines that are not comments.
 fn samples(exposition: &str) -> Vec<&str> {
     exposition.lines().filter(|line| !line.starts_with('#')).collect()
 }
@@ -195,8 +194,8 @@ fn samples(exposition: &str) -> Vec<&str> {
 fn the_classic_format_has_the_same_samples_and_only_its_own_types() {
     let metrics = used();
     let (open, classic) = (metrics.exposition(), metrics.exposition_in(Format::Classic));
-    let steady = |text| samples(text).into_iter().map(steady).collect::<Vec<_>>();
-    assert_eq!(steady(&classic), steady(&open));
+    let stable = |text| samples(text).into_iter().map(stable).collect::<Vec<_>>();
+    assert_eq!(stable(&classic), stable(&open));
     let families: Vec<_> = classic.lines().filter(|line| line.starts_with('#')).collect();
     for pair in families.chunks(2) {
         let [help, kind] = pair else { panic!("{pair:?}") };
@@ -209,24 +208,21 @@ fn the_classic_format_has_the_same_samples_and_only_its_own_types() {
 }
 
 #[test]
-fn promtool_has_nothing_to_say() {
+#[ignore = "test-all: needs promtool"]
+fn promtool_accepts_the_exposition() {
     let promtool = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/promtool/usr/bin/promtool");
-    let check = Command::new(promtool)
+    let mut check = Command::new(promtool)
         .args(["check", "metrics"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
-        .spawn();
-    let Ok(mut check) = check else {
-        assert!(std::env::var_os("CI").is_none(), "CI must have promtool");
-        eprintln!("SKIPPED: there is no promtool here; next: testbed/promtool.sh");
-        return;
-    };
+        .spawn()
+        .expect("promtool is missing; next: testbed/promtool.sh");
     let exposition = used().exposition_in(Format::Classic);
     check.stdin.take().unwrap().write_all(exposition.as_bytes()).unwrap();
-    let said = check.wait_with_output().unwrap();
-    let words = [said.stdout, said.stderr].concat();
-    assert!(said.status.success() && words.is_empty(), "{}", String::from_utf8_lossy(&words));
+    let output = check.wait_with_output().unwrap();
+    let text = [output.stdout, output.stderr].concat();
+    assert!(output.status.success() && text.is_empty(), "{}", String::from_utf8_lossy(&text));
 }
 
 #[test]
@@ -240,7 +236,7 @@ fn buckets_reach_from_100_us_to_10_s() {
 }
 
 #[test]
-fn a_duration_on_a_bound_belongs_below_it_and_nonsense_is_zero() {
+fn bounds_are_inclusive_and_invalid_durations_are_zero() {
     let metrics = Metrics::new();
     for seconds in [0.0001, -1.0, f64::NAN, f64::INFINITY] {
         metrics.committed(seconds);

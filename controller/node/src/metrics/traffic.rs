@@ -1,9 +1,9 @@
-//! What the switches of this node have counted, as they told it at the last scrape.
+//! Port and table counters of this node's switches, as of the last scrape.
 
-use super::Shown;
+use super::Displayed;
 use openflow::{Dpid, PortNo, PortStats, TableStats};
 use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder, NoLabelSet};
-use prometheus_client::metrics::{MetricType, TypedMetric};
+use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,8 +21,7 @@ pub struct Counts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Traffic(Arc<Mutex<Vec<(Dpid, Counts)>>>);
 
-/// Ports that are shown, each in eight series: more would be a burden to whoever scrapes. The switches with the lowest
-/// numbers come first.
+/// Limits the size of a scrape: each port has eight series. The lowest datapath ids come first.
 const MAX_PORTS: usize = 5_000;
 
 impl Traffic {
@@ -47,8 +46,8 @@ impl Traffic {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = counts;
     }
 
-    fn look<R>(&self, look: impl FnOnce(&[(Dpid, Counts)]) -> R) -> R {
-        look(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    fn read<R>(&self, read: impl FnOnce(&[(Dpid, Counts)]) -> R) -> R {
+        read(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -61,13 +60,13 @@ struct PortCounter {
 
 impl EncodeMetric for PortCounter {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        self.all.look(|all| {
+        self.all.read(|all| {
             let ports = all.iter().flat_map(|(dpid, it)| it.ports.iter().map(|port| (*dpid, port)));
             for (dpid, port) in ports.take(MAX_PORTS) {
                 for (direction, count) in ["in", "out"].into_iter().zip((self.of)(port)) {
                     // All bits are set where a switch does not count.
                     if count != u64::MAX {
-                        let (dpid, port) = (Shown(dpid), Shown(port.port_no));
+                        let (dpid, port) = (Displayed(dpid), Displayed(port.port_no));
                         let labels = Port { dpid, port, direction };
                         let mut encoder = encoder.encode_family(&labels)?;
                         encoder.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
@@ -79,16 +78,12 @@ impl EncodeMetric for PortCounter {
     }
 
     fn metric_type(&self) -> MetricType {
-        Self::TYPE
+        MetricType::Counter
     }
 
     fn is_empty(&self) -> bool {
-        self.all.look(|all| all.iter().all(|(_, it)| it.ports.is_empty()))
+        self.all.read(|all| all.iter().all(|(_, it)| it.ports.is_empty()))
     }
-}
-
-impl TypedMetric for PortCounter {
-    const TYPE: MetricType = MetricType::Counter;
 }
 
 #[derive(Clone, Debug)]
@@ -96,31 +91,27 @@ struct Flows(Traffic);
 
 impl EncodeMetric for Flows {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        self.0.look(|all| {
+        self.0.read(|all| {
             all.iter().try_for_each(|(dpid, counts)| {
                 let flows: u64 = counts.tables.iter().map(|it| u64::from(it.active_count)).sum();
-                let labels = super::Switch { dpid: Shown(*dpid) };
+                let labels = super::Switch { dpid: Displayed(*dpid) };
                 encoder.encode_family(&labels)?.encode_gauge(&flows)
             })
         })
     }
 
     fn metric_type(&self) -> MetricType {
-        Self::TYPE
+        MetricType::Gauge
     }
 
     fn is_empty(&self) -> bool {
-        self.0.look(<[_]>::is_empty)
+        self.0.read(<[_]>::is_empty)
     }
-}
-
-impl TypedMetric for Flows {
-    const TYPE: MetricType = MetricType::Gauge;
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
 struct Port {
-    dpid: Shown<Dpid>,
-    port: Shown<PortNo>,
+    dpid: Displayed<Dpid>,
+    port: Displayed<PortNo>,
     direction: &'static str,
 }

@@ -1,14 +1,13 @@
-//! A node whose disk is full waits for room, and says so over HTTP.
+//! Delays the start while the disk is full, and reports that over HTTP.
 
 use super::{Api, RunError, bind, service};
 use crate::config::Config;
-use crate::disk::{Shortage, room};
+use crate::disk::{Shortage, has_space};
 use crate::metrics::Metrics;
 use tonic::codegen::StdError;
 
-/// Waits for room in the data directory, if there is too little, and says so over HTTP meanwhile. Returns whether
-/// the node shall start; otherwise `stop` came first.
-pub(super) async fn wait_for_room(
+/// Waits for enough free space in the data directory; returns false if `stop` resolves first.
+pub(super) async fn wait_for_space(
     config: &Config,
     api: &dyn Api,
     stop: impl Future<Output = ()>,
@@ -19,14 +18,14 @@ pub(super) async fn wait_for_room(
     }
     shortage.log();
     let listener = bind("metrics and health", config.listen.http).await?;
-    // A start that waits for an operator would run into the time limit of the service manager.
-    service::tell(service::State::Ready);
+    // Otherwise the service manager's start timeout would expire.
+    service::notify(service::State::Ready);
     let metrics = Metrics::of(config.node, &config.data_dir);
     let server = api.serve_waiting(listener, config.data_dir.clone(), metrics);
     tokio::select! {
         error = server => Err(RunError::Server { what: "the HTTP server", error: ended(error) }),
         () = stop => Ok(false),
-        () = room(&config.data_dir) => Ok(true),
+        () = has_space(&config.data_dir) => Ok(true),
     }
 }
 

@@ -1,10 +1,10 @@
 //! A controller node: its parts, and how they are started and stopped.
 
 mod api;
-mod departure;
 mod disk_wait;
 mod reload;
 mod service;
+mod shutdown;
 
 use crate::admission;
 use crate::admission::Keeper;
@@ -12,13 +12,13 @@ use crate::alarms::{self, Alarms};
 use crate::audit::{self, Audit};
 use crate::balancing;
 use crate::clock::Clock;
+use crate::cluster::address_change;
+use crate::cluster::bootstrap;
 use crate::cluster::feed::{self, Feed};
-use crate::cluster::founding;
 use crate::cluster::joining::{self, Join};
 use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
-use crate::cluster::moving;
 use crate::cluster::peers::Peers;
 use crate::cluster::releases;
 use crate::config::{Config, Port};
@@ -29,20 +29,11 @@ use crate::logging;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use crate::session::{self, Needs, Places};
-use crate::tasks::drain;
-use crate::tasks::expiry;
-use crate::tasks::failures;
-use crate::tasks::failures::Leader;
-use crate::tasks::groups;
-use crate::tasks::hosts;
+use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
-use crate::tasks::load;
-use crate::tasks::load::Load;
-use crate::tasks::presence;
-use crate::tasks::presence::Reporter;
-use crate::tasks::reach;
-use crate::tasks::routes;
-use crate::tasks::topology;
+use crate::tasks::load::{self, Load};
+use crate::tasks::presence::{self, Reporter};
+use crate::tasks::{drain, expiry, groups, hosts, reach, routes, topology};
 use crate::transport::grpc;
 use crate::transport::listener::{self, Bounds, Door};
 use crate::transport::security::Security;
@@ -54,7 +45,6 @@ pub use reload::Source;
 use service::State;
 use std::fmt;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -63,17 +53,15 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-/// Threads apart from those that answer people and do periodic work.
+/// Runtimes besides the main one, which serves the API and runs periodic tasks.
 #[derive(Clone, Debug)]
 pub struct Threads {
     /// One thread for the log and for messages between nodes. Each message passes several tasks, which on several threads would
     /// wake each other. Nothing that takes long may run here: heartbeats and leases would wait for it.
     pub log: Handle,
-    /// For sessions with switches: however much switches send, consensus has its share of the processors, and no flood
-    /// costs a node its lease.
+    /// For switch sessions, so that a flood cannot starve consensus and cost the node its lease.
     pub sessions: Handle,
-    /// For newcomers who have not shown yet who they are, on any port: they are to have the lowest priority, for how many
-    /// come is up to anybody.
+    /// For unauthenticated connections on all ports. It should have the lowest priority, since anyone can open them.
     pub doors: Handle,
 }
 
@@ -83,20 +71,20 @@ pub enum RunError {
     /// The node's certificates cannot be used.
     #[error(transparent)]
     Certificates(#[from] MaterialError),
-    /// There is no randomness to make a key of.
+    /// The system's random source failed.
     #[error("the system gives no random bytes: {0}; nothing was started")]
     NoRandomness(getrandom::Error),
     /// A listener could not be opened.
     #[error("cannot listen on {address} for {what}: {error}; nothing was started")]
     Listen {
-        /// What for.
+        /// The listener's purpose.
         what: &'static str,
-        /// Where.
+        /// Its address.
         address: SocketAddr,
-        /// Why not.
+        /// The cause.
         error: std::io::Error,
     },
-    /// There is no room on the disk; once there is some, the node can start anew.
+    /// The disk is full; the node can restart once there is space.
     #[error(transparent)]
     DiskFull(Shortage),
     /// The replicated state could not be opened.
@@ -108,23 +96,22 @@ pub enum RunError {
     /// The cluster is at a level that this build does not support.
     #[error("{0}")]
     TooOld(String),
-    /// The cluster does not want this node.
+    /// The cluster rejects this node.
     #[error("the cluster refuses this node: {0}")]
     Unwanted(String),
     /// A server inside the node has failed.
     #[error("{what} has failed: {error}")]
     Server {
-        /// Which.
+        /// The server.
         what: &'static str,
-        /// Why.
+        /// The cause.
         error: String,
     },
 }
 
-/// Runs a node until it is told to stop: a member of its cluster, or one that joins it first.
+/// Runs a node until it is stopped. With `join`, it first joins a running cluster.
 ///
-/// It runs in the runtime that it is called in, and what others could make it do too much of in `threads`. `source` is read
-/// again at each SIGHUP.
+/// It runs on the caller's runtime, and on `threads` for work that remote peers can cause. SIGHUP reloads `source`.
 pub fn run(
     config: Config,
     source: Option<Source>,
@@ -146,7 +133,7 @@ async fn serve(
     let mut signals = StopSignals::new();
     let security = Security::load(&config)?;
     tokio::spawn(reload::on_hangup(security.clone(), source));
-    if !disk_wait::wait_for_room(&config, &*api, signals.next()).await? {
+    if !disk_wait::wait_for_space(&config, &*api, signals.next()).await? {
         return Ok(());
     }
     let listen = &config.listen;
@@ -176,7 +163,7 @@ async fn serve(
         consensus.hold_back();
     }
     let id = config.node;
-    let on_the_log = threads.log.enter();
+    let log_runtime = threads.log.enter();
     let log = Log::new(id, consensus.clone(), feed.clone(), clock, metrics.clone());
     let peers = Peers::new(
         id,
@@ -187,7 +174,7 @@ async fn serve(
         security.clone(),
         Arc::clone(&discovery),
     );
-    drop(on_the_log);
+    drop(log_runtime);
     let (handover, releases) = (peers.service(), peers.releases());
     let member = Member {
         log: log.clone(),
@@ -210,7 +197,7 @@ async fn serve(
         alarms: alarms.clone(),
         releases: releases.clone(),
     };
-    tokio::spawn(balancing::keep(
+    tokio::spawn(balancing::run(
         member.clone(),
         Arc::clone(&registry),
         alarms.clone(),
@@ -218,9 +205,9 @@ async fn serve(
     ));
     let mut servers = JoinSet::new();
     let bounds = Bounds::with_places(MAX_PEER_CONNECTIONS);
-    let door = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
+    let peer_listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
     let certificates = security.clone();
-    let others = grpc::incoming(door, peer, move || certificates.peers(), &threads.doors);
+    let others = grpc::incoming(peer_listener, peer, move || certificates.peers(), &threads.doors);
     let peer_server = grpc::server(MAX_PEER_STREAMS)
         .add_service(raft)
         .add_service(handover)
@@ -230,46 +217,50 @@ async fn serve(
     servers.spawn(named("the admin server", admin_server));
     servers.spawn(named("the HTTP server", api.serve_http(http_listener, handles)));
     let (topology_sender, topology) = watch::channel(Arc::default());
-    tokio::spawn(topology::keep(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
+    tokio::spawn(topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
     let tables = config.flow_tables.clone();
-    tokio::spawn(routes::keep(log.clone(), Arc::clone(&registry), topology.clone(), tables));
+    tokio::spawn(routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
-    let mut presence = tokio::spawn(presence::keep(Reporter {
+    let mut presence = tokio::spawn(presence::run(Reporter {
         member: member.clone(),
         registry: Arc::clone(&registry),
         peers: Arc::clone(&peers),
         addresses: config.advertised.clone(),
         grace: config.timing.grace,
     }));
-    tokio::spawn(links::keep(log.clone(), Arc::clone(&links)));
-    tokio::spawn(hosts::keep(Arc::clone(&registry), Arc::clone(&peers), clock));
+    tokio::spawn(links::run(log.clone(), Arc::clone(&links)));
+    tokio::spawn(hosts::run(Arc::clone(&registry), Arc::clone(&peers), clock));
     tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
     let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
     let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
-    threads.log.spawn(failures::keep(leader));
-    tokio::spawn(drain::keep(log.clone()));
-    tokio::spawn(groups::keep(log.clone()));
-    tokio::spawn(balancing::keep_rules(log.clone()));
-    tokio::spawn(load::keep(Arc::clone(&load), Arc::clone(&peers)));
-    let keeper = Keeper {
+    threads.log.spawn(failures::run(leader));
+    tokio::spawn(drain::run(log.clone()));
+    tokio::spawn(groups::run(log.clone()));
+    tokio::spawn(balancing::enforce_rules(log.clone()));
+    tokio::spawn(load::run(Arc::clone(&load), Arc::clone(&peers)));
+    let regulator = Keeper {
         consensus: consensus.clone(),
         registry: Arc::clone(&registry),
         metrics: metrics.clone(),
         tenant_rate,
     };
-    tokio::spawn(admission::keep(keeper, threads.sessions.clone()));
-    tokio::spawn(alarms::keep(log.clone(), alarms.clone()));
+    tokio::spawn(admission::keep(regulator, threads.sessions.clone()));
+    tokio::spawn(alarms::run(log.clone(), alarms.clone()));
     if let Some(address) = config.guest.address {
         let registry = Arc::clone(&registry);
         tokio::spawn(guest::keep(id, address, registry, metrics.clone(), alarms.clone()));
     }
-    tokio::spawn(expiry::keep(security.clone(), alarms.clone()));
-    tokio::spawn(releases::keep(log.clone(), releases));
-    tokio::spawn(reach::keep(log.clone(), alarms.clone()));
-    tokio::spawn(audit::keep(audit.clone(), consensus.clone()));
-    tokio::spawn(told_of_restore(config.data_dir.clone(), audit.clone(), consensus.clone()));
+    tokio::spawn(expiry::run(security.clone(), alarms.clone()));
+    tokio::spawn(releases::run(log.clone(), releases));
+    tokio::spawn(reach::run(log.clone(), alarms.clone()));
+    tokio::spawn(audit::run(audit.clone(), consensus.clone()));
+    tokio::spawn(audit::restored::report(
+        config.data_dir.clone(),
+        audit.clone(),
+        consensus.clone(),
+    ));
     let (may_serve, serves) = oneshot::channel::<()>();
-    let needs = Needs {
+    let dependencies = Needs {
         config: config.clone(),
         security,
         clock,
@@ -286,26 +277,26 @@ async fn serve(
         load,
         topology,
     };
-    let sessions = session::listen(openflow, Arc::new(needs), threads.sessions.clone());
+    let sessions = session::listen(openflow, Arc::new(dependencies), threads.sessions.clone());
     threads.doors.spawn(async {
         if serves.await.is_ok() {
             sessions.await;
         }
     });
-    let mut moving = tokio::spawn(moving::keep(member.clone()));
+    let mut address_change = tokio::spawn(address_change::run(member.clone()));
     tracing::info!(target: log_target::NODE, node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, "serving");
-    service::tell(State::Ready);
+    service::notify(State::Ready);
 
     let data_dir = config.data_dir.clone();
     let runs_low = tokio::spawn(async move { disk::runs_low(&data_dir).await });
-    let mut joining = Box::pin(joined(member, join, may_serve));
+    let mut joining = Box::pin(enter_cluster(member, join, may_serve));
     let end = tokio::select! {
         () = signals.next() => {
             tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
-            service::tell(State::Stopping);
+            service::notify(State::Stopping);
             tokio::select! {
                 () = async {
-                    departure::depart(&log, config.timing.drain).await;
+                    shutdown::run(&log, config.timing.drain).await;
                     audit::close(&audit, &consensus).await;
                 } => {}
                 () = signals.next() => tracing::warn!(target: log_target::NODE, "stopping at once"),
@@ -313,9 +304,9 @@ async fn serve(
             }
             Ok(())
         }
-        unwanted = &mut joining => Err(RunError::Unwanted(unwanted)),
-        Ok(unwanted) = &mut presence => Err(RunError::Unwanted(unwanted)),
-        Ok(unwanted) = &mut moving => Err(RunError::Unwanted(unwanted)),
+        rejection = &mut joining => Err(RunError::Unwanted(rejection)),
+        Ok(rejection) = &mut presence => Err(RunError::Unwanted(rejection)),
+        Ok(rejection) = &mut address_change => Err(RunError::Unwanted(rejection)),
         Some(Ok((what, Err(error)))) = servers.join_next() => Err(RunError::Server { what, error }),
         Ok(()) = runs_low => Err(disk_full(&config)),
         reason = consensus.failed() => Err(match reason {
@@ -326,7 +317,7 @@ async fn serve(
         }),
     };
     drop(stop);
-    logging::end_raft();
+    logging::mute_raft();
     consensus.shutdown().await;
     end
 }
@@ -341,7 +332,7 @@ fn disk_full(config: &Config) -> RunError {
     RunError::DiskFull(shortage)
 }
 
-/// Names a server's end after the server.
+/// Labels a server's result with its name.
 async fn named<E: fmt::Display>(
     what: &'static str,
     server: impl Future<Output = Result<(), E>>,
@@ -369,15 +360,15 @@ pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpL
     listener::bind(address).map_err(|error| RunError::Listen { what, address, error })
 }
 
-/// Returns what is called after each applied entry, and the feed that it tells of what has changed.
+/// Returns the observer of applied entries, and the feed that it publishes to.
 ///
-/// It is called in the order of the log, from the task that applies it, so it only passes on what has changed.
+/// The observer runs in the task that applies the log, so it only forwards changes.
 fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Observer, Feed) {
     let (publish, feed) = feed::start();
-    let echo = audit::Echo::default();
-    let observe = move |state: &Ownership, news: News, revision: Revision| {
-        echo.hear(state, &news);
-        match &news {
+    let audit_logger = audit::Logger::default();
+    let observe = move |state: &Ownership, change: News, revision: Revision| {
+        audit_logger.observe(state, &change);
+        match &change {
             News::Applied(changes) => {
                 changes.declared.keys().for_each(|&dpid| registry.nudge(dpid));
                 for &dpid in &changes.switches {
@@ -389,46 +380,42 @@ fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Ob
             }
             News::Anything => registry.nudge_all(),
         }
-        api.observe(state, &news, revision);
-        publish(news);
+        api.observe(state, &change, revision);
+        publish(change);
     };
     (Box::new(observe), feed)
 }
 
-/// Founds a cluster or joins one, if that is to be done, and returns only if the cluster refuses, or if there is another.
+/// Founds or joins a cluster if needed. Returns only on rejection, or if a rival cluster exists.
 ///
-/// Switches are served once `may_serve` is told.
-async fn joined(node: Member, wish: Option<Join>, may_serve: oneshot::Sender<()>) -> String {
-    let refused = if wish.is_none() && node.log.consensus.has_data() {
-        let refused = founding::look_around(&node).await;
+/// It signals `may_serve` once switches may be served.
+async fn enter_cluster(node: Member, join: Option<Join>, may_serve: oneshot::Sender<()>) -> String {
+    let refused = if join.is_none() && node.log.consensus.has_data() {
+        let refused = bootstrap::check_for_rival(&node).await;
         if refused.is_ok() {
             let _ = may_serve.send(());
         }
         refused
     } else {
         let _ = may_serve.send(());
-        match wish {
-            Some(wish) => joining::join(&node, &wish).await,
-            None if node.log.consensus.may_found() => founding::found(&node).await,
+        match join {
+            Some(join) => joining::join(&node, &join).await,
+            None if node.log.consensus.may_found() => bootstrap::found(&node).await,
             None => {
-                joining::be_let_in(&node).await;
+                joining::wait_until_added(&node).await;
                 Ok(())
             }
         }
     };
     match refused {
         Err(refusal) => refusal,
-        Ok(()) => founding::keep_looking(&node).await,
+        Ok(()) => bootstrap::watch_for_rival(&node).await,
     }
-}
-
-async fn told_of_restore(dir: PathBuf, audit: Audit, consensus: Consensus) {
-    audit::restored::tell(&dir, &audit, &consensus).await;
 }
 
 /// Connections from other nodes at once: each has one for each lane of the log, one for hand-overs, and a few at joining.
 const MAX_PEER_CONNECTIONS: usize = 1_024;
-/// Messages of a node under way on one of them.
+/// Concurrent requests on one peer connection.
 const MAX_PEER_STREAMS: u32 = 256;
 
 /// SIGINT and SIGTERM.
@@ -436,13 +423,13 @@ pub(crate) struct StopSignals([Option<Signal>; 2]);
 
 impl StopSignals {
     fn new() -> Self {
-        // A signal that cannot be heard ends the process, as ever.
+        // A signal without a handler keeps its default action, which ends the process.
         Self([SignalKind::terminate(), SignalKind::interrupt()].map(|kind| signal(kind).ok()))
     }
 
     /// Waits for the next of either.
     async fn next(&mut self) {
-        async fn heard(signal: &mut Option<Signal>) {
+        async fn receive(signal: &mut Option<Signal>) {
             match signal {
                 Some(signal) => drop(signal.recv().await),
                 None => std::future::pending().await,
@@ -450,8 +437,8 @@ impl StopSignals {
         }
         let [terminate, interrupt] = &mut self.0;
         tokio::select! {
-            () = heard(terminate) => tracing::info!(target: log_target::NODE, "SIGTERM"),
-            () = heard(interrupt) => tracing::info!(target: log_target::NODE, "SIGINT"),
+            () = receive(terminate) => tracing::info!(target: log_target::NODE, "SIGTERM"),
+            () = receive(interrupt) => tracing::info!(target: log_target::NODE, "SIGINT"),
         }
     }
 }

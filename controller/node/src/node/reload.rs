@@ -1,4 +1,4 @@
-//! What a node reads again at each SIGHUP: its certificates, and of its configuration what can change while it runs.
+//! Reloads the certificates and the log level on SIGHUP.
 
 use super::service::{self, State};
 use crate::config::{Config, File};
@@ -9,31 +9,31 @@ use std::path::PathBuf;
 use tokio::signal::unix::{SignalKind, signal};
 use toml::{Table, Value};
 
-/// Where the configuration of this process is from.
+/// The source of this process's configuration.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// The file.
     pub path: PathBuf,
-    /// What was in it, the environment over it.
+    /// Its content at startup, with the environment's overrides.
     pub file: File,
 }
 
-/// Reads everything again at each SIGHUP; what comes of it is logged there.
+/// Reloads at each SIGHUP, and logs the result.
 pub(super) async fn on_hangup(security: Security, source: Option<Source>) {
     let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
     while hangups.recv().await.is_some() {
         tracing::info!(target: log_target::RELOAD, "SIGHUP: reading the certificates and the configuration again");
-        service::tell(State::Reloading);
-        // Those that cannot be used are told of, and those in use go on.
+        service::notify(State::Reloading);
+        // A failed reload logs its error and keeps the current certificates.
         let _ = security.reload();
         if let Some(source) = &source {
-            read_again(source);
+            reload(source);
         }
-        service::tell(State::Ready);
+        service::notify(State::Ready);
     }
 }
 
-fn read_again(source: &Source) {
+fn reload(source: &Source) {
     let (file, config) = match Config::load_to_join(&source.path) {
         Ok(read) => read,
         Err(error) => {
@@ -53,7 +53,7 @@ fn read_again(source: &Source) {
     }
 }
 
-/// Returns the keys that differ and count only at the next start.
+/// Returns the changed keys that need a restart.
 fn changed(before: &File, now: &File) -> Vec<String> {
     let table = |file| Table::try_from(file).unwrap_or_default();
     let mut keys = Vec::new();
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_needs_a_restart_is_named_by_its_keys() {
+    fn keys_that_need_a_restart_are_listed() {
         let file = |more: &str| {
             let text = format!("[node]\nid = 1\ndata_dir = \"d\"\n{more}");
             Config::parse("node.toml", &text, []).unwrap().0

@@ -1,12 +1,12 @@
-//! Tells the service manager how the node stands, as `sd_notify(3)` does: systemd with `Type=notify` waits for it.
+//! Reports the node's state to the service manager, as `sd_notify(3)` does, for systemd's `Type=notify`.
 
 use crate::log_target;
 use std::env;
+use std::ffi::OsStr;
 use std::io;
 use std::os::unix::net::UnixDatagram;
-use std::path::Path;
 
-/// What a service manager wants to know.
+/// A state of the service.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum State {
     /// The node answers on its ports, or has read its certificates again. It may still wait for other nodes.
@@ -17,40 +17,53 @@ pub(super) enum State {
     Stopping,
 }
 
-/// Tells `state` to the service manager, if one has started this process.
-pub(super) fn tell(state: State) {
+/// Sends `state` to `NOTIFY_SOCKET`, if set: a path, or `@name` for an abstract socket.
+pub(super) fn notify(state: State) {
     let Some(socket) = env::var_os("NOTIFY_SOCKET") else { return };
-    if let Err(error) = send(state, Path::new(&socket)) {
-        tracing::warn!(target: log_target::SERVICE, %error, ?socket, ?state, "the service manager could not be told");
+    if let Err(error) = send(state, &socket) {
+        tracing::warn!(target: log_target::SERVICE, %error, ?socket, ?state, "cannot notify the service manager");
     }
 }
 
-fn send(state: State, socket: &Path) -> io::Result<()> {
+fn send(state: State, socket: &OsStr) -> io::Result<()> {
     let message = match state {
         State::Ready => "READY=1",
         State::Reloading => "RELOADING=1",
         State::Stopping => "STOPPING=1",
     };
-    UnixDatagram::unbound()?.send_to(message.as_bytes(), socket).map(drop)
+    let address = platform::socket_address(socket)?;
+    UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address).map(drop)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn each_state_is_one_datagram() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("notify");
-        let manager = UnixDatagram::bind(&path).unwrap();
-        let told = |state| {
-            send(state, &path).unwrap();
+    fn assert_notifies(manager: &UnixDatagram, name: &OsStr) {
+        let received = |state| {
+            send(state, name).unwrap();
             let mut message = [0; 64];
             let length = manager.recv(&mut message).unwrap();
             String::from_utf8_lossy(&message[..length]).into_owned()
         };
-        assert_eq!(told(State::Ready), "READY=1");
-        assert_eq!(told(State::Reloading), "RELOADING=1");
-        assert_eq!(told(State::Stopping), "STOPPING=1");
+        assert_eq!(received(State::Ready), "READY=1");
+        assert_eq!(received(State::Reloading), "RELOADING=1");
+        assert_eq!(received(State::Stopping), "STOPPING=1");
+    }
+
+    #[test]
+    fn each_state_is_one_datagram() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("notify");
+        assert_notifies(&UnixDatagram::bind(&path).unwrap(), path.as_os_str());
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn an_at_sign_names_an_abstract_socket() {
+        use std::os::{linux::net::SocketAddrExt, unix::net::SocketAddr};
+        let name = format!("@baton-test-{}", getrandom::u64().unwrap());
+        let address = SocketAddr::from_abstract_name(&name[1..]).unwrap();
+        assert_notifies(&UnixDatagram::bind_addr(&address).unwrap(), OsStr::new(&name));
     }
 }

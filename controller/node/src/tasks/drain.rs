@@ -1,9 +1,9 @@
-//! Gives the switches of draining nodes away, by ordinary live migrations: what only the leader of the log does.
+//! Moves switches off draining nodes by live migration. Runs on the leader.
 //!
-//! All that lasts is in the log: which node is draining, and each migration. Whoever leads next goes on; it only
-//! counts the drain's time anew, and forgets which candidates have declined.
+//! Drains and migrations are in the log, so a new leader continues them. It restarts the drain's timer, and forgets which
+//! candidates have declined.
 
-use super::moves::{self, MOVE_WITHIN};
+use super::moves::{self, MOVE_TIMEOUT};
 use crate::cluster::log::Log;
 use crate::log_target;
 use migration::ownership::{
@@ -15,82 +15,82 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// Longest time between two rounds while something is drained; a change of the log brings one at once.
-const ROUND_EVERY: Duration = Duration::from_millis(100);
-/// Least time for one move: what is begun shortly before the end of a drain may be brought to an end.
-const MOVE_AT_LEAST: Duration = Duration::from_millis(500);
+/// Longest time between rounds during a drain; a log change starts one at once.
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+/// Minimum timeout of a move, so that one started near the drain's deadline can finish.
+const MIN_MOVE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Time between two attempts at one switch, after every candidate has declined.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 /// What this leader remembers of one drain.
-struct Effort {
+struct Progress {
     since: Instant,
     opened: Vec<MigrationId>,
-    /// What is left of the last plan. It is made anew once it is used up or has gone wrong: each looks at all switches.
+    /// The rest of the last plan. Planning scans all switches, so it is repeated only when the plan is used up or invalid.
     planned: VecDeque<(Dpid, NodeId)>,
-    /// Candidates that were tried in vain, and when the last one was.
+    /// Candidates that declined a switch, and when.
     avoided: BTreeMap<(Dpid, NodeId), Instant>,
 }
 
-/// What is to be done for one drain now.
-enum Errand {
+/// The next action for one drain.
+enum Action {
     Open { drain: DrainId, actor: String, moves: Vec<GroupMove>, within: Duration },
     End { node: NodeId, drain: DrainId },
 }
 
-/// Carries out every drain whenever this node leads, for the life of the process.
-pub(crate) async fn keep(log: Log) {
-    let mut efforts = BTreeMap::<DrainId, Effort>::new();
+/// Runs all drains whenever this node leads.
+pub(crate) async fn run(log: Log) {
+    let mut drains = BTreeMap::<DrainId, Progress>::new();
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
         if !log.lease.is_valid() {
-            efforts.clear();
-            sleep(ROUND_EVERY).await;
+            drains.clear();
+            sleep(ROUND_INTERVAL).await;
             continue;
         }
         feed.take();
-        let errands = log.consensus.read(|state| round(state, &mut efforts));
-        for errand in errands {
-            carry_out(&log, &mut efforts, errand).await;
+        let actions = log.consensus.read(|state| round(state, &mut drains));
+        for action in actions {
+            apply(&log, &mut drains, action).await;
         }
-        let news = async {
+        let change = async {
             tokio::select! {
-                news = feed.next() => news.is_some(),
+                change = feed.next() => change.is_some(),
                 changed = leadership.changed() => changed.is_ok(),
             }
         };
-        // Either is reason enough for a round.
-        let goes_on = if efforts.is_empty() {
-            news.await
+        // A change or a timeout starts the next round.
+        let goes_on = if drains.is_empty() {
+            change.await
         } else {
-            timeout(ROUND_EVERY, news).await.unwrap_or(true)
+            timeout(ROUND_INTERVAL, change).await.unwrap_or(true)
         };
         if !goes_on {
             return;
         }
         if !leadership.borrow().is_me {
-            efforts.clear();
+            drains.clear();
         }
     }
 }
 
-fn round(state: &Ownership, efforts: &mut BTreeMap<DrainId, Effort>) -> Vec<Errand> {
+fn round(state: &Ownership, drains: &mut BTreeMap<DrainId, Progress>) -> Vec<Action> {
     let running = || {
         let nodes = state.nodes().iter();
         nodes.filter_map(|(&id, node)| Some((id, node.running_drain()?)))
     };
     let ids: BTreeSet<DrainId> = running().map(|(_, drain)| drain.id).collect();
-    efforts.retain(|id, _| ids.contains(id));
-    let mut errands = Vec::new();
+    drains.retain(|id, _| ids.contains(id));
+    let mut actions = Vec::new();
     for (node, drain) in running() {
-        let effort = efforts.entry(drain.id).or_insert_with(Effort::new);
-        effort.learn(state);
-        errands.extend(effort.next(state, node, drain));
+        let progress = drains.entry(drain.id).or_insert_with(Progress::new);
+        progress.record_aborts(state);
+        actions.extend(progress.next(state, node, drain));
     }
-    errands
+    actions
 }
 
-impl Effort {
+impl Progress {
     fn new() -> Self {
         Self {
             since: Instant::now(),
@@ -100,8 +100,8 @@ impl Effort {
         }
     }
 
-    /// Remembers who has not taken what it was offered.
-    fn learn(&mut self, state: &Ownership) {
+    /// Records the candidates of aborted migrations.
+    fn record_aborts(&mut self, state: &Ownership) {
         self.opened.retain(|id| {
             let Some(migration) = state.migrations().get(id) else { return false };
             if matches!(migration.state, State::Aborted(_)) {
@@ -112,9 +112,9 @@ impl Effort {
         });
     }
 
-    fn next(&mut self, state: &Ownership, node: NodeId, drain: &Drain) -> Option<Errand> {
+    fn next(&mut self, state: &Ownership, node: NodeId, drain: &Drain) -> Option<Action> {
         let under_way = state.moves_of(node);
-        let end = Errand::End { node, drain: drain.id };
+        let end = Action::End { node, drain: drain.id };
         let is_up = state.nodes().get(&node).is_some_and(|it| it.is_up());
         if !is_up || under_way == 0 && state.is_drained(node) {
             return Some(end);
@@ -122,29 +122,29 @@ impl Effort {
         let left =
             Duration::from_millis(drain.order.deadline_ms).saturating_sub(self.since.elapsed());
         if left.is_zero() {
-            // What is under way has its own deadline.
+            // Running migrations have their own deadlines.
             return (under_way == 0).then_some(end);
         }
-        let places = (drain.order.parallel as usize).saturating_sub(under_way);
-        let holds = |&(dpid, to): &(Dpid, NodeId)| {
+        let slots = (drain.order.parallel as usize).saturating_sub(under_way);
+        let is_valid = |&(dpid, to): &(Dpid, NodeId)| {
             state.owner_of(dpid) == Some(node)
                 && state.check_open(dpid, &[to], Protocol::Erc).is_ok()
         };
-        if self.planned.is_empty() || !self.planned.iter().take(places).all(holds) {
+        if self.planned.is_empty() || !self.planned.iter().take(slots).all(is_valid) {
             let plan = state.drain_plan(node, |dpid, to| self.avoided.contains_key(&(dpid, to)));
             if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {
                 return Some(end);
             }
-            let ripe = |offer: &(Dpid, NodeId)| {
+            let may_retry = |offer: &(Dpid, NodeId)| {
                 self.avoided.get(offer).is_none_or(|declined| declined.elapsed() >= RETRY_AFTER)
             };
-            self.planned = plan.moves.into_iter().filter(ripe).collect();
+            self.planned = plan.moves.into_iter().filter(may_retry).collect();
         }
-        let next = self.planned.drain(..places.min(self.planned.len()));
+        let next = self.planned.drain(..slots.min(self.planned.len()));
         let moves: Vec<_> =
             next.map(|(dpid, to)| GroupMove { dpid, to, reason: reason(node, drain) }).collect();
-        let (actor, within) = (drain.actor.clone(), left.clamp(MOVE_AT_LEAST, MOVE_WITHIN));
-        (!moves.is_empty()).then_some(Errand::Open { drain: drain.id, actor, moves, within })
+        let (actor, within) = (drain.actor.clone(), left.clamp(MIN_MOVE_TIMEOUT, MOVE_TIMEOUT));
+        (!moves.is_empty()).then_some(Action::Open { drain: drain.id, actor, moves, within })
     }
 }
 
@@ -155,15 +155,15 @@ fn reason(node: NodeId, drain: &Drain) -> String {
     }
 }
 
-async fn carry_out(log: &Log, efforts: &mut BTreeMap<DrainId, Effort>, errand: Errand) {
-    match errand {
-        Errand::Open { drain, actor, moves, within } => {
+async fn apply(log: &Log, drains: &mut BTreeMap<DrainId, Progress>, action: Action) {
+    match action {
+        Action::Open { drain, actor, moves, within } => {
             let opened = moves::open(log, &actor, moves, within).await;
-            if let Some(effort) = efforts.get_mut(&drain) {
-                effort.opened.extend(opened);
+            if let Some(progress) = drains.get_mut(&drain) {
+                progress.opened.extend(opened);
             }
         }
-        Errand::End { node: drained, drain } => {
+        Action::End { node: drained, drain } => {
             let result = log.decide(Op::EndDrain { node: drained, id: drain }).await;
             tracing::info!(target: log_target::DRAIN, node = %drained, %drain, ?result, "a drain is over");
         }

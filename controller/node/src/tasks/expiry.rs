@@ -1,4 +1,4 @@
-//! Certificates that end soon: an alarm for each, until it is replaced.
+//! Raises an alarm for each certificate that expires soon, until it is replaced.
 
 use crate::alarms::Alarms;
 use crate::clock::{moment, next_round, unix_ms};
@@ -9,21 +9,21 @@ use migration::ownership::{AlarmKind, Subject as About};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Raises and clears the alarms of this node's folder, for the life of the process.
-pub(crate) async fn keep(security: Security, alarms: Alarms) {
-    let mut told = BTreeSet::new();
+/// Raises and clears the alarms for this node's certificates.
+pub(crate) async fn run(security: Security, alarms: Alarms) {
+    let mut raised = BTreeSet::new();
     loop {
-        let ending = ending(&security.certificates(), unix_ms());
-        for name in told.iter().filter(|name| !ending.contains_key(*name)) {
+        let expiring = expiring(&security.certificates(), unix_ms());
+        for name in raised.iter().filter(|name| !expiring.contains_key(*name)) {
             let about = About::Certificate(String::clone(name));
             alarms.clear(&about, AlarmKind::CertificateEnds);
         }
-        for (name, text) in &ending {
+        for (name, text) in &expiring {
             let about = About::Certificate(name.clone());
             alarms.raise(about, AlarmKind::CertificateEnds, text);
         }
-        told = ending.into_keys().collect();
-        next_round(LOOK_EVERY).await;
+        raised = expiring.into_keys().collect();
+        next_round(CHECK_INTERVAL).await;
     }
 }
 
@@ -34,9 +34,7 @@ pub fn left(certificates: &[Facts]) -> impl Iterator<Item = (String, i64)> {
     newest(certificates).into_iter().map(move |(name, facts)| (name, left(facts)))
 }
 
-/// Returns the certificates that count, by name.
-///
-/// Of an authority that is rolled over only the newest certificate counts: the others are left behind on purpose.
+/// Returns the newest certificate of each name. After a CA rollover, the older ones are meant to expire.
 fn newest(certificates: &[Facts]) -> BTreeMap<String, &Facts> {
     let mut last = BTreeMap::<String, &Facts>::new();
     for facts in certificates {
@@ -52,8 +50,8 @@ fn newest(certificates: &[Facts]) -> BTreeMap<String, &Facts> {
     last
 }
 
-/// Returns what to say of each certificate that ends soon, by its name.
-fn ending(certificates: &[Facts], now_ms: u64) -> BTreeMap<String, String> {
+/// Returns the alarm text for each certificate that expires soon, by name.
+fn expiring(certificates: &[Facts], now_ms: u64) -> BTreeMap<String, String> {
     let text = |(name, facts): (String, &Facts)| {
         let days = facts.days_left(now_ms);
         let next = match (Authority::of(facts), Subject::of(facts)) {
@@ -69,19 +67,19 @@ fn ending(certificates: &[Facts], now_ms: u64) -> BTreeMap<String, String> {
     newest(certificates).into_iter().filter_map(text).collect()
 }
 
-/// Days before its end on which a certificate is told of.
+/// Days before expiry at which the alarm is raised.
 pub const WARN_DAYS: i64 = 30;
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::DAY_MS;
     use baton_pki::issuer::fixtures::{issue, node, pki};
     use baton_pki::issuer::{Validity, show};
+    use baton_pki::utc::DAY_MS;
 
     #[test]
-    fn what_ends_within_a_month_is_named_with_the_command_that_replaces_it() {
+    fn an_expiry_alarm_names_the_rotate_command() {
         let (dir, pki) = pki();
         issue(&pki, &node(1));
         let all = || -> Vec<Facts> {
@@ -89,17 +87,20 @@ mod tests {
             shown.into_iter().map(|(_, facts)| facts).collect()
         };
         let now_ms = unix_ms();
-        assert_eq!(ending(&all(), now_ms), BTreeMap::new());
-        let told = ending(&all(), now_ms + 340 * DAY_MS);
-        assert_eq!(told.keys().collect::<Vec<_>>(), ["node-1"]);
-        assert!(told["node-1"].ends_with(": baton pki rotate node-1"), "{told:?}");
+        assert_eq!(expiring(&all(), now_ms), BTreeMap::new());
+        let raised = expiring(&all(), now_ms + 340 * DAY_MS);
+        assert_eq!(raised.keys().collect::<Vec<_>>(), ["node-1"]);
+        assert!(raised["node-1"].ends_with(": baton pki rotate node-1"), "{raised:?}");
         let later = now_ms + 3_630 * DAY_MS;
-        let told = ending(&all(), later);
-        assert_eq!(told.keys().collect::<Vec<_>>(), ["admin CA", "node CA", "node-1", "switch CA"]);
-        assert!(told["node CA"].ends_with(": baton pki rotate ca node"), "{told:?}");
+        let raised = expiring(&all(), later);
+        assert_eq!(
+            raised.keys().collect::<Vec<_>>(),
+            ["admin CA", "node CA", "node-1", "switch CA"]
+        );
+        assert!(raised["node CA"].ends_with(": baton pki rotate ca node"), "{raised:?}");
         let validity = Validity { not_before_ms: now_ms, not_after_ms: later + 3_650 * DAY_MS };
         let change = pki.roll_over(Authority::Node, validity).expect("a new authority");
         change.write().expect("files");
-        assert!(!ending(&all(), later).contains_key("node CA"), "the old one is left behind");
+        assert!(!expiring(&all(), later).contains_key("node CA"), "the old one is left behind");
     }
 }

@@ -1,14 +1,12 @@
-//! What only the leader of the log does: declares nodes dead, gives ownerless switches an owner, and ends
-//! migrations that overrun their deadline.
+//! The leader's failure detector: declares nodes dead, assigns orphaned switches, and aborts overdue migrations.
 //!
-//! All of it is counted on a monotonic clock, so that an old owner has fallen silent before a new one speaks: a lease ends
-//! at most `lease` after a leader last granted it, and a node is declared dead no earlier than `detect` after that.
-//! A new leader knows from a majority how old its predecessors' grants are at least ([`consensus::Status::silence`]), so
-//! that it need not count from its own election on; but whoever lives gets the time to be heard by it. For the same reason
-//! a decision is void once its leader is none any more, and nobody that is about to be declared dead gets a lease.
+//! An old owner must stop writing before a new one starts. On the monotonic clock, a lease ends at most `lease` after its last
+//! grant, and a node is declared dead no earlier than `detect` after that grant. A new leader learns the minimum age of earlier
+//! grants from a majority ([`consensus::Status::silence`]), so it need not count from its election, but live nodes get time to
+//! contact it. For the same reason, a decision is void once its leader is deposed, and a node about to be declared dead gets no
+//! lease.
 //!
-//! Who falls silent together is declared dead together: while some node may be about to follow, the others' switches are
-//! not given to it.
+//! Nodes that fail together are declared dead together, so that switches are not assigned to a suspect node.
 
 use crate::clock::Clock;
 use crate::cluster::log::Log;
@@ -24,37 +22,36 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 /// Time between rounds.
-const ROUND_EVERY: Duration = Duration::from_millis(50);
-/// The same at most, while nothing happens and every node is heard.
-const REST: Duration = Duration::from_millis(160);
-/// A round that is later than this shows that this process stood still, and did not hear who spoke.
-const STOOD_STILL: Duration = Duration::from_millis(50);
-/// Longer than any silence that is looked at.
-const PAUSES_COUNT_FOR: Duration = Duration::from_secs(10);
+const ROUND_INTERVAL: Duration = Duration::from_millis(50);
+/// Longest time between rounds while idle and in contact with every node.
+const IDLE_INTERVAL: Duration = Duration::from_millis(160);
+/// A round this late means that the process stalled, and may have missed messages.
+const STALL_THRESHOLD: Duration = Duration::from_millis(50);
+/// How long pauses are remembered: longer than any relevant silence.
+const PAUSE_HISTORY: Duration = Duration::from_secs(10);
 /// Decisions that one round carries out.
-const MOST_DECISIONS: usize = 16;
-/// Time after the start of this process in which owners that are not back yet are waited for: Open vSwitch
-/// dials a controller that it has lost every 8 s at the latest.
+const MAX_DECISIONS: usize = 16;
+/// How long after startup previous owners are waited for: Open vSwitch reconnects at least every 8 s.
 const COLD_START: Duration = Duration::from_secs(10);
 
-/// What this leader has been watching, and since when.
+/// The failure detector's state on this leader.
 #[derive(Default)]
-struct Watch {
-    /// When this leader began to hold a lease without a break: a silence before that is nobody's fault.
+struct Detector {
+    /// Start of this leader's unbroken lease. Earlier silence does not count.
     since: Option<Instant>,
     last_round: Option<Instant>,
     /// The time until the next round, if that is longer than usual.
     rest: Option<Duration>,
-    /// Times at which this process stood still: when each ended, and how long it was.
+    /// Stalls of this process: the end and the length of each.
     pauses: VecDeque<(Instant, Duration)>,
-    /// When a node was first found dead that is not declared so yet.
-    mourning_since: Option<Instant>,
+    /// When a node that is not declared dead yet was first found dead.
+    found_dead_at: Option<Instant>,
     orphans: BTreeMap<(Dpid, Token), Instant>,
-    /// When the time of each open migration is over.
+    /// The deadline of each open migration.
     deadlines: BTreeMap<MigrationId, Instant>,
 }
 
-/// What the leader of the log works with.
+/// The failure detector's dependencies.
 pub(crate) struct Leader {
     pub(crate) log: Log,
     pub(crate) timing: Timing,
@@ -62,42 +59,45 @@ pub(crate) struct Leader {
     pub(crate) clock: Clock,
 }
 
-/// Does the leader's rounds whenever this node leads, for the life of the process.
-pub(crate) async fn keep(leader: Leader) {
+/// Runs the failure detector whenever this node leads.
+pub(crate) async fn run(leader: Leader) {
     let log = &leader.log;
     let mut leadership = log.consensus.leader();
-    let (mut watch, mut feed) = (Watch::default(), log.feed.clone());
+    let (mut detector, mut feed) = (Detector::default(), log.feed.clone());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
-        match watch.rest {
+        match detector.rest {
             Some(rest) => log.consensus.rest(rest).await,
-            None => sleep_until(watch.last_round.unwrap_or_else(Instant::now) + ROUND_EVERY).await,
+            None => {
+                sleep_until(detector.last_round.unwrap_or_else(Instant::now) + ROUND_INTERVAL).await
+            }
         }
         let status = log.consensus.status();
         if !status.leader.is_me || !log.lease.is_valid() {
-            (watch, feed) = (Watch::default(), log.feed.clone());
+            (detector, feed) = (Detector::default(), log.feed.clone());
             continue;
         }
-        let dead = log.consensus.read(|state| watch.dead(&leader, state, &status));
+        let dead = log.consensus.read(|state| detector.dead(&leader, state, &status));
         declare_dead(&leader, dead, &status).await;
-        let news = feed.take();
-        if news.is_none() && !watch.is_waiting() {
-            // After such a rest no node can have been silent for a lease.
+        let change = feed.take();
+        if change.is_none() && !detector.is_waiting() {
+            // After this sleep, no node can have been silent for a whole lease.
             let half = leader.timing.lease / 2;
-            watch.rest = status.contact.values().all(|ago| *ago < half).then_some(half.min(REST));
+            detector.rest =
+                status.contact.values().all(|ago| *ago < half).then_some(half.min(IDLE_INTERVAL));
             continue;
         }
         let ops = log.consensus.read(|state| {
-            watch.learn(state, news);
-            watch.round(&leader, state)
+            detector.track_deadlines(state, change);
+            detector.round(&leader, state)
         });
-        // The rest waits for the next round: somebody may have died meanwhile.
-        for op in ops.into_iter().take(MOST_DECISIONS) {
+        // The rest waits for the next round, since a node may have died meanwhile.
+        for op in ops.into_iter().take(MAX_DECISIONS) {
             decide(log, op).await;
         }
     }
 }
 
-/// Declares nodes dead, each with its run, unless it speaks up at the last moment.
+/// Declares these incarnations dead, except those that have just made contact.
 async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status) {
     if dead.is_empty() {
         return;
@@ -106,7 +106,7 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
     let silent = log.consensus.condemn(&dead.iter().map(|(id, _)| *id).collect::<Vec<_>>());
     let nodes: Vec<_> = dead.into_iter().filter(|(id, _)| silent.contains(id)).collect();
     if !nodes.is_empty() && decide(log, Op::NodesDown { nodes }).await.is_none() {
-        // It may yet be in the log: they get no lease from this leader, and the next round declares them dead again.
+        // The entry may still commit: keep denying their leases, and retry in the next round.
         return;
     }
     log.consensus.pardon();
@@ -116,13 +116,13 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
     }
 }
 
-/// Decides as the leader; nothing if it is not known whether that is in the log.
+/// Proposes `op` as the leader; returns `None` if the outcome is unknown.
 async fn decide(log: &Log, op: Op) -> Option<()> {
     tracing::info!(target: log_target::FAILURES, ?op, "the leader decides");
     match log.decide(op).await {
         Ok(reply) => {
             if let Err(refusal) = reply.result {
-                tracing::debug!(target: log_target::FAILURES, %refusal, "overtaken by events");
+                tracing::debug!(target: log_target::FAILURES, %refusal, "the decision is stale");
             }
             Some(())
         }
@@ -133,13 +133,13 @@ async fn decide(log: &Log, op: Op) -> Option<()> {
     }
 }
 
-impl Watch {
+impl Detector {
     fn note_pause(&mut self, now: Instant) {
         let since = self.last_round.replace(now).map_or(Duration::ZERO, |at| now - at);
-        if since > self.rest.take().unwrap_or(ROUND_EVERY) + STOOD_STILL {
-            self.pauses.push_back((now, since - ROUND_EVERY));
+        if since > self.rest.take().unwrap_or(ROUND_INTERVAL) + STALL_THRESHOLD {
+            self.pauses.push_back((now, since - ROUND_INTERVAL));
         }
-        while self.pauses.front().is_some_and(|(end, _)| now - *end > PAUSES_COUNT_FOR) {
+        while self.pauses.front().is_some_and(|(end, _)| now - *end > PAUSE_HISTORY) {
             self.pauses.pop_front();
         }
     }
@@ -151,22 +151,22 @@ impl Watch {
         let watched_for = now - *self.since.get_or_insert(now);
         let timing = &leader.timing;
         let (lease, detect) = (timing.lease, timing.detect);
-        let watch = Silence { status, watched_for, lease, detect, now, pauses: &self.pauses };
+        let detector = Silence { status, watched_for, lease, detect, now, pauses: &self.pauses };
         let up = || state.nodes().iter().filter(|(id, it)| it.is_up() && **id != leader.log.id);
-        let dead: Vec<_> = up().filter(|(id, _)| watch.is_dead(**id)).collect();
+        let dead: Vec<_> = up().filter(|(id, _)| detector.is_dead(**id)).collect();
         if dead.is_empty() {
-            self.mourning_since = None;
+            self.found_dead_at = None;
             return vec![];
         }
-        let waited = now - *self.mourning_since.get_or_insert(now);
-        let doubtful = up().any(|(id, _)| !watch.is_dead(*id) && watch.is_doubtful(*id));
-        if doubtful && waited < timing.lease / 2 {
+        let waited = now - *self.found_dead_at.get_or_insert(now);
+        let any_suspect = up().any(|(id, _)| !detector.is_dead(*id) && detector.is_suspect(*id));
+        if any_suspect && waited < timing.lease / 2 {
             return vec![];
         }
         dead.into_iter().map(|(&id, record)| (id, record.boot)).collect()
     }
 
-    /// Returns whether something waits for its time.
+    /// Returns whether any timer is pending.
     fn is_waiting(&self) -> bool {
         !self.orphans.is_empty() || !self.deadlines.is_empty()
     }
@@ -178,7 +178,7 @@ impl Watch {
         self.orphans.retain(|orphan, _| orphans.contains(orphan));
         for orphan in orphans {
             let since = *self.orphans.entry(orphan).or_insert(now);
-            if now - since >= patience(leader, state, orphan.0) {
+            if now - since >= orphan_timeout(leader, state, orphan.0) {
                 ops.push(Op::Assign { dpid: orphan.0, token: orphan.1 });
             }
         }
@@ -188,9 +188,9 @@ impl Watch {
     }
 
     /// Notes the deadlines of migrations that have opened, and forgets those of the others.
-    fn learn(&mut self, state: &Ownership, news: Option<News>) {
+    fn track_deadlines(&mut self, state: &Ownership, change: Option<News>) {
         let migrations = state.migrations();
-        let changed: Vec<MigrationId> = match news {
+        let changed: Vec<MigrationId> = match change {
             Some(News::Applied(changes)) => changes.migrations.into_iter().collect(),
             Some(News::Anything) => {
                 migrations.keys().chain(self.deadlines.keys()).copied().collect()
@@ -212,20 +212,20 @@ impl Watch {
 }
 
 /// Returns how long a switch may go without an owner that serves it.
-fn patience(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {
+fn orphan_timeout(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {
     let timing = &leader.timing;
     let owner = state.switches().get(&dpid).and_then(|switch| switch.owner);
     match owner.and_then(|owner| state.nodes().get(&owner)) {
         // Time for the other nodes to connect, so that the switches are spread evenly.
         None => timing.settle,
         Some(owner) if !owner.is_up() => Duration::ZERO,
-        // After a cold start the old owner is likely to be back, and its switches dial it when they will.
+        // After a cold start the old owner is likely to return, but its switches reconnect slowly.
         Some(_) if leader.clock.elapsed() < COLD_START => COLD_START,
         Some(_) => timing.grace,
     }
 }
 
-/// What a leader knows of who is silent.
+/// The leader's view of how long nodes have been silent.
 struct Silence<'a> {
     status: &'a Status,
     /// For how long it has watched without a break.
@@ -237,34 +237,34 @@ struct Silence<'a> {
 }
 
 impl Silence<'_> {
-    /// Returns whether nobody can have granted the node a lease for so long that it has none, by anybody's fault but its
-    /// own: who was heard by this leader must have been silent while it watched; who was not, got the time to speak up.
+    /// Returns whether the node's lease has certainly expired, and the leader is not the cause. A node that has contacted this
+    /// leader must be silent for `detect` while it watches; any other gets time for a first contact.
     fn is_dead(&self, id: NodeId) -> bool {
         let Status { silence, contact, leader_for, .. } = self.status;
         let led_for = leader_for.unwrap_or_default();
         let silent_for = silence.get(&id).copied().unwrap_or(led_for);
         let unheard_for = contact.get(&id).copied().unwrap_or(led_for);
-        let unheard_for = (unheard_for - self.excused(unheard_for)).min(self.watched_for);
+        let unheard_for = (unheard_for - self.own_stalls(unheard_for)).min(self.watched_for);
         let was_heard = contact.get(&id).is_some_and(|&it| it < led_for);
-        let least = if was_heard { self.detect } else { self.time_to_speak() };
+        let least = if was_heard { self.detect } else { self.first_contact_timeout() };
         silent_for >= self.detect && unheard_for >= least
     }
 
-    /// Returns how much of a silence until now is this process's own, which stood still meanwhile.
-    fn excused(&self, silence: Duration) -> Duration {
+    /// Returns how much of a silence is due to this process's own stalls.
+    fn own_stalls(&self, silence: Duration) -> Duration {
         let within = |(end, _): &&(Instant, Duration)| self.now - *end < silence;
-        let excused: Duration = self.pauses.iter().filter(within).map(|(_, pause)| *pause).sum();
-        excused.min(silence)
+        let own_stalls: Duration = self.pauses.iter().filter(within).map(|(_, pause)| *pause).sum();
+        own_stalls.min(silence)
     }
 
     /// Returns whether the node has missed renewals, and may be about to be found dead.
-    fn is_doubtful(&self, id: NodeId) -> bool {
+    fn is_suspect(&self, id: NodeId) -> bool {
         // Leases are renewed four times as often as they run out.
         self.status.contact.get(&id).is_none_or(|&it| it > self.lease / 2)
     }
 
     /// An election is followed by a heartbeat at once, and that by a renewal.
-    fn time_to_speak(&self) -> Duration {
+    fn first_contact_timeout(&self) -> Duration {
         self.lease * 5 / 8
     }
 }
@@ -317,14 +317,14 @@ mod tests {
     }
 
     #[test]
-    fn who_was_heard_is_dead_after_a_silence_that_was_watched() {
+    fn a_node_is_dead_after_an_observed_silence() {
         assert!(is_dead(10_000, 9_000, 400, 400));
         assert!(!is_dead(10_000, 9_000, 399, 399));
         assert!(!is_dead(10_000, 300, 2_000, 2_000), "the leader itself had no lease meanwhile");
     }
 
     #[test]
-    fn what_the_leader_did_not_hear_because_it_stood_still_is_no_silence() {
+    fn leader_stalls_do_not_count_as_silence() {
         assert!(!is_dead_after([(10, 200)], 10_000, 9_000, 500, 500));
         assert!(is_dead_after([(10, 200)], 10_000, 9_000, 600, 600));
         assert!(
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn who_a_new_leader_never_heard_gets_the_time_to_speak_up_and_no_more() {
+    fn a_new_leader_waits_briefly_for_first_contact() {
         assert!(!is_dead(150, 150, 150, 700));
         assert!(is_dead(200, 200, 200, 700));
         assert!(!is_dead(200, 200, 200, 399), "a predecessor may have granted it a lease");

@@ -1,6 +1,6 @@
-//! Carries group migrations out: what only the leader of the log does.
+//! Runs group migrations on the leader.
 
-use super::moves::{self, MOVE_WITHIN};
+use super::moves::{self, MOVE_TIMEOUT};
 use crate::cluster::log::Log;
 use crate::log_target;
 use migration::ownership::{GroupId, GroupTask, Note, Op};
@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 /// Pause before something that has failed is tried again.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// Moves the switches of every group whenever this node leads, for the life of the process.
-pub(crate) async fn keep(log: Log) {
+/// Moves the switches of every group whenever this node leads.
+pub(crate) async fn run(log: Log) {
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
     let mut retries = BTreeMap::new();
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
@@ -32,25 +32,25 @@ pub(crate) async fn keep(log: Log) {
                 let repeats = matches!(task, GroupTask::Open { repeats: true, .. });
                 if !repeats || now >= *retries.entry(id).or_insert(now + RETRY_AFTER) {
                     retries.remove(&id);
-                    carry_out(&log, id, &note, task).await;
+                    apply(&log, id, &note, task).await;
                 }
             }
         }
         tokio::select! {
-            news = feed.next() => if news.is_none() { return },
+            change = feed.next() => if change.is_none() { return },
             () = sleep(RETRY_AFTER), if has_work => {}
         }
     }
 }
 
-async fn carry_out(log: &Log, id: GroupId, note: &Note, task: GroupTask) {
+async fn apply(log: &Log, id: GroupId, note: &Note, task: GroupTask) {
     match task {
         GroupTask::Open { mut moves, .. } => {
             let colon = if note.reason.is_empty() { "" } else { ": " };
             for step in moves.iter_mut().filter(|step| step.reason.is_empty()) {
                 step.reason = format!("group {id}{colon}{}", note.reason);
             }
-            moves::open(log, &note.actor, moves, MOVE_WITHIN).await;
+            moves::open(log, &note.actor, moves, MOVE_TIMEOUT).await;
         }
         GroupTask::Enter(stage, trouble) => {
             tracing::info!(target: log_target::GROUPS, group = %id, stage = stage.name(), trouble, "a group migration enters another stage");

@@ -1,4 +1,4 @@
-//! Tells the log which links between switches were found or lost: batched, and only on change.
+//! Reports found and lost links to the log: batched, and only on change.
 
 use crate::cluster::log::Log;
 use crate::log_target;
@@ -12,22 +12,22 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct Links {
     pending: Mutex<BTreeMap<(Kind, Link), bool>>,
-    news: Notify,
+    changed: Notify,
 }
 
-/// By what a link was found. Paths come first: one that takes the place of a cable is known before that is gone.
+/// How a link was found. Paths sort first, so that a path is recorded before the cable that it replaces is removed.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Kind {
-    /// By a beacon only: other bridges are on the way. Known from the second level of the cluster on.
+    /// By a beacon only, across other bridges. Needs cluster level 2.
     Path,
     /// By an LLDP frame.
     Cable,
 }
 
-/// Time for more links to be found, so that they share one entry of the log.
-const GATHER: Duration = Duration::from_millis(20);
+/// Delay that batches links into one log entry.
+const BATCH_DELAY: Duration = Duration::from_millis(20);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// Changes that may wait; a port that sends made-up discovery frames costs no more than this.
+/// Bounds the memory that forged discovery frames can take.
 const MAX_PENDING: usize = 10_000;
 /// Changes in one entry of the log, whose size is bounded.
 const MAX_BATCH: usize = 256;
@@ -47,7 +47,7 @@ impl Links {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         if pending.len() < MAX_PENDING || pending.contains_key(&(kind, link)) {
             pending.insert((kind, link), up);
-            self.news.notify_one();
+            self.changed.notify_one();
         }
     }
 
@@ -55,12 +55,12 @@ impl Links {
         std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn put_back(&self, kind: Kind, links: &[(Link, bool)]) {
+    fn requeue(&self, kind: Kind, links: &[(Link, bool)]) {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         for &(link, up) in links {
             pending.entry((kind, link)).or_insert(up);
         }
-        self.news.notify_one();
+        self.changed.notify_one();
     }
 }
 
@@ -80,11 +80,11 @@ impl Kind {
     }
 }
 
-/// Proposes what is pending, for the life of the process.
-pub(crate) async fn keep(log: Log, links: Arc<Links>) {
+/// Proposes what is pending.
+pub(crate) async fn run(log: Log, links: Arc<Links>) {
     loop {
-        links.news.notified().await;
-        tokio::time::sleep(GATHER).await;
+        links.changed.notified().await;
+        tokio::time::sleep(BATCH_DELAY).await;
         let mut changes = links.take();
         log.consensus.read(|state| {
             changes.retain(|(kind, link), up| kind.is_known(state, link) != *up);
@@ -94,7 +94,7 @@ pub(crate) async fn keep(log: Log, links: Arc<Links>) {
             let of_kind: Vec<(Link, bool)> = of_kind.map(|((_, link), up)| (*link, *up)).collect();
             for batch in of_kind.chunks(MAX_BATCH) {
                 if !propose(&log, kind, batch).await {
-                    links.put_back(kind, batch);
+                    links.requeue(kind, batch);
                 }
             }
         }
@@ -113,7 +113,7 @@ async fn propose(log: &Log, kind: Kind, changes: &[(Link, bool)]) -> bool {
             true
         }
         Err(error) => {
-            tracing::debug!(target: log_target::LINKS, %error, "links not told to the log yet");
+            tracing::debug!(target: log_target::LINKS, %error, "links are not in the log yet");
             tokio::time::sleep(RETRY_AFTER).await;
             false
         }

@@ -1,4 +1,4 @@
-//! How busy this node is with packet-ins, and whether it stalls: what candidates of a migration report.
+//! Measures this node's packet-in load and stalls, which migration candidates report.
 
 use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
@@ -15,15 +15,15 @@ pub(crate) struct Load {
     permille: AtomicU32,
 }
 
-/// How late the last windows have ended. A message that had come at those moments would have waited as long.
+/// Timer lateness of the last windows. A message would have been delayed as long.
 #[derive(Debug, Default)]
 struct Stalls([Duration; 32]);
 
-/// Lateness that is no longer the jitter of timers.
-const LEAST_STALL: Duration = Duration::from_millis(10);
-/// Stalls that are taken for chance.
-const FORGIVEN: usize = 2;
-/// Time over which the load is taken.
+/// Lateness below this is timer jitter.
+const MIN_STALL: Duration = Duration::from_millis(10);
+/// Stalls that are ignored as outliers.
+const OUTLIERS: usize = 2;
+/// Length of one measurement.
 const WINDOW: Duration = Duration::from_millis(500);
 
 impl Load {
@@ -46,18 +46,18 @@ impl Load {
 }
 
 impl Stalls {
-    /// Takes in one more lateness; returns the length of the stalls that recur, in milliseconds.
+    /// Adds a sample; returns the length of recurring stalls, in milliseconds.
     fn note(&mut self, late: Duration) -> u32 {
         self.0.rotate_right(1);
-        self.0[0] = if late < LEAST_STALL { Duration::ZERO } else { late };
+        self.0[0] = if late < MIN_STALL { Duration::ZERO } else { late };
         let mut longest_first = self.0;
         longest_first.sort_by(|one, other| other.cmp(one));
-        u32::try_from(millis(longest_first[FORGIVEN])).unwrap_or(u32::MAX)
+        u32::try_from(millis(longest_first[OUTLIERS])).unwrap_or(u32::MAX)
     }
 }
 
-/// Takes the load and tells the other nodes of it, for the life of the process.
-pub(crate) async fn keep(load: Arc<Load>, peers: Arc<Peers>) {
+/// Measures the load and sends it to the other nodes.
+pub(crate) async fn run(load: Arc<Load>, peers: Arc<Peers>) {
     let (mut last, mut stalls) = (Instant::now(), Stalls::default());
     loop {
         let due = Instant::from(aligned(last.into(), WINDOW));
@@ -67,7 +67,7 @@ pub(crate) async fn keep(load: Arc<Load>, peers: Arc<Peers>) {
         last = now;
         let strain = Strain { tenths: load.permille() / 100, stall_ms: stalls.note(now - due) };
         if strain != Strain::default() {
-            peers.tell_busy(strain);
+            peers.broadcast_load(strain);
         }
     }
 }

@@ -1,7 +1,6 @@
-//! Tells the log that this node is up, and which switches it has sessions with: what is and what the log says are compared, and
-//! the difference is proposed, until there is none.
+//! Registers this node and its switch sessions in the log, by proposing the difference until there is none.
 //!
-//! Nothing is proposed that this node could not see in its own log afterwards: it would propose it for ever.
+//! A node that receives no log entries proposes nothing, because it would repeat the proposal for ever.
 
 use crate::clock::next_round;
 use crate::cluster::feed::Feed;
@@ -21,17 +20,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Longest time between two comparisons.
-const ROUND_EVERY: Duration = Duration::from_millis(500);
-/// Time for more sessions to come, so that they share one entry of the log.
-const GATHER: Duration = Duration::from_millis(5);
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
+/// Delay that batches sessions into one log entry.
+const BATCH_DELAY: Duration = Duration::from_millis(5);
 /// Time without a lease after which this node asks whether it was removed.
-const ALONE_FOR: Duration = Duration::from_secs(1);
-/// How often another process may take this one's place before this one ends, whichever began later.
-const MOST_DISPLACED: u32 = 5;
-/// Sessions that one entry of the log tells of, whose size is bounded; the rest waits for the next round.
+const REMOVAL_CHECK_AFTER: Duration = Duration::from_secs(1);
+/// Displacements by another process after which this one exits, even if it is the older.
+const MAX_DISPLACEMENTS: u32 = 5;
+/// Sessions per log entry; the rest waits for the next round.
 const MAX_BATCH: usize = 500;
 
-/// What the log is told of this node from.
+/// The dependencies of this task.
 pub(crate) struct Reporter {
     pub(crate) member: Member,
     pub(crate) registry: Arc<Registry>,
@@ -41,76 +40,76 @@ pub(crate) struct Reporter {
     pub(crate) grace: Duration,
 }
 
-/// Registers this node, and keeps the log's view of its sessions true, for the life of the process.
+/// Keeps this node's registration and sessions up to date in the log.
 ///
-/// Returns only if the cluster never wants to hear of this node again, and says why.
-pub(crate) async fn keep(reporter: Reporter) -> String {
+/// Returns the reason if the cluster permanently rejects this node.
+pub(crate) async fn run(reporter: Reporter) -> String {
     let Reporter { member, registry, peers, .. } = &reporter;
     let log = &member.log;
-    let mut doubts = Doubts { feed: log.feed.clone(), since: BTreeMap::new() };
+    let mut dirty = DirtySwitches { feed: log.feed.clone(), since: BTreeMap::new() };
     let mut registration = Registration::default();
     let mut alone_since = None;
     loop {
         peers.warm(log.consensus.status().members.into_keys());
         match register_if_needed(&reporter, &mut registration).await {
-            Presence::Known => announce(&reporter, &mut doubts).await,
+            Presence::Known => announce(&reporter, &mut dirty).await,
             Presence::Unknown => {}
-            Presence::Unwanted(why) => return why,
+            Presence::Rejected(why) => return why,
         }
-        // A removed node gets no lease, and nothing of the log that would tell it why.
+        // A removed node gets no lease, and no log entry that explains why.
         if log.lease.is_valid() || !log.consensus.has_data() {
             alone_since = None;
-        } else if alone_since.get_or_insert_with(Instant::now).elapsed() >= ALONE_FOR {
+        } else if alone_since.get_or_insert_with(Instant::now).elapsed() >= REMOVAL_CHECK_AFTER {
             if joining::was_removed(member).await {
                 return Refusal::Retired(log.id).to_string();
             }
             alone_since = None;
         }
         tokio::select! {
-            () = registry.changed() => tokio::time::sleep(GATHER).await,
-            () = next_round(ROUND_EVERY) => {}
+            () = registry.changed() => tokio::time::sleep(BATCH_DELAY).await,
+            () = next_round(ROUND_INTERVAL) => {}
         }
     }
 }
 
-/// What the log knows of this run of the process.
+/// The state of this incarnation in the log.
 enum Presence {
-    /// That it is up.
+    /// Registered and up.
     Known,
-    /// Nothing yet.
+    /// Not registered yet.
     Unknown,
-    /// That the node was removed for ever.
-    Unwanted(String),
+    /// Permanently rejected.
+    Rejected(String),
 }
 
-/// What became of this run's registration.
+/// The progress of this incarnation's registration.
 #[derive(Debug, Default)]
 struct Registration {
-    /// The run that the leader has registered.
+    /// The boot id that the leader has registered.
     acknowledged: Option<u64>,
     /// Whether this node's own log has shown it.
     seen: bool,
-    /// How often another run took its place.
+    /// How often another incarnation has displaced it.
     displaced: u32,
 }
 
 impl Registration {
-    /// Takes note that `other` took the place of `own`; returns whether this process is the one that ends.
+    /// Records that `other` displaced `own`; returns whether this process must exit.
     ///
-    /// Two processes that have one number would take turns for ever. The one that began later ends. A word of an earlier run may
-    /// arrive late, so that once is no proof; and an older build never ends.
+    /// Two processes with one node id would displace each other for ever, so the younger exits. A single displacement may be a
+    /// delayed message of an earlier incarnation. An older release never exits.
     fn yields_to(&mut self, own: u64, other: u64) -> bool {
         self.displaced += 1;
-        self.displaced >= MOST_DISPLACED || (self.displaced >= 2 && own > other)
+        self.displaced >= MAX_DISPLACEMENTS || (self.displaced >= 2 && own > other)
     }
 }
 
-/// Sees to it that the log knows this run of the process as up.
+/// Registers this incarnation, unless the log has it as up.
 async fn register_if_needed(reporter: &Reporter, registration: &mut Registration) -> Presence {
     let log = &reporter.member.log;
-    // A stopping node reports nothing. A non-voter cannot serve, nor a node that gets nothing of the log.
-    let is_away = log.consensus.status().moved_to.is_some();
-    if log.is_leaving() || !joining::votes(log) || is_away {
+    // A stopping node reports nothing. A non-voter cannot serve, nor can a node that receives no log entries.
+    let has_moved = log.consensus.status().moved_to.is_some();
+    if log.is_leaving() || !joining::votes(log) || has_moved {
         return Presence::Unknown;
     }
     let boot = log.boot();
@@ -128,16 +127,16 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
             registration.seen = true;
             return Presence::Known;
         }
-        // The cluster took this run for dead: it comes back as a new one, without sessions.
+        // The cluster has declared this incarnation dead: register a new one, without sessions.
         Some((known, false)) if known == boot => {
             tracing::warn!(target: log_target::PRESENCE, "the cluster took this node for dead: it registers again");
-            log.begin_anew();
+            log.next_incarnation();
             registration.seen = false;
         }
         Some((other, _)) if registration.seen => {
             tracing::warn!(target: log_target::PRESENCE, other, "another process has registered as this node");
             if registration.yields_to(boot, other) {
-                return Presence::Unwanted(double(log.id));
+                return Presence::Rejected(duplicate_error(log.id));
             }
             registration.seen = false;
         }
@@ -153,7 +152,7 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
             Presence::Known
         }
         Ok(Reply { result: Err(refusal @ Refusal::Retired(_)), .. }) => {
-            Presence::Unwanted(refusal.to_string())
+            Presence::Rejected(refusal.to_string())
         }
         Ok(reply) => {
             tracing::warn!(target: log_target::PRESENCE, ?reply, "registration refused");
@@ -166,20 +165,20 @@ async fn register_if_needed(reporter: &Reporter, registration: &mut Registration
     }
 }
 
-fn double(node: NodeId) -> String {
+fn duplicate_error(node: NodeId) -> String {
     format!(
         "another process runs as node {node} too, and began earlier; end one of the two, and give a copied machine an empty data \
          directory and a number of its own"
     )
 }
 
-async fn announce(reporter: &Reporter, doubts: &mut Doubts) {
+async fn announce(reporter: &Reporter, dirty: &mut DirtySwitches) {
     let Reporter { member: Member { log, .. }, registry, .. } = reporter;
     if !log.lease.is_valid() {
         return;
     }
-    doubts.gather(log, registry);
-    let (up, down) = doubts.compare(log, registry, reporter.grace);
+    dirty.collect_changes(log, registry);
+    let (up, down) = dirty.compare(log, registry, reporter.grace);
     if up.is_empty() && down.is_empty() {
         return;
     }
@@ -195,21 +194,21 @@ async fn announce(reporter: &Reporter, doubts: &mut Doubts) {
         }
         Ok(_) => {}
         Err(error) => {
-            tracing::debug!(target: log_target::PRESENCE, %error, "sessions not told to the log yet")
+            tracing::debug!(target: log_target::PRESENCE, %error, "sessions are not in the log yet")
         }
     }
 }
 
-/// Switches of which the log may not say what this node sees. No others are compared.
-struct Doubts {
+/// Switches whose sessions may differ from the log. Only these are compared.
+struct DirtySwitches {
     feed: Feed,
     /// With the time at which a session that the log knows was first missed.
     since: BTreeMap<Dpid, Option<Instant>>,
 }
 
-impl Doubts {
+impl DirtySwitches {
     /// Adds the switches that have changed, here or in the log.
-    fn gather(&mut self, log: &Log, registry: &Registry) {
+    fn collect_changes(&mut self, log: &Log, registry: &Registry) {
         let mut changed = registry.take_touched();
         match self.feed.take() {
             Some(News::Applied(changes)) => changed.extend(changes.switches),
@@ -224,7 +223,7 @@ impl Doubts {
         }
     }
 
-    /// Returns sessions that the log should learn of, and sessions that it should forget. They stay in doubt until it has.
+    /// Returns the sessions to add to the log and to remove. They stay dirty until the log matches.
     fn compare(
         &mut self,
         log: &Log,
@@ -266,9 +265,9 @@ mod tests {
     #[test]
     fn of_two_processes_the_later_ends_and_neither_registers_for_ever() {
         let (mut earlier, mut later) = (Registration::default(), Registration::default());
-        assert!(!later.yields_to(200, 100), "a late word of the run before");
+        assert!(!later.yields_to(200, 100), "a delayed message of the last incarnation");
         assert!(later.yields_to(200, 100));
         let rounds = (1..).find(|_| earlier.yields_to(100, 200));
-        assert_eq!(rounds, Some(MOST_DISPLACED), "the other is of a build that never ends");
+        assert_eq!(rounds, Some(MAX_DISPLACEMENTS), "the other is of a build that never ends");
     }
 }

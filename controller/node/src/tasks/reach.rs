@@ -1,7 +1,6 @@
-//! Tells the cluster which members get nothing of the log, and why.
+//! Raises alarms for members that receive no log entries.
 //!
-//! The leader sees whom it cannot reach. Its word comes to every node but the one that it is about, which sees for itself that no
-//! leader speaks to it.
+//! The leader reports the members that it cannot reach. Such a member never receives that alarm, so it raises its own.
 
 use crate::alarms::Alarms;
 use crate::clock::next_round;
@@ -12,13 +11,13 @@ use migration::ownership::{AlarmKind, Life, Subject};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Raises and clears the alarms of this kind, for the life of the process.
-pub(crate) async fn keep(log: Log, alarms: Alarms) {
+/// Raises and clears the alarms of this kind.
+pub(crate) async fn run(log: Log, alarms: Alarms) {
     let mut raised = BTreeMap::new();
     loop {
-        next_round(LOOK_EVERY).await;
+        next_round(CHECK_INTERVAL).await;
         let mut silent = unreached(&log.consensus.status());
-        // Who has stopped in order is missed by nobody.
+        // A graceful stop raises no alarm.
         log.consensus.read(|state| {
             silent.retain(|id, _| state.nodes().get(id).is_none_or(|it| it.life != Life::Left));
         });
@@ -32,15 +31,15 @@ pub(crate) async fn keep(log: Log, alarms: Alarms) {
     }
 }
 
-/// Returns the members that get nothing of the log, as far as this node can tell, with what is wrong and what to do.
+/// Returns the alarm text for each member known to receive no log entries.
 fn unreached(status: &Status) -> BTreeMap<NodeId, String> {
     if status.leader.is_me {
-        let cure = "start it, or open the way from the leader to it";
-        let text = |why: &String| format!("gets no log: {why}; {cure}");
+        let remedy = "start it, or open the way from the leader to it";
+        let text = |why: &String| format!("gets no log: {why}; {remedy}");
         return status.unreachable.iter().map(|(&id, why)| (id, text(why))).collect();
     }
     let votes = status.members.get(&status.node).is_some_and(|member| member.voter);
-    let leader = status.leader.node.filter(|_| votes && status.unled_for >= UNHEARD_FOR);
+    let leader = status.leader.node.filter(|_| votes && status.unled_for >= LEADER_TIMEOUT);
     let text = leader.map(|leader| {
         let at = status.members.get(&status.node).map_or("", |member| &member.address);
         format!("gets no log: node {leader}, the leader, does not reach it at {at}; open the way from the leader to it")
@@ -48,6 +47,6 @@ fn unreached(status: &Status) -> BTreeMap<NodeId, String> {
     text.map(|text| (status.node, text)).into_iter().collect()
 }
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Longer than an election, and than the time after which the leader tells of the same.
-const UNHEARD_FOR: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Longer than an election, and than the leader takes to raise the same alarm.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,4 +1,4 @@
-//! Gives connections their routes, whenever links, hosts or VLANs change: what only the leader of the log does.
+//! Routes connections whenever links, hosts or VLANs change. Runs on the leader.
 
 use crate::cluster::log::Log;
 use crate::config::FlowTables;
@@ -16,13 +16,16 @@ use tokio::time::{Instant, sleep};
 
 /// A connection as the log has it, and the route that it should have.
 pub struct Routed {
+    /// The connection's name.
     pub name: String,
+    /// Its state in the log.
     pub connection: Connection,
+    /// The route that it should have.
     pub wanted: Result<Route, NoRoute>,
 }
 
-/// Keeps the routes right whenever this node leads, for the life of the process.
-pub(crate) async fn keep(
+/// Keeps the routes right whenever this node leads.
+pub(crate) async fn run(
     log: Log,
     registry: Arc<Registry>,
     mut topology: watch::Receiver<Arc<Topology>>,
@@ -36,7 +39,7 @@ pub(crate) async fn keep(
         let (links, directory) =
             (topology.borrow_and_update().clone(), hosts.borrow_and_update().clone());
         let routes = plan(&log.consensus, &links, &directory, &tables);
-        let (has_any, pause) = (!routes.is_empty(), PAUSE.max(began.elapsed() * SHARE));
+        let (has_any, pause) = (!routes.is_empty(), PAUSE.max(began.elapsed() * PAUSE_FACTOR));
         let is_done = decide(&log, routes).await;
         sleep(pause).await;
         if is_done {
@@ -99,12 +102,12 @@ async fn decide(log: &Log, routes: Vec<Routed>) -> bool {
     !deciding.join_all().await.contains(&false)
 }
 
-fn concerns_routes(news: &News) -> bool {
-    let News::Applied(changes) = news else { return true };
+fn concerns_routes(change: &News) -> bool {
+    let News::Applied(changes) = change else { return true };
     changes.connections || !changes.declared.is_empty()
 }
 
 /// Least time between two plans.
 const PAUSE: Duration = Duration::from_millis(20);
-/// A pause lasts this many times as long as the plan before it, so that restless hosts cannot keep a processor busy.
-const SHARE: u32 = 4;
+/// Ratio of pause to planning time, so that flapping hosts cannot keep a processor busy.
+const PAUSE_FACTOR: u32 = 4;

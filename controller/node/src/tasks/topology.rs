@@ -1,4 +1,4 @@
-//! The graph of switches, as the log has it now: computed beside the task that applies the log, and shared with all sessions.
+//! Computes the switch graph from the log, outside the task that applies entries, and shares it with all sessions.
 
 use crate::cluster::feed::Feed;
 use crate::registry::Registry;
@@ -9,18 +9,18 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Keeps `topology` up to date, until the log ends.
-pub(crate) async fn keep(
+pub(crate) async fn run(
     consensus: Consensus,
     registry: Arc<Registry>,
     mut feed: Feed,
     topology: watch::Sender<Arc<Topology>>,
 ) {
-    while let Some(news) = feed.next().await {
-        if matches!(&news, News::Applied(changes) if !changes.links) {
+    while let Some(change) = feed.next().await {
+        if matches!(&change, News::Applied(changes) if !changes.links) {
             continue;
         }
         let (links, paths) = consensus.read(links);
-        // Nodes that know of no segments have another tree: until none is left, all have theirs.
+        // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match paths {
             Some(paths) => Topology::with_segments(links, paths),
             None => Topology::new(links),

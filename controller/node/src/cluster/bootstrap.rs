@@ -1,17 +1,16 @@
-//! A first member whose disk is empty: it founds the cluster with the others, unless there is one already.
+//! Cluster bootstrap: an initial member with an empty disk founds the cluster with the others, unless one exists.
 //!
-//! The first day of a cluster, the loss of a disk, and a cluster that is to grow look alike to a node. But one that has voted,
-//! and has forgotten for whom, could elect a leader that lacks what a majority has acknowledged; and two nodes that found a
-//! cluster beside a running one would serve its switches a second time. So a node with an empty disk takes nothing from anybody
-//! and asks the other first members:
+//! A node cannot distinguish a new cluster from a lost disk or a growing cluster. But a node that has forgotten its votes could
+//! elect a leader that lacks committed entries, and a second cluster would serve the same switches. So a node with an empty disk
+//! accepts no Raft messages, and queries the other initial members:
 //!
-//! - one of them knows that this node has been up before: it lost its disk, and ends;
-//! - one of them belongs to a cluster that this node is no member of: it says how to join that, and ends;
-//! - all of them know nothing, or a majority does, itself included, and the others have not answered for some seconds: it founds
-//!   the cluster. It is the same one whoever founds it, and a member that is started days later founds what is there.
+//! - If one has seen this node before, its disk was lost, and it exits.
+//! - If one belongs to a cluster without this node, it explains how to join, and exits.
+//! - Otherwise it founds the cluster once all have answered, or a majority (itself included) after a timeout. Every member
+//!   founds the same cluster, even if it starts days later.
 //!
-//! A node with data looks around, too, before it serves, while its configuration names first members that its log does not have
-//! ([`look_around`]): those may have founded a cluster of their own while it was away.
+//! A node with data also queries configured members that its log lacks ([`check_for_rival`]): they may have founded another
+//! cluster while it was down.
 
 use crate::clock::next_round;
 use crate::cluster::joining;
@@ -26,73 +25,72 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// What other first members say, or why they do not, each with its address.
+/// The address and the reply or error of each other initial member.
 type Answers = BTreeMap<NodeId, (String, Result<StandingReply, String>)>;
 
-/// A first member, as its configuration has it.
+/// An initial member, as configured.
 #[derive(Clone, Copy, Debug)]
 struct Founder<'a> {
     node: NodeId,
-    /// Where the others reach it.
+    /// Its peer address.
     address: &'a str,
-    /// Mark of the cluster that it would found.
+    /// Id of the cluster that it would found.
     founds: u64,
 }
 
-/// What a first member with an empty disk does next.
+/// The next step of an initial member with an empty disk.
 #[derive(Debug, Eq, PartialEq)]
 enum Next {
     /// Founds the cluster.
     Found,
-    /// Asks again; what for is told to people.
+    /// Retries, and shows this reason in the status.
     Wait(String),
-    /// Ends, for the node at this address belongs to a cluster that can be joined.
+    /// Exits, because the node at this address belongs to a cluster that can be joined.
     Join(String),
-    /// Ends, since asking again would not help.
-    End(String),
+    /// Exits with a permanent error.
+    Exit(String),
 }
 
-/// Asks until this node may found its cluster; fails if there is one that it cannot be a first member of.
+/// Founds the cluster once that is safe; fails if a conflicting cluster exists.
 pub(crate) async fn found(node: &Member) -> Result<(), String> {
     let began = Instant::now();
     let address = &node.address;
     let founder = Founder { node: node.log.id, address, founds: node.log.consensus.founds() };
     loop {
-        let answers = ask(node, |_| true).await;
+        let answers = query(node, |_| true).await;
         match founder.next(&answers, began.elapsed()) {
             Next::Found => {
                 node.log.consensus.wait_for(None);
                 return node.log.consensus.found().await.map_err(|error| error.to_string());
             }
             Next::Wait(what) => node.log.consensus.wait_for(Some(what)),
-            Next::Join(member) => return Err(joins_instead(node.log.id, &member)),
-            Next::End(why) => return Err(why),
+            Next::Join(member) => return Err(must_join_error(node.log.id, &member)),
+            Next::Exit(why) => return Err(why),
         }
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// Looks for another cluster that counts this node, which has data, among its first members, and returns once this node may
-/// serve; fails if there is one.
-pub(crate) async fn look_around(node: &Member) -> Result<(), String> {
+/// Returns once this node, which has data, may serve; fails if another cluster lists it as an initial member.
+pub(crate) async fn check_for_rival(node: &Member) -> Result<(), String> {
     let began = Instant::now();
     loop {
         let members = node.log.consensus.status().members;
-        let answers = ask(node, |id| !members.contains_key(&id)).await;
-        match other_cluster(node, &answers) {
-            Some(Other::Formed(address)) => return Err(two_clusters(node, &address)),
-            Some(Other::Forming) if began.elapsed() < PATIENCE => {}
-            Some(Other::Forming) | None => {
-                tell_strangers(node, &answers);
+        let answers = query(node, |id| !members.contains_key(&id)).await;
+        match rival(node, &answers) {
+            Some(Rival::Formed(address)) => return Err(two_clusters_error(node, &address)),
+            Some(Rival::Forming) if began.elapsed() < MEMBER_TIMEOUT => {}
+            Some(Rival::Forming) | None => {
+                warn_of_non_members(node, &answers);
                 return Ok(());
             }
         }
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// Tells people how first members get in that their configuration names and the log does not.
-fn tell_strangers(node: &Member, answers: &Answers) {
+/// Logs how to add configured members that the log lacks.
+fn warn_of_non_members(node: &Member, answers: &Answers) {
     let here = &node.address;
     for (id, (address, _)) in answers {
         if !node.log.consensus.read(|state| state.retired().contains_key(id)) {
@@ -105,33 +103,33 @@ fn tell_strangers(node: &Member, answers: &Answers) {
     }
 }
 
-/// Goes on looking, since the others may have been out of reach; returns only if there is another cluster, and says so.
-pub(crate) async fn keep_looking(node: &Member) -> String {
+/// Repeats the check, since the others may have been unreachable. Returns an error message if it finds another cluster.
+pub(crate) async fn watch_for_rival(node: &Member) -> String {
     loop {
-        next_round(LOOK_EVERY).await;
+        next_round(CHECK_INTERVAL).await;
         let members = node.log.consensus.status().members;
-        let answers = ask(node, |id| !members.contains_key(&id)).await;
-        if let Some(Other::Formed(address)) = other_cluster(node, &answers) {
-            return two_clusters(node, &address);
+        let answers = query(node, |id| !members.contains_key(&id)).await;
+        if let Some(Rival::Formed(address)) = rival(node, &answers) {
+            return two_clusters_error(node, &address);
         }
     }
 }
 
 /// Another cluster that counts this node among its members.
 #[derive(Debug, Eq, PartialEq)]
-enum Other {
+enum Rival {
     /// It has had a leader; the node at this address belongs to it.
     Formed(String),
     /// It is about to elect its first one.
     Forming,
 }
 
-fn other_cluster(node: &Member, answers: &Answers) -> Option<Other> {
+fn rival(node: &Member, answers: &Answers) -> Option<Rival> {
     let (own, here) = (node.log.consensus.cluster(), node.address.as_str());
-    other_of(own, here, answers)
+    rival_in(own, here, answers)
 }
 
-fn other_of(own: u64, here: &str, answers: &Answers) -> Option<Other> {
+fn rival_in(own: u64, here: &str, answers: &Answers) -> Option<Rival> {
     let belongings = answers.values().filter_map(|(address, answer)| {
         let belonging = answer.as_ref().ok()?.belonging.as_ref()?;
         let names_us = belonging.cluster != own && belonging.address.as_deref() == Some(here);
@@ -140,13 +138,13 @@ fn other_of(own: u64, here: &str, answers: &Answers) -> Option<Other> {
     let mut belongings: Vec<_> = belongings.collect();
     belongings.sort_by_key(|(_, formed)| !formed);
     belongings.first().map(|(address, formed)| match formed {
-        true => Other::Formed((*address).clone()),
-        false => Other::Forming,
+        true => Rival::Formed((*address).clone()),
+        false => Rival::Forming,
     })
 }
 
 impl Founder<'_> {
-    /// Decides what to do next, `waited` after it began to ask.
+    /// Decides the next step, `waited` after the first query.
     fn next(self, answers: &Answers, waited: Duration) -> Next {
         let mut missing = Vec::new();
         for (id, (address, answer)) in answers {
@@ -158,34 +156,34 @@ impl Founder<'_> {
                 }
             };
             if standing.removed {
-                return Next::End(Refusal::Retired(self.node).to_string());
+                return Next::Exit(Refusal::Retired(self.node).to_string());
             }
             if standing.known {
-                return Next::End(lost(self.node, address));
+                return Next::Exit(lost_disk_error(self.node, address));
             }
             let Some(belonging) = &standing.belonging else { continue };
             let is_ours = belonging.cluster == self.founds;
             match &belonging.address {
                 _ if is_ours => {}
                 Some(known) if belonging.formed && belonging.voter => {
-                    return Next::End(self.founded_otherwise(address, known));
+                    return Next::Exit(self.members_mismatch_error(address, known));
                 }
                 _ if belonging.formed => return Next::Join(address.clone()),
-                _ => missing.push(format!("{address} was told of other first members")),
+                _ => missing.push(format!("{address} is configured with other first members")),
             }
         }
         let all = answers.len() + 1;
         let (ready, needed) = (all - missing.len(), all / 2 + 1);
-        if missing.is_empty() || (ready >= needed && waited >= PATIENCE) {
+        if missing.is_empty() || (ready >= needed && waited >= MEMBER_TIMEOUT) {
             return Next::Found;
         }
         let missing = missing.join("; ");
-        // A majority is enough, but who is late may belong to a cluster already.
+        // A majority is enough, but a late member may already belong to a cluster.
         let wanted = if ready < needed { needed } else { all };
         Next::Wait(format!("waiting for {wanted} of {all} members: {missing}"))
     }
 
-    fn founded_otherwise(self, address: &str, known: &str) -> String {
+    fn members_mismatch_error(self, address: &str, known: &str) -> String {
         let Self { node, address: here, .. } = self;
         format!(
             "{address} belongs to a cluster in which node {node} votes, at {known}, and which was founded with other first \
@@ -195,19 +193,19 @@ impl Founder<'_> {
     }
 }
 
-/// Returns what this node belongs to, as node `asker` is told.
-pub(crate) fn belonging(consensus: &Consensus, asker: NodeId) -> Option<Belonging> {
+/// Describes this node's cluster to node `caller`.
+pub(crate) fn belonging(consensus: &Consensus, caller: NodeId) -> Option<Belonging> {
     let cluster = Some(consensus.cluster()).filter(|cluster| *cluster != 0)?;
     let status = consensus.status();
-    let member = status.members.get(&asker);
-    // The first entry only names the first members, and every one of them writes it.
+    let member = status.members.get(&caller);
+    // Every initial member writes the first entry, which only lists them.
     let formed = status.last_log.is_some_and(|last| last > 0) || status.snapshot.is_some();
     let (address, voter) = (member.map(|it| it.address.clone()), member.is_some_and(|it| it.voter));
     Some(Belonging { cluster, formed, address, voter })
 }
 
-/// Returns what the first members say that are `wanted`, this node apart.
-async fn ask(node: &Member, wanted: impl Fn(NodeId) -> bool) -> Answers {
+/// Queries the other initial members that are `wanted`.
+async fn query(node: &Member, wanted: impl Fn(NodeId) -> bool) -> Answers {
     let mut asked = JoinSet::new();
     let others = node.founders.iter().filter(|(id, _)| **id != node.log.id && wanted(**id));
     for (&other, address) in others {
@@ -226,22 +224,23 @@ async fn standing(
     address: &str,
 ) -> Result<StandingReply, tonic::Status> {
     let mut standing = joining::standing(&node.security, node.log.id, other, address).await?;
-    // An older build does not say whether it belongs to a cluster. But it lets nobody into one that it has not.
-    let is_silent = standing.answered_by == 0 && !standing.known && !standing.removed;
-    if is_silent && !node.log.consensus.has_data() && joining::could_join(node, address).await {
+    // An older release does not report its cluster, but it accepts a join only if it has one.
+    let is_old_release = standing.answered_by == 0 && !standing.known && !standing.removed;
+    if is_old_release && !node.log.consensus.has_data() && joining::could_join(node, address).await
+    {
         standing.belonging = Some(Belonging { formed: true, ..Belonging::default() });
     }
     Ok(standing)
 }
 
-fn lost(node: NodeId, address: &str) -> String {
+fn lost_disk_error(node: NodeId, address: &str) -> String {
     format!(
         "{address} has known node {node} before, and the data directory is empty: an empty disk cannot stand in for what node \
          {node} voted for. Bring its data back, or choose a new number, and --join {address} --replace {node}"
     )
 }
 
-fn joins_instead(node: NodeId, member: &str) -> String {
+fn must_join_error(node: NodeId, member: &str) -> String {
     let command = joining::command(std::env::args(), member);
     format!(
         "{member} belongs to a running cluster, and node {node} is no member of it: cluster.members founds a cluster once, and \
@@ -249,7 +248,7 @@ fn joins_instead(node: NodeId, member: &str) -> String {
     )
 }
 
-fn two_clusters(node: &Member, other: &str) -> String {
+fn two_clusters_error(node: &Member, other: &str) -> String {
     let members: Vec<String> =
         node.log.consensus.status().members.keys().map(ToString::to_string).collect();
     let (members, dir) = (members.join(", "), node.data_dir.display());
@@ -262,10 +261,10 @@ fn two_clusters(node: &Member, other: &str) -> String {
     )
 }
 
-const ASK_EVERY: Duration = Duration::from_millis(50);
-/// How long first members that do not answer are waited for, if a majority does.
-const PATIENCE: Duration = Duration::from_secs(3);
-const LOOK_EVERY: Duration = Duration::from_secs(3);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// How long to wait for the remaining members once a majority has answered.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {
@@ -274,20 +273,20 @@ mod tests {
     const US: Founder<'_> = Founder { node: NodeId(2), address: "b:1", founds: 7 };
     const NOW: Duration = Duration::ZERO;
 
-    fn says(belonging: Option<Belonging>) -> Result<StandingReply, String> {
+    fn reply(belonging: Option<Belonging>) -> Result<StandingReply, String> {
         Ok(StandingReply { removed: false, known: false, answered_by: 1, belonging })
     }
 
     fn belongs(cluster: u64, formed: bool, address: Option<&str>) -> Result<StandingReply, String> {
         let address = address.map(ToOwned::to_owned);
-        says(Some(Belonging { cluster, formed, voter: address.is_some(), address }))
+        reply(Some(Belonging { cluster, formed, voter: address.is_some(), address }))
     }
 
     fn silent() -> Result<StandingReply, String> {
         Err("connection refused".to_owned())
     }
 
-    /// What nodes 1 and 3 say.
+    /// The replies of nodes 1 and 3.
     fn answers<const N: usize>(answers: [Result<StandingReply, String>; N]) -> Answers {
         let others = [(NodeId(1), "a:1"), (NodeId(3), "c:1")].into_iter().zip(answers);
         others.map(|((id, address), answer)| (id, (address.to_owned(), answer))).collect()
@@ -295,49 +294,51 @@ mod tests {
 
     #[test]
     fn a_cluster_is_founded_by_all_at_once_or_by_a_majority_after_a_while() {
-        assert_eq!(US.next(&answers([says(None), says(None)]), NOW), Next::Found);
-        let late = answers([says(None), silent()]);
+        assert_eq!(US.next(&answers([reply(None), reply(None)]), NOW), Next::Found);
+        let late = answers([reply(None), silent()]);
         let waits = "waiting for 3 of 3 members: no answer from node 3 at c:1: connection refused";
         assert_eq!(US.next(&late, NOW), Next::Wait(waits.to_owned()));
-        assert_eq!(US.next(&late, PATIENCE), Next::Found);
+        assert_eq!(US.next(&late, MEMBER_TIMEOUT), Next::Found);
         let alone = answers([silent(), silent()]);
-        let Next::Wait(waits) = US.next(&alone, PATIENCE) else { panic!("one of three founds") };
+        let Next::Wait(waits) = US.next(&alone, MEMBER_TIMEOUT) else {
+            panic!("one of three founds")
+        };
         assert!(waits.starts_with("waiting for 2 of 3 members: no answer from node 1 at a:1"));
         assert_eq!(US.next(&answers([]), NOW), Next::Found, "the only member");
     }
 
     #[test]
-    fn a_node_that_finds_a_cluster_without_it_joins_that_whoever_else_is_ready() {
+    fn a_running_cluster_prevents_founding_another() {
         let without = belongs(9, true, None);
         for found in
-            [[without.clone(), says(None)], [silent(), without.clone()], [says(None), without]]
+            [[without.clone(), reply(None)], [silent(), without.clone()], [reply(None), without]]
         {
-            assert!(matches!(US.next(&answers(found), PATIENCE), Next::Join(_)));
+            assert!(matches!(US.next(&answers(found), MEMBER_TIMEOUT), Next::Join(_)));
         }
     }
 
     #[test]
-    fn a_member_that_is_started_days_later_founds_what_is_there() {
+    fn a_late_member_founds_the_same_cluster() {
         let there = belongs(7, true, Some("b:1"));
         assert_eq!(US.next(&answers([there.clone(), there]), NOW), Next::Found);
         let other = belongs(9, true, Some("x:1"));
-        assert!(matches!(US.next(&answers([other, says(None)]), NOW), Next::End(_)));
+        assert!(matches!(US.next(&answers([other, reply(None)]), NOW), Next::Exit(_)));
         let forming = belongs(9, false, None);
-        assert!(matches!(US.next(&answers([forming, silent()]), PATIENCE), Next::Wait(_)));
+        assert!(matches!(US.next(&answers([forming, silent()]), MEMBER_TIMEOUT), Next::Wait(_)));
     }
 
     #[test]
     fn a_node_with_data_yields_to_another_cluster_that_counts_it_among_its_members() {
-        let look = |found| other_of(7, "b:1", &answers(found));
+        let look = |found| rival_in(7, "b:1", &answers(found));
         let formed = || belongs(9, true, Some("b:1"));
-        assert_eq!(look([formed(), silent()]), Some(Other::Formed("a:1".to_owned())));
-        assert_eq!(look([belongs(9, false, Some("b:1")), silent()]), Some(Other::Forming));
+        assert_eq!(look([formed(), silent()]), Some(Rival::Formed("a:1".to_owned())));
+        assert_eq!(look([belongs(9, false, Some("b:1")), silent()]), Some(Rival::Forming));
         assert_eq!(
             look([belongs(9, false, Some("b:1")), formed()]),
-            Some(Other::Formed("c:1".to_owned()))
+            Some(Rival::Formed("c:1".to_owned()))
         );
         // One that knows nothing of this node, or that is this node's own, is no rival.
         assert_eq!(look([belongs(9, true, None), belongs(7, true, Some("b:1"))]), None);
-        assert_eq!(look([belongs(9, true, Some("other:1")), says(None)]), None);
+        assert_eq!(look([belongs(9, true, Some("other:1")), reply(None)]), None);
     }
 }

@@ -1,6 +1,6 @@
-//! Spreads the load of switches over the nodes while the balancer is on: what only the leader of the log does.
+//! Spreads the load of switches over the nodes while the balancer is on. Runs on the leader.
 //!
-//! Whether it is on is in the log, and so is each move. Whoever leads next counts packet-ins anew before it plans.
+//! The setting and each move are in the log. A new leader measures the load again before it plans.
 
 use crate::alarms::Alarms;
 use crate::clock::{millis, unix_ms};
@@ -13,31 +13,25 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Looks at the load in the time that it is smoothed over.
-const LOOKS: u32 = 6;
+/// Load samples per smoothing window.
+const SAMPLES: u32 = 6;
 
-/// Balances whenever this node leads and the balancer is on, for the life of the process. The load is smoothed over `window`, and
-/// counted for so long before the first plan.
-pub(crate) async fn keep(
-    member: Member,
-    registry: Arc<Registry>,
-    alarms: Alarms,
-    window: Duration,
-) {
+/// Runs the balancer. The load is smoothed over `window`, and measured for that long before the first plan.
+pub(crate) async fn run(member: Member, registry: Arc<Registry>, alarms: Alarms, window: Duration) {
     let Member { log, security, .. } = member;
     let mut leadership = log.consensus.leader();
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
         let (mut meter, began) = (Meter::new(millis(window)), Instant::now());
         let mut unfinished = false;
         while leadership.borrow().is_me {
-            sleep(window / LOOKS).await;
+            sleep(window / SAMPLES).await;
             let balancer = log.consensus.read(|state| state.balancer().cloned());
             let Some(balancer) = balancer.filter(|_| log.lease.is_valid()) else { break };
             let loads = query::loads(log.id, &security, &log.consensus, &registry).await;
             super::count(&mut meter, &loads, millis(began.elapsed()));
             let outlook =
-                log.consensus.read(|state| super::is_still(state).then(|| state.outlook()));
-            // The switches of a silent node would count as they were, or as idle.
+                log.consensus.read(|state| super::is_idle(state).then(|| state.outlook()));
+            // The switches of a node that did not answer would have a stale or zero load.
             let Some(input) = outlook.filter(|_| loads.silent.is_empty()) else { continue };
             meter.retain(|dpid| input.switches.contains_key(&dpid));
             let plan = Plan::balance(&Input {

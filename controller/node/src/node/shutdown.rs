@@ -1,9 +1,9 @@
-//! The end of a node that is asked to stop: it goes without being missed.
+//! Graceful shutdown of a node.
 //!
-//! 1. It asks for its own drain, and waits until it serves nothing, or until its time is over.
-//! 2. It hands leadership over.
-//! 3. It falls silent for ever: from here on nothing that it says to a switch leaves the process.
-//! 4. It tells the log that it leaves, so that nobody waits to detect it.
+//! 1. It drains its switches, up to a timeout.
+//! 2. It transfers leadership.
+//! 3. It gives up its lease, so that no further message reaches a switch.
+//! 4. It records in the log that it leaves, so that failure detection is not needed.
 
 use crate::clock::millis;
 use crate::cluster::log::Log;
@@ -12,8 +12,8 @@ use migration::ownership::{DrainOrder, Op};
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// Does all of it, as far as the cluster lets it; switches may take `within` to be handed over.
-pub(crate) async fn depart(log: &Log, within: Duration) {
+/// Runs all steps, as far as the cluster allows; the drain may take `within`.
+pub(crate) async fn run(log: &Log, within: Duration) {
     hand_switches_over(log, within).await;
     log.consensus.resign().await;
     log.begin_to_leave();
@@ -23,25 +23,25 @@ pub(crate) async fn depart(log: &Log, within: Duration) {
     if known != Some(boot) {
         return;
     }
-    match timeout(GOOD_BYE, log.propose(Op::Leave { node: log.id, boot })).await {
+    match timeout(LEAVE_TIMEOUT, log.propose(Op::Leave { node: log.id, boot })).await {
         Ok(Ok(_)) => {
             tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves")
         }
         Ok(Err(error)) => {
-            tracing::warn!(target: log_target::DEPARTURE, %error, "the cluster may have to find out that this node left")
+            tracing::warn!(target: log_target::DEPARTURE, %error, "the shutdown may not be in the log: the cluster has to detect it")
         }
         Err(_) => {
-            tracing::warn!(target: log_target::DEPARTURE, "the cluster may have to find out that this node left")
+            tracing::warn!(target: log_target::DEPARTURE, "the shutdown may not be in the log: the cluster has to detect it")
         }
     }
 }
 
 async fn hand_switches_over(log: &Log, limit: Duration) {
-    let (serves, could_go) = outlook(log);
+    let (serves, can_move) = drain_status(log);
     if serves == 0 && log.consensus.read(|state| state.is_drained(log.id)) || limit.is_zero() {
         return;
     }
-    if !could_go {
+    if !can_move {
         tracing::warn!(
             target: log_target::DEPARTURE,
             serves,
@@ -55,7 +55,7 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
     }
     let deadline = Instant::now() + limit;
     let order = DrainOrder {
-        parallel: AT_ONCE,
+        parallel: PARALLEL,
         deadline_ms: millis(limit),
         reason: "it is about to stop".to_owned(),
     };
@@ -69,8 +69,8 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
             return;
         }
     }
-    let _ = timeout_at(deadline, until_nothing_more_can_go(log)).await;
-    match outlook(log) {
+    let _ = timeout_at(deadline, wait_for_drain(log)).await;
+    match drain_status(log) {
         (0, _) => {
             tracing::info!(target: log_target::DEPARTURE, "every switch has another controller")
         }
@@ -81,7 +81,7 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
 }
 
 /// Returns how many switches this node serves, and whether any of them moves or could move.
-fn outlook(log: &Log) -> (usize, bool) {
+fn drain_status(log: &Log) -> (usize, bool) {
     log.consensus.read(|state| {
         let plan = state.drain_plan(log.id, |_, _| false);
         let moves = !plan.moves.is_empty() || state.moves_of(log.id) > 0;
@@ -89,25 +89,25 @@ fn outlook(log: &Log) -> (usize, bool) {
     })
 }
 
-async fn until_nothing_more_can_go(log: &Log) {
+async fn wait_for_drain(log: &Log) {
     let mut feed = log.feed.clone();
     let mut in_contact = Instant::now();
     loop {
         let drained = log.consensus.read(|state| state.is_drained(log.id));
-        let (_, moves) = outlook(log);
+        let (_, moves) = drain_status(log);
         if log.lease.is_valid() {
             in_contact = Instant::now();
         }
-        if drained || !moves || in_contact.elapsed() > WITHOUT_MAJORITY {
+        if drained || !moves || in_contact.elapsed() > QUORUM_TIMEOUT {
             return;
         }
-        let _ = timeout(LOOK_EVERY, feed.next()).await;
+        let _ = timeout(CHECK_INTERVAL, feed.next()).await;
     }
 }
 
-/// Switches that are handed over at once: nobody waits for a process that ends longer than for an operator.
-const AT_ONCE: u32 = 8;
+/// Concurrent migrations, which keep a shutdown short.
+const PARALLEL: u32 = 8;
 /// How long a majority may be out of contact: an election is over by then.
-const WITHOUT_MAJORITY: Duration = Duration::from_secs(4);
-const GOOD_BYE: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(4);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);

@@ -1,4 +1,4 @@
-//! A member that returns at another address: it tells the cluster where it is.
+//! Address changes: a member that restarts at another address announces it to the cluster.
 //!
 //! ```text
 //!  node 3, moved                    any member                        leader
@@ -9,10 +9,9 @@
 //!     |<---------------------------------------------- the log ---------|
 //! ```
 //!
-//! Nobody else may take a member's address away. In TLS only the certificate of node 3 asks for node 3, and is shown at the new
-//! address. In plain text, where nobody can be told from another for certain, a stranger is kept out by what only the member's
-//! data tell: the mark of its cluster, and its last run. And a member that the leader reaches where the log has it stays there:
-//! whoever asks from elsewhere is a copy of it, and ends.
+//! Only the member itself may change its address. With TLS, its certificate must make the request and answer at the new address.
+//! Without TLS, the request must hold the cluster id and last boot id from the member's data. If the leader still reaches the
+//! member at its old address, the requester is a clone, and exits.
 
 use crate::clock::next_round;
 use crate::cluster::joining::{self, Proof};
@@ -26,24 +25,25 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-/// Tells the cluster of this node's address whenever that is needed, for the life of the process.
+/// Announces this node's address whenever the log has another.
 ///
-/// Returns only if the cluster says for good that this node is not the member, and says why.
-pub(crate) async fn keep(node: Member) -> String {
+/// Returns the reason if the cluster permanently rejects this node as a clone.
+pub(crate) async fn run(node: Member) -> String {
     let mut refused_since = None;
     loop {
-        next_round(LOOK_EVERY).await;
+        next_round(CHECK_INTERVAL).await;
         let Some(here) = node.log.consensus.status().moved_to else {
             if refused_since.take().is_some() {
                 node.log.consensus.wait_for(None);
             }
             continue;
         };
-        let Err(why) = tell(&node, &here).await else { continue };
+        let Err(why) = announce(&node, &here).await else { continue };
         let since = *refused_since.get_or_insert_with(Instant::now);
         let id = node.log.id;
-        let is_copy = why.code() == Code::FailedPrecondition && why.message().contains(COPY);
-        if is_copy && since.elapsed() >= REFUSED_FOR_GOOD {
+        let is_clone =
+            why.code() == Code::FailedPrecondition && why.message().contains(CLONE_ERROR);
+        if is_clone && since.elapsed() >= REFUSAL_TIMEOUT {
             return why.message().to_owned();
         }
         let why = why.message();
@@ -54,8 +54,8 @@ pub(crate) async fn keep(node: Member) -> String {
     }
 }
 
-/// Asks the members one after the other, until one has done it.
-async fn tell(node: &Member, here: &str) -> Result<(), Status> {
+/// Tries each member until one accepts the address.
+async fn announce(node: &Member, here: &str) -> Result<(), Status> {
     let last_boot =
         node.log.consensus.read(|state| state.nodes().get(&node.log.id).map(|it| it.boot));
     let proof =
@@ -68,13 +68,13 @@ async fn tell(node: &Member, here: &str) -> Result<(), Status> {
             remembers: Some(true),
             dry_run: false,
         };
-        let told = node.log.consensus.add_node(newcomer).await;
-        return told.map(drop).map_err(|error| Status::unavailable(error.to_string()));
+        let result = node.log.consensus.add_node(newcomer).await;
+        return result.map(drop).map_err(|error| Status::unavailable(error.to_string()));
     }
-    // What a member answers tells more than that another address is silent.
+    // A member's refusal is more informative than a connection error.
     let mut refusal = Status::unavailable("no other member is known");
     for (_, address) in joining::others(node) {
-        match joining::tell_address(node, &address, here, proof).await {
+        match joining::announce_address(node, &address, here, proof).await {
             Ok(()) => {
                 tracing::info!(target: log_target::MOVING, %address, %here, "the cluster knows the new address of this node");
                 return Ok(());
@@ -88,7 +88,7 @@ async fn tell(node: &Member, here: &str) -> Result<(), Status> {
     Err(refusal)
 }
 
-/// Refuses to give a voter another address, unless it is that member that asks, and answers there.
+/// Refuses to change a voter's address, unless that member asks and answers at the new one.
 pub(crate) async fn check(
     consensus: &Consensus,
     security: &Security,
@@ -106,7 +106,7 @@ pub(crate) async fn check(
     let has_data = request.cluster == consensus.cluster() && Some(request.last_boot) == last_boot;
     if !is_certified && !has_data {
         return Err(Status::permission_denied(format!(
-            "node {node} is known at {known}, and who asks from {address} does not show its data; nothing has changed. If that \
+            "node {node} is known at {known}, and the caller from {address} does not show its data; nothing has changed. If that \
              is node {node}: baton node add {node} {address}"
         )));
     }
@@ -121,8 +121,8 @@ pub(crate) async fn check(
     }
 }
 
-/// What a leader of any build says of a member that it reaches at the old address.
-const COPY: &str = "is a member already, in contact at";
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The last run of this node may have ended a moment ago, and its silence has to be noticed first.
-const REFUSED_FOR_GOOD: Duration = Duration::from_secs(5);
+/// Part of the error with which a leader of any release rejects a clone.
+const CLONE_ERROR: &str = "is a member already, in contact at";
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// The previous process may have just exited, and the leader needs time to notice.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(5);
