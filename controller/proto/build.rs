@@ -12,7 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let out = PathBuf::from(std::env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
     std::fs::write(out.join("admin.json"), schemas::of(&descriptors).to_string())?;
     tonic_prost_build::configure()
-        // What an admin reply holds is what `-o json` prints, and what REST takes and gives.
+        // `-o json` and REST use the admin messages as JSON.
         .type_attribute(".baton.admin.v1", "#[derive(serde::Serialize)]")
         .message_attribute(".baton.admin.v1", "#[derive(serde::Deserialize)] #[serde(default)]")
         // Files for `baton apply` are read into these.
@@ -20,7 +20,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
-        // Its own form shows no secret.
+        // Its own `Debug` hides the secret.
         .skip_debug([".baton.peer.v1.DiscoveryKey"])
         .btree_map(".baton.admin.v1")
         .compile_fds(descriptors)?;

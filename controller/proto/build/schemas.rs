@@ -1,20 +1,22 @@
-//! What `proto/admin.proto` says, as JSON schemas for the OpenAPI document.
+//! Converts `admin.proto` to JSON schemas for the OpenAPI document.
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorSet};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Comments by the place of what they are about.
+/// Comments by descriptor path.
 type Comments = BTreeMap<Vec<i32>, String>;
 
 /// Returns `{"schemas": …, "methods": {name: {"input", "output", "description"}}}` of the admin service.
 pub(crate) fn of(all: &FileDescriptorSet) -> Value {
     let file = all.file.iter().find(|file| file.package() == "baton.admin.v1");
     let file = file.expect("protox has compiled it");
-    let places = file.source_code_info.iter().flat_map(|info| &info.location);
-    let comments: Comments = places
-        .filter_map(|place| Some((place.path.clone(), said(place.leading_comments.as_deref()?))))
+    let locations = file.source_code_info.iter().flat_map(|info| &info.location);
+    let comments: Comments = locations
+        .filter_map(|location| {
+            Some((location.path.clone(), one_line(location.leading_comments.as_deref()?)))
+        })
         .collect();
     let mut schemas = Map::new();
     for (number, message) in file.message_type.iter().enumerate() {
@@ -36,18 +38,18 @@ pub(crate) fn of(all: &FileDescriptorSet) -> Value {
 }
 
 fn schema(message: &DescriptorProto, number: usize, comments: &Comments) -> Value {
-    let place = vec![4, number as i32];
+    let location = vec![4, number as i32];
     let mut properties = Map::new();
     for (field_number, field) in message.field.iter().enumerate() {
         let mut property = property(message, field);
-        let place = [&place[..], &[2, field_number as i32]].concat();
-        if let (Some(text), Some(fields)) = (comments.get(&place), property.as_object_mut()) {
+        let location = [&location[..], &[2, field_number as i32]].concat();
+        if let (Some(text), Some(fields)) = (comments.get(&location), property.as_object_mut()) {
             fields.insert("description".to_owned(), json!(text));
         }
         properties.insert(field.name().to_owned(), property);
     }
     let mut schema = json!({ "type": "object", "properties": properties });
-    if let (Some(text), Some(fields)) = (comments.get(&place), schema.as_object_mut()) {
+    if let (Some(text), Some(fields)) = (comments.get(&location), schema.as_object_mut()) {
         fields.insert("description".to_owned(), json!(text));
     }
     schema
@@ -84,6 +86,6 @@ fn last(name: &str) -> &str {
 }
 
 /// Returns a comment as one line.
-fn said(comment: &str) -> String {
+fn one_line(comment: &str) -> String {
     comment.split_whitespace().collect::<Vec<_>>().join(" ")
 }

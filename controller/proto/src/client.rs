@@ -15,30 +15,30 @@ use tokio::time::timeout;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
-/// A node that answers operators.
+/// A client of one node's admin API.
 pub type Client = AdminClient<Channel>;
 
 /// No node answered.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{}", .tried.iter().map(|(address, why)| format!("{address}: {why}")).collect::<Vec<_>>().join("; "))]
 pub struct Unreachable {
-    /// Every address, and why it was of no use.
+    /// Every address, and why it failed.
     pub tried: Vec<(String, Trouble)>,
 }
 
-/// Why a node was of no use.
+/// Why a connection to a node failed.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Trouble {
-    /// It does not take our certificate.
+    /// The node rejects our certificate.
     #[error("{0}")]
     Refused(String),
-    /// It wants a certificate, and was spoken to in plain text.
+    /// The node requires TLS, and we used plain text.
     #[error("it speaks TLS, and wants a certificate")]
     WantsTls,
-    /// It speaks plain text, and was spoken to in TLS.
+    /// The node uses plain text, and we used TLS.
     #[error("it does not speak TLS")]
     Plain,
-    /// It cannot be reached, or is no node.
+    /// The address is unreachable, or is not a node.
     #[error("{0}")]
     Silent(String),
 }
@@ -47,32 +47,32 @@ pub enum Trouble {
 pub async fn connect(
     addresses: &[String],
     tls: Option<Arc<ClientConfig>>,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<Client, Unreachable> {
-    reach(addresses, tls, patience).await.map(client)
+    reach(addresses, tls, time_limit).await.map(client)
 }
 
 /// Tries each address in turn, and takes the first node that is in contact with a majority; if there is
-/// none, the first that answers. Without `tls` they are spoken to in plain text.
+/// none, the first that answers. Without `tls` it uses plain text.
 pub async fn reach(
     addresses: &[String],
     tls: Option<Arc<ClientConfig>>,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<Channel, Unreachable> {
     let mut tried = Vec::new();
-    let mut second_best = None;
-    let share = patience / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
+    let mut fallback = None;
+    let share = time_limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
     for address in addresses {
-        match timeout(share.min(PROBE), probe(address, tls.clone())).await {
+        match timeout(share.min(PROBE_TIMEOUT), probe(address, tls.clone())).await {
             Ok(Ok((channel, true))) => return Ok(channel),
-            Ok(Ok((channel, false))) => second_best = second_best.or(Some(channel)),
-            Ok(Err(trouble)) => tried.push((address.clone(), trouble)),
+            Ok(Ok((channel, false))) => fallback = fallback.or(Some(channel)),
+            Ok(Err(error)) => tried.push((address.clone(), error)),
             Err(_) => {
                 tried.push((address.clone(), Trouble::Silent("no answer in time".to_owned())))
             }
         }
     }
-    second_best.ok_or(Unreachable { tried })
+    fallback.ok_or(Unreachable { tried })
 }
 
 async fn probe(address: &str, tls: Option<Arc<ClientConfig>>) -> Result<(Channel, bool), Trouble> {
@@ -83,8 +83,8 @@ async fn probe(address: &str, tls: Option<Arc<ClientConfig>>) -> Result<(Channel
     let in_plain_text = tls.is_none();
     let channel = connector::connect(&endpoint, move || tls.clone()).await;
     let channel = channel.map_err(|error| Trouble::of(&error))?;
-    let asked = StatusRequest { brief: true, ..StatusRequest::default() };
-    let status = match client(channel.clone()).status(asked).await {
+    let request = StatusRequest { brief: true, ..StatusRequest::default() };
+    let status = match client(channel.clone()).status(request).await {
         Ok(status) => status.into_inner(),
         Err(_) if in_plain_text && speaks_tls(address).await => return Err(Trouble::WantsTls),
         Err(status) if status.code() == Code::PermissionDenied => {
@@ -95,8 +95,8 @@ async fn probe(address: &str, tls: Option<Arc<ClientConfig>>) -> Result<(Channel
             return Err(Trouble::Silent(why));
         }
     };
-    let well = status.quorum && status.leader.is_some();
-    Ok((channel, well))
+    let has_quorum = status.quorum && status.leader.is_some();
+    Ok((channel, has_quorum))
 }
 
 fn client(channel: Channel) -> Client {
@@ -113,7 +113,7 @@ impl Trouble {
     }
 }
 
-/// Returns whether a port answers the first words of HTTP/2 with an alert of TLS (RFC 8446 §5.1).
+/// Returns whether a port answers the HTTP/2 preface with a TLS alert (RFC 8446 §5.1).
 async fn speaks_tls(address: &str) -> bool {
     let first_byte = async {
         let mut stream = TcpStream::connect(address).await?;
@@ -126,5 +126,5 @@ async fn speaks_tls(address: &str) -> bool {
 /// Content type of an alert.
 const ALERT: u8 = 21;
 /// How long one address may take.
-const PROBE: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const KEEP_ALIVE: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! How connections are made.
+//! Outgoing connections, with or without TLS.
 
 use baton_pki::tls::{Call, Secured, explain};
 use hyper_util::rt::TokioIo;
@@ -13,8 +13,7 @@ use tonic::codegen::http::Uri;
 use tonic::codegen::{BoxFuture, Service};
 use tonic::transport::{Channel, Endpoint, Error};
 
-/// Connects to an endpoint, and again whenever the connection broke; `tls` is asked each time, and says `None` for plain
-/// text.
+/// Connects to an endpoint, and reconnects after failures. `tls` is called each time; `None` means plain text.
 pub async fn connect<C: Into<Call>>(
     endpoint: &Endpoint,
     tls: impl Fn() -> Option<C> + Send + 'static,
@@ -22,7 +21,7 @@ pub async fn connect<C: Into<Call>>(
     endpoint.connect_with_connector(Connector(tls)).await
 }
 
-/// The same, but connects only when it is used.
+/// Like [`connect`], but connects on first use.
 pub fn connect_lazy<C: Into<Call>>(
     endpoint: &Endpoint,
     tls: impl Fn() -> Option<C> + Send + 'static,
@@ -30,8 +29,7 @@ pub fn connect_lazy<C: Into<Call>>(
     endpoint.connect_with_connector_lazy(Connector(tls))
 }
 
-/// Returns why there is no connection: what a handshake came to, or the last cause, since errors of the transport say
-/// what is wrong only at the end of their chain.
+/// Explains a failed connection by its handshake error or its root cause. The outer transport errors have no details.
 pub fn why(error: &(dyn std::error::Error + 'static)) -> String {
     explain(error).unwrap_or_else(|| {
         let mut cause = error;
@@ -42,7 +40,7 @@ pub fn why(error: &(dyn std::error::Error + 'static)) -> String {
     })
 }
 
-/// What bytes go through, secured or not.
+/// A byte stream, with or without TLS.
 pub trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
@@ -70,11 +68,11 @@ pub async fn reach(uri: &Uri, call: Option<Call>) -> io::Result<Box<dyn Wire>> {
     let stream = TcpStream::connect(host_port).await?;
     stream.set_nodelay(true)?;
     let Some(call) = call else { return Ok(Box::new(stream)) };
-    // Nodes are known by their numbers, wherever they are reached: no name is looked at, and for an address none is sent.
+    // Nodes are identified by id, so the server name is not checked. With an IP address, no SNI is sent.
     let unnamed = ServerName::IpAddress(IpAddr::from(Ipv4Addr::LOCALHOST).into());
     let mut stream = TlsConnector::from(call.config.clone()).connect(unnamed, stream).await?;
-    // In TLS 1.3 the other side looks at our certificate after we have finished, and in HTTP/2 it then speaks first. Its
-    // refusal is found here, since the layers above keep of an error only its words.
+    // In TLS 1.3 the server checks our certificate after our handshake ends, and in HTTP/2 it then sends first. A rejection
+    // is detected here, because higher layers keep only an error's text.
     if stream.fill_buf().await?.is_empty() {
         return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "hung up after the handshake"));
     }

@@ -15,14 +15,14 @@ pub const MAX_REQUEST: usize = 64 << 10;
 /// Bytes of one reply: every switch of the largest cluster.
 pub const MAX_REPLY: usize = 64 << 20;
 
-/// Says whose it is, and nothing of the key.
+/// Prints the node, and hides the key.
 impl fmt::Debug for peer::DiscoveryKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("DiscoveryKey").field("node", &self.node).finish_non_exhaustive()
     }
 }
 
-/// Modules as the packages are named, since one package names messages of another.
+/// Modules that mirror the package names, because one package refers to the other.
 #[allow(missing_docs, unreachable_pub, unused_qualifications)]
 mod baton {
     /// Between an operator and a node: `admin.proto`.

@@ -1,14 +1,14 @@
-//! Metrics and health over HTTP, for machines that watch a node.
+//! Metrics and health over HTTP, for monitoring.
 //!
 //! | path | answer |
 //! |---|---|
 //! | `/metrics` | every metric, as Prometheus' text format or as OpenMetrics: as `Accept` asks |
 //! | `/livez` | 200 while the process works |
-//! | `/readyz` | 200 while the node can do its part, else 503 with the reasons, one a line |
-//! | `/ui/` | the web page, to look at |
+//! | `/readyz` | 200 while the node can serve, else 503 with one reason a line |
+//! | `/ui/` | the web page, read-only |
 //! | `/` | this list, as JSON |
 //!
-//! While a node waits for room on its disk there is nothing behind these but that fact ([`serve_waiting`]).
+//! A node that waits for disk space reports only that ([`serve_waiting`]).
 
 use crate::operations::Operations;
 use crate::{Node, page, traffic};
@@ -30,62 +30,66 @@ use hyper_util::service::TowerToHyperService;
 use migration::ownership::Ownership;
 use serde_json::json;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 
-/// Answers on `listener` for ever.
+/// Serves `listener` forever.
 pub async fn serve(listener: TcpListener, node: Node, metrics: Metrics) -> io::Result<()> {
-    let doors = node.doors.clone();
-    let served = doors.spawn(answer(listener, router(node, metrics.clone()), metrics, BOUNDS));
+    let runtime = node.doors.clone();
+    let served = runtime.spawn(accept(listener, router(node, metrics.clone()), metrics, BOUNDS));
     served.await.map_err(io::Error::other)
 }
 
-/// Answers on `listener` for ever, for a node that waits for room under `dir`.
+/// Serves `listener` forever, for a node that waits for disk space under `dir`.
 pub async fn serve_waiting(
     listener: TcpListener,
     dir: PathBuf,
     metrics: Metrics,
 ) -> io::Result<()> {
-    let shortage = |dir: &Path| Shortage::under(dir);
-    let (asked, scraped) = (dir.clone(), dir);
-    let ready = async move || (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", shortage(&asked)));
+    let (probed, scraped) = (dir.clone(), dir);
+    let ready =
+        async move || (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", Shortage::under(&probed)));
     let expose = async move |headers: HeaderMap| {
-        metrics.disk(shortage(&scraped).free, true);
+        metrics.disk(Shortage::under(&scraped).free, true);
         exposition(&metrics, &headers)
     };
     let router = Router::new()
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/metrics", get(expose));
-    answer(listener, router, Metrics::new(), BOUNDS).await;
+    accept(listener, router, Metrics::new(), BOUNDS).await;
     Ok(())
 }
 
-/// Answers on `listener` for ever. Nobody shows who he is here: all are visitors, and the oldest goes when there are too many.
-async fn answer(listener: TcpListener, router: Router, metrics: Metrics, bounds: Bounds) {
+/// Accepts connections forever. None is authenticated, so the oldest is closed at the limit.
+async fn accept(listener: TcpListener, router: Router, metrics: Metrics, bounds: Bounds) {
     let service = TowerToHyperService::new(router);
-    let door = Door::new(Port::Http, bounds, metrics, None);
-    door.open(listener, move |stream, guest, summons| {
-        converse(stream, guest, summons, service.clone())
+    let port = Door::new(Port::Http, bounds, metrics, None);
+    port.open(listener, move |stream, connection, eviction| {
+        serve_connection(stream, connection, eviction, service.clone())
     })
     .await;
 }
 
-async fn converse(
+async fn serve_connection(
     stream: TcpStream,
-    guest: Guest,
-    mut summons: Summons,
+    connection: Guest,
+    mut eviction: Summons,
     service: TowerToHyperService<Router>,
 ) {
     let mut server = auto::Builder::new(TokioExecutor::new()).http1_only();
-    server.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_WITHIN).max_buf_size(MAX_HEAD);
-    let served = summons.or(server.serve_connection(TokioIo::new(stream), service)).await;
+    server
+        .http1()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEADER_TIMEOUT)
+        .max_buf_size(MAX_HEAD);
+    let served = eviction.or(server.serve_connection(TokioIo::new(stream), service)).await;
     match served {
-        // A connection of that age has done what it was for: a scraper opens another.
+        // Reaching the maximum age is normal: a scraper reconnects.
         Err(Refused::Late) | Ok(Ok(())) => {}
-        Err(why) => guest.refuse(&why),
-        Ok(Err(error)) => guest.refuse(&Refused::Greeting(error.to_string())),
+        Err(why) => connection.refuse(&why),
+        Ok(Err(error)) => connection.refuse(&Refused::Greeting(error.to_string())),
     }
 }
 
@@ -96,7 +100,7 @@ fn router(node: Node, metrics: Metrics) -> Router {
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .with_state((node.clone(), metrics))
-        .merge(page::to_look_at(node))
+        .merge(page::read_only(node))
 }
 
 async fn index(State((node, _)): State<(Node, Metrics)>) -> Response {
@@ -139,7 +143,7 @@ async fn ready(State((node, _)): State<(Node, Metrics)>) -> Response {
     }
 }
 
-/// Returns what keeps the node from doing its part.
+/// Returns the reasons why the node is not ready.
 fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
     let mut reasons = Vec::new();
     if let Some(what) = &health.waits_for {
@@ -162,11 +166,11 @@ fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
     reasons
 }
 
-/// Connections at a time, and their age at which they are closed.
+/// The maximum number and age of connections.
 const BOUNDS: Bounds = Bounds { visitors: 256, patience: Duration::from_secs(60), places: 0 };
-/// Time for the head of a request to come.
-const HEAD_WITHIN: Duration = Duration::from_secs(5);
-/// Bytes of it.
+/// Time to receive a request's headers.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Their maximum size in bytes.
 const MAX_HEAD: usize = 16 << 10;
 
 #[cfg(test)]
@@ -181,7 +185,7 @@ mod tests {
         get_with(bench, path, "").await
     }
 
-    /// Serves the bench's node, and returns what `GET path` with more headers answers: the head, and the body.
+    /// Returns the head and body of the response to `GET path` with extra headers.
     async fn get_with(bench: &Bench, path: &str, headers: &str) -> (String, String) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -190,10 +194,10 @@ mod tests {
         let request =
             format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
         server.abort();
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
         (head.to_lowercase(), body.to_owned())
     }
 
@@ -272,19 +276,19 @@ mod tests {
         assert!(get(&bench, "/etc/passwd").await.0.starts_with("http/1.1 404"));
     }
 
-    /// Serves the bench's node to so many at a time.
-    async fn small(visitors: usize, patience: Duration) -> (SocketAddr, Metrics) {
+    /// Serves `/livez` with these connection limits.
+    async fn limited(pending: usize, timeout: Duration) -> (SocketAddr, Metrics) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, metrics) = (listener.local_addr().unwrap(), Metrics::new());
-        let bounds = Bounds { visitors, patience, places: 0 };
+        let bounds = Bounds { visitors: pending, patience: timeout, places: 0 };
         let router = Router::new().route("/livez", get_(|| async { "ok\n" }));
-        tokio::spawn(answer(listener, router, metrics.clone(), bounds));
+        tokio::spawn(accept(listener, router, metrics.clone(), bounds));
         (address, metrics)
     }
 
-    async fn end_of(stream: &mut TcpStream) -> Vec<u8> {
+    async fn read_until_closed(stream: &mut TcpStream) -> Vec<u8> {
         let mut rest = vec![];
-        // A reset is an end, too.
+        // A reset also closes the connection.
         let _ = tokio::time::timeout(LONG, stream.read_to_end(&mut rest)).await.unwrap();
         rest
     }
@@ -292,43 +296,43 @@ mod tests {
     const LONG: Duration = Duration::from_secs(30);
 
     #[tokio::test]
-    async fn a_connection_that_says_nothing_is_closed() {
-        let (address, metrics) = small(1, Duration::from_millis(50)).await;
+    async fn an_idle_connection_is_closed() {
+        let (address, metrics) = limited(1, Duration::from_millis(50)).await;
         let mut silent = TcpStream::connect(address).await.unwrap();
-        assert_eq!(end_of(&mut silent).await, b"");
+        assert_eq!(read_until_closed(&mut silent).await, b"");
         let exposition = metrics.exposition();
         let mut refused = exposition.lines().filter(|it| it.contains("connections_refused_total{"));
         assert!(refused.all(|line| line.ends_with(" 0")), "{exposition}");
     }
 
     #[tokio::test]
-    async fn those_who_dawdle_make_room_for_a_scraper() {
-        let (address, metrics) = small(4, LONG).await;
-        let mut dawdlers = vec![];
+    async fn slow_clients_are_evicted_for_a_scraper() {
+        let (address, metrics) = limited(4, LONG).await;
+        let mut slow_clients = vec![];
         for _ in 0..8 {
-            let mut dawdler = TcpStream::connect(address).await.unwrap();
-            dawdler.write_all(b"GET /livez HTTP/1.1\r\nx: ").await.unwrap();
-            dawdlers.push(dawdler);
+            let mut slow = TcpStream::connect(address).await.unwrap();
+            slow.write_all(b"GET /livez HTTP/1.1\r\nx: ").await.unwrap();
+            slow_clients.push(slow);
         }
         let mut scraper = TcpStream::connect(address).await.unwrap();
         let request = b"GET /livez HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
         scraper.write_all(request).await.unwrap();
-        let answer = end_of(&mut scraper).await;
-        assert!(answer.starts_with(b"HTTP/1.1 200 OK"), "{answer:?}");
-        end_of(&mut dawdlers[0]).await;
+        let response = read_until_closed(&mut scraper).await;
+        assert!(response.starts_with(b"HTTP/1.1 200 OK"), "{response:?}");
+        read_until_closed(&mut slow_clients[0]).await;
         let refused = "connections_refused_total{port=\"http\",reason=\"crowded\"} 5\n";
         let exposition = metrics.exposition();
         assert!(exposition.contains(refused), "{exposition}");
     }
 
     #[tokio::test]
-    async fn a_head_without_end_is_refused() {
-        let (address, _) = small(4, LONG).await;
+    async fn oversized_headers_are_refused() {
+        let (address, _) = limited(4, LONG).await;
         let mut endless = TcpStream::connect(address).await.unwrap();
         let head = [&b"GET /livez HTTP/1.1\r\nx: "[..], &[b'x'; 2 * MAX_HEAD]].concat();
         // It may be refused before all of it is written.
         let _ = endless.write_all(&head).await;
-        let answer = end_of(&mut endless).await;
-        assert!(answer.is_empty() || answer.starts_with(b"HTTP/1.1 431"), "{answer:?}");
+        let response = read_until_closed(&mut endless).await;
+        assert!(response.is_empty() || response.starts_with(b"HTTP/1.1 431"), "{response:?}");
     }
 }

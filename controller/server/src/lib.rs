@@ -2,7 +2,9 @@
 //!
 //! `operations` has one function for each request of the admin API; `grpc` and `rest` serve them on one `port`. [`http`] is the other port.
 
-mod chronicle;
+mod compat;
+mod convert;
+mod events;
 mod grpc;
 pub mod http;
 mod log_target;
@@ -17,8 +19,10 @@ mod tenancy;
 mod tests;
 mod traffic;
 
-pub use chronicle::{Chronicle, witnesses};
-pub use operations::{marks_from, place_from, read_connection, trail_from};
+pub use compat::*;
+pub use convert::{marks_from, place_from, trail_from};
+pub use events::{EventBuffer, witnesses};
+pub use operations::read_connection;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};
 pub use server::Server;
@@ -36,7 +40,7 @@ use migration::NodeId;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 
-/// What the admin service and the HTTP server know of the node that they run in.
+/// The parts of a node that the servers use.
 #[derive(Clone)]
 pub struct Node {
     /// This node.
@@ -45,24 +49,24 @@ pub struct Node {
     pub consensus: Consensus,
     /// This node's sessions with switches.
     pub registry: Arc<Registry>,
-    /// What its ports demand, and how it dials others.
+    /// TLS settings for its ports and outgoing connections.
     pub security: Security,
-    /// Where newcomers are greeted.
+    /// The runtime that accepts connections and runs handshakes.
     pub doors: Handle,
-    /// What it counts.
+    /// Its metrics.
     pub metrics: Metrics,
-    /// Where it tells what it refuses.
+    /// Its writer of the audit trail.
     pub audit: Audit,
-    /// What is wrong at it and at its switches.
+    /// Alarms of the node and its switches.
     pub alarms: Alarms,
-    /// What the other nodes run.
+    /// The releases that other nodes run.
     pub releases: Releases,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
-    /// Where its own flows go.
+    /// The tables for Baton's own flows.
     pub flow_tables: FlowTables,
-    /// Tells what each entry of the log has changed, once it is applied here.
+    /// The changes of each log entry, once it is applied here.
     pub feed: Feed,
-    /// What has happened lately.
-    pub chronicle: Arc<Chronicle>,
+    /// Recent events.
+    pub chronicle: Arc<EventBuffer>,
 }

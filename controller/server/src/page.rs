@@ -1,13 +1,12 @@
-//! The web page: its files, and the port that shows it to anybody.
+//! The web page: its files, and its read-only routes on the HTTP port.
 //!
 //! ```text
 //!   GET /ui/           index.html, and its files beside it: the same everywhere
 //!   GET /ui/page.json  what the page may do there
-//!   GET /ui/v1/…       REST, with the rights of whoever serves the page
+//!   GET /ui/v1/…       REST, with the permissions of the page's server
 //! ```
 //!
-//! A node shows the page on its HTTP port, to look at. [`crate::cli`] serves it to one person, who can then do with it what
-//! the person's certificate allows.
+//! `baton web` serves the same page to one user, with the permissions of that user's certificate.
 
 use super::Node;
 use super::grpc::Service;
@@ -30,44 +29,44 @@ use std::sync::Arc;
 pub struct Powers {
     /// Whether it may change anything.
     pub controls: bool,
-    /// Who looks at it, if that is known.
+    /// The user's name, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// That person's role.
+    /// The user's role.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
 }
 
 /// Returns the page's files.
-pub fn files(powers: Powers) -> Router {
-    let powers = serde_json::to_string(&powers).unwrap_or_default();
-    let about = [(header::CONTENT_TYPE, "application/json")];
+pub fn files(permissions: Powers) -> Router {
+    let permissions = serde_json::to_string(&permissions).unwrap_or_default();
+    let content = [(header::CONTENT_TYPE, "application/json")];
     let mut router = Router::new()
         .route("/ui", get(|| async { Redirect::permanent("/ui/") }))
-        .route("/ui/page.json", get(async move || (about, powers)));
+        .route("/ui/page.json", get(async move || (content, permissions)));
     for &(name, content_type, text) in FILES {
-        let about = [(header::CONTENT_TYPE, content_type)];
+        let content = [(header::CONTENT_TYPE, content_type)];
         let path = if name == "index.html" { "" } else { name };
-        router = router.route(&format!("/ui/{path}"), get(async move || (about, text)));
+        router = router.route(&format!("/ui/{path}"), get(async move || (content, text)));
     }
     router.layer(map_response(protect))
 }
 
-/// Returns the page as a node shows it to anybody.
+/// Returns the read-only page of a node.
 ///
-/// Where people need certificates, it shows nothing: this port asks for none.
-pub(super) fn to_look_at(node: Node) -> Router {
+/// This port has no authentication, so it refuses if the cluster requires certificates of users.
+pub(super) fn read_only(node: Node) -> Router {
     if node.security.people().is_some() {
         let why = "This cluster asks for certificates. To see the page, type: baton web\n";
         return Router::new().route("/ui/", get(async move || (StatusCode::FORBIDDEN, why)));
     }
     let audit = node.audit.clone();
     let rest = rest::router(Rest { service: Arc::new(Service(Operations::new(node))), audit });
-    files(Powers::default()).nest("/ui", rest.layer(from_fn(only_look)))
+    files(Powers::default()).nest("/ui", rest.layer(from_fn(as_viewer)))
 }
 
 /// Answers GET only, with the rights of a viewer.
-async fn only_look(mut request: Request, next: Next) -> Response {
+async fn as_viewer(mut request: Request, next: Next) -> Response {
     if request.method() != Method::GET {
         return StatusCode::METHOD_NOT_ALLOWED.into_response();
     }
@@ -78,7 +77,7 @@ async fn only_look(mut request: Request, next: Next) -> Response {
     next.run(request).await
 }
 
-/// Has browsers load nothing from elsewhere, and show the page in no other.
+/// Forbids browsers to load from other origins or to embed the page.
 async fn protect(mut response: Response) -> Response {
     let headers = response.headers_mut();
     for (name, value) in [

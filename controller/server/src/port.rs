@@ -1,8 +1,8 @@
 //! The admin port: gRPC and REST, with the same certificates and limits.
 //!
 //! ```text
-//!   TLS, both speak HTTP/2  ──> the server speaks first, which tells a client that its certificate counts
-//!   anything else           ──> the server listens first: HTTP/1.1 or HTTP/2
+//!   TLS with HTTP/2 agreed  ──> the server sends first, so the client knows that its certificate was accepted
+//!   anything else           ──> the server reads first: HTTP/1.1 or HTTP/2
 //! ```
 
 use super::ofctl::{self, Ofctl};
@@ -23,7 +23,7 @@ use tokio_stream::{Stream, StreamExt};
 use tonic::service::Routes;
 use tonic::transport::Error;
 
-/// Answers operators and their programs on `listener` until `stop` resolves, and then for half a second more.
+/// Serves the admin API on `listener` until half a second after `stop` resolves.
 pub async fn serve(
     listener: TcpListener,
     node: Node,
@@ -31,8 +31,8 @@ pub async fn serve(
 ) -> Result<(), Error> {
     let security = node.security.clone();
     let bounds = Bounds::with_places(MAX_CONNECTIONS);
-    let door = Door::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
-    let incoming = grpc::incoming(door, listener, move || security.people(), &node.doors);
+    let port = Door::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
+    let incoming = grpc::incoming(port, listener, move || security.people(), &node.doors);
     let audit = node.audit.clone();
     let service = Arc::new(service::Service(Operations::new(node)));
     let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });
@@ -40,26 +40,26 @@ pub async fn serve(
     let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
 
     let (stopping, _) = watch::channel(());
-    let answer = |connections: mpsc::Receiver<Guarded>, listens_first: bool| {
+    let run = |connections: mpsc::Receiver<Guarded>, accepts_http1: bool| {
         let mut stopped = stopping.subscribe();
         grpc::server(MAX_STREAMS)
             .timeout(REQUEST_TIMEOUT)
             .concurrency_limit_per_connection(MAX_STREAMS as usize)
-            .accept_http1(listens_first)
+            .accept_http1(accepts_http1)
             .add_routes(routes.clone())
             .serve_with_incoming_shutdown(
                 ReceiverStream::new(connections).map(Ok::<_, Infallible>),
                 async move { while stopped.changed().await.is_ok() {} },
             )
     };
-    let ((http2, speaks), (any, listens)) = (mpsc::channel(1), mpsc::channel(1));
-    let (speaks, listens) = (answer(speaks, false), answer(listens, true));
-    let sorted = async {
-        sort(incoming, http2, any).await;
+    let ((http2, sends_first), (any, reads_first)) = (mpsc::channel(1), mpsc::channel(1));
+    let (sends_first, reads_first) = (run(sends_first, false), run(reads_first, true));
+    let dispatched = async {
+        dispatch(incoming, http2, any).await;
         Ok(())
     };
     tokio::select! {
-        served = async { tokio::try_join!(speaks, listens, sorted) } => served.map(drop),
+        served = async { tokio::try_join!(sends_first, reads_first, dispatched) } => served.map(drop),
         // Watchers would keep the servers up for ever.
         () = async {
             stop.await;
@@ -69,8 +69,8 @@ pub async fn serve(
     }
 }
 
-/// Hands each connection to the server that it is for.
-async fn sort(
+/// Passes each connection to the server for its protocol.
+async fn dispatch(
     mut incoming: impl Stream<Item = Result<Guarded, Infallible>> + Unpin,
     http2: mpsc::Sender<Guarded>,
     any: mpsc::Sender<Guarded>,
@@ -83,9 +83,9 @@ async fn sort(
     }
 }
 
-/// Time that clients have to take their leave once the node stops.
+/// Time for clients to disconnect once the node stops.
 const GRACE: Duration = Duration::from_millis(500);
-/// Connections of people and programs at once.
+/// Concurrent client connections.
 const MAX_CONNECTIONS: usize = 256;
 const MAX_STREAMS: u32 = 64;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,6 +1,6 @@
 //! Connects the servers of this crate to a running node.
 
-use crate::{Chronicle, Node, http, port};
+use crate::{EventBuffer, Node, http, port};
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
 use consensus::{News, Revision};
@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 /// Baton's API, for [`baton_node::node::run`].
 #[derive(Debug, Default)]
 pub struct Server {
-    events: Arc<Chronicle>,
+    events: Arc<EventBuffer>,
 }
 
 impl Server {
@@ -37,8 +37,8 @@ impl Server {
 }
 
 impl Api for Server {
-    fn observe(&self, state: &Ownership, news: &News, revision: Revision) {
-        self.events.note(state, news, revision);
+    fn observe(&self, state: &Ownership, change: &News, revision: Revision) {
+        self.events.note(state, change, revision);
     }
 
     fn serve_admin(

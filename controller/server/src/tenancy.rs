@@ -1,8 +1,8 @@
-//! What people see and change whose certificate belongs to a tenant: that tenant's switches, and nothing else.
+//! Restricts a user whose certificate names a tenant to that tenant's switches.
 //!
 //! ```text
-//!   guard    ──> refuses methods that are not in OF_TENANTS
-//!   service  ──> `check`: may it be this switch?   operation   `limit`: what the answer may tell
+//!   guard    ──> refuses methods that are not in TENANT_METHODS
+//!   service  ──> `check` the switch ──> operation ──> `limit` the reply
 //! ```
 
 use super::Node;
@@ -13,21 +13,21 @@ use migration::ownership::Ownership;
 use openflow::Dpid;
 use tonic::{Request, Response, Status};
 
-/// Whose switches somebody may see.
+/// The switches that a caller may see.
 pub(super) struct Scope {
     node: Node,
     /// The only tenant; everything if there is none.
     tenant: Option<String>,
 }
 
-/// An answer that tells of switches.
-pub(super) trait Tells {
-    /// Keeps what concerns switches that may be seen.
-    fn limit(&mut self, sees: &dyn Fn(&str) -> bool);
+/// A reply that mentions switches.
+pub(super) trait Scoped {
+    /// Removes everything about switches that are not visible.
+    fn limit(&mut self, visible: &dyn Fn(&str) -> bool);
 }
 
 impl Scope {
-    /// Returns what whoever makes a request may see.
+    /// Returns the scope of a request's caller.
     pub(super) fn of<T>(request: &Request<T>, node: &Node) -> Self {
         let identity = request.extensions().get().and_then(|it: &Caller| it.identity.as_ref());
         let tenant = match identity {
@@ -37,10 +37,10 @@ impl Scope {
         Self { node: node.clone(), tenant }
     }
 
-    /// Refuses what concerns a switch of others, with the words for one that does not exist.
+    /// Refuses another tenant's switch as if it did not exist.
     pub(super) fn check(&self, dpid: &str) -> Result<(), Status> {
         let Some(tenant) = &self.tenant else { return Ok(()) };
-        let is_own = self.node.consensus.read(|state| is_of(state, dpid, tenant));
+        let is_own = self.node.consensus.read(|state| belongs_to(state, dpid, tenant));
         is_own.then_some(()).ok_or_else(|| {
             Status::not_found(format!(
                 "tenant {tenant} has no switch {}",
@@ -49,74 +49,74 @@ impl Scope {
         })
     }
 
-    /// Refuses a group migration that has a switch of others, with the words for one that does not exist.
+    /// Refuses a group migration with another tenant's switch as if it did not exist.
     pub(super) fn check_group(&self, group: &proto::GroupMigration) -> Result<(), Status> {
         let all = group.moves.iter().try_for_each(|it| self.check(&it.dpid));
         all.map_err(|_| Status::not_found(format!("no group migration {}", group.id)))
     }
 
-    /// Returns a response without what may not be seen.
-    pub(super) fn answer<T: Tells>(&self, answer: T) -> Response<T> {
+    /// Like [`Self::limit`], but returns a response.
+    pub(super) fn answer<T: Scoped>(&self, answer: T) -> Response<T> {
         Response::new(self.limit(answer))
     }
 
-    /// Returns an answer without what may not be seen.
-    pub(super) fn limit<T: Tells>(&self, mut answer: T) -> T {
+    /// Returns the visible part of a reply.
+    pub(super) fn limit<T: Scoped>(&self, mut answer: T) -> T {
         if let Some(tenant) = &self.tenant {
-            self.node.consensus.read(|state| answer.limit(&|dpid| is_of(state, dpid, tenant)));
+            self.node.consensus.read(|state| answer.limit(&|dpid| belongs_to(state, dpid, tenant)));
         }
         answer
     }
 }
 
-fn is_of(state: &Ownership, dpid: &str, tenant: &str) -> bool {
+fn belongs_to(state: &Ownership, dpid: &str, tenant: &str) -> bool {
     let switch = dpid.parse::<Dpid>().ok().and_then(|dpid| state.switches().get(&dpid));
     switch.is_some_and(|switch| switch.tenant == tenant)
 }
 
-impl Tells for proto::StatusReply {
-    fn limit(&mut self, sees: &dyn Fn(&str) -> bool) {
-        // These are sentences about any switch.
+impl Scoped for proto::StatusReply {
+    fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
+        // These texts may mention any switch.
         self.problems.clear();
         self.notes.clear();
         self.alarms.clear();
         self.guests.clear();
-        self.orphans.retain(|dpid| sees(dpid));
-        self.unreachable.retain(|dpid| sees(dpid));
-        self.migrations.retain(|it| sees(&it.dpid));
+        self.orphans.retain(|dpid| visible(dpid));
+        self.unreachable.retain(|dpid| visible(dpid));
+        self.migrations.retain(|it| visible(&it.dpid));
     }
 }
 
-impl Tells for proto::WatchReply {
-    fn limit(&mut self, sees: &dyn Fn(&str) -> bool) {
-        self.switches.retain(|it| sees(&it.dpid));
+impl Scoped for proto::WatchReply {
+    fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
+        self.switches.retain(|it| visible(&it.dpid));
         self.gone_switches.clear();
-        self.migrations.retain(|it| sees(&it.dpid));
-        self.new_links.retain(|it| sees(&it.from) && sees(&it.to));
-        self.gone_links.retain(|it| sees(&it.from) && sees(&it.to));
-        self.declared.retain(|it| sees(&it.dpid));
+        self.migrations.retain(|it| visible(&it.dpid));
+        self.new_links.retain(|it| visible(&it.from) && visible(&it.to));
+        self.gone_links.retain(|it| visible(&it.from) && visible(&it.to));
+        self.declared.retain(|it| visible(&it.dpid));
         if let Some(hosts) = &mut self.hosts {
-            hosts.hosts.retain(|it| sees(&it.dpid));
-            hosts.gone.retain(|it| sees(&it.dpid));
+            hosts.hosts.retain(|it| visible(&it.dpid));
+            hosts.gone.retain(|it| visible(&it.dpid));
         }
-        self.loads.retain(|it| sees(&it.dpid));
+        self.loads.retain(|it| visible(&it.dpid));
         self.raised.clear();
         self.cleared.clear();
         self.links = None;
     }
 }
 
-impl Tells for proto::ListLinksReply {
-    fn limit(&mut self, sees: &dyn Fn(&str) -> bool) {
-        self.links.retain(|it| sees(&it.from) && sees(&it.to));
+impl Scoped for proto::ListLinksReply {
+    fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
+        self.links.retain(|it| visible(&it.from) && visible(&it.to));
     }
 }
 
 macro_rules! lists {
     ($($reply:ident . $list:ident;)*) => { $(
-        impl Tells for proto::$reply {
-            fn limit(&mut self, sees: &dyn Fn(&str) -> bool) {
-                self.$list.retain(|it| sees(&it.dpid));
+        impl Scoped for proto::$reply {
+            fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
+                self.$list.retain(|it| visible(&it.dpid));
             }
         }
     )* };
@@ -129,8 +129,8 @@ lists! {
     ListMigrationsReply.migrations;
 }
 
-/// Methods for people of a tenant. All others concern the cluster as a whole, or the switches of several tenants.
-pub(super) const OF_TENANTS: [&str; 21] = [
+/// Methods that a tenant's users may call. All others concern the whole cluster or several tenants.
+pub(super) const TENANT_METHODS: [&str; 21] = [
     "Status",
     "ListNodes",
     "ShowNode",

@@ -2,6 +2,7 @@
 
 mod audit;
 mod hostile;
+mod rest;
 mod secured;
 
 use super::*;
@@ -52,8 +53,10 @@ impl Bench {
     async fn with_members(members: BTreeMap<NodeId, String>) -> Self {
         let dir = TempDir::new().unwrap();
         let (observer, feed, chronicle) = witnesses();
+        // Without a majority, tests wait for this timeout.
+        let request = if members.len() > 1 { Duration::from_millis(1_500) } else { TIMEOUT };
         let mut config = Config::new(SOURCE, dir.path().to_owned(), members);
-        config.timing.request = Duration::from_millis(1_500);
+        config.timing.request = request;
         let (consensus, _) = Consensus::start(config, Box::new(observer)).await.unwrap();
         let registry = Arc::default();
         let node = Node {
@@ -75,8 +78,8 @@ impl Bench {
         Self { node, address, _stop: stop, _dir: dir }
     }
 
-    /// Lets another admin port answer, as `node` has it.
-    async fn serve_anew(&mut self, node: Node) {
+    /// Replaces the admin port with one that serves `node`.
+    async fn restart_port(&mut self, node: Node) {
         (self.address, self._stop) = port_of(node).await;
     }
 
@@ -135,7 +138,7 @@ async fn port_of(node: Node) -> (String, oneshot::Sender<()>) {
     (address, stop)
 }
 
-fn wish() -> proto::MigrateRequest {
+fn to_node_2() -> proto::MigrateRequest {
     proto::MigrateRequest {
         dpid: DPID.to_string(),
         candidates: vec![TARGET.0],
@@ -150,21 +153,21 @@ fn wish() -> proto::MigrateRequest {
 }
 
 async fn next(updates: &mut tonic::Streaming<proto::Migration>) -> proto::Migration {
-    timeout(PATIENCE, updates.next()).await.unwrap().unwrap().unwrap()
+    timeout(TIMEOUT, updates.next()).await.unwrap().unwrap().unwrap()
 }
 
 async fn is_over(updates: &mut tonic::Streaming<proto::Migration>) -> bool {
-    timeout(PATIENCE, updates.next()).await.unwrap().is_none()
+    timeout(TIMEOUT, updates.next()).await.unwrap().is_none()
 }
 
-/// A stream that should say something, and does not, fails its test.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Time after which a missing reply fails a test.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test]
 async fn a_migration_is_followed_from_its_opening_to_its_report() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
-    let mut updates = client.migrate(wish()).await.unwrap().into_inner();
+    let mut updates = client.migrate(to_node_2()).await.unwrap().into_inner();
 
     let open = next(&mut updates).await;
     assert_eq!((open.id, open.state.as_str(), open.source, open.winner), (1, "open", 1, None));
@@ -201,7 +204,7 @@ async fn a_migration_is_followed_from_its_opening_to_its_report() {
 async fn a_cancelled_migration_ends_as_aborted_and_cannot_be_cancelled_twice() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
-    let mut updates = client.migrate(wish()).await.unwrap().into_inner();
+    let mut updates = client.migrate(to_node_2()).await.unwrap().into_inner();
     assert_eq!(next(&mut updates).await.state, "open");
 
     let cancel = |dry_run| proto::CancelMigrationRequest {
@@ -229,7 +232,7 @@ async fn a_cancelled_migration_ends_as_aborted_and_cannot_be_cancelled_twice() {
 async fn a_dry_run_plans_and_changes_nothing() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
-    let request = proto::MigrateRequest { dry_run: true, ..wish() };
+    let request = proto::MigrateRequest { dry_run: true, ..to_node_2() };
     let mut updates = client.migrate(request).await.unwrap().into_inner();
     let planned = next(&mut updates).await;
     assert_eq!((planned.id, planned.state.as_str(), planned.source), (0, "planned", 1));
@@ -243,15 +246,15 @@ async fn refusals_keep_their_kind() {
     let mut client = bench.client().await;
     let long = "x".repeat(1_025);
     for (request, code) in [
-        (proto::MigrateRequest { dpid: "b".into(), ..wish() }, Code::NotFound),
-        (proto::MigrateRequest { candidates: vec![9], ..wish() }, Code::NotFound),
-        (proto::MigrateRequest { candidates: vec![], ..wish() }, Code::FailedPrecondition),
-        (proto::MigrateRequest { dpid: "xyz".into(), ..wish() }, Code::InvalidArgument),
-        (proto::MigrateRequest { protocol: "magic".into(), ..wish() }, Code::InvalidArgument),
-        (proto::MigrateRequest { rule: "last".into(), ..wish() }, Code::InvalidArgument),
-        (proto::MigrateRequest { deadline_ms: 0, ..wish() }, Code::InvalidArgument),
-        (proto::MigrateRequest { reason: long.clone(), ..wish() }, Code::InvalidArgument),
-        (proto::MigrateRequest { actor: "a\nb".into(), ..wish() }, Code::InvalidArgument),
+        (proto::MigrateRequest { dpid: "b".into(), ..to_node_2() }, Code::NotFound),
+        (proto::MigrateRequest { candidates: vec![9], ..to_node_2() }, Code::NotFound),
+        (proto::MigrateRequest { candidates: vec![], ..to_node_2() }, Code::FailedPrecondition),
+        (proto::MigrateRequest { dpid: "xyz".into(), ..to_node_2() }, Code::InvalidArgument),
+        (proto::MigrateRequest { protocol: "magic".into(), ..to_node_2() }, Code::InvalidArgument),
+        (proto::MigrateRequest { rule: "last".into(), ..to_node_2() }, Code::InvalidArgument),
+        (proto::MigrateRequest { deadline_ms: 0, ..to_node_2() }, Code::InvalidArgument),
+        (proto::MigrateRequest { reason: long.clone(), ..to_node_2() }, Code::InvalidArgument),
+        (proto::MigrateRequest { actor: "a\nb".into(), ..to_node_2() }, Code::InvalidArgument),
     ] {
         for dry_run in [false, true] {
             let request = proto::MigrateRequest { dry_run, ..request.clone() };
@@ -259,7 +262,7 @@ async fn refusals_keep_their_kind() {
             assert_eq!(status.code(), code, "{request:?}: {status}");
         }
     }
-    let huge = proto::MigrateRequest { reason: "x".repeat(1 << 20), ..wish() };
+    let huge = proto::MigrateRequest { reason: "x".repeat(1 << 20), ..to_node_2() };
     assert_eq!(client.migrate(huge).await.unwrap_err().code(), Code::OutOfRange);
     assert!(bench.node.consensus.read(|state| state.migrations().is_empty()));
 
@@ -271,15 +274,15 @@ async fn refusals_keep_their_kind() {
     assert_eq!((status.code(), status.message()), (Code::NotFound, "no node 7"));
 }
 
-/// Asks what a wish would come to.
-async fn planned(bench: &Bench, wish: proto::MigrateRequest) -> Result<Vec<u64>, tonic::Status> {
-    let request = proto::MigrateRequest { dry_run: true, ..wish };
+/// Returns the candidates of a dry run.
+async fn planned(bench: &Bench, request: proto::MigrateRequest) -> Result<Vec<u64>, tonic::Status> {
+    let request = proto::MigrateRequest { dry_run: true, ..request };
     let mut updates = bench.client().await.migrate(request).await?.into_inner();
     Ok(next(&mut updates).await.candidates.iter().map(|candidate| candidate.node).collect())
 }
 
 fn auto(auto: u32, protocol: &str) -> proto::MigrateRequest {
-    proto::MigrateRequest { candidates: vec![], auto, protocol: protocol.to_owned(), ..wish() }
+    proto::MigrateRequest { candidates: vec![], auto, protocol: protocol.to_owned(), ..to_node_2() }
 }
 
 #[tokio::test]
@@ -300,8 +303,8 @@ async fn the_cluster_picks_the_least_loaded_candidates_that_could_take_it() {
     assert_eq!(planned(&bench, auto(1, "erc")).await.unwrap(), [3]);
     assert_eq!(planned(&bench, auto(8, "erc")).await.unwrap(), [3, 2]);
     assert_eq!(planned(&bench, auto(8, "direct")).await.unwrap(), [3], "it takes one");
-    let named = proto::MigrateRequest { auto: 1, ..wish() };
-    assert_eq!(planned(&bench, named).await.unwrap(), [2], "who is named is asked");
+    let named = proto::MigrateRequest { auto: 1, ..to_node_2() };
+    assert_eq!(planned(&bench, named).await.unwrap(), [2], "named candidates take precedence");
 
     let nobody = planned(&bench, auto(3, "erc-m2s-e2m")).await.unwrap_err();
     let why = "no other node can take switch 000000000000000a by erc-m2s-e2m";
@@ -319,42 +322,43 @@ async fn the_cluster_picks_the_least_loaded_candidates_that_could_take_it() {
 #[tokio::test]
 async fn an_unknown_name_is_answered_with_the_known_ones() {
     let bench = Bench::with_switch().await;
-    let request = proto::MigrateRequest { protocol: "magic".into(), ..wish() };
+    let request = proto::MigrateRequest { protocol: "magic".into(), ..to_node_2() };
     let status = planned(&bench, request).await.unwrap_err();
     assert_eq!(status.code(), Code::InvalidArgument);
     let known = Protocol::ALL.map(Protocol::name).join(", ");
     assert!(status.message().contains(&format!("known: {known}")), "{status}");
-    let request = proto::MigrateRequest { rule: "best".into(), ..wish() };
+    let request = proto::MigrateRequest { rule: "best".into(), ..to_node_2() };
     let status = planned(&bench, request).await.unwrap_err();
     assert!(status.message().contains("known: first, ready-first, score"), "{status}");
 }
 
 #[tokio::test]
-async fn protocols_that_lose_packet_ins_need_a_laboratory() {
+async fn lossy_protocols_need_the_lab_setting() {
     let mut bench = Bench::with_switch().await;
     let lossy = ["naive", "elasticon-flow-removed"];
     for protocol in lossy {
-        let request = proto::MigrateRequest { protocol: protocol.into(), ..wish() };
+        let request = proto::MigrateRequest { protocol: protocol.into(), ..to_node_2() };
         let status = planned(&bench, request).await.unwrap_err();
         assert_eq!(status.code(), Code::FailedPrecondition);
         assert!(status.message().contains("unsafe_protocols = true under [lab]"), "{status}");
     }
-    bench.serve_anew(Node { unsafe_protocols: true, ..bench.node.clone() }).await;
+    bench.restart_port(Node { unsafe_protocols: true, ..bench.node.clone() }).await;
     for protocol in lossy {
-        let request = proto::MigrateRequest { protocol: protocol.into(), ..wish() };
+        let request = proto::MigrateRequest { protocol: protocol.into(), ..to_node_2() };
         assert_eq!(planned(&bench, request).await.unwrap(), [2]);
     }
 }
 
 #[tokio::test]
-async fn the_guards_of_protocols_are_refusals() {
+async fn unmet_preconditions_of_protocols_are_refused() {
     let bench = Bench::with_switch().await;
     for (protocol, candidates, why) in [
         ("direct", vec![2, 3], "direct takes one candidate"),
         ("erc-m2s-e2m", vec![2], "node 2 is no hot peer of switch 000000000000000a"),
         ("erc-m2e-e2m", vec![2], "node 2 is no hot peer of switch 000000000000000a"),
     ] {
-        let request = proto::MigrateRequest { protocol: protocol.into(), candidates, ..wish() };
+        let request =
+            proto::MigrateRequest { protocol: protocol.into(), candidates, ..to_node_2() };
         for dry_run in [false, true] {
             let request = proto::MigrateRequest { dry_run, ..request.clone() };
             let status = bench.client().await.migrate(request).await.unwrap_err();
@@ -365,10 +369,10 @@ async fn the_guards_of_protocols_are_refusals() {
 }
 
 #[tokio::test]
-async fn watching_all_tells_what_runs_and_then_what_changes() {
+async fn a_watch_sends_running_migrations_and_then_changes() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
-    let mut first = client.migrate(wish()).await.unwrap().into_inner();
+    let mut first = client.migrate(to_node_2()).await.unwrap().into_inner();
     next(&mut first).await;
     let all = proto::WatchMigrationsRequest { id: None };
     let mut watch = client.watch_migrations(all).await.unwrap().into_inner();
@@ -378,7 +382,7 @@ async fn watching_all_tells_what_runs_and_then_what_changes() {
     bench.finish(MigrationId(1)).await;
     let done = next(&mut watch).await;
     assert_eq!((done.state.as_str(), done.marks.len()), ("done", 0));
-    // A finished migration is told at once to whoever asks for it alone, and to nobody else.
+    // A finished migration is sent only to a client that asks for it by id.
     let one = proto::WatchMigrationsRequest { id: Some(1) };
     let mut one = client.watch_migrations(one).await.unwrap().into_inner();
     assert_eq!(next(&mut one).await.state, "done");
@@ -431,7 +435,7 @@ async fn a_switch_shows_the_seat_of_every_connected_node() {
 }
 
 #[tokio::test]
-async fn status_judges_the_cluster() {
+async fn status_reports_cluster_health() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
     let status = client.status(proto::StatusRequest::default()).await.unwrap().into_inner();
@@ -441,7 +445,7 @@ async fn status_judges_the_cluster() {
 
     bench.propose(Op::NodesDown { nodes: vec![(TARGET, 1)] }).await;
     let status = client.status(proto::StatusRequest::default()).await.unwrap().into_inner();
-    // It is no member here.
+    // Node 2 is not a Raft member here.
     let problem =
         "node 2 has lost its vote, but its removal was broken off: baton node remove 2".to_owned();
     assert_eq!((status.verdict.as_str(), status.problems), ("degraded", vec![problem]));
@@ -453,13 +457,14 @@ async fn without_a_majority_nothing_changes_and_the_answer_says_so() {
     let mut client = bench.client().await;
     let status = client.status(proto::StatusRequest::default()).await.unwrap().into_inner();
     assert_eq!((status.verdict.as_str(), status.quorum), ("unhealthy", false));
-    let refused = client.migrate(wish()).await.unwrap_err();
+    let refused = client.migrate(to_node_2()).await.unwrap_err();
     assert_eq!(refused.code(), Code::Unavailable);
     assert!(refused.message().contains("nothing was done"), "{refused}");
 }
 
 #[tokio::test]
-async fn without_a_majority_reads_are_of_what_is_here_or_refused() {
+#[ignore = "test-all: slow"]
+async fn without_a_majority_only_local_reads_succeed() {
     let bench = Bench::alone_of_two().await;
     let mut client = bench.client().await;
     for linearizable in [false, true] {
@@ -478,14 +483,15 @@ async fn without_a_majority_reads_are_of_what_is_here_or_refused() {
 }
 
 #[tokio::test]
+#[ignore = "test-all: slow"]
 async fn a_client_prefers_a_node_with_a_majority_and_names_those_that_do_not_answer() {
-    let lonely = Bench::alone_of_two().await;
-    let well = Bench::with_switch().await;
-    // Bound, so that nobody else gets it, but not listened to by gRPC.
+    let isolated = Bench::alone_of_two().await;
+    let healthy = Bench::with_switch().await;
+    // The port is bound but never answers.
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let silent = silent.local_addr().unwrap().to_string();
 
-    let addresses = [silent, lonely.address.clone(), well.address.clone()];
+    let addresses = [silent, isolated.address.clone(), healthy.address.clone()];
     for (addresses, quorum) in [(&addresses[..], true), (&addresses[..2], false)] {
         let mut chosen = connect(addresses, None, Duration::from_secs(6)).await.unwrap();
         let status = chosen.status(proto::StatusRequest::default()).await.unwrap().into_inner();

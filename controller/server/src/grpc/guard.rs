@@ -1,10 +1,10 @@
-//! Who may ask what of the admin port, and in whose name it goes into the log.
+//! Authorization at the admin port.
 //!
-//! In TLS both are what the certificate says. In plain text everybody may do everything, under the name that they give.
+//! With TLS, the certificate gives the caller's name and role. In plain text, any caller may do anything under any name.
 
 use crate::log_target;
-use crate::operations::{Asked, asked};
-use crate::tenancy::OF_TENANTS;
+use crate::operations::{Summary, summarize};
+use crate::tenancy::TENANT_METHODS;
 use baton_node::audit::{Audit, Who};
 use baton_node::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Role};
@@ -21,7 +21,7 @@ use tonic::codegen::http::{Request, Response};
 use tonic::codegen::{Body as _, BoxFuture, Service};
 use tonic::server::NamedService;
 
-/// Lets a request through to a service if whoever asks has the role for it, and tells the audit trail if not.
+/// Passes a request to a service if the caller has the required role, and audits a refusal.
 #[derive(Clone, Debug)]
 pub(crate) struct Guard<S> {
     pub(super) audit: Audit,
@@ -51,8 +51,8 @@ where
                 let audit = self.audit.clone();
                 Box::pin(async move {
                     if let Some(who) = who {
-                        let asked = read(&method, request.into_body()).await;
-                        refuse(&audit, &who, &method, asked, &status);
+                        let summary = read(&method, request.into_body()).await;
+                        refuse(&audit, &who, &method, summary, &status);
                     }
                     Ok(status.into_http())
                 })
@@ -65,8 +65,8 @@ impl<S: NamedService> NamedService for Guard<S> {
     const NAME: &'static str = S::NAME;
 }
 
-/// Reads what is asked for, if all of it comes soon: who is refused shall not keep us.
-async fn read(method: &str, mut body: Body) -> Asked {
+/// Summarizes a refused request. The timeout keeps the caller from holding resources.
+async fn read(method: &str, mut body: Body) -> Summary {
     let mut bytes = Vec::new();
     let all = async {
         while let Some(Ok(frame)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
@@ -76,41 +76,41 @@ async fn read(method: &str, mut body: Body) -> Asked {
             }
         }
     };
-    // What has come by then may be enough.
-    let _ = timeout(PATIENCE, all).await;
+    // A partial body may be enough.
+    let _ = timeout(TIMEOUT, all).await;
     // A message has a flag and its length before it (gRPC over HTTP/2, Length-Prefixed-Message).
-    bytes.get(5..).and_then(|message| asked(method, message)).unwrap_or_default()
+    bytes.get(5..).and_then(|message| summarize(method, message)).unwrap_or_default()
 }
 
-/// Lets a request to `method` through if whoever asks has the role for it, and tells the audit trail if not.
+/// Checks that the caller has the role for `method`, and audits a refusal.
 pub(crate) fn permit(
     audit: &Audit,
     caller: Option<&Caller>,
     method: &str,
-    asked: impl FnOnce() -> Asked,
+    summary: impl FnOnce() -> Summary,
 ) -> Result<(), Status> {
     check(caller, method).inspect_err(|status| {
         if let Some(who) = caller.map(Who::from) {
-            refuse(audit, &who, method, asked(), status);
+            refuse(audit, &who, method, summary(), status);
         }
     })
 }
 
-fn refuse(audit: &Audit, who: &Who, method: &str, asked: Asked, status: &Status) {
-    let Asked { object, reason, is_dry_run } = asked;
+fn refuse(audit: &Audit, who: &Who, method: &str, summary: Summary, status: &Status) {
+    let Summary { object, reason, is_dry_run } = summary;
     let (_, action) = known(method);
     let dry_run = if is_dry_run { " --dry-run" } else { "" };
     audit.refused_because(who, &format!("{action}{dry_run}"), object, &reason, status.message());
 }
 
 fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {
-    let nobody = || Status::permission_denied("nothing is known of whoever asks");
-    let Caller { address, identity } = caller.ok_or_else(nobody)?;
+    let unknown = || Status::permission_denied("the caller is unknown");
+    let Caller { address, identity } = caller.ok_or_else(unknown)?;
     let (needed, _) = known(method);
     let why = match identity {
         None => return Ok(()),
         Some(Identity::Person { name, tenant: Some(tenant), .. })
-            if !OF_TENANTS.contains(&method) =>
+            if !TENANT_METHODS.contains(&method) =>
         {
             format!("{name} belongs to tenant {tenant}, and {method} concerns the whole cluster")
         }
@@ -127,9 +127,9 @@ fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {
     Err(Status::permission_denied(why))
 }
 
-/// Returns what a method needs, and what it is called; one that is not in the table needs all there is.
+/// Returns the role and command of a method. An unknown method requires the highest role.
 fn known(method: &str) -> (Role, &'static str) {
-    let known = NEEDS.iter().find(|(known, ..)| *known == method);
+    let known = METHODS.iter().find(|(known, ..)| *known == method);
     known.map_or((Role::Admin, "unknown"), |&(_, role, action)| (role, action))
 }
 
@@ -140,11 +140,11 @@ fn article(role: Role) -> &'static str {
     }
 }
 
-/// How long a request may take to come that is refused anyway.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// Time to read the body of a refused request.
+const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Every method, the least role for it, and what the command line calls it.
-const NEEDS: [(&str, Role, &str); 39] = [
+/// Every method, its minimum role, and its name on the command line.
+const METHODS: [(&str, Role, &str); 39] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -205,15 +205,15 @@ mod tests {
         let proto = include_str!("../../../proto/admin.proto").lines();
         let methods = proto.filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());
         let mut methods: Vec<&str> = methods.collect();
-        let mut known = NEEDS.map(|(method, ..)| method);
+        let mut known = METHODS.map(|(method, ..)| method);
         methods.sort_unstable();
         known.sort_unstable();
         assert_eq!(methods, known);
     }
 
     #[test]
-    fn each_role_may_do_what_the_lesser_may_and_its_own() {
-        for (method, needed, _) in NEEDS.into_iter().chain([("Unheard", Role::Admin, "")]) {
+    fn each_role_includes_the_lower_roles() {
+        for (method, needed, _) in METHODS.into_iter().chain([("Unheard", Role::Admin, "")]) {
             for role in Role::ALL {
                 let allowed = check(Some(&person(role)), method).is_ok();
                 assert_eq!(allowed, role >= needed, "{role} {method}");
@@ -229,12 +229,12 @@ mod tests {
     }
 
     #[test]
-    fn people_of_a_tenant_are_kept_from_the_rest_of_the_cluster() {
+    fn users_of_a_tenant_cannot_call_cluster_wide_methods() {
         let tenant = Some("blue".to_owned());
         let bob = Identity::Person { name: "bob".to_owned(), role: Role::Admin, tenant };
-        for (method, ..) in NEEDS {
+        for (method, ..) in METHODS {
             let allowed = check(Some(&caller(Some(bob.clone()))), method);
-            assert_eq!(allowed.is_ok(), OF_TENANTS.contains(&method), "{method}");
+            assert_eq!(allowed.is_ok(), TENANT_METHODS.contains(&method), "{method}");
         }
     }
 

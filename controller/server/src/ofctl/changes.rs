@@ -2,9 +2,9 @@
 
 use super::declared::Scripted;
 use super::entries::{self, Entry};
-use super::questions::refusal;
-use super::{Ofctl, Refusal, Switch, Taken};
-use crate::operations::Asked;
+use super::multipart::refusal;
+use super::{Incoming, Ofctl, Refusal, Switch};
+use crate::operations::Summary;
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use axum::http::header::ORIGIN;
@@ -15,30 +15,35 @@ use serde_json::{Value, json};
 use tonic::{Code, Status};
 
 impl Ofctl {
-    /// Answers a POST that is no filter, or a DELETE; the answer is empty.
+    /// Handles a DELETE, or a POST other than a filter. The response is empty.
     pub(super) async fn change(self, request: Request) -> Result<Option<Value>, Refusal> {
-        let taken = Taken::read(request).await;
-        if is_from_a_page(&taken.parts.headers) {
-            let why = "a page in a browser has asked for this: nothing was changed";
+        let incoming = Incoming::read(request).await;
+        if is_from_browser(&incoming.parts.headers) {
+            let why = "refused a request from a page in a browser: nothing was changed";
             return Err(Status::permission_denied(why).into());
         }
-        let body = taken.body.as_ref().ok();
-        let dpid = body.and_then(|body| body.get("dpid").cloned()).or_else(|| taken.part(2));
-        self.permit(&taken, "Declare", asked(&taken, dpid.as_ref()))?;
-        let (what, command) = command_in(&taken.path)?;
-        let body = taken.body.clone()?;
+        let body = incoming.body.as_ref().ok();
+        let dpid = body.and_then(|body| body.get("dpid").cloned()).or_else(|| incoming.part(2));
+        self.permit(&incoming, "Declare", summarize(&incoming, dpid.as_ref()))?;
+        let (what, command) = command_in(&incoming.path)?;
+        let body = incoming.body.clone()?;
         let dpid =
             dpid.ok_or_else(|| Refusal::invalid("the body: the field \"dpid\" is missing"))?;
-        let switch = self.switch(&taken, &dpid).await?;
+        let switch = self.switch(&incoming, &dpid).await?;
         let entry = entry(switch, what, command, &body)?;
-        self.declare(&taken, switch, &entry).await?;
+        self.declare(&incoming, switch, &entry).await?;
         Ok(None)
     }
 
-    /// Declares what a script wants, and waits for the switch.
-    async fn declare(&self, taken: &Taken, switch: Switch, entry: &Entry) -> Result<(), Refusal> {
+    /// Declares a script's change, and waits for the switch.
+    async fn declare(
+        &self,
+        incoming: &Incoming,
+        switch: Switch,
+        entry: &Entry,
+    ) -> Result<(), Refusal> {
         let operations = &self.service.0;
-        // Another node may have taken the last change.
+        // Another node may have handled the previous change.
         operations.catch_up().await?;
         loop {
             let scripted = Scripted::of(&operations.node, switch.dpid);
@@ -46,16 +51,16 @@ impl Ofctl {
             if changes.is_empty() {
                 return Ok(());
             }
-            let asked = taken.request(DeclareRequest {
+            let message = incoming.request(DeclareRequest {
                 dpid: switch.dpid.to_string(),
                 expects: expects(&changes, &scripted),
                 changes: changes.clone(),
                 actor: ACTOR.to_owned(),
-                reason: reason(taken),
+                reason: reason(incoming),
                 dry_run: false,
             });
-            match self.service.declare(asked).await {
-                Err(status) if is_late(&status) => {
+            match self.service.declare(message).await {
+                Err(status) if is_conflict(&status) => {
                     operations.catch_up().await?;
                     let now = Scripted::of(&operations.node, switch.dpid).revision;
                     if now == scripted.revision {
@@ -64,7 +69,7 @@ impl Ofctl {
                 }
                 done => {
                     done?;
-                    self.settle(taken, switch, &changes, &scripted).await;
+                    self.settle(incoming, switch, &changes, &scripted).await;
                     return Ok(());
                 }
             }
@@ -72,7 +77,7 @@ impl Ofctl {
     }
 }
 
-/// Returns what a path is about, and what is to become of it.
+/// Returns the entry type and the command in a path.
 fn command_in(path: &[String]) -> Result<(&str, &str), Refusal> {
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     match path[..] {
@@ -95,34 +100,34 @@ fn entry(switch: Switch, what: &str, command: &str, body: &Value) -> Result<Entr
     entries::read(switch.version, what, command, body)?.ok_or_else(unknown)
 }
 
-/// Returns the revision that has to be the present one if the changes depend on what was declared before.
+/// Returns the expected revision, if the changes depend on earlier declarations.
 fn expects(changes: &[Declaration], scripted: &Scripted) -> Option<u64> {
     let is_known = |change: &Declaration| scripted.objects.iter().any(|it| it.name == change.name);
     changes.iter().any(is_known).then_some(scripted.revision)
 }
 
-/// Returns whether somebody else may have declared something in the meantime.
-fn is_late(status: &Status) -> bool {
+/// Returns whether a concurrent declaration may have caused the error.
+fn is_conflict(status: &Status) -> bool {
     [Code::FailedPrecondition, Code::NotFound].contains(&status.code())
 }
 
-/// Returns whether a browser has sent this for a page: only browsers say where a request comes from, and no page needs these paths.
-fn is_from_a_page(headers: &HeaderMap) -> bool {
+/// Returns whether a browser sent the request. Only browsers set these headers, and no page needs these paths.
+fn is_from_browser(headers: &HeaderMap) -> bool {
     headers.contains_key(ORIGIN) || headers.contains_key("sec-fetch-site")
 }
 
-/// Returns what the audit trail tells of a request that is refused.
-fn asked(taken: &Taken, dpid: Option<&Value>) -> Asked {
+/// Summarizes a refused request for the audit trail.
+fn summarize(incoming: &Incoming, dpid: Option<&Value>) -> Summary {
     let dpid = super::json::read_number("dpid", dpid.unwrap_or(&json!(null)));
     let object = dpid.map(|dpid| format!("switch {}", Dpid(dpid))).unwrap_or_default();
-    Asked { object, reason: reason(taken), is_dry_run: false }
+    Summary { object, reason: reason(incoming), is_dry_run: false }
 }
 
-fn reason(taken: &Taken) -> String {
-    format!("{} {}", taken.parts.method, taken.parts.uri.path())
+fn reason(incoming: &Incoming) -> String {
+    format!("{} {}", incoming.parts.method, incoming.parts.uri.path())
 }
 
-/// Who asks, where no certificate says it.
+/// The caller's name if there is no certificate.
 const ACTOR: &str = "ofctl_rest";
 
 #[cfg(test)]
@@ -130,12 +135,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_browsers_are_turned_away() {
+    fn only_browsers_are_refused() {
         for (name, is_a_page) in
             [("accept", false), ("host", false), ("origin", true), ("sec-fetch-site", true)]
         {
             let headers = [(name.parse().unwrap(), "x".parse().unwrap())];
-            assert_eq!(is_from_a_page(&headers.into_iter().collect()), is_a_page, "{name}");
+            assert_eq!(is_from_browser(&headers.into_iter().collect()), is_a_page, "{name}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What scripts have declared for a switch.
+//! The objects that scripts have declared for a switch, and their names.
 //!
 //! ```text
 //!   ofctl_rest priority=100,in_port=1           a flow; groups and meters have their number there
@@ -12,8 +12,8 @@ use network::declared::{Spec, cookie};
 use openflow::{Dpid, FlowMod, FlowStats};
 use std::collections::BTreeMap;
 
-/// What the names of all that scripts declare start with.
-const DOOR: &str = "ofctl_rest ";
+/// The prefix of the names of these objects.
+const PREFIX: &str = "ofctl_rest ";
 
 /// An object that a script has declared.
 #[derive(Clone, Debug)]
@@ -27,11 +27,11 @@ pub(super) struct Object {
 /// What scripts have declared for a switch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scripted {
-    /// How often what is declared for the switch has changed.
+    /// The revision of the switch's declarations.
     pub(super) revision: u64,
     pub(super) objects: Vec<Object>,
-    /// Flows by their usual names, which tell their places.
-    by_place: BTreeMap<String, usize>,
+    /// Indices of flows by default name: table, priority and match.
+    by_default_name: BTreeMap<String, usize>,
     /// The names of all declared flows, in their order.
     names: Vec<String>,
 }
@@ -39,20 +39,20 @@ pub(super) struct Scripted {
 /// Returns the name under which a script's object is declared.
 pub(super) fn name_of(spec: &Spec, cookie: u64) -> String {
     match cookie {
-        0 => format!("{DOOR}{}", spec.usual_name()),
-        cookie => format!("{DOOR}cookie={cookie:#x} {}", spec.usual_name()),
+        0 => format!("{PREFIX}{}", spec.usual_name()),
+        cookie => format!("{PREFIX}cookie={cookie:#x} {}", spec.usual_name()),
     }
 }
 
 /// Returns the cookie in a name, if a script has declared the object.
 fn cookie_in(name: &str) -> Option<u64> {
-    let place = name.strip_prefix(DOOR)?;
+    let place = name.strip_prefix(PREFIX)?;
     let cookie = place.strip_prefix("cookie=0x").and_then(|rest| rest.split(' ').next());
     Some(cookie.and_then(|digits| u64::from_str_radix(digits, 16).ok()).unwrap_or_default())
 }
 
 impl Scripted {
-    /// Returns what this node knows of.
+    /// Reads them from the local state.
     pub(super) fn of(node: &Node, dpid: Dpid) -> Self {
         let declared = node.consensus.read(|state| state.declared().get(&dpid).cloned());
         let declared = declared.unwrap_or_default();
@@ -61,7 +61,7 @@ impl Scripted {
         Self::new(declared.revision, objects)
     }
 
-    /// Returns what scripts have declared among all objects of a switch: kinds, names and texts.
+    /// Picks them from the kinds, names and specs of all objects of a switch.
     pub(super) fn new<'o>(
         revision: u64,
         all: impl Iterator<Item = (ObjectKind, &'o str, &'o str)>,
@@ -71,12 +71,12 @@ impl Scripted {
             if kind == ObjectKind::Flow {
                 scripted.names.push(name.to_owned());
             }
-            // What the log took can be read.
+            // Specs in the log are valid.
             let Some((cookie, spec)) = cookie_in(name).zip(Spec::read(kind, text).ok()) else {
                 continue;
             };
             if kind == ObjectKind::Flow {
-                scripted.by_place.insert(spec.usual_name(), scripted.objects.len());
+                scripted.by_default_name.insert(spec.usual_name(), scripted.objects.len());
             }
             scripted.objects.push(Object { name: name.to_owned(), spec, cookie });
         }
@@ -84,26 +84,26 @@ impl Scripted {
     }
 
     /// Returns a flow of the switch with the cookie and the options that a script gave it.
-    pub(super) fn as_asked(&self, flow: FlowStats) -> FlowStats {
+    pub(super) fn as_requested(&self, flow: FlowStats) -> FlowStats {
         if !cookie::is_declared(flow.cookie) {
             return flow;
         }
         let place = Spec::reported(&flow).usual_name();
-        let object = match self.by_place.get(&place) {
+        let object = match self.by_default_name.get(&place) {
             Some(at) => self.objects.get(*at),
             // The switch describes the flow in another way.
             None => cookie::find(flow.cookie, self.names.iter().map(String::as_str))
                 .and_then(|name| self.objects.iter().find(|object| object.name == name)),
         };
         match object {
-            Some(Object { spec: Spec::Flow(asked), cookie, .. }) => {
-                FlowStats { cookie: *cookie, flags: asked.flags, ..flow }
+            Some(Object { spec: Spec::Flow(requested), cookie, .. }) => {
+                FlowStats { cookie: *cookie, flags: requested.flags, ..flow }
             }
             _ => flow,
         }
     }
 
-    /// Returns the flows that a request to change or delete some is about.
+    /// Returns the flows that a modification or deletion selects.
     pub(super) fn selected(&self, wanted: &FlowMod) -> impl Iterator<Item = (&Object, &FlowMod)> {
         self.objects.iter().filter_map(|object| match &object.spec {
             Spec::Flow(flow) if wanted.selects(flow, object.cookie) => Some((object, flow)),
@@ -111,8 +111,8 @@ impl Scripted {
         })
     }
 
-    /// Returns the object that has the place of another, which may have another name.
-    pub(super) fn in_place_of(&self, spec: &Spec) -> Option<&Object> {
+    /// Returns the object that `spec` would replace, whatever its name.
+    pub(super) fn replaced_by(&self, spec: &Spec) -> Option<&Object> {
         let place = spec.usual_name();
         self.objects.iter().find(|object| {
             std::mem::discriminant(&object.spec) == std::mem::discriminant(spec)
@@ -156,10 +156,10 @@ mod tests {
                 ..empty()
             }
         };
-        let flow = scripted.as_asked(reported(text, cookie::FLOW | 1));
+        let flow = scripted.as_requested(reported(text, cookie::FLOW | 1));
         assert_eq!((flow.cookie, flow.flags.bits()), (17, 0));
         let others = reported(text, 5);
-        assert_eq!(scripted.as_asked(others.clone()), others);
+        assert_eq!(scripted.as_requested(others.clone()), others);
     }
 
     fn empty() -> FlowStats {

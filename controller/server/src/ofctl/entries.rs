@@ -1,7 +1,7 @@
-//! What a change by a script is for what is declared.
+//! Translates a script's request into declarations.
 
 use super::declared::{Scripted, name_of};
-use super::json::{Fault, read_flow, read_group, read_meter};
+use super::json::{ParseError, read_flow, read_group, read_meter};
 use super::select::actions;
 use baton_proto::admin::Declaration;
 use network::declared::Spec;
@@ -11,7 +11,7 @@ use openflow::{
 };
 use serde_json::Value;
 
-/// What a script wants to have changed.
+/// A change that a script requests.
 #[derive(Clone, Debug)]
 pub(super) enum Entry {
     Flow(FlowMod),
@@ -19,7 +19,7 @@ pub(super) enum Entry {
     Meter(Change, MeterMod),
 }
 
-/// What is to become of a group or a meter.
+/// The command for a group or a meter.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Change {
     Add,
@@ -33,7 +33,7 @@ pub(super) fn read(
     what: &str,
     command: &str,
     body: &Value,
-) -> Result<Option<Entry>, Fault> {
+) -> Result<Option<Entry>, ParseError> {
     let change = match command {
         "add" => Some(Change::Add),
         "modify" => Some(Change::Modify),
@@ -62,24 +62,24 @@ impl Entry {
         Self::Flow(FlowMod::delete())
     }
 
-    /// Returns what changes of what scripts have declared.
+    /// Returns the resulting changes to the objects that scripts have declared.
     pub(super) fn changes(&self, version: Version, scripted: &Scripted) -> Vec<Declaration> {
         match self {
             Self::Flow(flow) => flow_changes(flow, version, scripted),
             Self::Group(change, group) => {
                 let is_it = |id: GroupId| [id, GroupId::ALL].contains(&group.group_id);
-                let is_meant = |spec: &Spec| match spec {
+                let is_affected = |spec: &Spec| match spec {
                     Spec::Group(group) => is_it(group.group_id),
                     Spec::Flow(flow) => {
                         actions(flow).any(|it| matches!(it, Action::Group(id) if is_it(*id)))
                     }
                     _ => false,
                 };
-                numbered(*change, Spec::Group(group.clone()), scripted, is_meant)
+                numbered(*change, Spec::Group(group.clone()), scripted, is_affected)
             }
             Self::Meter(change, meter) => {
                 let is_it = |id: MeterId| [id, MeterId::ALL].contains(&meter.meter_id);
-                let is_meant = |spec: &Spec| match spec {
+                let is_affected = |spec: &Spec| match spec {
                     Spec::Meter(meter) => is_it(meter.meter_id),
                     Spec::Flow(flow) => flow
                         .instructions
@@ -87,7 +87,7 @@ impl Entry {
                         .any(|it| matches!(it, Instruction::Meter(id) if is_it(*id))),
                     _ => false,
                 };
-                numbered(*change, Spec::Meter(meter.clone()), scripted, is_meant)
+                numbered(*change, Spec::Meter(meter.clone()), scripted, is_affected)
             }
         }
     }
@@ -124,19 +124,19 @@ fn flow_changes(flow: &FlowMod, version: Version, scripted: &Scripted) -> Vec<De
     }
 }
 
-/// Returns the change of a group or a meter. What uses one goes with it (OpenFlow 1.3.5 §6.5, §6.6).
+/// Returns the changes for a group or a meter. Deleting one also deletes the flows that use it (OpenFlow 1.3.5 §6.5, §6.6).
 fn numbered(
     change: Change,
     spec: Spec,
     scripted: &Scripted,
-    is_meant: impl Fn(&Spec) -> bool,
+    is_affected: impl Fn(&Spec) -> bool,
 ) -> Vec<Declaration> {
     match change {
         Change::Add => addition(&spec, 0, scripted),
-        Change::Modify if scripted.in_place_of(&spec).is_some() => addition(&spec, 0, scripted),
+        Change::Modify if scripted.replaced_by(&spec).is_some() => addition(&spec, 0, scripted),
         Change::Modify => vec![],
         Change::Delete => {
-            let meant = scripted.objects.iter().filter(|object| is_meant(&object.spec));
+            let meant = scripted.objects.iter().filter(|object| is_affected(&object.spec));
             meant.map(|object| removal(&object.spec, &object.name)).collect()
         }
     }
@@ -145,13 +145,13 @@ fn numbered(
 /// Returns the addition of an object, in place of one that was declared under another name.
 fn addition(spec: &Spec, cookie: u64, scripted: &Scripted) -> Vec<Declaration> {
     let name = name_of(spec, cookie);
-    let before = scripted.in_place_of(spec).filter(|before| before.name != name);
+    let before = scripted.replaced_by(spec).filter(|before| before.name != name);
     let removal = before.map(|before| removal(&before.spec, &before.name));
     removal.into_iter().chain([declaration(spec, name)]).collect()
 }
 
 fn declaration(spec: &Spec, name: String) -> Declaration {
-    // A flow that is added replaces whatever has its place; a group or a meter with a number that is taken is refused.
+    // A new flow replaces one with the same match and priority. A group or meter id that is in use is refused.
     let adopts = matches!(spec, Spec::Flow(_));
     Declaration { kind: kind_of(spec).to_owned(), name, spec: Some(spec.text()), adopts }
 }

@@ -1,26 +1,26 @@
 //! The REST API of Ryu's `ofctl_rest` under `/stats/…`, for scripts that were written for it.
 //!
 //! ```text
-//!   GET    ──> DumpSwitch ──> what the switch says ──> Ryu's JSON
-//!   POST   ──> Declare ──> flows, groups and meters that stay, under names of this door
+//!   GET    ──> DumpSwitch ──> the switch's reply ──> Ryu's JSON
+//!   POST   ──> Declare ──> persistent flows, groups and meters, named `ofctl_rest …`
 //! ```
 //!
 //! Roles and entries in the audit trail are those of the methods of `proto/admin.proto` that are named here.
 
-mod ask;
 mod changes;
 mod declared;
 mod entries;
 mod json;
+mod multipart;
 mod python;
-mod questions;
+mod query;
 mod reads;
 mod refusal;
 mod select;
 mod settle;
 
 use super::grpc::{Service, permit};
-use super::operations::Asked;
+use super::operations::Summary;
 use axum::Router;
 use axum::body::to_bytes;
 use axum::extract::{Request, State};
@@ -63,7 +63,7 @@ pub(super) fn router(ofctl: Ofctl) -> Router {
 }
 
 /// A request, as far as it could be read.
-struct Taken {
+struct Incoming {
     parts: Parts,
     /// What follows `/stats/` in its path.
     path: Vec<String>,
@@ -71,7 +71,7 @@ struct Taken {
     body: Result<Value, Refusal>,
 }
 
-impl Taken {
+impl Incoming {
     async fn read(request: Request) -> Self {
         let (parts, body) = request.into_parts();
         let path = parts.uri.path().split('/').skip(2).map(str::to_owned).collect();
@@ -88,13 +88,13 @@ impl Taken {
         self.parts.extensions.get()
     }
 
-    /// Returns a part of the path, counted from behind `/stats/`; nothing if it is absent, or `ALL`.
+    /// Returns a path segment after `/stats/`, unless it is absent or `ALL`.
     fn part(&self, at: usize) -> Option<Value> {
         let part = self.path.get(at).filter(|part| !part.is_empty() && *part != "ALL");
         part.map(|part| part.as_str().into())
     }
 
-    /// Returns a request to a method of the admin service, in the name of who asks.
+    /// Returns a request to the admin service in the caller's name.
     fn request<T>(&self, message: T) -> tonic::Request<T> {
         let mut request = tonic::Request::new(message);
         if let Some(caller) = self.caller() {
@@ -112,8 +112,8 @@ struct Switch {
 }
 
 impl Ofctl {
-    /// Lets a request through if whoever asks may use `method`.
-    fn permit(&self, taken: &Taken, method: &str, asked: Asked) -> Result<(), Refusal> {
-        Ok(permit(&self.audit, taken.caller(), method, || asked)?)
+    /// Checks that the caller may use `method`.
+    fn permit(&self, incoming: &Incoming, method: &str, summary: Summary) -> Result<(), Refusal> {
+        Ok(permit(&self.audit, incoming.caller(), method, || summary)?)
     }
 }

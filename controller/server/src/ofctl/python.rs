@@ -1,17 +1,17 @@
-//! JSON as Python's programs write it. Ryu reads the body of a change as a literal of Python.
+//! Python's dialect of JSON: Ryu reads the body of a change as a Python literal.
 //!
 //! ```text
 //! {'dpid': 1, 'match': {'dl_type': 0x800},}  ──>  {"dpid": 1, "match": {"dl_type": 2048}}
 //! ```
 
-use super::json::Fault;
+use super::json::ParseError;
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::ser::{Formatter, Serializer};
 use std::io::{self, Write};
 
-/// Reads a body as JSON, and if it is none as a literal of Python; an empty one is `Null`.
-pub(super) fn read(body: &[u8]) -> Result<Value, Fault> {
+/// Reads a body as JSON, or else as a Python literal. An empty body is `Null`.
+pub(super) fn read(body: &[u8]) -> Result<Value, ParseError> {
     if body.iter().all(u8::is_ascii_whitespace) {
         return Ok(Value::Null);
     }
@@ -21,10 +21,10 @@ pub(super) fn read(body: &[u8]) -> Result<Value, Fault> {
     };
     let literal = std::str::from_utf8(body).ok().and_then(to_json);
     let literal = literal.and_then(|text| serde_json::from_str(&text).ok());
-    literal.ok_or_else(|| Fault::new("the body", error.to_string()))
+    literal.ok_or_else(|| ParseError::new("the body", error.to_string()))
 }
 
-/// Returns the JSON of a literal; what is none stays as it is.
+/// Converts a Python literal to JSON; other text passes through.
 fn to_json(literal: &str) -> Option<String> {
     let (mut json, mut rest) = (String::new(), literal);
     while let Some(next) = rest.chars().next() {
@@ -61,7 +61,7 @@ fn string(rest: &str, quote: char) -> Option<(String, usize)> {
     for (at, next) in rest.char_indices() {
         match next {
             next if escaped && matches!(next, '\\' | '\'' | '"') => text.push(next),
-            // Nothing in a request needs another one.
+            // Requests need no other escapes.
             _ if escaped => return None,
             '\\' => {}
             next if next == quote => return Some((text, at + 1)),
@@ -79,14 +79,14 @@ fn word(word: &str, behind: &str) -> String {
         ("True", _) => "true".to_owned(),
         ("False", _) => "false".to_owned(),
         ("None", _) => "null".to_owned(),
-        // Texts of Python 2.
+        // Unicode strings of Python 2.
         ("u", _) if behind.starts_with(['\'', '"']) => String::new(),
         (_, Some(Ok(number))) => number.to_string(),
         _ => word.to_owned(),
     }
 }
 
-/// Returns the text of a value with the spaces that Python's `json` sets: scripts may search in it.
+/// Serializes a value with the spacing of Python's `json`, because scripts may search the text.
 pub(super) fn write(value: &Value) -> Vec<u8> {
     let mut text = Vec::new();
     // Writing into memory does not fail, and every value can be written.

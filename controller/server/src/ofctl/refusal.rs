@@ -1,13 +1,13 @@
-//! What a script hears: an answer in JSON, nothing, or a status with the reason as text.
+//! Responses to scripts: JSON, an empty body, or an error status with a text.
 
-use super::json::Fault;
+use super::json::ParseError;
 use super::python;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 use tonic::{Code, Status};
 
-/// Why there is no answer.
+/// An error response.
 #[derive(Clone, Debug)]
 pub(super) struct Refusal {
     status: StatusCode,
@@ -23,16 +23,16 @@ impl Refusal {
         Self { status: StatusCode::NOT_FOUND, why: why.into() }
     }
 
-    /// Returns the refusal of what Ryu can do and Baton cannot.
+    /// Returns the error for a feature that only Ryu supports.
     pub(super) fn unsupported(why: impl Into<String>) -> Self {
         Self { status: StatusCode::NOT_IMPLEMENTED, why: why.into() }
     }
 }
 
-impl From<Fault> for Refusal {
-    fn from(fault: Fault) -> Self {
-        let new = if fault.is_unsupported { Self::unsupported } else { Self::invalid };
-        new(fault.to_string())
+impl From<ParseError> for Refusal {
+    fn from(error: ParseError) -> Self {
+        let new = if error.is_unsupported { Self::unsupported } else { Self::invalid };
+        new(error.to_string())
     }
 }
 

@@ -1,10 +1,10 @@
-//! Which flows a request to change or delete some is about (OpenFlow 1.3.5 §6.4).
+//! The flows that a modification or deletion selects (OpenFlow 1.3.5 §6.4).
 
 use openflow::{Action, FlowMod, FlowModCommand, GroupId, Instruction, PortNo, TableId};
 
-/// A flow-mod that chooses among flows.
+/// A flow-mod that selects flows.
 pub(super) trait Selection {
-    /// Returns whether it is about a flow with this cookie.
+    /// Returns whether it selects a flow with this cookie.
     fn selects(&self, flow: &FlowMod, cookie: u64) -> bool;
 }
 
@@ -35,7 +35,7 @@ impl Selection for FlowMod {
     }
 }
 
-/// Returns the actions of a flow, those that it writes among them.
+/// Returns the apply-actions and write-actions of a flow.
 pub(super) fn actions(flow: &FlowMod) -> impl Iterator<Item = &Action> {
     flow.instructions.iter().flat_map(|instruction| match instruction {
         Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => &actions[..],
@@ -49,7 +49,7 @@ mod tests {
     use openflow::ofctl::parse_flow;
 
     #[test]
-    fn a_deletion_takes_what_it_includes() {
+    fn a_deletion_selects_the_flows_that_it_covers() {
         let flow = "table=1,priority=5,tcp,nw_dst=10.0.0.2,tp_dst=80,actions=output:2,group:7";
         let flow = parse_flow(flow, &()).unwrap();
         for (wanted, is_selected) in [

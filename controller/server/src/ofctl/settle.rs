@@ -1,4 +1,4 @@
-//! A script that has changed something looks at the switch next: it has to see the change there.
+//! Waits for a change to reach the switch, because scripts read back what they wrote.
 //!
 //! ```text
 //!   declared ──> the owner sends it ──> the switch has it, or refuses it ──> answer to the script
@@ -6,7 +6,7 @@
 
 use super::declared::Scripted;
 use super::entries::kind_of;
-use super::{Ofctl, Switch, Taken};
+use super::{Incoming, Ofctl, Switch};
 use crate::log_target;
 use baton_proto::admin::admin_server::Admin;
 use baton_proto::admin::{Declaration, ListDeclaredRequest};
@@ -20,10 +20,10 @@ use tokio::time::{sleep, timeout};
 use tokio_stream::StreamExt;
 
 impl Ofctl {
-    /// Waits until a switch is as the changes want it, or refuses that, but not for long: what is declared stays so.
+    /// Waits until the switch applies or refuses the changes. They stay declared after a timeout.
     pub(super) async fn settle(
         &self,
-        taken: &Taken,
+        incoming: &Incoming,
         switch: Switch,
         changes: &[Declaration],
         before: &Scripted,
@@ -35,47 +35,47 @@ impl Ofctl {
             // What this node shows next includes the change.
             let _ = self.service.0.catch_up().await;
             let mut pause = FIRST_PAUSE;
-            while self.is_pending(taken, switch, &added).await
+            while self.is_pending(incoming, switch, &added).await
                 || self.has_any(switch, &removed).await
             {
                 sleep(pause).await;
                 pause *= 2;
             }
         };
-        if timeout(PATIENCE, settled).await.is_err() {
+        if timeout(TIMEOUT, settled).await.is_err() {
             tracing::debug!(target: log_target::SETTLE, dpid = %switch.dpid, "the switch does not have the change of a script yet");
         }
     }
 
-    /// Returns whether something that was declared is still on its way.
-    async fn is_pending(&self, taken: &Taken, switch: Switch, added: &Objects) -> bool {
+    /// Returns whether an added object is still pending.
+    async fn is_pending(&self, incoming: &Incoming, switch: Switch, added: &Objects) -> bool {
         if added.is_empty() {
             return false;
         }
-        let asked = ListDeclaredRequest {
+        let message = ListDeclaredRequest {
             dpid: Some(switch.dpid.to_string()),
             states: true,
             ..ListDeclaredRequest::default()
         };
-        let Ok(parts) = self.service.list_declared(taken.request(asked)).await else {
+        let Ok(parts) = self.service.list_declared(incoming.request(message)).await else {
             return false;
         };
         let mut parts = parts.into_inner();
         while let Some(Ok(part)) = parts.next().await {
-            let on_their_way =
+            let pending =
                 part.objects.into_iter().filter(|it| matches!(&*it.state, "" | "pending"));
-            if on_their_way.into_iter().any(|it| added.contains(&(it.kind, it.name))) {
+            if pending.into_iter().any(|it| added.contains(&(it.kind, it.name))) {
                 return true;
             }
         }
         false
     }
 
-    /// Returns whether the switch still has something that is declared no more.
+    /// Returns whether the switch still has a withdrawn object.
     async fn has_any(&self, switch: Switch, removed: &Objects) -> bool {
-        for question in questions(switch.version, removed) {
-            let parts = self.ask(switch.dpid, question).await.unwrap_or_default();
-            if parts.iter().flat_map(places).any(|place| removed.contains(&place)) {
+        for multipart in queries(switch.version, removed) {
+            let parts = self.ask(switch.dpid, multipart).await.unwrap_or_default();
+            if parts.iter().flat_map(objects_in).any(|place| removed.contains(&place)) {
                 return true;
             }
         }
@@ -86,7 +86,7 @@ impl Ofctl {
 /// Kinds of objects, and their names.
 type Objects = BTreeSet<(String, String)>;
 
-/// Returns what is taken back, under the usual names.
+/// Returns the withdrawn objects, by their default names.
 fn removed(changes: &[Declaration], before: &Scripted) -> Objects {
     let names: BTreeSet<_> =
         changes.iter().map(|it| (it.kind.as_str(), it.name.as_str())).collect();
@@ -95,8 +95,8 @@ fn removed(changes: &[Declaration], before: &Scripted) -> Objects {
     removed.map(|(kind, it)| (kind.to_owned(), it.spec.usual_name())).collect()
 }
 
-/// Returns the questions whose answers show whether the switch has any of these.
-fn questions(version: Version, removed: &Objects) -> Vec<MultipartRequestBody> {
+/// Returns the multipart requests that list these kinds of objects.
+fn queries(version: Version, removed: &Objects) -> Vec<MultipartRequestBody> {
     let has = |kind: &str| removed.iter().any(|(it, _)| it == kind);
     let flows = match version {
         Version::V1_0 => FlowStatsRequest::all(),
@@ -105,16 +105,16 @@ fn questions(version: Version, removed: &Objects) -> Vec<MultipartRequestBody> {
             FlowStatsRequest { cookie, cookie_mask, ..FlowStatsRequest::all() }
         }
     };
-    let questions = [
+    let queries = [
         (has("flow"), MultipartRequestBody::Flow(flows)),
         (has("group"), MultipartRequestBody::GroupDesc(GroupId::ALL)),
         (has("meter"), MultipartRequestBody::MeterConfig(MeterId::ALL)),
     ];
-    questions.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect()
+    queries.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect()
 }
 
-/// Returns the objects in an answer, under their usual names.
-fn places(part: &MultipartReplyBody) -> Objects {
+/// Returns the objects in a reply, by their default names.
+fn objects_in(part: &MultipartReplyBody) -> Objects {
     let named = |kind: &str, name: String| (kind.to_owned(), name);
     match part {
         MultipartReplyBody::Flow(flows) => {
@@ -131,5 +131,5 @@ fn places(part: &MultipartReplyBody) -> Objects {
 }
 
 /// How long a script waits for its switch.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 const FIRST_PAUSE: Duration = Duration::from_millis(5);

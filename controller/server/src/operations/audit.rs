@@ -1,8 +1,8 @@
-//! The audit trail: who asks for a change, and what becomes of it.
+//! Reads and writes the audit trail.
 
-use super::convert::audit_of;
-use super::request::{ChangeRequest, Vouched};
+use super::request::{Attributed, ChangeRequest};
 use super::{MAX_ACTOR, Operations, text};
+use crate::convert::audit_of;
 use baton_node::cluster::asker::{Asker, is_in_the_trail};
 use baton_proto::admin as proto;
 use migration::ownership::Ownership;
@@ -21,22 +21,22 @@ impl Operations {
         Ok(self.node.consensus.read_applied(read))
     }
 
-    /// Returns who asks, if that and why could be told in a log.
-    pub(super) fn asker<T: ChangeRequest>(&self, asked: &Vouched<T>) -> Result<Asker, Status> {
-        let asker = asked.asker(self.node.id);
+    /// Returns the caller, if its name and reason are safe to log.
+    pub(super) fn asker<T: ChangeRequest>(&self, call: &Attributed<T>) -> Result<Asker, Status> {
+        let asker = call.asker(self.node.id);
         text("actor", &asker.actor, MAX_ACTOR)?;
         text("reason", &asker.reason, MAX_REASON)?;
         Ok(asker)
     }
 
-    /// Sees to it that a refusal is in the audit trail, with the words that the caller is told.
+    /// Runs an operation, and audits a refusal with the message that the caller receives.
     pub(super) async fn audited<T: ChangeRequest, R>(
         &self,
-        asked: &Vouched<T>,
+        call: &Attributed<T>,
         outcome: impl Future<Output = Result<R, Status>>,
     ) -> Result<R, Status> {
         let outcome = outcome.await;
-        let Vouched { who, request } = asked;
+        let Attributed { who, request } = call;
         if let Err(status) = &outcome
             && is_refusal(status)
             && !is_in_the_trail(status)
@@ -48,14 +48,14 @@ impl Operations {
         outcome
     }
 
-    /// Tells the audit trail what was done without a command of the log.
-    pub(super) fn told_done<T: ChangeRequest>(&self, asked: &Vouched<T>, outcome: &str) {
-        let Vouched { who, request } = asked;
+    /// Audits a successful operation that needed no log command.
+    pub(super) fn audit_success<T: ChangeRequest>(&self, call: &Attributed<T>, outcome: &str) {
+        let Attributed { who, request } = call;
         self.node.audit.done(who, T::ACTION, request.object(), request.reason(), outcome);
     }
 }
 
-/// Returns whether a request was refused for good, and not only answered by nobody.
+/// Returns whether a request was refused, rather than left unanswered.
 fn is_refusal(status: &Status) -> bool {
     matches!(
         status.code(),

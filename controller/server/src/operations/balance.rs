@@ -1,7 +1,7 @@
 //! Turning the balancer on and off.
 
 use super::Operations;
-use super::request::Vouched;
+use super::request::Attributed;
 use balance::{LOAD_OF_ONE, Quiet, Settings};
 use baton_proto::admin as proto;
 use migration::ownership::{Balancer, Op, Ownership};
@@ -14,27 +14,23 @@ const MINUTES_OF_A_DAY: u16 = 24 * 60;
 const IDLE: u64 = 10;
 
 impl Operations {
-    /// Has the cluster balance itself, or no more.
+    /// Turns the balancer on or off.
     pub(crate) async fn balance(
         &self,
-        asked: Vouched<proto::BalanceRequest>,
+        call: Attributed<proto::BalanceRequest>,
     ) -> Result<proto::BalanceReply, Status> {
-        self.audited(&asked, self.turn(&asked)).await
-    }
-
-    async fn turn(
-        &self,
-        asked: &Vouched<proto::BalanceRequest>,
-    ) -> Result<proto::BalanceReply, Status> {
-        let asker = self.asker(asked)?;
-        let settings = Some(settings_of(&asked.request)?).filter(|settings| settings.budget > 0);
-        if !asked.request.dry_run {
-            let reason = asker.reason.clone();
-            self.propose(asker, Op::Balance { settings, reason }).await?;
-            self.catch_up().await?;
-        }
-        let balancer = self.node.consensus.read(balancer_of);
-        Ok(proto::BalanceReply { balancer })
+        let run = async {
+            let asker = self.asker(&call)?;
+            let settings = Some(settings_of(&call.request)?).filter(|settings| settings.budget > 0);
+            if !call.request.dry_run {
+                let reason = asker.reason.clone();
+                self.propose(asker, Op::Balance { settings, reason }).await?;
+                self.catch_up().await?;
+            }
+            let balancer = self.node.consensus.read(balancer_of);
+            Ok(proto::BalanceReply { balancer })
+        };
+        self.audited(&call, run).await
     }
 }
 

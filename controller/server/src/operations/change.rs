@@ -1,9 +1,7 @@
-//! Changes that people ask of the log, and how each gets into the audit trail.
+//! Proposes a user's change to the log, and records it in the audit trail.
 //!
-//! ```text
-//!                                   within their share          beyond it, or the command has no place for the reason
-//!  Command with its origin ──> entry, in one step with its effect    Command without ──> effect, then Audit ──> entry
-//! ```
+//! A command that carries its origin is applied and audited in one step. If the caller's quota is used up, or the command has
+//! no field for the reason, it is proposed without an origin and audited afterwards.
 
 use super::Operations;
 use baton_node::audit::Who;
@@ -13,41 +11,41 @@ use migration::ownership::{Command, Deed, Done, Op, Verdict};
 use tonic::Status;
 
 impl Operations {
-    /// Puts `op` into the log in somebody's name, and sees to it that the audit trail tells of it.
+    /// Proposes `op` in the caller's name, and audits it.
     pub(super) async fn propose(&self, asker: Asker, op: Op) -> Result<Done, Status> {
         let Asker { actor, reason, origin, who } = asker.clone();
         let command = Command { actor, at_ms: unix_ms(), origin, op };
-        let (Some(who), Some(deed)) = (who, command.deed()) else {
+        let (Some(who), Some(record)) = (who, command.deed()) else {
             return asker::propose(&self.node.consensus, asker, command.op).await;
         };
-        let has_room = self.node.audit.may_add(&who);
-        if has_room && deed.reason == reason {
+        let has_quota = self.node.audit.may_add(&who);
+        if has_quota && record.reason == reason {
             return asker::propose(&self.node.consensus, asker, command.op).await;
         }
-        let deed = Deed { reason, ..deed };
+        let record = Deed { reason, ..record };
         let reply = self.node.consensus.propose(Command { origin: None, ..command }).await;
         let outcome: Verdict = match &reply {
             Ok(reply) => (&reply.result).into(),
             Err(error) if error.outcome_unknown() => Verdict::Done(error.to_string()),
-            // Nothing was done, and nobody has refused it.
+            // The command was neither applied nor refused.
             Err(_) => return reply.map_err(unavailable).and_then(asker::done),
         };
-        self.tell(&who, Deed { outcome, ..deed }, has_room);
+        self.record_change(&who, Deed { outcome, ..record }, has_quota);
         reply.map_err(unavailable).and_then(asker::done)
     }
 
-    fn tell(&self, who: &Who, deed: Deed, has_room: bool) {
-        if has_room {
-            return self.node.audit.tell(deed);
+    fn record_change(&self, who: &Who, record: Deed, has_quota: bool) {
+        if has_quota {
+            return self.node.audit.tell(record);
         }
-        let Deed { actor, origin, action, object, reason, outcome, .. } = &deed;
-        // The trail has only their number: the log of this node tells each.
+        let Deed { actor, origin, action, object, reason, outcome, .. } = &record;
+        // The trail only counts these, so this node logs each one.
         tracing::info!(
             target: "audit",
             actor, certified = origin.certified, address = origin.address, action, object, reason,
             refused = outcome.is_refused(), outcome = outcome.text(),
             "gathered: they have filled their share of the trail"
         );
-        self.node.audit.gather(who, deed);
+        self.node.audit.gather(who, record);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::declared::{States, states};
 use super::hosts::{transit_of, vlan_of};
-use super::request::Vouched;
+use super::request::Attributed;
 use super::{Operations, parse};
 use baton_node::cluster::query::peer_of;
 use baton_node::config::Named;
@@ -15,15 +15,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
 
 impl Operations {
-    /// Declares connections, or takes them back.
+    /// Declares or withdraws connections.
     pub(crate) async fn connect(
         &self,
-        asked: Vouched<proto::ConnectHostsRequest>,
+        call: Attributed<proto::ConnectHostsRequest>,
     ) -> Result<proto::ConnectHostsReply, Status> {
-        self.audited(&asked, self.put_connections(&asked)).await
+        let run = async {
+            let asker = self.asker(&call)?;
+            let changes: Vec<_> =
+                call.request.changes.iter().map(read).collect::<Result<_, _>>()?;
+            let names = changes.iter().map(|(name, _)| name.clone()).collect();
+            self.lookup(|state| state.check_connect(&changes)).await?;
+            if !call.request.dry_run && !changes.is_empty() {
+                let reason = asker.reason.clone();
+                self.propose(asker, Op::Connect { changes, reason }).await?;
+            }
+            Ok(proto::ConnectHostsReply { names })
+        };
+        self.audited(&call, run).await
     }
 
-    /// Returns every connection, and what has become of it at its switches.
+    /// Returns every connection with its state.
     pub(crate) async fn list_connections(
         &self,
         request: proto::ListConnectionsRequest,
@@ -33,33 +45,18 @@ impl Operations {
         let all = plan(&node.consensus, &self.topology(), &directory, &node.flow_tables);
         let legs = all.iter().flat_map(|it| &it.connection.route).flat_map(|route| &route.legs);
         let switches: BTreeSet<Dpid> = legs.map(|leg| leg.transit.dpid).collect();
-        let mut told = BTreeMap::new();
+        let mut reported = BTreeMap::new();
         for dpid in switches {
             let owner = |state: &Ownership| peer_of(state, state.owner_of(dpid)?);
-            told.insert(dpid, states(node, dpid, node.consensus.read(owner)).await);
+            reported.insert(dpid, states(node, dpid, node.consensus.read(owner)).await);
         }
-        let connections = all.into_iter().map(|routed| connection_of(routed, &told)).collect();
-        let (answered_by, applied) = self.seen();
+        let connections = all.into_iter().map(|routed| connection_of(routed, &reported)).collect();
+        let (answered_by, applied) = self.progress();
         Ok(proto::ListConnectionsReply { answered_by, applied, connections })
-    }
-
-    async fn put_connections(
-        &self,
-        asked: &Vouched<proto::ConnectHostsRequest>,
-    ) -> Result<proto::ConnectHostsReply, Status> {
-        let asker = self.asker(asked)?;
-        let changes: Vec<_> = asked.request.changes.iter().map(read).collect::<Result<_, _>>()?;
-        let names = changes.iter().map(|(name, _)| name.clone()).collect();
-        self.look(|state| state.check_connect(&changes)).await?;
-        if !asked.request.dry_run && !changes.is_empty() {
-            let reason = asker.reason.clone();
-            self.propose(asker, Op::Connect { changes, reason }).await?;
-        }
-        Ok(proto::ConnectHostsReply { names })
     }
 }
 
-/// Returns the name of a connection, and its hosts unless it is taken back.
+/// Returns the name of a connection, and its hosts unless it is withdrawn.
 pub fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), Status> {
     let proto::ConnectionChange { name, hosts, vlan } = change;
     let hosts: Vec<_> = hosts.iter().map(|host| parse(host)).collect::<Result<_, _>>()?;
@@ -71,8 +68,8 @@ pub fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), 
     Ok((if name.is_empty() { pair.usual_name() } else { name.clone() }, Some(pair)))
 }
 
-fn connection_of(routed: Routed, told: &BTreeMap<Dpid, States>) -> proto::Connection {
-    let (state, error) = state_of(&routed, told);
+fn connection_of(routed: Routed, reported: &BTreeMap<Dpid, States>) -> proto::Connection {
+    let (state, error) = state_of(&routed, reported);
     let Connection { pair, note, route } = routed.connection;
     proto::Connection {
         name: routed.name,
@@ -87,7 +84,7 @@ fn connection_of(routed: Routed, told: &BTreeMap<Dpid, States>) -> proto::Connec
 }
 
 /// Returns the state of a connection, and why it is not installed.
-fn state_of(routed: &Routed, told: &BTreeMap<Dpid, States>) -> (String, String) {
+fn state_of(routed: &Routed, reported: &BTreeMap<Dpid, States>) -> (String, String) {
     let pending = ("pending".to_owned(), String::new());
     let route = match &routed.wanted {
         Err(why) => return ("waiting".to_owned(), why.to_string()),
@@ -96,7 +93,8 @@ fn state_of(routed: &Routed, told: &BTreeMap<Dpid, States>) -> (String, String) 
     };
     for dpid in route.legs.iter().map(|leg| leg.transit.dpid) {
         for name in Connection::flow_names(&routed.name) {
-            let flow = told.get(&dpid).and_then(|it| it.get(&(ObjectKind::Flow.to_string(), name)));
+            let flow =
+                reported.get(&dpid).and_then(|it| it.get(&(ObjectKind::Flow.to_string(), name)));
             let (state, error) = flow.unwrap_or(&pending);
             if state != "installed" {
                 return (

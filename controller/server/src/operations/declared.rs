@@ -1,9 +1,9 @@
-//! Requests on what is declared for switches.
+//! Requests on declared flows, groups, meters and ports.
 
-use super::convert::declared_of;
-use super::request::Vouched;
+use super::request::Attributed;
 use super::{Operations, parse};
 use crate::Node;
+use crate::convert::declared_of;
 use baton_node::cluster::asker::Asker;
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_node::registry::own_states;
@@ -20,28 +20,28 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-/// What is declared, a part of a switch's objects in each reply.
+/// A stream of declared objects; each reply has some of one switch.
 pub(crate) type Objects = ReceiverStream<Result<proto::ListDeclaredReply, Status>>;
 
 /// Objects in one reply.
 const MAX_IN_REPLY: usize = 1_000;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 4;
-/// Bytes of names and texts in one command of the log, which has room for a reason and more besides.
+/// Bytes of names and specs in one log command. The rest is for the reason and other fields.
 const MAX_IN_COMMAND: usize = MAX_COMMAND_BYTES - (4 << 10);
 /// Bytes that an object takes besides its name and text.
 const OBJECT_OVERHEAD: usize = 16;
 
 impl Operations {
-    /// Declares flows, groups and meters of a switch, or takes them back.
+    /// Declares or withdraws flows, groups and meters of a switch.
     pub(crate) async fn declare(
         &self,
-        asked: Vouched<proto::DeclareRequest>,
+        call: Attributed<proto::DeclareRequest>,
     ) -> Result<proto::DeclareReply, Status> {
-        self.audited(&asked, self.put_declarations(&asked)).await
+        self.audited(&call, self.put_declarations(&call)).await
     }
 
-    /// Returns what is declared, and what has become of it if that is asked.
+    /// Returns the declared objects, with their states if requested.
     pub(crate) async fn list_declared(
         &self,
         request: proto::ListDeclaredRequest,
@@ -58,7 +58,7 @@ impl Operations {
         if let (Some(dpid), true) = (dpid, wanted.is_empty()) {
             wanted.push((dpid, Arc::default(), None));
         }
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let (send, replies) = mpsc::channel(MAX_WAITING);
         let node = self.node.clone();
         tokio::spawn(async move {
@@ -66,7 +66,7 @@ impl Operations {
                 let owner = owner.filter(|_| request.states);
                 let states = states(&node, dpid, owner).await;
                 let mut rest = objects(&declared, kind, &states).into_iter().peekable();
-                // Without an object, the revision is told.
+                // A switch without objects still gets a reply, for its revision.
                 let mut is_first = true;
                 while std::mem::take(&mut is_first) || rest.peek().is_some() {
                     let reply = proto::ListDeclaredReply {
@@ -88,11 +88,11 @@ impl Operations {
 
     async fn put_declarations(
         &self,
-        asked: &Vouched<proto::DeclareRequest>,
+        call: &Attributed<proto::DeclareRequest>,
     ) -> Result<proto::DeclareReply, Status> {
-        let asker = self.asker(asked)?;
+        let asker = self.asker(call)?;
         let proto::DeclareRequest { dpid, changes, mut expects, dry_run, .. } =
-            asked.request.clone();
+            call.request.clone();
         let dpid: Dpid = parse(&dpid)?;
         let version = self.node.registry.session(dpid).map(|session| session.version);
         let read = |change| {
@@ -109,7 +109,7 @@ impl Operations {
         };
         let changes = changes.into_iter().map(read).collect::<Result<Vec<_>, Status>>()?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
-        let checked = self.look(|state| {
+        let checked = self.lookup(|state| {
             state.check_declare(dpid, expects, &changes)?;
             Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
         });
@@ -145,7 +145,7 @@ fn kind_of(name: &str) -> Result<ObjectKind, Status> {
     })
 }
 
-/// Returns a change with its text in the usual form, and what the text says.
+/// Returns a change with its spec in canonical form, and the parsed spec.
 fn read(change: proto::Declaration) -> Result<(Declaration, Option<Spec>), Status> {
     let proto::Declaration { kind, name, spec, adopts } = change;
     let kind = kind_of(&kind)?;
@@ -168,7 +168,7 @@ fn read(change: proto::Declaration) -> Result<(Declaration, Option<Spec>), Statu
 /// Characters of a wrong text that an error repeats.
 const MAX_SHOWN: usize = 80;
 
-/// Splits changes into what commands of the log have room for.
+/// Splits changes into batches that each fit a log command.
 fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {
     let mut batches = Vec::new();
     let (mut batch, mut bytes) = (Vec::new(), 0);
@@ -197,7 +197,7 @@ fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {
 
 pub(super) type States = BTreeMap<(String, String), (String, String)>;
 
-/// Asks the owner of a switch what has become of each object there.
+/// Asks the owner of a switch for the state of each object.
 pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
     let own = || own_states(&node.registry, dpid);
     let ask = move |mut peer: Peer| async move {
@@ -205,7 +205,7 @@ pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, Strin
     };
     let answers =
         ask_each(node.id, &node.security, Vec::from_iter(owner), own, ask).await.into_iter();
-    let states = answers.filter_map(|(_, answer)| answer.ok()).flat_map(|told| told.states);
+    let states = answers.filter_map(|(_, answer)| answer.ok()).flat_map(|reply| reply.states);
     states.map(|it| ((it.kind, it.name), (it.state, it.error))).collect()
 }
 
@@ -217,11 +217,11 @@ fn objects(
     let all = declared.objects.iter();
     let wanted = all.filter(|((kind, _), _)| wanted.is_none_or(|wanted| wanted == *kind));
     let object = |(key, object): (&(ObjectKind, String), &Arc<_>)| {
-        let mut told = declared_of(key, object);
-        if let Some((state, error)) = states.get(&(told.kind.clone(), told.name.clone())) {
-            (told.state, told.error) = (state.clone(), error.clone());
+        let mut reply = declared_of(key, object);
+        if let Some((state, error)) = states.get(&(reply.kind.clone(), reply.name.clone())) {
+            (reply.state, reply.error) = (state.clone(), error.clone());
         }
-        told
+        reply
     };
     wanted.map(object).collect()
 }

@@ -1,4 +1,4 @@
-//! What a switch has and has counted, asked of the switch itself.
+//! Reads the tables and counters of a switch.
 
 use super::{Operations, parse};
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
@@ -26,6 +26,13 @@ impl Operations {
         Ok(proto::DumpSwitchReply { answered_by: self.node.id.0, dpid: dpid.to_string(), rows })
     }
 
+    /// Returns all flows of a switch.
+    pub(super) async fn flows(&self, dpid: Dpid) -> Result<Vec<FlowStats>, Status> {
+        let parts = self.ask_switch(dpid, body_of("flows")?).await?;
+        let flows = |part| if let MultipartReplyBody::Flow(flows) = part { flows } else { vec![] };
+        Ok(parts.into_iter().flat_map(flows).collect())
+    }
+
     /// Asks a switch over this node's session with it, or over that of its owner.
     pub(crate) async fn ask_switch(
         &self,
@@ -33,18 +40,18 @@ impl Operations {
         body: MultipartRequestBody,
     ) -> Result<Vec<MultipartReplyBody>, Status> {
         let own = self.node.registry.session(dpid).map(|_| (self.node.id, String::new()));
-        let connected = self.look(|state| {
+        let connected = self.lookup(|state| {
             let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
             let node = switch.owner.or_else(|| switch.connected.keys().next().copied());
             Ok(node.and_then(|node| peer_of(state, node)))
         });
-        let nobody =
+        let no_session =
             || Err(Status::unavailable(format!("no node has a session with switch {dpid}")));
-        let asked = match own {
+        let target = match own {
             Some(own) => own,
             None => match connected.await? {
                 Some(connected) => connected,
-                None => return nobody(),
+                None => return no_session(),
             },
         };
         let question = question(body);
@@ -54,8 +61,8 @@ impl Operations {
             let (dpid, question) = (dpid.to_string(), others.clone());
             async move { peer.ask_switch(SwitchQuestion { dpid, question }).await }
         };
-        let mut answers = ask_each(self.node.id, &self.node.security, vec![asked], own, ask).await;
-        answers.pop().map_or_else(nobody, |(_, answer)| answer.and_then(parts))
+        let mut answers = ask_each(self.node.id, &self.node.security, vec![target], own, ask).await;
+        answers.pop().map_or_else(no_session, |(_, answer)| answer.and_then(parts))
     }
 }
 
@@ -77,14 +84,7 @@ fn body_of(what: &str) -> Result<MultipartRequestBody, Status> {
     })
 }
 
-/// Returns the flows of other programs.
-pub(super) fn foreign(part: MultipartReplyBody) -> Vec<FlowStats> {
-    let MultipartReplyBody::Flow(mut flows) = part else { return Vec::new() };
-    flows.retain(|flow| whose(flow) == FOREIGN);
-    flows
-}
-
-/// Returns who has put a flow there.
+/// Returns who installed a flow.
 pub(super) fn whose(flow: &FlowStats) -> &'static str {
     match flow.cookie {
         it if cookie::is_declared(it) => "declared",
@@ -93,106 +93,63 @@ pub(super) fn whose(flow: &FlowStats) -> &'static str {
     }
 }
 
-const FOREIGN: &str = "foreign";
+pub(super) const FOREIGN: &str = "foreign";
 
 fn rows(part: &MultipartReplyBody) -> Vec<proto::Counted> {
     match part {
-        MultipartReplyBody::Flow(flows) => flows
-            .iter()
-            .map(|flow| {
-                let whose = whose(flow);
-                let counters = [
-                    ("packets", flow.packet_count),
-                    ("bytes", flow.byte_count),
-                    ("seconds", flow.duration_sec.into()),
-                ];
-                let spec = Spec::reported(flow);
-                proto::Counted {
-                    whose: whose.to_owned(),
-                    name: spec.usual_name(),
-                    cookie: format!("{:#x}", flow.cookie),
-                    ..counted(spec.text(), &counters)
-                }
-            })
-            .collect(),
-        MultipartReplyBody::PortStats(ports) => ports
-            .iter()
-            .map(|port| {
-                counted(
-                    port.port_no,
-                    &[
-                        ("rx_packets", port.rx_packets),
-                        ("rx_bytes", port.rx_bytes),
-                        ("rx_dropped", port.rx_dropped),
-                        ("rx_errors", port.rx_errors),
-                        ("tx_packets", port.tx_packets),
-                        ("tx_bytes", port.tx_bytes),
-                        ("tx_dropped", port.tx_dropped),
-                        ("tx_errors", port.tx_errors),
-                    ],
-                )
-            })
-            .collect(),
+        MultipartReplyBody::Flow(flows) => each(flows, |it| {
+            let spec = Spec::reported(it);
+            let counts = [it.packet_count, it.byte_count, it.duration_sec.into()];
+            proto::Counted {
+                whose: whose(it).to_owned(),
+                name: spec.usual_name(),
+                cookie: format!("{:#x}", it.cookie),
+                ..row(spec.text(), ["packets", "bytes", "seconds"], counts)
+            }
+        }),
+        MultipartReplyBody::PortStats(ports) => each(ports, |it| {
+            let counters = [
+                ("rx_packets", it.rx_packets),
+                ("rx_bytes", it.rx_bytes),
+                ("rx_dropped", it.rx_dropped),
+                ("rx_errors", it.rx_errors),
+                ("tx_packets", it.tx_packets),
+                ("tx_bytes", it.tx_bytes),
+                ("tx_dropped", it.tx_dropped),
+                ("tx_errors", it.tx_errors),
+            ];
+            row(it.port_no, counters.map(|(name, _)| name), counters.map(|(_, count)| count))
+        }),
         MultipartReplyBody::Table(tables) => {
             let used = tables.iter().filter(|it| it.active_count > 0 || it.lookup_count > 0);
-            let row = |table: &openflow::TableStats| {
-                counted(
-                    table.table_id.0,
-                    &[
-                        ("flows", table.active_count.into()),
-                        ("lookups", table.lookup_count),
-                        ("matched", table.matched_count),
-                    ],
-                )
-            };
-            used.map(row).collect()
+            each(used, |it| {
+                let counts = [it.active_count.into(), it.lookup_count, it.matched_count];
+                row(it.table_id.0, ["flows", "lookups", "matched"], counts)
+            })
         }
-        MultipartReplyBody::Group(groups) => groups
-            .iter()
-            .map(|group| {
-                counted(
-                    group.group_id.0,
-                    &[
-                        ("packets", group.packet_count),
-                        ("bytes", group.byte_count),
-                        ("users", group.ref_count.into()),
-                    ],
-                )
-            })
-            .collect(),
-        MultipartReplyBody::Meter(meters) => meters
-            .iter()
-            .map(|meter| {
-                counted(
-                    meter.meter_id.0,
-                    &[
-                        ("packets", meter.packet_in_count),
-                        ("bytes", meter.byte_in_count),
-                        ("flows", meter.flow_count.into()),
-                    ],
-                )
-            })
-            .collect(),
-        MultipartReplyBody::Queue(queues) => queues
-            .iter()
-            .map(|queue| {
-                counted(
-                    format!("{}:{}", queue.port_no, queue.queue_id.0),
-                    &[
-                        ("packets", queue.tx_packets),
-                        ("bytes", queue.tx_bytes),
-                        ("errors", queue.tx_errors),
-                    ],
-                )
-            })
-            .collect(),
+        MultipartReplyBody::Group(groups) => each(groups, |it| {
+            let counts = [it.packet_count, it.byte_count, it.ref_count.into()];
+            row(it.group_id.0, ["packets", "bytes", "users"], counts)
+        }),
+        MultipartReplyBody::Meter(meters) => each(meters, |it| {
+            let counts = [it.packet_in_count, it.byte_in_count, it.flow_count.into()];
+            row(it.meter_id.0, ["packets", "bytes", "flows"], counts)
+        }),
+        MultipartReplyBody::Queue(queues) => each(queues, |it| {
+            let counts = [it.tx_packets, it.tx_bytes, it.tx_errors];
+            row(format!("{}:{}", it.port_no, it.queue_id.0), ["packets", "bytes", "errors"], counts)
+        }),
         _ => Vec::new(),
     }
 }
 
+fn each<T, R>(items: impl IntoIterator<Item = T>, convert: impl Fn(T) -> R) -> Vec<R> {
+    items.into_iter().map(convert).collect()
+}
+
 /// Returns a row without the counters that the switch does not keep: all their bits are set.
-fn counted(what: impl ToString, counters: &[(&str, u64)]) -> proto::Counted {
-    let kept = counters.iter().filter(|(_, count)| *count != u64::MAX);
-    let counters: BTreeMap<_, _> = kept.map(|&(name, count)| (name.to_owned(), count)).collect();
+fn row<const N: usize>(what: impl ToString, names: [&str; N], counts: [u64; N]) -> proto::Counted {
+    let kept = names.into_iter().zip(counts).filter(|(_, count)| *count != u64::MAX);
+    let counters: BTreeMap<_, _> = kept.map(|(name, count)| (name.to_owned(), count)).collect();
     proto::Counted { what: what.to_string(), counters, ..proto::Counted::default() }
 }

@@ -1,7 +1,7 @@
-//! Flows of other programs, which their users want to be rid of.
+//! Removes flows that other programs installed.
 
-use super::dump::foreign;
-use super::request::Vouched;
+use super::dump::{FOREIGN, whose};
+use super::request::Attributed;
 use super::{Operations, parse};
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_node::registry::{deletions, remove};
@@ -9,19 +9,19 @@ use baton_proto::admin as proto;
 use baton_proto::peer::{Ack, FlowRemoval};
 use migration::ownership::Refusal;
 use network::declared::Spec;
-use openflow::{Dpid, FlowStats, FlowStatsRequest, MultipartRequestBody};
+use openflow::{Dpid, FlowStats};
 use std::collections::BTreeMap;
 use tonic::Status;
 
 impl Operations {
-    /// Deletes flows that nobody has declared from a switch.
+    /// Deletes undeclared flows from a switch.
     pub(crate) async fn remove_flows(
         &self,
-        asked: Vouched<proto::RemoveFlowsRequest>,
+        call: Attributed<proto::RemoveFlowsRequest>,
     ) -> Result<proto::RemoveFlowsReply, Status> {
-        let reply = self.audited(&asked, self.remove_foreign(&asked.request)).await?;
-        if !asked.request.dry_run {
-            self.told_done(&asked, &format!("{} flows removed", reply.names.len()));
+        let reply = self.audited(&call, self.remove_foreign(&call.request)).await?;
+        if !call.request.dry_run {
+            self.audit_success(&call, &format!("{} flows removed", reply.names.len()));
         }
         Ok(reply)
     }
@@ -55,20 +55,19 @@ impl Operations {
 
     /// Returns the flows of other programs, by the names that they would have if they were declared.
     async fn foreign_flows(&self, dpid: Dpid) -> Result<BTreeMap<String, FlowStats>, Status> {
-        let flows = MultipartRequestBody::Flow(FlowStatsRequest::all());
-        let parts = self.ask_switch(dpid, flows).await?;
+        let flows = self.flows(dpid).await?.into_iter();
         let named = |flow: FlowStats| (Spec::reported(&flow).usual_name(), flow);
-        Ok(parts.into_iter().flat_map(foreign).map(named).collect())
+        Ok(flows.filter(|flow| whose(flow) == FOREIGN).map(named).collect())
     }
 
-    /// Has the owner of a switch delete flows.
+    /// Deletes flows through the owner of a switch.
     async fn delete(&self, dpid: Dpid, flows: Vec<Vec<u8>>) -> Result<(), Status> {
-        let owner = self.look(|state| {
+        let owner = self.lookup(|state| {
             let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
             Ok(switch.owner.and_then(|owner| peer_of(state, owner)))
         });
-        let nobody = || Status::unavailable(format!("no node owns switch {dpid} now"));
-        let owner = owner.await?.ok_or_else(nobody)?;
+        let no_owner = || Status::unavailable(format!("no node owns switch {dpid} now"));
+        let owner = owner.await?.ok_or_else(no_owner)?;
         let own =
             || async { remove(&self.node.registry, dpid, flows.clone()).await.map(|()| Ack {}) };
         let others = flows.clone();
@@ -77,6 +76,6 @@ impl Operations {
             async move { peer.remove_flows(FlowRemoval { dpid, flows }).await }
         };
         let mut answers = ask_each(self.node.id, &self.node.security, vec![owner], own, ask).await;
-        answers.pop().map_or_else(|| Err(nobody()), |(_, answer)| answer.map(|_| ()))
+        answers.pop().map_or_else(|| Err(no_owner()), |(_, answer)| answer.map(|_| ()))
     }
 }

@@ -1,7 +1,7 @@
-//! Requests on switches that move as one operation.
+//! Requests on group migrations, which move several switches as one operation.
 
 use super::audit::MAX_REASON;
-use super::request::Vouched;
+use super::request::Attributed;
 use super::{Operations, parse, text};
 use balance::Links;
 use baton_proto::admin as proto;
@@ -16,9 +16,9 @@ impl Operations {
     /// Begins a group migration.
     pub(crate) async fn migrate_group(
         &self,
-        asked: Vouched<proto::MigrateGroupRequest>,
+        call: Attributed<proto::MigrateGroupRequest>,
     ) -> Result<proto::GroupMigration, Status> {
-        self.audited(&asked, self.begin_group(&asked)).await
+        self.audited(&call, self.begin_group(&call)).await
     }
 
     /// Returns a group migration, as it is or once it is over.
@@ -27,26 +27,26 @@ impl Operations {
         request: proto::ShowGroupMigrationRequest,
     ) -> Result<proto::GroupMigration, Status> {
         let (id, mut feed) = (GroupId(request.id), self.node.feed.clone());
-        while request.wait && !self.look(|state| Ok(group(state, id)?.stage.is_final())).await? {
+        while request.wait && !self.lookup(|state| Ok(group(state, id)?.stage.is_final())).await? {
             feed.next().await.ok_or_else(|| Status::unavailable("the node is stopping"))?;
         }
-        self.look(|state| Ok(record_of(state, id, group(state, id)?))).await
+        self.lookup(|state| Ok(record_of(state, id, group(state, id)?))).await
     }
 
     async fn begin_group(
         &self,
-        asked: &Vouched<proto::MigrateGroupRequest>,
+        call: &Attributed<proto::MigrateGroupRequest>,
     ) -> Result<proto::GroupMigration, Status> {
-        let asker = self.asker(asked)?;
-        let (order, reason) = (self.order_of(&asked.request).await?, asker.reason.clone());
-        if asked.request.dry_run {
+        let asker = self.asker(call)?;
+        let (order, reason) = (self.order_of(&call.request).await?, asker.reason.clone());
+        if call.request.dry_run {
             let note = Note { actor: asker.actor, reason, at_ms: 0 };
             let plan = |state: &Ownership| {
                 Ok(record_of(state, GroupId(0), &state.check_group(order.clone(), note.clone())?))
             };
             return Ok(proto::GroupMigration {
                 state: "planned".to_owned(),
-                ..self.look(plan).await?
+                ..self.lookup(plan).await?
             });
         }
         match self.propose(asker, Op::BeginGroup { order, reason }).await? {
@@ -74,7 +74,7 @@ impl Operations {
         let mut moves: Vec<_> = request.moves.iter().map(read).collect::<Result<_, Status>>()?;
         self.catch_up().await?;
         if let Some(id) = request.undo {
-            moves = self.look(|state| Ok(state.way_back(group(state, GroupId(id))?))).await?;
+            moves = self.lookup(|state| Ok(state.way_back(group(state, GroupId(id))?))).await?;
         } else if moves.iter().all(|it| it.to == moves[0].to) {
             let links: Links = self
                 .node

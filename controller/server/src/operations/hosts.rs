@@ -1,6 +1,7 @@
-//! Where hosts are, how switches are linked, and which ways frames take: as this node knows it.
+//! Hosts, links and paths, as this node knows them.
 
 use super::{Operations, parse};
+use crate::convert::link_of;
 use baton_proto::admin as proto;
 use migration::ownership::Level;
 use network::{
@@ -15,7 +16,7 @@ impl Operations {
         let directory = self.node.registry.hosts.directory();
         let mut hosts: Vec<&HostRecord> = directory.iter().collect();
         hosts.sort_unstable_by_key(|host| host.station);
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         proto::ListHostsReply {
             answered_by,
             applied,
@@ -26,13 +27,13 @@ impl Operations {
     /// Returns the links between switches.
     pub(crate) fn list_links(&self) -> proto::ListLinksReply {
         let (cables, bridged) = self.links();
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let cables = cables.into_iter().map(|link| link_of(link, false));
         let links = cables.chain(bridged.into_iter().map(|link| link_of(link, true)));
         proto::ListLinksReply { answered_by, applied, links: links.collect() }
     }
 
-    /// Returns every way that frames from one host to another may take.
+    /// Returns every path between two hosts.
     pub(crate) fn show_paths(
         &self,
         request: &proto::ShowPathsRequest,
@@ -43,7 +44,7 @@ impl Operations {
         let directory = self.node.registry.hosts.directory();
         let paths = paths_between(&topology, &directory, from, to)
             .map_err(|error| Status::not_found(error.to_string()))?;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let path = |transits: Vec<Transit>| proto::Path {
             transits: transits.into_iter().map(transit_of).collect(),
         };
@@ -62,7 +63,7 @@ impl Operations {
         self.node.consensus.read(|state| (state.links().clone(), state.paths().clone()))
     }
 
-    /// Returns the host that somebody names, by Ethernet address or by an IP address.
+    /// Finds a host by Ethernet or IP address.
     fn station(&self, name: &str, vlan: Option<u32>) -> Result<Station, Status> {
         let (name, directory) = (parse(name)?, self.node.registry.hosts.directory());
         match Names::find(&directory, |it| *it == name).host(name, vlan_of(vlan)?) {
@@ -95,12 +96,6 @@ pub(super) fn host_of(host: &HostRecord) -> proto::Host {
         heard_s: *heard_s,
         moves: *moves,
     }
-}
-
-pub(super) fn link_of(link: Link, bridged: bool) -> proto::Link {
-    let Link { from, from_port, to, to_port } = link;
-    let (from, to) = (from.to_string(), to.to_string());
-    proto::Link { from, from_port: from_port.0, to, to_port: to_port.0, bridged }
 }
 
 pub(super) fn transit_of(transit: Transit) -> proto::Transit {

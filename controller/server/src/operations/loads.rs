@@ -6,14 +6,14 @@ use baton_proto::admin as proto;
 use tonic::Status;
 
 impl Operations {
-    /// Returns the counts of all nodes that are up, of those that answer.
+    /// Returns the loads from all nodes that are up and answer.
     pub(crate) async fn list_loads(
         &self,
         _request: proto::ListLoadsRequest,
     ) -> Result<proto::ListLoadsReply, Status> {
         let node = &self.node;
         let loads = query::loads(node.id, &node.security, &node.consensus, &node.registry).await;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         Ok(proto::ListLoadsReply { answered_by, applied, ..loads })
     }
 }

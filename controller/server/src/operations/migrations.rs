@@ -1,10 +1,10 @@
 //! Requests on migrations: to open, follow and cancel them.
 
-use super::convert::{Marks, record_of};
 use super::follow::Follower;
-use super::request::Vouched;
+use super::request::Attributed;
 use super::seats::check_role_status;
 use super::{MAX_DEADLINE_MS, Operations, parse};
+use crate::convert::{Marks, record_of};
 use baton_node::cluster::asker::refused;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
@@ -20,15 +20,15 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 /// Records of migrations, as they change.
-pub(crate) type Streamed = ReceiverStream<Result<proto::Migration, Status>>;
+pub(crate) type Migrations = ReceiverStream<Result<proto::Migration, Status>>;
 
 impl Operations {
-    /// Moves a switch to another node; returns what becomes of it, as it happens.
+    /// Moves a switch to another node, and streams the progress.
     pub(crate) async fn migrate(
         &self,
-        asked: Vouched<proto::MigrateRequest>,
-    ) -> Result<Streamed, Status> {
-        self.audited(&asked, self.open(&asked)).await
+        call: Attributed<proto::MigrateRequest>,
+    ) -> Result<Migrations, Status> {
+        self.audited(&call, self.open(&call)).await
     }
 
     /// Returns migrations.
@@ -40,10 +40,10 @@ impl Operations {
         self.catch_up_if(request.linearizable).await?;
         if let Some(dpid) = wanted {
             let known = |state: &Ownership| state.switches().contains_key(&dpid);
-            self.look(|state| known(state).then_some(()).ok_or(Refusal::UnknownSwitch(dpid)))
+            self.lookup(|state| known(state).then_some(()).ok_or(Refusal::UnknownSwitch(dpid)))
                 .await?;
         }
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let migrations = self.node.consensus.read(|state| {
             records(state, |_, migration| {
                 wanted.is_none_or(|dpid| migration.dpid == dpid)
@@ -66,7 +66,7 @@ impl Operations {
     pub(crate) async fn watch_migrations(
         &self,
         request: proto::WatchMigrationsRequest,
-    ) -> Result<Streamed, Status> {
+    ) -> Result<Migrations, Status> {
         let only = request.id.map(MigrationId);
         if let Some(id) = only {
             self.record(id).await?;
@@ -77,57 +77,53 @@ impl Operations {
     /// Ends a migration that has not committed.
     pub(crate) async fn cancel_migration(
         &self,
-        asked: Vouched<proto::CancelMigrationRequest>,
+        call: Attributed<proto::CancelMigrationRequest>,
     ) -> Result<proto::Migration, Status> {
-        self.audited(&asked, self.cancel(&asked)).await
+        let run = async {
+            let (id, asker) = (MigrationId(call.request.id), self.asker(&call)?);
+            if call.request.dry_run {
+                self.catch_up().await?;
+                let state = self.lookup(|state| Ok(migration(state, id)?.state.clone())).await?;
+                if state != State::Open {
+                    let state = state.name().to_owned();
+                    return Err(refused(&Refusal::WrongState { id, state }));
+                }
+            } else {
+                let reason = AbortReason::Cancelled(asker.actor.clone());
+                self.propose(asker, Op::Abort { id, reason }).await?;
+                self.catch_up().await?;
+            }
+            self.record(id).await
+        };
+        self.audited(&call, run).await
     }
 
-    async fn open(&self, vouched: &Vouched<proto::MigrateRequest>) -> Result<Streamed, Status> {
-        let asker = self.asker(vouched)?;
-        let wish = self.resolve(&vouched.request).await?;
-        if let Some(record) = self.unchanged(&wish, &asker.actor).await? {
+    async fn open(&self, call: &Attributed<proto::MigrateRequest>) -> Result<Migrations, Status> {
+        let asker = self.asker(call)?;
+        let requested = self.resolve(&call.request).await?;
+        if let Some(record) = self.unchanged(&requested, &asker.actor).await? {
             return Ok(only(record));
         }
-        self.check_guests(wish.dpid, &wish.candidates).await?;
+        self.check_guests(requested.dpid, &requested.candidates).await?;
         let keeps_rules = |state: &Ownership| {
-            let mut candidates = wish.candidates.iter().take(MAX_CANDIDATES);
-            candidates.try_for_each(|&node| state.check_places(&[(wish.dpid, node)]))
+            let mut candidates = requested.candidates.iter().take(MAX_CANDIDATES);
+            candidates.try_for_each(|&node| state.check_places(&[(requested.dpid, node)]))
         };
-        if self.look(keeps_rules).await.is_err() {
-            // What this node knows may be old.
+        if self.lookup(keeps_rules).await.is_err() {
+            // The local state may be stale.
             self.catch_up().await?;
-            self.look(keeps_rules).await?;
+            self.lookup(keeps_rules).await?;
         }
-        if vouched.request.dry_run {
-            return self.plan(wish, asker.actor).await;
+        if call.request.dry_run {
+            return self.plan(requested, asker.actor).await;
         }
-        match self.propose(asker, Op::Open(wish)).await? {
+        match self.propose(asker, Op::Open(requested)).await? {
             Done::Opened(id) => {
                 self.await_applied(id).await?;
                 Ok(self.follow(Some(id)))
             }
             other => Err(Status::internal(format!("the log opened no migration: {other:?}"))),
         }
-    }
-
-    async fn cancel(
-        &self,
-        asked: &Vouched<proto::CancelMigrationRequest>,
-    ) -> Result<proto::Migration, Status> {
-        let (id, asker) = (MigrationId(asked.request.id), self.asker(asked)?);
-        if asked.request.dry_run {
-            self.catch_up().await?;
-            let state = self.look(|state| Ok(migration(state, id)?.state.clone())).await?;
-            if state != State::Open {
-                let state = state.name().to_owned();
-                return Err(refused(&Refusal::WrongState { id, state }));
-            }
-        } else {
-            let reason = AbortReason::Cancelled(asker.actor.clone());
-            self.propose(asker, Op::Abort { id, reason }).await?;
-            self.catch_up().await?;
-        }
-        self.record(id).await
     }
 
     /// A proposal is answered once it is applied at the leader; here that may come later.
@@ -141,19 +137,19 @@ impl Operations {
     }
 
     async fn record(&self, id: MigrationId) -> Result<proto::Migration, Status> {
-        self.look(|state| Ok(record_of(id, migration(state, id)?, Marks::With))).await
+        self.lookup(|state| Ok(record_of(id, migration(state, id)?, Marks::With))).await
     }
 
-    fn follow(&self, only: Option<MigrationId>) -> Streamed {
+    fn follow(&self, only: Option<MigrationId>) -> Migrations {
         let (client, updates) = mpsc::channel(UPDATES);
         tokio::spawn(Follower::new(only).run(self.node.clone(), client));
         ReceiverStream::new(updates)
     }
 
-    /// Reads what is asked for, and fills in what is left to the cluster.
+    /// Validates a request, and picks candidates if it leaves them to the cluster.
     async fn resolve(&self, request: &proto::MigrateRequest) -> Result<Wish, Status> {
-        let mut wish = wish_of(request)?;
-        let protocol = wish.protocol;
+        let mut requested = parse_request(request)?;
+        let protocol = requested.protocol;
         if !protocol.is_exact() && !self.node.unsafe_protocols {
             let why = format!(
                 "{protocol} can lose packet-ins, and is there to show how many; to allow it, set \
@@ -163,13 +159,13 @@ impl Operations {
             return Err(Status::failed_precondition(why));
         }
         if protocol == Protocol::Direct {
-            check_role_status(&self.node, wish.dpid).await?;
+            check_role_status(&self.node, requested.dpid).await?;
         }
-        if request.auto > 0 && wish.candidates.is_empty() {
-            wish.candidates = self.pick(wish.dpid, protocol, request.auto).await?;
+        if request.auto > 0 && requested.candidates.is_empty() {
+            requested.candidates = self.pick(requested.dpid, protocol, request.auto).await?;
         }
-        wish.nonce = getrandom::u64().map_err(|error| Status::internal(error.to_string()))?;
-        Ok(wish)
+        requested.nonce = getrandom::u64().map_err(|error| Status::internal(error.to_string()))?;
+        Ok(requested)
     }
 
     /// Returns up to `most` nodes that could take a switch, the best first.
@@ -180,7 +176,7 @@ impl Operations {
         };
         let busy = self.node.registry.busy.tenths();
         let mut willing = self
-            .look(|state| {
+            .lookup(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
                 let willing = state.candidates(dpid, protocol, unix_ms(), &busy);
                 match switch.migration.filter(|_| willing.is_empty()) {
@@ -201,15 +197,15 @@ impl Operations {
     }
 
     /// Answers a dry run: the record as it would open.
-    async fn plan(&self, wish: Wish, actor: String) -> Result<Streamed, Status> {
+    async fn plan(&self, requested: Wish, actor: String) -> Result<Migrations, Status> {
         self.catch_up().await?;
         let planned = self
-            .look(|state| {
-                state.check_open(wish.dpid, &wish.candidates, wish.protocol)?;
-                let switch = &state.switches()[&wish.dpid];
-                let source = switch.owner.ok_or(Refusal::NoOwner(wish.dpid))?;
+            .lookup(|state| {
+                state.check_open(requested.dpid, &requested.candidates, requested.protocol)?;
+                let switch = &state.switches()[&requested.dpid];
+                let source = switch.owner.ok_or(Refusal::NoOwner(requested.dpid))?;
                 let token = switch.token.next();
-                Ok(Migration::open(wish.clone(), source, token, actor.clone(), 0))
+                Ok(Migration::open(requested.clone(), source, token, actor.clone(), 0))
             })
             .await?;
         let mut record = record_of(MigrationId(0), &planned, Marks::Without);
@@ -220,21 +216,21 @@ impl Operations {
     /// Returns the record of a migration that is not needed, if the node that the switch is to move to owns it already.
     async fn unchanged(
         &self,
-        wish: &Wish,
+        requested: &Wish,
         actor: &str,
     ) -> Result<Option<proto::Migration>, Status> {
-        let [to] = wish.candidates[..] else { return Ok(None) };
+        let [to] = requested.candidates[..] else { return Ok(None) };
         let token = |state: &Ownership| {
-            let switch = state.switches().get(&wish.dpid)?;
+            let switch = state.switches().get(&requested.dpid)?;
             (switch.owner == Some(to) && switch.migration.is_none()).then_some(switch.token)
         };
         if self.node.consensus.read(token).is_none() {
             return Ok(None);
         }
-        // What this node knows may be old.
+        // The local state may be stale.
         self.catch_up().await?;
         let Some(token) = self.node.consensus.read(token) else { return Ok(None) };
-        let migration = Migration::open(wish.clone(), to, token, actor.to_owned(), 0);
+        let migration = Migration::open(requested.clone(), to, token, actor.to_owned(), 0);
         let record = record_of(MigrationId(0), &migration, Marks::Without);
         Ok(Some(proto::Migration {
             state: "unchanged".to_owned(),
@@ -246,15 +242,15 @@ impl Operations {
 }
 
 /// Returns a stream of one record.
-fn only(record: proto::Migration) -> Streamed {
+fn only(record: proto::Migration) -> Migrations {
     let (client, updates) = mpsc::channel(1);
     // The channel has room for it.
     let _ = client.try_send(Ok(record));
     ReceiverStream::new(updates)
 }
 
-/// Returns what a request asks for, checked.
-fn wish_of(request: &proto::MigrateRequest) -> Result<Wish, Status> {
+/// Parses and validates a request.
+fn parse_request(request: &proto::MigrateRequest) -> Result<Wish, Status> {
     let deadline_ms = request.deadline_ms;
     if !(1..=MAX_DEADLINE_MS).contains(&deadline_ms) {
         let expected = format!("the deadline must be 1 to {MAX_DEADLINE_MS} ms");

@@ -6,19 +6,16 @@
 //! | modules | contents |
 //! |---|---|
 //! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
-//! | `request`, `change`, `audit` | who asks for a change, how it gets into the log, and its entry in the audit trail |
-//! | `balance`, `placement`, `groups` | whether the cluster balances itself, where switches may be, and moves of many as one |
-//! | `hosts`, `why` | where hosts are, the ways between them, and what becomes of a packet |
-//! | `dump`, `foreign`, `seats`, `loads`, `unready` | questions to other nodes |
-//! | `follow` | the changes of migrations, for clients that watch them |
-//! | `watch` | everything that happens, for clients that watch |
-//! | `convert` | records of the log as messages |
+//! | `request`, `change`, `audit` | the caller of a change, its proposal to the log, and its audit record |
+//! | `balance`, `placement`, `groups` | the balancer, placement rules, and group migrations |
+//! | `hosts`, `why` | hosts, links, paths, and packet traces |
+//! | `dump`, `foreign`, `guests`, `seats`, `loads`, `unready` | queries to other nodes |
+//! | `follow`, `watch` | streams of migrations, and of all events |
 
 mod audit;
 mod balance;
 mod change;
 mod connections;
-mod convert;
 mod declared;
 mod dump;
 mod follow;
@@ -40,11 +37,9 @@ mod watch;
 mod why;
 
 pub use connections::read as read_connection;
-pub use convert::{marks_from, place_from, trail_from};
-pub(super) use migrations::Streamed;
-pub(super) use request::{Asked, Vouched, asked};
+pub(super) use migrations::Migrations;
+pub(super) use request::{Attributed, Summary, summarize};
 pub(super) use snapshot::Chunks;
-pub(super) use watch::Teller;
 
 use super::Node;
 use baton_node::cluster::asker::{refused, unavailable};
@@ -54,35 +49,33 @@ use std::fmt::Display;
 use std::str::FromStr;
 use tonic::Status;
 
-/// All that people and programs can ask of a cluster: one function for each thing, with its entry in the audit trail.
-///
-/// Who may ask what is checked before ([`check`](super::grpc)).
+/// The admin API, with one function for each request. Callers are authorized before they get here.
 #[derive(Clone)]
 pub(crate) struct Operations {
     pub(super) node: Node,
 }
 
 impl Operations {
-    /// Returns what can be asked of `node`.
+    /// Returns the operations of `node`.
     pub(crate) fn new(node: Node) -> Self {
         Self { node }
     }
 
-    pub(super) fn seen(&self) -> (u64, u64) {
+    /// Returns this node's id and its last applied log index.
+    pub(super) fn progress(&self) -> (u64, u64) {
         (self.node.id.0, Health::of(&self.node.consensus).applied)
     }
 
-    /// Looks at the state here. That something does not exist is believed only of a state that is as new
-    /// as the question.
-    pub(super) async fn look<R>(
+    /// Reads the local state. If something is not found, it catches up with the leader and reads again.
+    pub(super) async fn lookup<R>(
         &self,
-        look: impl Fn(&Ownership) -> Result<R, Refusal>,
+        lookup: impl Fn(&Ownership) -> Result<R, Refusal>,
     ) -> Result<R, Status> {
-        let first = self.node.consensus.read(&look);
+        let first = self.node.consensus.read(&lookup);
         let last = match first {
             Err(refusal) if refusal.kind() == Kind::NotFound => {
                 self.catch_up().await?;
-                self.node.consensus.read(&look)
+                self.node.consensus.read(&lookup)
             }
             first => first,
         };
@@ -93,7 +86,7 @@ impl Operations {
         self.node.consensus.read_linearizable().await.map_err(unavailable)
     }
 
-    /// Does so where a read asks for it; without a majority such a read is refused, and nothing old is shown.
+    /// Catches up for a linearizable read. Without a majority, that read fails instead of returning stale data.
     async fn catch_up_if(&self, linearizable: bool) -> Result<(), Status> {
         if linearizable { self.catch_up().await } else { Ok(()) }
     }
@@ -104,7 +97,7 @@ fn parse<T: FromStr<Err: Display>>(text: &str) -> Result<T, Status> {
     clip(text).parse().map_err(invalid)
 }
 
-/// Returns a text that is neither too long nor able to fake lines of a log.
+/// Checks that a text is not too long and cannot forge log lines.
 pub(super) fn text(name: &str, text: &str, most: usize) -> Result<String, Status> {
     if text.len() > most {
         let expected = format!("the {name} has {} bytes; {most} is the most", text.len());

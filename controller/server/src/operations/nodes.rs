@@ -1,8 +1,8 @@
-//! What the admin service tells of nodes, and what an operator may want of them.
+//! Requests on nodes.
 
-use super::convert::{cordon_of, drain_of, node_of};
-use super::request::Vouched;
+use super::request::Attributed;
 use super::{MAX_ACTOR, MAX_DEADLINE_MS, Operations, text};
+use crate::convert::{cordon_of, drain_of, node_of};
 use baton_node::cluster::asker::Asker;
 use baton_node::cluster::releases::Release;
 use baton_node::cluster::roster::{self, Standing};
@@ -25,7 +25,7 @@ impl Operations {
         request: proto::ListNodesRequest,
     ) -> Result<proto::ListNodesReply, Status> {
         self.catch_up_if(request.linearizable).await?;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let nodes = self.node.consensus.read(|state| self.nodes(state));
         Ok(proto::ListNodesReply { answered_by, applied, nodes })
     }
@@ -41,63 +41,108 @@ impl Operations {
     /// Gives a node no new switches from now on.
     pub(crate) async fn cordon_node(
         &self,
-        asked: Vouched<proto::CordonNodeRequest>,
+        call: Attributed<proto::CordonNodeRequest>,
     ) -> Result<proto::ShowNodeReply, Status> {
-        self.audited(&asked, self.cordon(&asked)).await
+        let run = async {
+            let (node, asker) = (NodeId(call.request.node), self.asker(&call)?);
+            let op = Op::Cordon { node, reason: asker.reason.clone() };
+            self.change(node, asker, op, call.request.dry_run).await
+        };
+        self.audited(&call, run).await
     }
 
     /// Gives a node switches again.
     pub(crate) async fn uncordon_node(
         &self,
-        asked: Vouched<proto::UncordonNodeRequest>,
+        call: Attributed<proto::UncordonNodeRequest>,
     ) -> Result<proto::ShowNodeReply, Status> {
-        self.audited(&asked, self.uncordon(&asked)).await
+        let run = async {
+            let (node, asker) = (NodeId(call.request.node), self.asker(&call)?);
+            self.change(node, asker, Op::Uncordon { node }, call.request.dry_run).await
+        };
+        self.audited(&call, run).await
     }
 
     /// Moves the switches of a node to others.
     pub(crate) async fn drain_node(
         &self,
-        asked: Vouched<proto::DrainNodeRequest>,
+        call: Attributed<proto::DrainNodeRequest>,
     ) -> Result<proto::DrainNodeReply, Status> {
-        self.audited(&asked, self.drain(&asked)).await
+        self.audited(&call, self.drain(&call)).await
     }
 
-    /// Lets a node into the cluster.
+    /// Adds a node to the cluster.
     pub(crate) async fn add_node(
         &self,
-        asked: Vouched<proto::AddNodeRequest>,
+        call: Attributed<proto::AddNodeRequest>,
     ) -> Result<proto::AddNodeReply, Status> {
-        self.audited(&asked, self.add(&asked)).await
+        let run = async {
+            let (asker, request) = (self.asker(&call)?, &call.request);
+            let address = text("address", &request.address, MAX_ACTOR)?;
+            if request.node == 0 || !is_host_port(&address) {
+                return Err(Status::invalid_argument("expected a number from 1 and HOST:PORT"));
+            }
+            roster::check_address(&address).await?;
+            let newcomer = Newcomer {
+                node: NodeId(request.node),
+                address,
+                replaces: request.replaces.map(NodeId),
+                remembers: None,
+                dry_run: request.dry_run,
+            };
+            let before = Standing::of(&self.node.consensus, newcomer.node, &newcomer.address);
+            let admitted = roster::add(&self.node.consensus, newcomer, asker).await?;
+            if let Some(outcome) = before.news(admitted).filter(|_| !request.dry_run) {
+                self.audit_success(&call, outcome);
+            }
+            let behind = match admitted {
+                Admitted::Voter => 0,
+                Admitted::CatchingUp { behind } => behind,
+            };
+            Ok(proto::AddNodeReply { behind })
+        };
+        self.audited(&call, run).await
     }
 
-    /// Removes a node from the cluster for ever.
+    /// Removes a node from the cluster permanently.
     pub(crate) async fn remove_node(
         &self,
-        asked: Vouched<proto::RemoveNodeRequest>,
+        call: Attributed<proto::RemoveNodeRequest>,
     ) -> Result<proto::RemoveNodeReply, Status> {
-        self.audited(&asked, self.remove(&asked)).await
+        let run = async {
+            let proto::RemoveNodeRequest { node, force_dead, dry_run, .. } = call.request;
+            let (node, asker) = (NodeId(node), self.asker(&call)?);
+            roster::remove(&self.node.consensus, node, force_dead, dry_run, asker).await?;
+            let members = self.node.consensus.status().members.into_iter();
+            let voters = members.filter(|(id, member)| member.voter && *id != node);
+            Ok(proto::RemoveNodeReply { voters: voters.map(|(id, _)| id.0).collect() })
+        };
+        self.audited(&call, run).await
     }
 
-    /// Has this node log more or less.
+    /// Sets this node's log level.
     pub(crate) async fn set_log_level(
         &self,
-        asked: Vouched<proto::SetLogLevelRequest>,
+        call: Attributed<proto::SetLogLevelRequest>,
     ) -> Result<proto::SetLogLevelReply, Status> {
-        let level = self.audited(&asked, async { self.log_by(&asked) }).await?;
+        let level = self.audited(&call, async { self.apply_log_level(&call) }).await?;
         Ok(proto::SetLogLevelReply { node: self.node.id.0, level })
     }
 
-    fn log_by(&self, asked: &Vouched<proto::SetLogLevelRequest>) -> Result<String, Status> {
-        let proto::SetLogLevelRequest { node, level, dry_run, .. } = &asked.request;
+    fn apply_log_level(
+        &self,
+        call: &Attributed<proto::SetLogLevelRequest>,
+    ) -> Result<String, Status> {
+        let proto::SetLogLevelRequest { node, level, dry_run, .. } = &call.request;
         if *node != self.node.id.0 {
             let why = format!("this is node {}, not node {node}: ask that one", self.node.id);
             return Err(Status::failed_precondition(why));
         }
-        self.asker(asked)?;
+        self.asker(call)?;
         let directives = directives(level).map_err(Status::invalid_argument)?;
         if !dry_run {
             logging::set(&directives);
-            self.told_done(asked, level);
+            self.audit_success(call, level);
         }
         Ok(level.clone())
     }
@@ -139,7 +184,7 @@ impl Operations {
     /// Returns one node with its running or last drain.
     async fn node_reply(&self, id: NodeId) -> Result<proto::ShowNodeReply, Status> {
         let (mut node, drain, cordon) = self
-            .look(|state| {
+            .lookup(|state| {
                 let found = self.nodes(state).into_iter().find(|node| node.id == id.0);
                 let node = found.ok_or_else(|| match state.retired().contains_key(&id) {
                     true => Refusal::Retired(id),
@@ -152,25 +197,8 @@ impl Operations {
             })
             .await?;
         node.drain = drain;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         Ok(proto::ShowNodeReply { answered_by, applied, node: Some(node), cordon })
-    }
-
-    async fn cordon(
-        &self,
-        asked: &Vouched<proto::CordonNodeRequest>,
-    ) -> Result<proto::ShowNodeReply, Status> {
-        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
-        let op = Op::Cordon { node, reason: asker.reason.clone() };
-        self.change(node, asker, op, asked.request.dry_run).await
-    }
-
-    async fn uncordon(
-        &self,
-        asked: &Vouched<proto::UncordonNodeRequest>,
-    ) -> Result<proto::ShowNodeReply, Status> {
-        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
-        self.change(node, asker, Op::Uncordon { node }, asked.request.dry_run).await
     }
 
     async fn change(
@@ -181,7 +209,7 @@ impl Operations {
         dry_run: bool,
     ) -> Result<proto::ShowNodeReply, Status> {
         if dry_run {
-            self.look(|state| known(state, node)).await?;
+            self.lookup(|state| known(state, node)).await?;
         } else {
             self.propose(asker, op).await?;
             self.catch_up().await?;
@@ -191,10 +219,10 @@ impl Operations {
 
     async fn drain(
         &self,
-        asked: &Vouched<proto::DrainNodeRequest>,
+        call: &Attributed<proto::DrainNodeRequest>,
     ) -> Result<proto::DrainNodeReply, Status> {
-        let (node, asker) = (NodeId(asked.request.node), self.asker(asked)?);
-        let proto::DrainNodeRequest { parallel, deadline_ms, dry_run, .. } = asked.request;
+        let (node, asker) = (NodeId(call.request.node), self.asker(call)?);
+        let proto::DrainNodeRequest { parallel, deadline_ms, dry_run, .. } = call.request;
         if !(1..=MAX_PARALLEL).contains(&parallel) || !(1..=MAX_DEADLINE_MS).contains(&deadline_ms)
         {
             let expected = format!(
@@ -204,7 +232,7 @@ impl Operations {
         }
         self.catch_up().await?;
         let plan = self
-            .look(|state| {
+            .lookup(|state| {
                 state.check_drain(node, Occasion::Maintenance)?;
                 Ok(state.drain_plan(node, |_, _| false))
             })
@@ -219,7 +247,7 @@ impl Operations {
             }
             self.catch_up().await?;
         }
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let moves = plan.moves.iter();
         let moves = moves.map(|(dpid, to)| proto::PlannedMove {
             dpid: dpid.to_string(),
@@ -228,47 +256,6 @@ impl Operations {
         });
         let moving = plan.moving.iter().map(ToString::to_string).collect();
         Ok(proto::DrainNodeReply { answered_by, applied, drain, moves: moves.collect(), moving })
-    }
-
-    async fn add(
-        &self,
-        asked: &Vouched<proto::AddNodeRequest>,
-    ) -> Result<proto::AddNodeReply, Status> {
-        let (asker, request) = (self.asker(asked)?, &asked.request);
-        let address = text("address", &request.address, MAX_ACTOR)?;
-        if request.node == 0 || !is_host_port(&address) {
-            return Err(Status::invalid_argument("expected a number from 1 and HOST:PORT"));
-        }
-        roster::check_address(&address).await?;
-        let newcomer = Newcomer {
-            node: NodeId(request.node),
-            address,
-            replaces: request.replaces.map(NodeId),
-            remembers: None,
-            dry_run: request.dry_run,
-        };
-        let before = Standing::of(&self.node.consensus, newcomer.node, &newcomer.address);
-        let admitted = roster::add(&self.node.consensus, newcomer, asker).await?;
-        if let Some(news) = before.news(admitted).filter(|_| !request.dry_run) {
-            self.told_done(asked, news);
-        }
-        let behind = match admitted {
-            Admitted::Voter => 0,
-            Admitted::CatchingUp { behind } => behind,
-        };
-        Ok(proto::AddNodeReply { behind })
-    }
-
-    async fn remove(
-        &self,
-        asked: &Vouched<proto::RemoveNodeRequest>,
-    ) -> Result<proto::RemoveNodeReply, Status> {
-        let proto::RemoveNodeRequest { node, force_dead, dry_run, .. } = asked.request;
-        let (node, asker) = (NodeId(node), self.asker(asked)?);
-        roster::remove(&self.node.consensus, node, force_dead, dry_run, asker).await?;
-        let members = self.node.consensus.status().members.into_iter();
-        let voters = members.filter(|(id, member)| member.voter && *id != node);
-        Ok(proto::RemoveNodeReply { voters: voters.map(|(id, _)| id.0).collect() })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Requests on the rules that say which nodes may own which switches.
 
-use super::request::Vouched;
+use super::request::Attributed;
 use super::{Operations, clip, text};
 use balance::{Constraints, Input, LOAD_OF_ONE, Move, NodeState, Plan, Rule};
 use baton_node::config;
@@ -15,12 +15,12 @@ use tonic::Status;
 const MAX_REGION: usize = 63;
 
 impl Operations {
-    /// Puts other rules in the place of those that there are.
+    /// Replaces all placement rules.
     pub(crate) async fn set_placement(
         &self,
-        asked: Vouched<proto::SetPlacementRequest>,
+        call: Attributed<proto::SetPlacementRequest>,
     ) -> Result<proto::SetPlacementReply, Status> {
-        self.audited(&asked, self.constrain(&asked)).await
+        self.audited(&call, self.constrain(&call)).await
     }
 
     /// Returns the rules, and which of them do not hold.
@@ -29,10 +29,10 @@ impl Operations {
         request: proto::ShowPlacementRequest,
     ) -> Result<proto::ShowPlacementReply, Status> {
         self.catch_up().await?;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let (rules, broken, outlook) = self.node.consensus.read(|state| {
             (
-                sentences(state.constraints()),
+                describe(state.constraints()),
                 state.broken_rules(),
                 request.outlook.then(|| state.outlook()),
             )
@@ -68,12 +68,12 @@ impl Operations {
 
     async fn constrain(
         &self,
-        asked: &Vouched<proto::SetPlacementRequest>,
+        call: &Attributed<proto::SetPlacementRequest>,
     ) -> Result<proto::SetPlacementReply, Status> {
-        let asker = self.asker(asked)?;
+        let asker = self.asker(call)?;
         let missing =
             || Status::invalid_argument("expected a placement; an empty one takes all rules back");
-        let placement = asked.request.placement.as_ref().ok_or_else(missing)?;
+        let placement = call.request.placement.as_ref().ok_or_else(missing)?;
         let constraints = read(placement)?;
         self.catch_up().await?;
         let now = |state: &Ownership| {
@@ -84,13 +84,15 @@ impl Operations {
                 None => Ok((state.constraints().clone(), state.outlook().under(&constraints))),
             }
         };
-        let (before, input) = self.look(now).await?;
+        let (before, input) = self.lookup(now).await?;
         let plan = solve(|| input.clone().check().map(|()| Plan::repair(input))).await?;
         let plan = plan.map_err(|why| Status::failed_precondition(why.to_string()))?;
-        let (added, removed) =
-            (sentences(&beyond(&constraints, &before)), sentences(&beyond(&before, &constraints)));
-        let same = (sentences(&constraints).len() - added.len()) as u64;
-        if !asked.request.dry_run && constraints != before {
+        let (added, removed) = (
+            describe(&difference(&constraints, &before)),
+            describe(&difference(&before, &constraints)),
+        );
+        let same = (describe(&constraints).len() - added.len()) as u64;
+        if !call.request.dry_run && constraints != before {
             let reason = asker.reason.clone();
             self.propose(asker, Op::Constrain { constraints, reason }).await?;
         }
@@ -103,7 +105,7 @@ impl Operations {
     }
 }
 
-/// Runs the solver where it keeps no other request waiting.
+/// Runs the solver on a blocking thread, so that other requests do not wait.
 async fn solve<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
     tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))
 }
@@ -113,15 +115,15 @@ fn move_of(Move { dpid, from, to, reason }: Move) -> proto::GroupMove {
     proto::GroupMove { dpid: dpid.to_string(), to: to.0, reason, source, owner: source }
 }
 
-/// Returns what `one` says and `other` does not.
-fn beyond(one: &Constraints, other: &Constraints) -> Constraints {
+/// Returns the constraints that are in `one` but not in `other`.
+fn difference(one: &Constraints, other: &Constraints) -> Constraints {
     let mut more = one.clone();
     more.regions.retain(|node, region| other.regions.get(node) != Some(region));
     more.rules.retain(|rule| !other.rules.contains(rule));
     more
 }
 
-fn sentences(constraints: &Constraints) -> Vec<String> {
+fn describe(constraints: &Constraints) -> Vec<String> {
     let regions =
         constraints.regions.iter().map(|(node, it)| format!("node {node} stands in region {it}"));
     regions.chain(constraints.rules.iter().map(Rule::to_string)).collect()
@@ -188,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_that_says_nothing_or_would_be_half_ignored_is_refused() {
+    fn an_incomplete_or_contradictory_rule_is_refused() {
         for (rule, why) in [
             ("{switches: [s1]}", "expected switches with"),
             ("{node: 1}", "expected switches with"),

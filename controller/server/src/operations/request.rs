@@ -1,4 +1,4 @@
-//! Requests that change something: in whose name they go into the log, and what the audit trail tells of them.
+//! Requests that change something: their caller, and their description in the audit trail.
 
 use baton_node::audit::Who;
 use baton_node::cluster::asker::Asker;
@@ -13,32 +13,32 @@ pub(crate) trait ChangeRequest {
     /// What the command line calls it.
     const ACTION: &'static str;
 
-    /// Returns the name that it gives; empty if it gives none.
+    /// Returns the caller's claimed name, which may be empty.
     fn actor(&self) -> &str;
 
-    /// Returns of what it asks that, in the words of the log.
+    /// Returns its target, as the log names it.
     fn object(&self) -> String;
 
-    /// Returns why, in the words of whoever asks.
+    /// Returns the caller's reason.
     fn reason(&self) -> &str;
 
     /// Returns whether nothing is to change.
     fn is_dry_run(&self) -> bool;
 }
 
-/// A request, and who makes it: whoever's certificate was shown, or else whom the request names.
+/// A request and its caller. The name comes from the certificate, or else from the request.
 #[derive(Clone, Debug)]
-pub(crate) struct Vouched<T> {
+pub(crate) struct Attributed<T> {
     pub(crate) who: Who,
     pub(crate) request: T,
 }
 
-impl<T: ChangeRequest> Vouched<T> {
+impl<T: ChangeRequest> Attributed<T> {
     pub(crate) fn of(request: tonic::Request<T>) -> Self {
         let caller = request.extensions().get::<Caller>();
-        // Requests without one never come through the guard.
-        let nowhere = || Who::at(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
-        let mut who = caller.map_or_else(nowhere, Who::from);
+        // The guard refuses requests without a caller.
+        let unknown = || Who::at(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+        let mut who = caller.map_or_else(unknown, Who::from);
         let request = request.into_inner();
         if !who.certified {
             request.actor().clone_into(&mut who.actor);
@@ -46,21 +46,21 @@ impl<T: ChangeRequest> Vouched<T> {
         Self { who, request }
     }
 
-    /// Returns in whose name it is asked of `node`.
+    /// Returns the caller and the reason, as received by `node`.
     pub(crate) fn asker(&self, node: NodeId) -> Asker {
         Asker::of(&self.who, node, self.request.reason())
     }
 }
 
-/// What the audit trail tells of a request that was refused before anybody looked at it.
+/// The audit trail's description of a request that failed authorization.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Asked {
+pub(crate) struct Summary {
     pub(crate) object: String,
     pub(crate) reason: String,
     pub(crate) is_dry_run: bool,
 }
 
-impl Asked {
+impl Summary {
     fn of<T: ChangeRequest>(request: &T) -> Self {
         let (object, reason) = (request.object(), request.reason().to_owned());
         Self { object, reason, is_dry_run: request.is_dry_run() }
@@ -68,15 +68,13 @@ impl Asked {
 }
 
 macro_rules! change_requests {
-    ($($request:ident: $action:literal, |$it:ident| $object:expr, $actor:expr, $reason:expr, $dry_run:expr;)*) => {
+    ($($request:ident: $action:literal, |$it:ident| $object:expr, $dry_run:expr;)*) => {
     $(
         impl ChangeRequest for proto::$request {
             const ACTION: &'static str = $action;
 
             fn actor(&self) -> &str {
-                let $it = self;
-                let _ = $it;
-                &$actor
+                &self.actor
             }
 
             fn object(&self) -> String {
@@ -86,9 +84,7 @@ macro_rules! change_requests {
             }
 
             fn reason(&self) -> &str {
-                let $it = self;
-                let _ = $it;
-                &$reason
+                &self.reason
             }
 
             fn is_dry_run(&self) -> bool {
@@ -99,10 +95,10 @@ macro_rules! change_requests {
         }
     )*
 
-        /// Returns what a request to `method` asks for; nothing if the method changes nothing, or is asked for nonsense.
-        pub(crate) fn asked(method: &str, message: &[u8]) -> Option<Asked> {
+        /// Summarizes an encoded request, unless it is malformed or `method` changes nothing.
+        pub(crate) fn summarize(method: &str, message: &[u8]) -> Option<Summary> {
             $(if stringify!($request).strip_suffix("Request") == Some(method) {
-                return proto::$request::decode(message).ok().as_ref().map(Asked::of);
+                return proto::$request::decode(message).ok().as_ref().map(Summary::of);
             })*
             None
         }
@@ -110,24 +106,24 @@ macro_rules! change_requests {
 }
 
 change_requests! {
-    CordonNodeRequest: "node cordon", |it| node(it.node), it.actor, it.reason, it.dry_run;
-    UncordonNodeRequest: "node uncordon", |it| node(it.node), it.actor, it.reason, it.dry_run;
-    DrainNodeRequest: "node drain", |it| node(it.node), it.actor, it.reason, it.dry_run;
-    AddNodeRequest: "node add", |it| newcomer(it), it.actor, it.reason, it.dry_run;
-    RemoveNodeRequest: "node remove", |it| node(it.node), it.actor, it.reason, it.dry_run;
-    SetLogLevelRequest: "node log-level", |it| node(it.node), it.actor, it.reason, it.dry_run;
-    LabelSwitchRequest: "switch label", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    DeclareRequest: "declare", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.actor, it.reason, it.dry_run;
-    RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    MigrateRequest: "migrate", |it| switch(&it.dpid), it.actor, it.reason, it.dry_run;
-    MigrateGroupRequest: "migrate group", |it| format!("{} switches", it.moves.len()), it.actor, it.reason, it.dry_run;
-    SetPlacementRequest: "placement", |it| String::new(), it.actor, it.reason, it.dry_run;
-    BalanceRequest: "balance", |it| format!("{} moves", it.moves), it.actor, it.reason, it.dry_run;
-    CancelMigrationRequest: "migration cancel", |it| format!("migration {}", it.id), it.actor, it.reason, it.dry_run;
-    SaveSnapshotRequest: "snapshot save", |it| String::new(), it.actor, it.reason, false;
+    CordonNodeRequest: "node cordon", |it| node(it.node), it.dry_run;
+    UncordonNodeRequest: "node uncordon", |it| node(it.node), it.dry_run;
+    DrainNodeRequest: "node drain", |it| node(it.node), it.dry_run;
+    AddNodeRequest: "node add", |it| newcomer(it), it.dry_run;
+    RemoveNodeRequest: "node remove", |it| node(it.node), it.dry_run;
+    SetLogLevelRequest: "node log-level", |it| node(it.node), it.dry_run;
+    LabelSwitchRequest: "switch label", |it| switch(&it.dpid), it.dry_run;
+    PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.dry_run;
+    ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.dry_run;
+    DeclareRequest: "declare", |it| switch(&it.dpid), it.dry_run;
+    ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.dry_run;
+    RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.dry_run;
+    MigrateRequest: "migrate", |it| switch(&it.dpid), it.dry_run;
+    MigrateGroupRequest: "migrate group", |it| format!("{} switches", it.moves.len()), it.dry_run;
+    SetPlacementRequest: "placement", |it| String::new(), it.dry_run;
+    BalanceRequest: "balance", |it| format!("{} moves", it.moves), it.dry_run;
+    CancelMigrationRequest: "migration cancel", |it| format!("migration {}", it.id), it.dry_run;
+    SaveSnapshotRequest: "snapshot save", |it| String::new(), false;
 }
 
 fn node(id: u64) -> String {
@@ -151,38 +147,38 @@ mod tests {
 
     #[test]
     fn a_certificate_overrules_the_name_in_the_request() {
-        let asked_by = |identity: Option<Identity>| {
-            let wish = proto::DrainNodeRequest {
+        let caller_of = |identity: Option<Identity>| {
+            let message = proto::DrainNodeRequest {
                 actor: "bob".to_owned(),
                 reason: "new disk".to_owned(),
                 ..Default::default()
             };
-            let mut request = tonic::Request::new(wish);
+            let mut request = tonic::Request::new(message);
             let address = "10.0.0.9:4711".parse().expect("an address");
             request.extensions_mut().insert(Caller { address, identity });
-            let Asker { actor, reason, origin, .. } = Vouched::of(request).asker(NodeId(2));
+            let Asker { actor, reason, origin, .. } = Attributed::of(request).asker(NodeId(2));
             let origin = origin.expect("somebody outside asks");
             assert_eq!((origin.node, origin.address.as_str()), (NodeId(2), "10.0.0.9:4711"));
             assert_eq!(reason, "new disk");
             (actor, origin.certified)
         };
         let ann = Identity::Person { name: "ann".to_owned(), role: Role::Operator, tenant: None };
-        assert_eq!(asked_by(Some(ann)), ("ann".to_owned(), true));
-        assert_eq!(asked_by(None), ("bob".to_owned(), false));
+        assert_eq!(caller_of(Some(ann)), ("ann".to_owned(), true));
+        assert_eq!(caller_of(None), ("bob".to_owned(), false));
     }
 
     #[test]
     fn a_request_is_read_by_the_name_of_its_method() {
-        let wish = proto::RemoveNodeRequest {
+        let message = proto::RemoveNodeRequest {
             node: 2,
             reason: "sold".to_owned(),
             dry_run: true,
             ..Default::default()
         };
         let (object, reason) = ("node 2".to_owned(), "sold".to_owned());
-        let expected = Asked { object, reason, is_dry_run: true };
-        assert_eq!(asked("RemoveNode", &wish.encode_to_vec()), Some(expected));
-        assert_eq!(asked("RemoveNode", b"nonsense"), None);
-        assert_eq!(asked("ListNodes", &[]), None);
+        let expected = Summary { object, reason, is_dry_run: true };
+        assert_eq!(summarize("RemoveNode", &message.encode_to_vec()), Some(expected));
+        assert_eq!(summarize("RemoveNode", b"nonsense"), None);
+        assert_eq!(summarize("ListNodes", &[]), None);
     }
 }

@@ -28,7 +28,7 @@ pub(super) async fn seats(node: &Node, dpid: Dpid, nodes: Vec<(NodeId, String)>)
     answers.map(seat).collect()
 }
 
-/// Refuses to move a switch by `direct` that may not tell its owner when the new one takes over: the owner's session knows.
+/// Refuses `direct` for a switch that may not send ROLE_STATUS to its old owner. The owner's session knows whether it does.
 ///
 /// If the owner does not answer, it will refuse by itself.
 pub(super) async fn check_role_status(node: &Node, dpid: Dpid) -> Result<(), Status> {

@@ -1,10 +1,10 @@
 //! Sends the state to an operator who saves it.
 
 use super::Operations;
-use super::request::Vouched;
+use super::request::Attributed;
 use crate::Node;
+use baton_pki::utc::unix_ms;
 use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk};
-use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -16,23 +16,21 @@ impl Operations {
     /// Returns the whole state, in pieces.
     pub(crate) async fn save_snapshot(
         &self,
-        asked: Vouched<SaveSnapshotRequest>,
+        call: Attributed<SaveSnapshotRequest>,
     ) -> Result<Chunks, Status> {
         let sending = async {
-            self.asker(&asked)?;
+            self.asker(&call)?;
             send(&self.node).await
         };
-        let chunks = self.audited(&asked, sending).await?;
-        self.told_done(&asked, "");
+        let chunks = self.audited(&call, sending).await?;
+        self.audit_success(&call, "");
         Ok(chunks)
     }
 }
 
 /// Takes the state as of now, and sends it at the client's pace. It shows everything that was acknowledged before.
 async fn send(node: &Node) -> Result<Chunks, Status> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let saved_at_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
-    let archive = node.consensus.archive(saved_at_ms).await;
+    let archive = node.consensus.archive(unix_ms()).await;
     let archive = archive.map_err(|error| Status::unavailable(error.to_string()))?;
     let encoded = tokio::task::spawn_blocking(move || archive.to_bytes()).await;
     let file = encoded.map_err(|error| Status::internal(error.to_string()))?;

@@ -2,9 +2,9 @@
 
 use super::Operations;
 use super::balance::balancer_of;
-use super::convert::alarm_of;
 use super::migrations::records;
 use super::unready::unready;
+use crate::convert::alarm_of;
 use baton_node::config::Named;
 use baton_node::health::{Health, Problem, Verdict, judge, unconnected};
 use baton_pki::utc::unix_ms;
@@ -16,18 +16,18 @@ use std::collections::BTreeMap;
 use tonic::Status;
 
 impl Operations {
-    /// Returns how the cluster is, as this node sees it.
+    /// Returns the cluster's status, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
         let StatusRequest { digest, ask_down, brief } = request;
         let health = Health::of(&self.node.consensus);
-        let least = StatusReply {
+        let minimal = StatusReply {
             answered_by: self.node.id.0,
             quorum: health.lease_valid,
             leader: health.leader.map(|leader| leader.0),
             ..StatusReply::default()
         };
         if brief {
-            return Ok(least);
+            return Ok(minimal);
         }
         let (guests, guest_notes) = self.guests().await;
         let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
@@ -57,13 +57,13 @@ impl Operations {
                 notes: [self.notes(state), guest_notes].concat(),
                 balancer: balancer_of(state),
                 guests,
-                ..least
+                ..minimal
             }
         });
         Ok(reply)
     }
 
-    /// Returns at which switches a declared flow has taken the place of Baton's own.
+    /// Returns a note for each switch where a declared flow replaces Baton's table-miss flow.
     fn notes(&self, state: &Ownership) -> Vec<String> {
         let takes_all = |dpid, declared: &Declarations| {
             let place = FlowMod::add().with_priority(0).with_table(self.node.flow_tables.of(dpid));
@@ -81,7 +81,7 @@ impl Operations {
         all.filter(|(dpid, it)| takes_all(**dpid, it)).map(|(dpid, _)| note(*dpid)).collect()
     }
 
-    /// Returns what is wrong in the eyes of this node, the worst first.
+    /// Returns the verdict and the problems that this node sees, the worst first.
     pub(crate) fn judge(
         &self,
         health: &Health,
@@ -92,7 +92,7 @@ impl Operations {
         judge(self.node.id, health, state, texts)
     }
 
-    /// Returns what nodes say is wrong; of this node also what the log does not know yet.
+    /// Returns the alarms in the log, and this node's that are not there yet.
     pub(crate) fn alarms(&self, state: &Ownership) -> BTreeMap<Alarm, Details> {
         let node = self.node.id;
         let own = self.node.alarms.raised().into_iter();
@@ -101,21 +101,21 @@ impl Operations {
                 (Alarm { node, subject, kind }, Details { text, at_ms: 0 })
             })
             .collect();
-        let told = state.alarms().iter().map(|(alarm, details)| (alarm.clone(), details.clone()));
-        alarms.extend(told);
+        let logged = state.alarms().iter().map(|(alarm, details)| (alarm.clone(), details.clone()));
+        alarms.extend(logged);
         alarms
     }
 
-    /// Asks every node that is down what it is waiting for, all at once; most are not there to answer.
+    /// Asks all nodes that are down for the reason, concurrently. Most do not answer.
     async fn why_down(&self) -> BTreeMap<NodeId, String> {
         let down = self.node.consensus.read(|state| {
             let down = state.nodes().iter().filter(|(_, record)| record.state() == NodeState::Down);
             down.map(|(&id, record)| (id, record.addresses.http.clone())).collect::<Vec<_>>()
         });
-        let asked = down.into_iter().map(|(id, http)| (id, tokio::spawn(unready(http))));
+        let queries = down.into_iter().map(|(id, http)| (id, tokio::spawn(unready(http))));
         let mut why = BTreeMap::new();
-        for (id, asking) in asked.collect::<Vec<_>>() {
-            why.extend(asking.await.ok().flatten().map(|why| (id, why)));
+        for (id, query) in queries.collect::<Vec<_>>() {
+            why.extend(query.await.ok().flatten().map(|why| (id, why)));
         }
         why
     }

@@ -1,9 +1,9 @@
 //! Requests on switches: their owner, history, tenant and pinned certificate.
 
-use super::convert::{change_of, lacks_of, switch_of};
-use super::request::Vouched;
+use super::request::Attributed;
 use super::seats::seats;
 use super::{Operations, parse};
+use crate::convert::{change_of, lacks_of, switch_of};
 use baton_node::cluster::query::peer_of;
 use baton_proto::admin as proto;
 use migration::NodeId;
@@ -20,12 +20,12 @@ impl Operations {
         self.catch_up_if(request.linearizable).await?;
         let owner = request.owner.map(NodeId);
         if let Some(node) = owner {
-            self.look(|state| {
+            self.lookup(|state| {
                 state.nodes().get(&node).map(|_| ()).ok_or(Refusal::UnknownNode(node))
             })
             .await?;
         }
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let switches = self.node.consensus.read(|state| {
             let wanted = state.switches().iter();
             let wanted = wanted.filter(|(_, switch)| owner.is_none() || switch.owner == owner);
@@ -42,13 +42,13 @@ impl Operations {
         let dpid: Dpid = parse(&request.dpid)?;
         self.catch_up_if(request.linearizable).await?;
         let (switch, addresses) = self
-            .look(|state| {
+            .lookup(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
                 let connected = switch.connected.keys().filter_map(|node| peer_of(state, *node));
                 Ok((switch_of(state, dpid, switch), connected.collect::<Vec<_>>()))
             })
             .await?;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let mut seats = seats(&self.node, dpid, addresses).await;
         seats.extend(self.unready_seats(dpid).await);
         seats.sort_by_key(|seat| seat.node);
@@ -57,7 +57,7 @@ impl Operations {
         Ok(proto::ShowSwitchReply { answered_by, applied, switch, seats, lacks })
     }
 
-    /// Returns who has owned a switch.
+    /// Returns the ownership history of a switch.
     pub(crate) async fn history(
         &self,
         request: proto::HistoryRequest,
@@ -65,89 +65,77 @@ impl Operations {
         let dpid: Dpid = parse(&request.dpid)?;
         self.catch_up_if(request.linearizable).await?;
         let changes = self
-            .look(|state| {
+            .lookup(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
                 Ok(switch.history.iter().map(change_of).collect())
             })
             .await?;
-        let (answered_by, applied) = self.seen();
+        let (answered_by, applied) = self.progress();
         let dpid = dpid.to_string();
         Ok(proto::HistoryReply { answered_by, applied, dpid, changes })
     }
 
-    /// Says whose a switch is.
+    /// Assigns a switch to a tenant.
     pub(crate) async fn label_switch(
         &self,
-        asked: Vouched<proto::LabelSwitchRequest>,
+        call: Attributed<proto::LabelSwitchRequest>,
     ) -> Result<proto::Switch, Status> {
-        self.audited(&asked, self.label(&asked)).await
+        let run = async {
+            let asker = self.asker(&call)?;
+            let proto::LabelSwitchRequest { dpid, tenant, dry_run, .. } = &call.request;
+            let dpid: Dpid = parse(dpid)?;
+            if *dry_run {
+                self.lookup(|state| state.check_label(dpid, tenant)).await?;
+            } else {
+                self.propose(asker, Op::Label { dpid, tenant: tenant.clone() }).await?;
+                self.catch_up().await?;
+            }
+            let switch = |state: &Ownership| {
+                let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
+                Ok(switch_of(state, dpid, switch))
+            };
+            self.lookup(switch).await
+        };
+        self.audited(&call, run).await
     }
 
     /// Binds a datapath id to a certificate.
     pub(crate) async fn pin_switch(
         &self,
-        asked: Vouched<proto::PinSwitchRequest>,
+        call: Attributed<proto::PinSwitchRequest>,
     ) -> Result<proto::PinSwitchReply, Status> {
-        self.audited(&asked, self.pin(&asked)).await
+        let run = async {
+            let asker = self.asker(&call)?;
+            let certificate = call.request.certificate.clone();
+            let dpid: Dpid = parse(&call.request.dpid)?;
+            if call.request.dry_run {
+                self.lookup(|state| state.check_pin(dpid, certificate.as_deref())).await?;
+            } else {
+                self.propose(asker, Op::Pin { dpid, certificate: certificate.clone() }).await?;
+            }
+            Ok(proto::PinSwitchReply { dpid: dpid.to_string(), certificate })
+        };
+        self.audited(&call, run).await
     }
 
     /// Forgets a switch that is gone.
     pub(crate) async fn forget_switch(
         &self,
-        asked: Vouched<proto::ForgetSwitchRequest>,
+        call: Attributed<proto::ForgetSwitchRequest>,
     ) -> Result<proto::ForgetSwitchReply, Status> {
-        self.audited(&asked, self.forget(&asked)).await
-    }
-
-    async fn label(
-        &self,
-        asked: &Vouched<proto::LabelSwitchRequest>,
-    ) -> Result<proto::Switch, Status> {
-        let asker = self.asker(asked)?;
-        let proto::LabelSwitchRequest { dpid, tenant, dry_run, .. } = &asked.request;
-        let dpid: Dpid = parse(dpid)?;
-        if *dry_run {
-            self.look(|state| state.check_label(dpid, tenant)).await?;
-        } else {
-            self.propose(asker, Op::Label { dpid, tenant: tenant.clone() }).await?;
-            self.catch_up().await?;
-        }
-        let switch = |state: &Ownership| {
-            let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
-            Ok(switch_of(state, dpid, switch))
+        let run = async {
+            let asker = self.asker(&call)?;
+            let dpid: Dpid = parse(&call.request.dpid)?;
+            let op = Op::Forget { dpid, reason: asker.reason.clone() };
+            if call.request.dry_run {
+                self.lookup(|state| state.check_level(&op).and_then(|()| state.check_forget(dpid)))
+                    .await?;
+            } else {
+                self.propose(asker, op).await?;
+                self.catch_up().await?;
+            }
+            Ok(proto::ForgetSwitchReply { dpid: dpid.to_string() })
         };
-        self.look(switch).await
-    }
-
-    async fn pin(
-        &self,
-        asked: &Vouched<proto::PinSwitchRequest>,
-    ) -> Result<proto::PinSwitchReply, Status> {
-        let asker = self.asker(asked)?;
-        let certificate = asked.request.certificate.clone();
-        let dpid: Dpid = parse(&asked.request.dpid)?;
-        if asked.request.dry_run {
-            self.look(|state| state.check_pin(dpid, certificate.as_deref())).await?;
-        } else {
-            self.propose(asker, Op::Pin { dpid, certificate: certificate.clone() }).await?;
-        }
-        Ok(proto::PinSwitchReply { dpid: dpid.to_string(), certificate })
-    }
-
-    async fn forget(
-        &self,
-        asked: &Vouched<proto::ForgetSwitchRequest>,
-    ) -> Result<proto::ForgetSwitchReply, Status> {
-        let asker = self.asker(asked)?;
-        let dpid: Dpid = parse(&asked.request.dpid)?;
-        let op = Op::Forget { dpid, reason: asker.reason.clone() };
-        if asked.request.dry_run {
-            self.look(|state| state.check_level(&op).and_then(|()| state.check_forget(dpid)))
-                .await?;
-        } else {
-            self.propose(asker, op).await?;
-            self.catch_up().await?;
-        }
-        Ok(proto::ForgetSwitchReply { dpid: dpid.to_string() })
+        self.audited(&call, run).await
     }
 }

@@ -1,13 +1,12 @@
-//! Asks a node that serves nobody what it is waiting for.
+//! Asks a node why it is not ready.
 
 use baton_proto::http::get;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Returns the first reason that the node behind `http` (`host:port`) gives for not being ready; none if it does
-/// not answer, as most nodes that are down, or is ready.
+/// Returns the first reason in `/readyz` at `http` (`host:port`), or `None` if the node is ready or does not answer.
 pub(super) async fn unready(http: String) -> Option<String> {
-    let answer = timeout(PATIENCE, get(&http, "/readyz", MAX_ANSWER)).await.ok()?.ok()?;
+    let answer = timeout(TIMEOUT, get(&http, "/readyz", MAX_ANSWER)).await.ok()?.ok()?;
     reason(answer.status().as_u16(), answer.body())
 }
 
@@ -17,7 +16,7 @@ fn reason(status: u16, body: &str) -> Option<String> {
     Some(first.replace(char::is_control, "?"))
 }
 
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 const MAX_ANSWER: usize = 64 << 10;
 
 #[cfg(test)]
@@ -32,7 +31,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_there_is_no_reason() {
+    async fn an_unreachable_node_has_no_reason() {
         assert_eq!(unready("127.0.0.1:1".to_owned()).await, None);
         assert_eq!(unready(String::new()).await, None);
     }

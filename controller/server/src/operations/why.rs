@@ -1,4 +1,4 @@
-//! What becomes of a packet, switch by switch: which flow decides, and who has put it there.
+//! Traces a packet through the switches: which flow matches, and who installed it.
 
 use super::dump::whose;
 use super::{Operations, parse};
@@ -8,14 +8,14 @@ use network::declared::{Spec, cookie};
 use network::trace::{Exit, Packet, Step, Trace, trace};
 use network::{HostRecord, Station, Topology, next_ports};
 use openflow::{
-    Dpid, FlowStats, FlowStatsRequest, GroupDesc, GroupId, MacAddr, MultipartReplyBody,
-    MultipartRequestBody, PortNo, TableId, key, ofctl,
+    Dpid, FlowStats, GroupDesc, GroupId, MacAddr, MultipartReplyBody, MultipartRequestBody, PortNo,
+    TableId, key, ofctl,
 };
 use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
 use tonic::Status;
 
-/// Switches that a packet is followed through; a copy at another port counts anew.
+/// Hops in one trace; a copy at another port counts again.
 const MAX_VISITS: usize = 64;
 
 impl Operations {
@@ -39,7 +39,7 @@ impl Operations {
         Ok(proto::WhyReply { answered_by: self.node.id.0, packet: text, visits })
     }
 
-    /// Fills in what hosts tell that the cluster knows; returns the switch where the packet comes in.
+    /// Fills in missing fields from known hosts; returns the ingress switch.
     fn complete(&self, packet: &mut Packet, at: Option<Dpid>) -> Result<Dpid, Status> {
         let directory = self.node.registry.hosts.directory();
         let vlan = vlan_of(packet);
@@ -70,21 +70,19 @@ impl Operations {
             packet.set(key::IN_PORT, host.port);
         }
         at.or(home.map(|host| host.dpid)).ok_or_else(|| {
-            let why = "where it comes in is not known; next: name the switch, as in --at s1, or a known sender";
+            let why = "the ingress switch is unknown; next: name the switch, as in --at s1, or a known sender";
             Status::invalid_argument(why)
         })
     }
 
-    /// Asks one switch; returns what becomes of the packet there, and where it comes in next.
+    /// Traces a packet through one switch; returns the result and the next hops.
     async fn visit(
         &self,
         topology: &Topology,
         dpid: Dpid,
         packet: Packet,
     ) -> Result<(proto::Visit, Vec<(Dpid, Packet)>), Status> {
-        let flows = MultipartRequestBody::Flow(FlowStatsRequest::all());
-        let flows: Vec<FlowStats> =
-            self.ask_switch(dpid, flows).await?.into_iter().flat_map(flows_of).collect();
+        let flows = self.flows(dpid).await?;
         // OpenFlow 1.0 has no groups.
         let groups = self.ask_switch(dpid, MultipartRequestBody::GroupDesc(GroupId::ALL)).await;
         let groups: Vec<GroupDesc> =
@@ -95,10 +93,10 @@ impl Operations {
         let asks_baton = last.is_some_and(|flow| cookie::is_batons(flow.cookie));
         let mut outcome = Vec::new();
         if asks_baton {
-            let asked = traced.exits.iter().position(|exit| exit.port == PortNo::CONTROLLER);
-            if let Some(asked) = asked {
-                let Exit { packet, .. } = traced.exits.remove(asked);
-                let (ports, why) = self.answer(topology, dpid, &packet);
+            let index = traced.exits.iter().position(|exit| exit.port == PortNo::CONTROLLER);
+            if let Some(index) = index {
+                let Exit { packet, .. } = traced.exits.remove(index);
+                let (ports, why) = self.forward(topology, dpid, &packet);
                 outcome.push(why);
                 traced.exits.extend(ports.map(|port| Exit { port, packet: packet.clone() }));
             }
@@ -129,8 +127,8 @@ impl Operations {
         Ok((visit, next))
     }
 
-    /// Returns the ports by which Baton's own forwarding sends a packet, and what it does in words.
-    fn answer(
+    /// Returns the output ports of Baton's own forwarding, and an explanation.
+    fn forward(
         &self,
         topology: &Topology,
         dpid: Dpid,
@@ -195,7 +193,7 @@ impl Operations {
         }
     }
 
-    /// Returns which flow decides in a table, and who has declared it.
+    /// Returns the matching flow of a table, and who declared it.
     fn decision(&self, dpid: Dpid, step: Step, flows: &[FlowStats]) -> proto::Decision {
         let table = step.table.0.into();
         let Some(flow) = step.flow.and_then(|place| flows.get(place)) else {
@@ -229,7 +227,7 @@ fn vlan_of(packet: &Packet) -> u16 {
     packet.get(key::VLAN_VID).unwrap_or_default() & 0xfff
 }
 
-/// Returns why a packet leaves a switch nowhere.
+/// Returns why a switch drops a packet.
 fn dropped(trace: &Trace) -> String {
     match trace.steps.last() {
         Some(Step { table, flow: None }) => {
@@ -237,10 +235,6 @@ fn dropped(trace: &Trace) -> String {
         }
         _ => "dropped: no action sends it anywhere".to_owned(),
     }
-}
-
-fn flows_of(part: MultipartReplyBody) -> Vec<FlowStats> {
-    if let MultipartReplyBody::Flow(flows) = part { flows } else { Vec::new() }
 }
 
 fn groups_of(part: MultipartReplyBody) -> Vec<GroupDesc> {

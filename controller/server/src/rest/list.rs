@@ -1,72 +1,76 @@
-//! Parts of lists: pages, and filters by the fields of what is listed.
+//! Pagination and filters for lists.
 
+use super::{Route, openapi};
+use crate::operations::clip;
 use serde::Serialize;
 use serde_json::Value;
 use tonic::Status;
 
-/// Which part of a list somebody wants: `?limit=100&offset=200&tenant=a`.
+/// The requested part of a list: `?limit=100&offset=200&tenant=a`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(super) struct Page {
     offset: usize,
     limit: Option<usize>,
-    /// Fields of what is listed, and their values.
-    wanted: Vec<(String, String)>,
+    /// Fields of the items, and the values that they must have.
+    filters: Vec<(String, String)>,
 }
 
 impl Page {
-    /// Reads what a query says beside the fields of its request.
-    pub(super) fn read(query: &[&str], is_field: impl Fn(&str) -> bool) -> Result<Self, Status> {
+    /// Parses the query parameters other than the request's `fields`, and refuses unknown ones.
+    pub(super) fn parse(route: Route, query: &str, fields: &[&str]) -> Result<Self, Status> {
+        let mut known = fields.to_vec();
+        if let Some(filters) = openapi::item_fields(route) {
+            known.extend_from_slice(&["offset", "limit"]);
+            known.extend_from_slice(&filters);
+        }
         let mut page = Self::default();
-        for pair in query {
-            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+        for (name, value) in form_urlencoded::parse(query.as_bytes()) {
             let number = || {
-                let invalid = || format!("the query: {name} is {value:?}, and no number");
-                value.parse().map_err(|_| Status::invalid_argument(invalid()))
+                let why = format!("query parameter `{name}`: expected a number, not {value:?}");
+                value.parse::<usize>().map_err(|_| Status::invalid_argument(why))
             };
-            match name {
+            match &*name {
+                name if fields.contains(&name) => {}
+                name if !known.contains(&name) => return Err(unknown(clip(name), &known)),
                 "offset" => page.offset = number()?,
                 "limit" => page.limit = Some(number()?),
-                name if is_field(name) => {}
-                name => page.wanted.push((name.to_owned(), value.to_owned())),
+                name => page.filters.push((name.to_owned(), value.to_string())),
             }
         }
         Ok(page)
     }
 
-    /// Returns a reply in JSON, with that part of its list.
-    pub(super) fn of(&self, reply: &impl Serialize) -> Result<String, Status> {
-        let unprintable = |error: serde_json::Error| Status::internal(error.to_string());
+    /// Returns a reply as JSON, with only this part of its first list.
+    pub(super) fn render(&self, reply: &impl Serialize) -> serde_json::Result<String> {
         if *self == Self::default() {
-            return serde_json::to_string(reply).map_err(unprintable);
+            return serde_json::to_string(reply);
         }
-        let mut reply = serde_json::to_value(reply).map_err(unprintable)?;
-        let lists = reply.as_object_mut().into_iter().flat_map(|fields| fields.values_mut());
-        // The list is the first: what comes after it is about it.
-        let Some(list) = lists.filter_map(Value::as_array_mut).next() else {
-            return Err(Status::invalid_argument(
-                "the query: this answer is no list, and has no parts",
-            ));
-        };
-        for (name, value) in &self.wanted {
-            if list.first().is_some_and(|one| one.get(name).is_none()) {
-                let why = format!("the query: what is listed has no field {name:?}");
-                return Err(Status::invalid_argument(why));
-            }
-            list.retain(|one| one.get(name).is_some_and(|it| is(it, value)));
+        let mut reply = serde_json::to_value(reply)?;
+        let fields = reply.as_object_mut();
+        if let Some(list) = fields.and_then(|it| it.values_mut().find_map(Value::as_array_mut)) {
+            list.retain(|item| self.filters.iter().all(|(name, text)| equals(&item[name], text)));
+            list.drain(..self.offset.min(list.len()));
+            list.truncate(self.limit.unwrap_or(usize::MAX));
         }
-        let rest =
-            list.drain(..).skip(self.offset).take(self.limit.unwrap_or(usize::MAX)).collect();
-        *list = rest;
         Ok(reply.to_string())
     }
 }
 
-/// Returns whether a field has a value, as it is written in a query.
-fn is(field: &Value, wanted: &str) -> bool {
+fn unknown(name: &str, known: &[&str]) -> Status {
+    let hint = match known.iter().map(|it| (strsim::osa_distance(name, it), it)).min() {
+        Some((0..=2, nearest)) => format!("did you mean `{nearest}`?"),
+        _ => format!("expected {}", known.join(", ")),
+    };
+    Status::invalid_argument(format!("unknown query parameter `{name}`; {hint}"))
+}
+
+/// Returns whether a field has the value that a query gives as `text`.
+fn equals(field: &Value, text: &str) -> bool {
     match field {
-        Value::String(text) => text == wanted,
-        Value::Null => wanted.is_empty(),
-        other => *other == *wanted,
+        Value::String(string) => string == text,
+        Value::Null => text.is_empty(),
+        float if float.is_f64() => float.as_f64() == text.parse::<f64>().ok(),
+        other => text.parse::<Value>().is_ok_and(|value| value == *other),
     }
 }
 
@@ -75,27 +79,27 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn page(query: &[&str]) -> Result<String, String> {
-        let switches: Vec<_> = (1..=5)
-            .map(|dpid| json!({ "dpid": dpid, "tenant": if dpid % 2 == 0 { "a" } else { "b" } }))
-            .collect();
-        let reply = json!({ "answered_by": 1, "switches": switches });
-        let page =
-            Page::read(query, |name| name == "linearizable").and_then(|page| page.of(&reply));
-        let dpids = |text: String| {
-            let reply: Value = serde_json::from_str(&text).unwrap();
-            let all = reply["switches"].as_array().unwrap().iter();
-            all.map(|it| it["dpid"].to_string()).collect::<Vec<_>>().join(" ")
-        };
-        page.map(dpids).map_err(|status| status.message().to_owned())
-    }
-
     #[test]
     fn a_list_has_pages_and_filters() {
-        assert_eq!(page(&["linearizable=true"]).unwrap(), "1 2 3 4 5");
-        assert_eq!(page(&["offset=1", "limit=2"]).unwrap(), "2 3");
-        assert_eq!(page(&["tenant=b", "offset=1"]).unwrap(), "3 5");
-        assert!(page(&["tennant=b"]).unwrap_err().contains("no field \"tennant\""));
-        assert!(page(&["limit=b"]).unwrap_err().contains("no number"));
+        let route = Route { verb: "get", path: "/v1/audit", method: "ListAudit" };
+        let entry = |n: usize| {
+            let actor = ["a b@c", "b"][n % 2];
+            json!({ "sequence": n, "actor": actor, "refused": n > 3 })
+        };
+        let reply = |numbers: Vec<usize>| json!({ "applied": 1, "entries": Value::from_iter(numbers.into_iter().map(entry)) });
+        for (query, expected) in [
+            ("linearizable=true", vec![1, 2, 3, 4, 5]),
+            ("offset=1&limit=2", vec![2, 3]),
+            ("offset=9", vec![]),
+            ("actor=b&offset=1", vec![3, 5]),
+            ("actor=a+b%40c", vec![2, 4]),
+            ("sequence=3", vec![3]),
+            ("refused=true&actor=b", vec![5]),
+        ] {
+            let page = Page::parse(route, query, &["linearizable"]).unwrap();
+            let text = page.render(&reply((1..=5).collect())).unwrap();
+            assert_eq!(text, reply(expected).to_string(), "{query}");
+        }
+        assert!(equals(&json!(2.0), "2") && equals(&Value::Null, ""));
     }
 }

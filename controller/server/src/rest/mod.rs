@@ -19,21 +19,20 @@ pub use problem::of as problem;
 pub(super) use routes::router;
 
 use super::grpc::{Service, permit};
-use super::operations::asked;
+use super::operations::summarize;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use baton_node::audit::Audit;
 use baton_node::transport::grpc::Caller;
 use list::Page;
 use prost::Message;
-use request::Asked;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use tonic::Status;
 
 impl Route {
-    /// Returns the fields that a request has where nobody says otherwise, as on the command line.
+    /// Returns the default values of request fields, the same as on the command line.
     fn defaults(self) -> &'static [(&'static str, &'static str)] {
         match self.method {
             "Migrate" => &[("protocol", "erc"), ("rule", "first"), ("deadline_ms", "10000")],
@@ -63,8 +62,8 @@ struct Route {
 }
 
 impl Rest {
-    /// Reads a request and lets it through if whoever asks may.
-    async fn take<Q>(
+    /// Parses and authorizes a request.
+    async fn authorize<Q>(
         &self,
         route: Route,
         request: axum::extract::Request,
@@ -74,11 +73,11 @@ impl Rest {
     {
         origin::check(&request)?;
         let caller = request.extensions().get::<Caller>().cloned();
-        let read = Asked::<Q>::read(route, request).await;
-        let told = read.as_ref().map(|read| read.message.encode_to_vec()).unwrap_or_default();
-        let asked = || asked(route.method, &told).unwrap_or_default();
-        permit(&self.audit, caller.as_ref(), route.method, asked)?;
-        let Asked { message, page } = read?;
+        let read = request::read::<Q>(route, request).await;
+        let encoded = read.as_ref().map(|read| read.0.encode_to_vec()).unwrap_or_default();
+        let summary = || summarize(route.method, &encoded).unwrap_or_default();
+        permit(&self.audit, caller.as_ref(), route.method, summary)?;
+        let (message, page) = read?;
         let mut request = tonic::Request::new(message);
         if let Some(caller) = caller {
             request.extensions_mut().insert(caller);
@@ -99,9 +98,9 @@ impl Rest {
         F: Future<Output = Result<tonic::Response<R>, Status>>,
     {
         let answer = async {
-            let (request, page) = self.take(route, request).await?;
+            let (request, page) = self.authorize(route, request).await?;
             let reply = call(self.service, request).await?.into_inner();
-            page.of(&reply)
+            page.render(&reply).map_err(|error| Status::internal(error.to_string()))
         };
         match answer.await {
             Ok(text) => ([(header::CONTENT_TYPE, "application/json")], text).into_response(),

@@ -1,4 +1,4 @@
-//! The OpenAPI document: made of the table of routes and of `proto/admin.proto`, so that it says what the server does.
+//! The OpenAPI document, generated from the routes and `proto/admin.proto`.
 
 use super::Route;
 use super::routes::ROUTES;
@@ -12,15 +12,32 @@ pub(super) fn document() -> &'static str {
 }
 
 /// Schemas and methods of the admin service; `build/schemas.rs` writes them.
-const SERVICE: &str = baton_proto::ADMIN_SCHEMAS;
+static SERVICE: LazyLock<Value> = LazyLock::new(|| {
+    serde_json::from_str(baton_proto::ADMIN_SCHEMAS).expect("the build writes valid JSON")
+});
+
+/// Returns the fields of the items that a route lists, or `None` if it has no pages and filters.
+pub(super) fn item_fields(route: Route) -> Option<Vec<&'static str>> {
+    let service: &'static Value = &SERVICE;
+    let fields = |message: &str| service["schemas"][message]["properties"].as_object();
+    let reply = service["methods"][route.method]["output"].as_str()?;
+    let item = match (route.verb, route.method) {
+        ("get", "ListDeclared") => reply,
+        ("get", method) if method != "Watch" => {
+            let list = fields(reply)?.values().find(|field| field["type"] == "array")?;
+            list["items"]["$ref"].as_str().unwrap_or_default().rsplit('/').next()?
+        }
+        _ => return None,
+    };
+    Some(fields(item).into_iter().flatten().map(|(name, _)| name.as_str()).collect())
+}
 
 fn describe(routes: &[Route]) -> Value {
-    let service: Value = serde_json::from_str(SERVICE).expect("the build has written it");
     let mut paths = Map::new();
     for route in routes {
         let path = paths.entry(route.path).or_insert_with(|| json!({}));
         if let Some(path) = path.as_object_mut() {
-            path.insert(route.verb.to_owned(), operation(route, &service));
+            path.insert(route.verb.to_owned(), operation(route, &SERVICE));
         }
     }
     json!({
@@ -31,7 +48,7 @@ fn describe(routes: &[Route]) -> Value {
             "description": "Requests and answers are those of `baton -o json`.",
         },
         "paths": paths,
-        "components": { "schemas": service["schemas"] },
+        "components": { "schemas": SERVICE["schemas"] },
     })
 }
 
@@ -90,10 +107,9 @@ mod tests {
 
     #[test]
     fn every_method_of_the_service_has_a_route_and_every_route_a_method() {
-        let service: Value = serde_json::from_str(SERVICE).unwrap();
         let mut methods: Vec<&str> =
-            service["methods"].as_object().unwrap().keys().map(String::as_str).collect();
-        // `/v1/watch` tells the same.
+            SERVICE["methods"].as_object().unwrap().keys().map(String::as_str).collect();
+        // `/v1/watch` covers it.
         methods.retain(|method| *method != "WatchMigrations");
         let mut routes: Vec<&str> = ROUTES.iter().map(|route| route.method).collect();
         routes.sort_unstable();

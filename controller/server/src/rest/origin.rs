@@ -1,11 +1,11 @@
-//! Pages of other sites change nothing: a browser sends their requests too, with the certificate of whoever looks at them.
+//! Protection against cross-site requests, which a browser sends with its user's certificate.
 
 use axum::extract::Request;
 use axum::http::header::{HOST, ORIGIN};
 use axum::http::{HeaderName, Method};
 use tonic::Status;
 
-/// Refuses a change that a page of another site has a browser ask for.
+/// Refuses a cross-site request that changes something.
 pub(super) fn check(request: &Request) -> Result<(), Status> {
     if request.method() == Method::GET || is_same_origin(request) {
         return Ok(());
@@ -24,7 +24,7 @@ pub fn is_same_origin(request: &Request) -> bool {
     }
 }
 
-/// How a browser says whose page asks (Fetch Metadata).
+/// The header in which a browser describes a request's origin (Fetch Metadata).
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 #[cfg(test)]
@@ -34,7 +34,7 @@ mod tests {
 
     #[test]
     fn only_pages_of_this_port_change_anything() {
-        for (method, name, value, is_taken) in [
+        for (method, name, value, is_allowed) in [
             ("POST", "accept", "*/*", true),
             ("POST", "sec-fetch-site", "same-origin", true),
             ("POST", "sec-fetch-site", "cross-site", false),
@@ -45,7 +45,7 @@ mod tests {
         ] {
             let request = Request::builder().method(method).header("host", "127.0.0.1:6655");
             let request = request.header(name, value).body(Body::empty()).unwrap();
-            assert_eq!(check(&request).is_ok(), is_taken, "{method} {name}: {value}");
+            assert_eq!(check(&request).is_ok(), is_allowed, "{method} {name}: {value}");
         }
     }
 }

@@ -14,8 +14,8 @@ pub fn of(status: &Status) -> Response {
         "status": code.as_u16(),
         "detail": status.message(),
     });
-    let about = [(header::CONTENT_TYPE, "application/problem+json")];
-    (code, about, problem.to_string()).into_response()
+    let content = [(header::CONTENT_TYPE, "application/problem+json")];
+    (code, content, problem.to_string()).into_response()
 }
 
 fn http_code(code: Code) -> StatusCode {

@@ -40,7 +40,7 @@ macro_rules! routes {
             )*
             router
                 .route("/v1/openapi.json", get(describe))
-                .route("/v1/{*unknown}", any(nowhere))
+                .route("/v1/{*unknown}", any(not_found))
                 .with_state(rest)
         }
     };
@@ -91,7 +91,7 @@ routes! {
     }
 }
 
-async fn nowhere(request: Request) -> Response {
+async fn not_found(request: Request) -> Response {
     let why = format!("there is no {}; every path is in /v1/openapi.json", request.uri().path());
     problem::of(&Status::not_found(why))
 }

@@ -1,4 +1,4 @@
-//! Answers that come in parts: what happens, the end of a migration, what is declared, and a snapshot.
+//! Routes of streaming methods: events, migrations, declared objects and snapshots.
 
 use super::{Rest, Route, problem};
 use axum::body::Body;
@@ -20,7 +20,7 @@ struct Declared {
 }
 
 impl Rest {
-    /// Tells everything that happens, as server-sent events whose ids are revisions: a client that loses its node goes on at another.
+    /// Streams server-sent events. Their ids are revisions, so a client can resume at another node.
     pub(super) async fn watch(self, route: Route, request: Request) -> Response {
         let last = request.headers().get("last-event-id").cloned();
         let events = async {
@@ -30,13 +30,13 @@ impl Rest {
                 revision.ok_or_else(wrong)
             });
             let last = last.transpose()?;
-            let (mut request, _) = self.take::<proto::WatchRequest>(route, request).await?;
-            let asked = request.get_mut();
-            asked.since = last.or(asked.since);
+            let (mut request, _) = self.authorize::<proto::WatchRequest>(route, request).await?;
+            let message = request.get_mut();
+            message.since = last.or(message.since);
             Ok::<_, Status>(self.service.watch(request).await?.into_inner())
         };
         match events.await {
-            Ok(events) => Sse::new(told(events)).keep_alive(KeepAlive::default()).into_response(),
+            Ok(events) => Sse::new(to_sse(events)).keep_alive(KeepAlive::default()).into_response(),
             Err(status) => problem::of(&status),
         }
     }
@@ -75,21 +75,21 @@ impl Rest {
     /// Sends the file that `baton snapshot` reads.
     pub(super) async fn snapshot(self, route: Route, request: Request) -> Response {
         let chunks = async {
-            let (request, _) = self.take::<proto::SaveSnapshotRequest>(route, request).await?;
+            let (request, _) = self.authorize::<proto::SaveSnapshotRequest>(route, request).await?;
             Ok::<_, Status>(self.service.save_snapshot(request).await?.into_inner())
         };
         match chunks.await {
             Ok(chunks) => {
                 let data = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
-                let about = [(header::CONTENT_TYPE, "application/octet-stream")];
-                (about, Body::from_stream(data)).into_response()
+                let content = [(header::CONTENT_TYPE, "application/octet-stream")];
+                (content, Body::from_stream(data)).into_response()
             }
             Err(status) => problem::of(&status),
         }
     }
 }
 
-fn told(
+fn to_sse(
     events: impl Stream<Item = Result<proto::WatchReply, Status>>,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     events.map(|event| {

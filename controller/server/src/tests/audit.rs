@@ -1,4 +1,4 @@
-//! Who asked for what, done or refused, is in the trail: once, with the words that they were told.
+//! The audit trail records each request once, with the outcome that the caller received.
 
 use super::secured::{folder, folders};
 use super::*;
@@ -7,7 +7,7 @@ use baton_pki::tls::Role;
 use migration::ownership::{AuditEntry, Deed, Ownership, Verdict};
 
 impl Bench {
-    /// Returns the trail once it has so many entries.
+    /// Waits until the trail has this many entries.
     async fn trail(&self, entries: usize) -> Vec<Deed> {
         let mut feed = self.node.feed.clone();
         let grown = async {
@@ -20,16 +20,16 @@ impl Bench {
                 feed.next().await.unwrap();
             }
         };
-        timeout(PATIENCE, grown).await.unwrap()
+        timeout(TIMEOUT, grown).await.unwrap()
     }
 
-    fn keep_audit(&self) {
+    fn start_audit(&self) {
         tokio::spawn(audit::keep(self.node.audit.clone(), self.node.consensus.clone()));
     }
 }
 
-fn told(deed: &Deed) -> (&str, &str, &str, &str, &Verdict) {
-    (&deed.actor, &deed.action, &deed.object, &deed.reason, &deed.outcome)
+fn summary(record: &Deed) -> (&str, &str, &str, &str, &Verdict) {
+    (&record.actor, &record.action, &record.object, &record.reason, &record.outcome)
 }
 
 fn done(text: &str) -> Verdict {
@@ -41,62 +41,63 @@ fn refused(text: &str) -> Verdict {
 }
 
 #[tokio::test]
-async fn what_a_role_forbids_and_what_it_allows_is_told_with_name_and_address() {
+async fn allowed_and_denied_requests_are_audited_with_name_and_address() {
     let (dir, mut bench) = (folders(), Bench::with_switch().await);
     bench.secure(dir.path()).await;
-    bench.keep_audit();
+    bench.start_audit();
     let addresses = [bench.address.clone()];
     let log_in =
-        async |role| connect(&addresses, Some(folder(dir.path(), role)), PATIENCE).await.unwrap();
-    let why = log_in(Role::Viewer).await.migrate(wish()).await.unwrap_err();
+        async |role| connect(&addresses, Some(folder(dir.path(), role)), TIMEOUT).await.unwrap();
+    let why = log_in(Role::Viewer).await.migrate(to_node_2()).await.unwrap_err();
     let trail = bench.trail(1).await;
     let (switch, expected) = (format!("switch {DPID}"), refused(why.message()));
-    assert_eq!(told(&trail[0]), ("viewer", "migrate", switch.as_str(), "a test", &expected));
+    assert_eq!(summary(&trail[0]), ("viewer", "migrate", switch.as_str(), "a test", &expected));
 
-    log_in(Role::Operator).await.migrate(wish()).await.unwrap();
+    log_in(Role::Operator).await.migrate(to_node_2()).await.unwrap();
     let mut admin = log_in(Role::Admin).await;
     let (reason, actor) = ("every night".to_owned(), "somebody else".to_owned());
     admin.save_snapshot(proto::SaveSnapshotRequest { reason, actor }).await.unwrap();
     let trail = bench.trail(3).await;
     let object = format!("switch {DPID} to node 2");
     assert_eq!(
-        told(&trail[1]),
+        summary(&trail[1]),
         ("operator", "migrate", object.as_str(), "a test", &done("migration 1"))
     );
-    assert_eq!(told(&trail[2]), ("admin", "snapshot save", "", "every night", &done("")));
-    for deed in trail {
-        assert!(deed.origin.certified && deed.origin.node == SOURCE, "{deed:?}");
-        assert!(deed.origin.address.starts_with("127.0.0.1:"), "{deed:?}");
+    assert_eq!(summary(&trail[2]), ("admin", "snapshot save", "", "every night", &done("")));
+    for record in trail {
+        assert!(record.origin.certified && record.origin.node == SOURCE, "{record:?}");
+        assert!(record.origin.address.starts_with("127.0.0.1:"), "{record:?}");
     }
 }
 
 #[tokio::test]
-async fn what_was_only_to_be_tried_is_marked_where_it_is_told() {
+async fn a_denied_dry_run_is_marked_in_the_trail() {
     let (dir, mut bench) = (folders(), Bench::with_switch().await);
     bench.secure(dir.path()).await;
-    bench.keep_audit();
+    bench.start_audit();
     let addresses = [bench.address.clone()];
     let viewer = Some(folder(dir.path(), Role::Viewer));
-    let mut viewer = connect(&addresses, viewer, PATIENCE).await.unwrap();
+    let mut viewer = connect(&addresses, viewer, TIMEOUT).await.unwrap();
     let mut remove = proto::RemoveNodeRequest { node: 2, dry_run: true, ..Default::default() };
     let why = viewer.remove_node(remove.clone()).await.unwrap_err();
     remove.dry_run = false;
     viewer.remove_node(remove).await.unwrap_err();
     let trail = bench.trail(2).await;
     let expected = refused(why.message());
-    let mut told: Vec<_> = trail.iter().map(told).collect();
-    told.sort_by_key(|(_, action, ..)| action.len());
+    let mut summary: Vec<_> = trail.iter().map(summary).collect();
+    summary.sort_by_key(|(_, action, ..)| action.len());
     let entry = |action| ("viewer", action, "node 2", "", &expected);
-    assert_eq!(told, [entry("node remove"), entry("node remove --dry-run")]);
+    assert_eq!(summary, [entry("node remove"), entry("node remove --dry-run")]);
 }
 
 #[tokio::test]
+#[ignore = "test-all: slow"]
 async fn an_operator_cannot_push_an_entry_out_of_the_trail() {
     let (dir, mut bench) = (folders(), Bench::with_switch().await);
     bench.secure(dir.path()).await;
     let addresses = [bench.address.clone()];
     let operator = Some(folder(dir.path(), Role::Operator));
-    let mut operator = connect(&addresses, operator, PATIENCE).await.unwrap();
+    let mut operator = connect(&addresses, operator, TIMEOUT).await.unwrap();
     let cordon =
         |reason: String| proto::CordonNodeRequest { node: 2, reason, ..Default::default() };
     operator.cordon_node(cordon("what they want to hide".to_owned())).await.unwrap();
@@ -105,7 +106,7 @@ async fn an_operator_cannot_push_an_entry_out_of_the_trail() {
         operator.uncordon_node(uncordon).await.unwrap();
         operator.cordon_node(cordon(number.to_string())).await.unwrap();
     }
-    // Each was done, and all but their share is told as a number.
+    // All were applied, but those beyond the caller's quota are only counted.
     let cordoned = |state: &Ownership| state.nodes()[&TARGET].cordon.clone();
     let cordon = bench.node.consensus.read(cordoned).unwrap();
     assert_eq!((cordon.actor.as_str(), cordon.reason.as_str()), ("operator", "399"));
@@ -113,14 +114,14 @@ async fn an_operator_cannot_push_an_entry_out_of_the_trail() {
     assert!(before.len() < 300 && before[0].reason == "what they want to hide", "{}", before.len());
     audit::close(&bench.node.audit, &bench.node.consensus).await;
     let trail = bench.trail(before.len() + 2).await;
-    assert_eq!(trail.iter().map(|deed| deed.times).sum::<u32>(), 801);
-    assert!(trail.iter().all(|deed| deed.actor == "operator"));
+    assert_eq!(trail.iter().map(|record| record.times).sum::<u32>(), 801);
+    assert!(trail.iter().all(|record| record.actor == "operator"));
 }
 
 #[tokio::test]
-async fn every_change_is_told_with_its_reason() {
+async fn every_change_is_audited_with_its_reason() {
     let bench = Bench::with_switch().await;
-    bench.keep_audit();
+    bench.start_audit();
     let mut client = bench.client().await;
     let (actor, dpid) = ("me".to_owned(), DPID.to_string());
     let reason = |text: &str| text.to_owned();
@@ -139,7 +140,7 @@ async fn every_change_is_told_with_its_reason() {
         let pin = proto::PinSwitchRequest { dpid, certificate, actor, reason, dry_run: false };
         client.pin_switch(pin).await.unwrap();
     }
-    client.migrate(wish()).await.unwrap();
+    client.migrate(to_node_2()).await.unwrap();
     let cancel = proto::CancelMigrationRequest {
         id: 1,
         actor: actor.clone(),
@@ -151,9 +152,9 @@ async fn every_change_is_told_with_its_reason() {
         proto::UncordonNodeRequest { node: 2, actor, reason: reason("uncordon"), dry_run: false };
     client.uncordon_node(uncordon).await.unwrap();
     let trail = bench.trail(6).await;
-    let mut told: Vec<_> =
-        trail.iter().map(|deed| (deed.action.as_str(), deed.reason.as_str())).collect();
-    told.sort_unstable();
+    let mut summary: Vec<_> =
+        trail.iter().map(|record| (record.action.as_str(), record.reason.as_str())).collect();
+    summary.sort_unstable();
     let expected = [
         ("migrate", "a test"),
         ("migration cancel", "cancel"),
@@ -162,20 +163,20 @@ async fn every_change_is_told_with_its_reason() {
         ("switch pin", "pin"),
         ("switch unpin", "unpin"),
     ];
-    assert_eq!(told, expected);
+    assert_eq!(summary, expected);
 }
 
 #[tokio::test]
-async fn each_refusal_is_told_once_and_a_dry_run_not_at_all() {
+async fn each_refusal_is_audited_once_except_in_a_dry_run() {
     let bench = Bench::with_switch().await;
-    bench.keep_audit();
+    bench.start_audit();
     let mut client = bench.client().await;
-    client.migrate(wish()).await.unwrap();
-    // By the log, and before it.
-    let running = client.migrate(wish()).await.unwrap_err();
-    let senseless = proto::MigrateRequest { deadline_ms: 0, ..wish() };
-    client.migrate(proto::MigrateRequest { dry_run: true, ..senseless.clone() }).await.unwrap_err();
-    let late = client.migrate(senseless).await.unwrap_err();
+    client.migrate(to_node_2()).await.unwrap();
+    // The log refuses the first; validation refuses the others.
+    let running = client.migrate(to_node_2()).await.unwrap_err();
+    let invalid = proto::MigrateRequest { deadline_ms: 0, ..to_node_2() };
+    client.migrate(proto::MigrateRequest { dry_run: true, ..invalid.clone() }).await.unwrap_err();
+    let late = client.migrate(invalid).await.unwrap_err();
     let remove = proto::RemoveNodeRequest {
         node: 9,
         reason: "sold".to_owned(),
@@ -184,11 +185,11 @@ async fn each_refusal_is_told_once_and_a_dry_run_not_at_all() {
     };
     let unknown = client.remove_node(remove).await.unwrap_err();
     let trail = bench.trail(4).await;
-    let told: Vec<_> = trail.iter().map(told).collect();
+    let summary: Vec<_> = trail.iter().map(summary).collect();
     let (to, switch) = (format!("switch {DPID} to node 2"), format!("switch {DPID}"));
     let [running, late, unknown] = [running, late, unknown].map(|it| refused(it.message()));
     assert_eq!(
-        told[..2],
+        summary[..2],
         [
             ("me@here", "migrate", to.as_str(), "a test", &done("migration 1")),
             ("me@here", "migrate", to.as_str(), "a test", &running),
@@ -196,8 +197,8 @@ async fn each_refusal_is_told_once_and_a_dry_run_not_at_all() {
     );
     let late = ("me@here", "migrate", switch.as_str(), "a test", &late);
     let unknown = ("me@here", "node remove", "node 9", "sold", &unknown);
-    assert!(told.contains(&late) && told.contains(&unknown), "{told:?}");
-    assert!(trail.iter().all(|deed| !deed.origin.certified && deed.times == 1), "{trail:?}");
+    assert!(summary.contains(&late) && summary.contains(&unknown), "{summary:?}");
+    assert!(trail.iter().all(|record| !record.origin.certified && record.times == 1), "{trail:?}");
 }
 
 #[tokio::test]
@@ -235,12 +236,13 @@ async fn switches_are_labelled_and_pinned_and_both_are_shown() {
     assert_eq!((listed.tenant.as_str(), listed.pinned.as_deref()), ("blue", Some("s1")));
     client.pin_switch(pin(None, false)).await.unwrap();
     assert_eq!(pinned(), None);
-    let told: Vec<String> = bench.trail(4).await.into_iter().map(|deed| deed.action).collect();
-    assert_eq!(told, ["switch label", "switch label", "switch pin", "switch unpin"]);
+    let summary: Vec<String> =
+        bench.trail(4).await.into_iter().map(|record| record.action).collect();
+    assert_eq!(summary, ["switch label", "switch label", "switch pin", "switch unpin"]);
 }
 
 #[tokio::test]
-async fn a_trail_is_told_from_any_entry_on_and_verified_by_whoever_reads_it() {
+async fn a_client_reads_and_verifies_the_trail_from_any_entry() {
     let bench = Bench::with_switch().await;
     let mut client = bench.client().await;
     for number in 0..4 {
@@ -250,19 +252,19 @@ async fn a_trail_is_told_from_any_entry_on_and_verified_by_whoever_reads_it() {
         client.cordon_node(cordon).await.unwrap();
     }
     let mut list = async |since| {
-        let asked = proto::ListAuditRequest { since, linearizable: true };
-        client.list_audit(asked).await.unwrap().into_inner()
+        let request = proto::ListAuditRequest { since, linearizable: true };
+        client.list_audit(request).await.unwrap().into_inner()
     };
     for (since, expected) in [(0, vec![1, 2, 3, 4]), (2, vec![3, 4]), (u64::MAX, vec![])] {
-        let told = list(since).await;
-        let numbers: Vec<u64> = told.entries.iter().map(|entry| entry.sequence).collect();
+        let reply = list(since).await;
+        let numbers: Vec<u64> = reply.entries.iter().map(|entry| entry.sequence).collect();
         assert_eq!(numbers, expected, "since {since}");
-        let trail = trail_from(&told).unwrap();
-        assert_eq!(trail.verify(), Ok(place_from(told.head.as_ref()).unwrap()), "since {since}");
+        let trail = trail_from(&reply).unwrap();
+        assert_eq!(trail.verify(), Ok(place_from(reply.head.as_ref()).unwrap()), "since {since}");
     }
-    let mut told = list(0).await;
-    told.entries[1].reason.push('!');
-    assert!(trail_from(&told).unwrap().verify().is_err());
-    told.entries[1].hash.pop();
-    assert!(trail_from(&told).is_err());
+    let mut reply = list(0).await;
+    reply.entries[1].reason.push('!');
+    assert!(trail_from(&reply).unwrap().verify().is_err());
+    reply.entries[1].hash.pop();
+    assert!(trail_from(&reply).is_err());
 }

@@ -1,4 +1,4 @@
-//! Clients that speak HTTP/2 badly, on purpose, in plain bytes: each is hung up on, and others are answered all the while.
+//! Malformed HTTP/2: the server closes the connection, and still serves other clients.
 
 use super::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
@@ -25,18 +25,18 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
 }
 
-fn greeting() -> Vec<u8> {
+fn preface() -> Vec<u8> {
     [PREFACE, &frame(SETTINGS, 0, 0, &[])].concat()
 }
 
 async fn dial(bench: &Bench) -> (ReadHalf<TcpStream>, WriteHalf<TcpStream>) {
     let mut stream = TcpStream::connect(&bench.address).await.unwrap();
-    stream.write_all(&greeting()).await.unwrap();
+    stream.write_all(&preface()).await.unwrap();
     split(stream)
 }
 
-/// Reads frames until the server hangs up; returns the code with which it said goodbye, if it did.
-async fn goodbye(mut reader: ReadHalf<TcpStream>) -> Option<u32> {
+/// Reads frames until the server closes; returns the code of its GOAWAY, if any.
+async fn goaway(mut reader: ReadHalf<TcpStream>) -> Option<u32> {
     let mut code = None;
     let read = async {
         let mut head = [0; 9];
@@ -55,31 +55,31 @@ async fn goodbye(mut reader: ReadHalf<TcpStream>) -> Option<u32> {
     code
 }
 
-/// Says the same again and again until the server hangs up; returns its goodbye, and how often it was said.
+/// Sends frames until the server closes; returns its GOAWAY code and the number of writes.
 async fn flood(bench: &Bench, mut next: impl FnMut(u32) -> Vec<u8>) -> (Option<u32>, u32) {
     let (reader, mut writer) = dial(bench).await;
-    let said = async {
+    let sent = async {
         let mut times = 0;
-        while times < MOST && writer.write_all(&next(times)).await.is_ok() {
+        while times < MAX_WRITES && writer.write_all(&next(times)).await.is_ok() {
             times += 1;
         }
         times
     };
-    let (code, times) = tokio::join!(goodbye(reader), said);
-    answers(bench).await;
+    let (code, times) = tokio::join!(goaway(reader), sent);
+    assert_serving(bench).await;
     (code, times)
 }
 
-/// How often a flood says something at most; each must end long before.
-const MOST: u32 = 1_000_000;
+/// Writes in one flood. The server must close long before.
+const MAX_WRITES: u32 = 1_000_000;
 
-async fn answers(bench: &Bench) {
+async fn assert_serving(bench: &Bench) {
     let status = proto::StatusRequest::default();
     bench.client().await.status(status).await.unwrap();
 }
 
 #[tokio::test]
-async fn garbage_is_hung_up_on() {
+async fn garbage_closes_the_connection() {
     let bench = Bench::start().await;
     let long = frame(HEADERS, 0, 1, &[0; 20 << 10]);
     for garbage in [
@@ -87,21 +87,21 @@ async fn garbage_is_hung_up_on() {
         &[0; 64],
         &[0xff; 4_096],
         &[PREFACE, &[0xff; 64]].concat(),
-        // No settings come first; a frame for which there is no room; headers that are none.
+        // Missing SETTINGS; an oversized frame; invalid headers.
         &[PREFACE, &frame(PING, 0, 0, &[0; 8])].concat(),
-        &[&greeting()[..], &long].concat(),
-        &[&greeting()[..], &frame(HEADERS, 4, 1, &[0xff; 64])].concat(),
+        &[&preface()[..], &long].concat(),
+        &[&preface()[..], &frame(HEADERS, 4, 1, &[0xff; 64])].concat(),
     ] {
         let mut stream = TcpStream::connect(&bench.address).await.unwrap();
-        // It may be quicker to hang up than this is to write.
+        // The server may close before the write ends.
         let _ = stream.write_all(garbage).await;
-        goodbye(split(stream).0).await;
-        answers(&bench).await;
+        goaway(split(stream).0).await;
+        assert_serving(&bench).await;
     }
 }
 
 #[tokio::test]
-async fn rapid_resets_are_hung_up_on() {
+async fn rapid_resets_close_the_connection() {
     let bench = Bench::start().await;
     let (code, times) = flood(&bench, |n| {
         let stream = 2 * n + 1;
@@ -109,12 +109,12 @@ async fn rapid_resets_are_hung_up_on() {
         [frame(HEADERS, 4, stream, &REQUEST), reset].concat()
     })
     .await;
-    assert!(times < MOST, "the server takes all of them");
+    assert!(times < MAX_WRITES, "the server takes all of them");
     assert!(matches!(code, Some(ENHANCE_YOUR_CALM) | None), "{code:?}");
 }
 
 #[tokio::test]
-async fn headers_without_end_are_hung_up_on() {
+async fn endless_headers_close_the_connection() {
     let bench = Bench::start().await;
     let (_, times) = flood(&bench, |n| match n {
         0 => frame(HEADERS, 0, 1, &REQUEST),
@@ -126,7 +126,7 @@ async fn headers_without_end_are_hung_up_on() {
 }
 
 #[tokio::test]
-async fn what_a_client_may_ask_for_at_once_is_told_to_it() {
+async fn settings_announce_the_limits() {
     let bench = Bench::start().await;
     let (mut reader, _writer) = dial(&bench).await;
     let mut head = [0; 9];

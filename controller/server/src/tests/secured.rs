@@ -1,6 +1,6 @@
-//! An admin port that speaks TLS: who is let in, who may do what, and in whose name.
+//! Authentication and authorization at an admin port with TLS.
 
-use super::{Bench, PATIENCE, next, wish};
+use super::{Bench, TIMEOUT, next, to_node_2};
 use baton_node::config::Config;
 use baton_node::transport::security::Security;
 use baton_pki::certificate::files::CA;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tempfile::TempDir;
 use tonic::Code;
 
-/// Returns where node 1 and one person of each role have their folders, named after the role.
+/// Issues certificates for node 1 and for one user of each role, named after the role.
 pub(super) fn folders() -> TempDir {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
@@ -36,25 +36,25 @@ impl Bench {
         let text = format!("[node]\nid = 1\ndata_dir = \"data\"\n[tls]\ndir = {dir:?}\n");
         let (_, config) = Config::parse("test", &text, []).unwrap();
         self.node.security = Security::load(&config).unwrap();
-        self.serve_anew(self.node.clone()).await;
+        self.restart_port(self.node.clone()).await;
     }
 }
 
 #[tokio::test]
-async fn a_certificate_says_who_may_what_and_who_did_it() {
+async fn a_certificate_gives_the_role_and_the_actor() {
     let (dir, mut bench) = (folders(), Bench::with_switch().await);
     bench.secure(dir.path()).await;
     let addresses = [bench.address.clone()];
     let log_in =
-        async |role| connect(&addresses, Some(folder(dir.path(), role)), PATIENCE).await.unwrap();
-    let refused = log_in(Role::Viewer).await.migrate(wish()).await.unwrap_err();
+        async |role| connect(&addresses, Some(folder(dir.path(), role)), TIMEOUT).await.unwrap();
+    let refused = log_in(Role::Viewer).await.migrate(to_node_2()).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied);
     let expected = "viewer is a viewer; Migrate needs an operator";
     assert!(refused.message().starts_with(expected), "{refused}");
     assert!(bench.node.consensus.read(|state| state.migrations().is_empty()));
 
     let mut operator = log_in(Role::Operator).await;
-    let open = next(operator.migrate(wish()).await.unwrap().get_mut()).await;
+    let open = next(operator.migrate(to_node_2()).await.unwrap().get_mut()).await;
     assert_eq!(open.actor, "operator", "whatever the request says");
     let cancel =
         proto::CancelMigrationRequest { id: 1, actor: "me@here".into(), ..Default::default() };
@@ -67,24 +67,24 @@ async fn a_certificate_says_who_may_what_and_who_did_it() {
 }
 
 #[tokio::test]
-async fn each_way_to_be_turned_away_is_told_apart() {
+async fn connection_errors_are_distinguished() {
     let dir = folders();
     let plain = Bench::start().await;
     let mut secured = Bench::start().await;
     secured.secure(dir.path()).await;
-    let met = async |bench: &Bench, tls| {
-        let met = connect(std::slice::from_ref(&bench.address), tls, PATIENCE).await;
-        met.map(drop).map_err(|unreachable| unreachable.tried[0].1.clone())
+    let attempt = async |bench: &Bench, tls| {
+        let attempt = connect(std::slice::from_ref(&bench.address), tls, TIMEOUT).await;
+        attempt.map(drop).map_err(|unreachable| unreachable.tried[0].1.clone())
     };
     let ann = || Some(folder(dir.path(), Role::Admin));
-    assert_eq!(met(&plain, None).await, Ok(()));
-    assert_eq!(met(&secured, ann()).await, Ok(()));
-    assert_eq!(met(&secured, None).await, Err(Trouble::WantsTls));
-    assert_eq!(met(&plain, ann()).await, Err(Trouble::Plain));
+    assert_eq!(attempt(&plain, None).await, Ok(()));
+    assert_eq!(attempt(&secured, ann()).await, Ok(()));
+    assert_eq!(attempt(&secured, None).await, Err(Trouble::WantsTls));
+    assert_eq!(attempt(&plain, ann()).await, Err(Trouble::Plain));
 
     // Of another cluster, though it trusts the nodes of this one.
     let other = folders();
     fs::copy(dir.path().join("ca/node.crt"), other.path().join("person-admin").join(CA)).unwrap();
-    let met = met(&secured, Some(folder(other.path(), Role::Admin))).await.unwrap_err();
-    assert!(matches!(met, Trouble::Refused(_)), "{met}");
+    let attempt = attempt(&secured, Some(folder(other.path(), Role::Admin))).await.unwrap_err();
+    assert!(matches!(attempt, Trouble::Refused(_)), "{attempt}");
 }

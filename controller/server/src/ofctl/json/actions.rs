@@ -1,12 +1,12 @@
 //! The actions and instructions of a request, from OpenFlow 1.3 on: Ryu has both in one list.
 
 use super::number::{LENGTHS, TABLES};
-use super::{Fault, Fields, GROUPS, METERS, PORTS, QUEUES, matching};
+use super::{Fields, GROUPS, METERS, PORTS, ParseError, QUEUES, matching};
 use openflow::{Action, GroupId, Instruction, Instructions, MeterId, PortNo, TableId};
 use serde_json::Value;
 
-/// Reads what a flow does; instructions come in the order in which a switch carries them out, whatever the request has.
-pub(super) fn read_instructions(list: &[Value]) -> Result<Instructions, Fault> {
+/// Reads a flow's instructions, and sorts them into execution order.
+pub(super) fn read_instructions(list: &[Value]) -> Result<Instructions, ParseError> {
     let mut instructions = Instructions::new();
     let mut actions = Vec::new();
     for item in list {
@@ -18,12 +18,12 @@ pub(super) fn read_instructions(list: &[Value]) -> Result<Instructions, Fault> {
     if !actions.is_empty() {
         instructions.push(Instruction::apply_actions(actions));
     }
-    instructions.sort_by_key(turn);
+    instructions.sort_by_key(execution_order);
     Ok(instructions)
 }
 
-/// Returns when a switch carries out an instruction (OpenFlow 1.3.5 §5.9).
-pub(super) fn turn(instruction: &Instruction) -> u8 {
+/// Returns an instruction's position in the execution order (OpenFlow 1.3.5 §5.9).
+pub(super) fn execution_order(instruction: &Instruction) -> u8 {
     match instruction {
         Instruction::Meter(_) => 0,
         Instruction::ApplyActions(_) => 1,
@@ -36,7 +36,7 @@ pub(super) fn turn(instruction: &Instruction) -> u8 {
 }
 
 /// Reads an instruction; nothing if it is an action.
-fn read_instruction(item: &Value) -> Result<Option<Instruction>, Fault> {
+fn read_instruction(item: &Value) -> Result<Option<Instruction>, ParseError> {
     let fields = |known: &[&str]| Fields::of("actions", item, &[&["type"], known].concat());
     Ok(Some(match item["type"].as_str().unwrap_or_default() {
         "WRITE_ACTIONS" => {
@@ -55,7 +55,7 @@ fn read_instruction(item: &Value) -> Result<Option<Instruction>, Fault> {
         "WRITE_METADATA" => {
             let fields = fields(&["metadata", "metadata_mask"])?;
             let mask = fields.number("metadata_mask", u64::MAX)?;
-            Instruction::WriteMetadata { metadata: fields.needed("metadata")?, mask }
+            Instruction::WriteMetadata { metadata: fields.required("metadata")?, mask }
         }
         "METER" => {
             let meter = fields(&["meter_id"])?.reserved("meter_id", &METERS, 0)?;
@@ -65,19 +65,19 @@ fn read_instruction(item: &Value) -> Result<Option<Instruction>, Fault> {
     }))
 }
 
-/// Returns a table whose number was read as one of the reserved ones may be.
-pub(super) fn read_table(number: u32) -> Result<TableId, Fault> {
+/// Checks the range of a table id.
+pub(super) fn read_table(number: u32) -> Result<TableId, ParseError> {
     let table = u8::try_from(number).map(TableId);
-    table.map_err(|_| Fault::expected("table_id", "a number up to 255", &number.into()))
+    table.map_err(|_| ParseError::expected("table_id", "a number up to 255", &number.into()))
 }
 
 /// Reads one action.
-pub(super) fn read_action(item: &Value) -> Result<Action, Fault> {
+pub(super) fn read_action(item: &Value) -> Result<Action, ParseError> {
     let fields = |known: &[&str]| Fields::of("actions", item, &[&["type"], known].concat());
-    let ethertype = || fields(&["ethertype"])?.needed("ethertype");
+    let ethertype = || fields(&["ethertype"])?.required("ethertype");
     let bare = |action: Action| fields(&[]).map(|_| action);
     let kind = item["type"].as_str();
-    match kind.ok_or_else(|| Fault::expected("actions", "objects with a type", item))? {
+    match kind.ok_or_else(|| ParseError::expected("actions", "objects with a type", item))? {
         "OUTPUT" => {
             let fields = fields(&["port", "max_len"])?;
             let port = PortNo(fields.reserved("port", &PORTS, PortNo::ANY.0)?);
@@ -86,7 +86,7 @@ pub(super) fn read_action(item: &Value) -> Result<Action, Fault> {
         }
         "COPY_TTL_OUT" => bare(Action::CopyTtlOut),
         "COPY_TTL_IN" => bare(Action::CopyTtlIn),
-        "SET_MPLS_TTL" => fields(&["mpls_ttl"])?.needed("mpls_ttl").map(Action::SetMplsTtl),
+        "SET_MPLS_TTL" => fields(&["mpls_ttl"])?.required("mpls_ttl").map(Action::SetMplsTtl),
         "DEC_MPLS_TTL" => bare(Action::DecMplsTtl),
         "PUSH_VLAN" => ethertype().map(Action::PushVlan),
         "POP_VLAN" => bare(Action::PopVlan),
@@ -94,34 +94,34 @@ pub(super) fn read_action(item: &Value) -> Result<Action, Fault> {
         "POP_MPLS" => ethertype().map(Action::PopMpls),
         "SET_QUEUE" => {
             let fields = fields(&["queue_id"])?;
-            let queue = fields.get("queue_id").ok_or_else(|| fields.lacks("queue_id"))?;
+            let queue = fields.get("queue_id").ok_or_else(|| fields.missing("queue_id"))?;
             QUEUES.read("queue_id", queue).map(Action::SetQueue)
         }
         "GROUP" => {
             let fields = fields(&["group_id"])?;
-            let group = fields.get("group_id").ok_or_else(|| fields.lacks("group_id"))?;
+            let group = fields.get("group_id").ok_or_else(|| fields.missing("group_id"))?;
             GROUPS.read("group_id", group).map(|group| Action::Group(GroupId(group)))
         }
-        "SET_NW_TTL" => fields(&["nw_ttl"])?.needed("nw_ttl").map(Action::SetNwTtl),
+        "SET_NW_TTL" => fields(&["nw_ttl"])?.required("nw_ttl").map(Action::SetNwTtl),
         "DEC_NW_TTL" => bare(Action::DecNwTtl),
         "SET_FIELD" => {
             let fields = fields(&["field", "value"])?;
-            let value = fields.get("value").ok_or_else(|| fields.lacks("value"))?;
+            let value = fields.get("value").ok_or_else(|| fields.missing("value"))?;
             let field = matching::read_set_field(fields.text("field")?, value)?;
             Ok(Action::SetField(Box::new(field)))
         }
         "PUSH_PBB" => ethertype().map(Action::PushPbb),
         "POP_PBB" => bare(Action::PopPbb),
         "EXPERIMENTER" => {
-            Err(Fault::unsupported("actions", "Baton cannot declare EXPERIMENTER actions"))
+            Err(ParseError::unsupported("actions", "Baton cannot declare EXPERIMENTER actions"))
         }
-        kind => Err(Fault::new("actions", format!("unknown type {kind:?}"))),
+        kind => Err(ParseError::new("actions", format!("unknown type {kind:?}"))),
     }
 }
 
-pub(super) fn read_length(number: u32) -> Result<u16, Fault> {
+pub(super) fn read_length(number: u32) -> Result<u16, ParseError> {
     u16::try_from(number)
-        .map_err(|_| Fault::expected("max_len", "a number of 16 bits", &number.into()))
+        .map_err(|_| ParseError::expected("max_len", "a number of 16 bits", &number.into()))
 }
 
 /// `OFPCML_MAX`.

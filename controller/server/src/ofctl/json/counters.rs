@@ -1,14 +1,14 @@
-//! What a switch says of itself, its ports, tables and queues.
+//! Descriptions and statistics of a switch and its ports, tables and queues.
 
-use super::number::{OLD_PORTS, TABLES};
-use super::{PORTS, old_match};
+use super::number::{TABLES, V10_PORTS};
+use super::{PORTS, v10_match};
 use openflow::{
     Desc, EthernetPort, EthernetStats, FlowStats, Port, PortNo, PortStats, QueueStats, TableStats,
     Version,
 };
 use serde_json::{Value, json};
 
-/// Returns who made a switch.
+/// Formats a switch description.
 pub(in crate::ofctl) fn desc(desc: &Desc) -> Value {
     json!({
         "mfr_desc": desc.mfr_desc,
@@ -19,7 +19,7 @@ pub(in crate::ofctl) fn desc(desc: &Desc) -> Value {
     })
 }
 
-/// Returns what flows have counted, added up.
+/// Sums the counters of flows.
 pub(in crate::ofctl) fn aggregate<'a>(flows: impl Iterator<Item = &'a FlowStats>) -> Value {
     let (mut count, mut packets, mut bytes) = (0_u32, 0_u64, 0_u64);
     for flow in flows {
@@ -32,10 +32,10 @@ pub(in crate::ofctl) fn aggregate<'a>(flows: impl Iterator<Item = &'a FlowStats>
 
 /// Returns the number of a port as a version has it.
 fn port_no(version: Version, port: PortNo) -> Value {
-    if version == Version::V1_0 { OLD_PORTS.shown(port.0 & 0xffff) } else { PORTS.shown(port.0) }
+    if version == Version::V1_0 { V10_PORTS.render(port.0 & 0xffff) } else { PORTS.render(port.0) }
 }
 
-/// Returns what ports have counted.
+/// Formats port statistics.
 pub(in crate::ofctl) fn ports(version: Version, ports: &[PortStats]) -> Vec<Value> {
     let port = |port: &PortStats| {
         let ethernet = port.ethernet().copied().unwrap_or(EthernetStats::UNSUPPORTED);
@@ -63,12 +63,12 @@ pub(in crate::ofctl) fn ports(version: Version, ports: &[PortStats]) -> Vec<Valu
     ports.iter().map(port).collect()
 }
 
-/// Returns what ports there are.
+/// Formats port descriptions.
 pub(in crate::ofctl) fn port_desc(ports: &[Port]) -> Vec<Value> {
     let port = |port: &Port| {
         let ethernet: EthernetPort = port.ethernet().copied().unwrap_or_default();
         json!({
-            "port_no": PORTS.shown(port.port_no.0),
+            "port_no": PORTS.render(port.port_no.0),
             "hw_addr": port.hw_addr,
             "name": port.name,
             "config": port.config,
@@ -84,11 +84,11 @@ pub(in crate::ofctl) fn port_desc(ports: &[Port]) -> Vec<Value> {
     ports.iter().map(port).collect()
 }
 
-/// Returns what tables have counted, and in OpenFlow 1.0 what they can do.
+/// Formats table statistics, which include capabilities in OpenFlow 1.0.
 pub(in crate::ofctl) fn tables(tables: &[TableStats]) -> Vec<Value> {
     let table = |table: &TableStats| {
         let mut shown = json!({
-            "table_id": TABLES.shown(table.table_id.0.into()),
+            "table_id": TABLES.render(table.table_id.0.into()),
             "active_count": table.active_count,
             "lookup_count": table.lookup_count,
             "matched_count": table.matched_count,
@@ -97,26 +97,26 @@ pub(in crate::ofctl) fn tables(tables: &[TableStats]) -> Vec<Value> {
             shown["table_id"] = table.table_id.0.into();
             shown["name"] = abilities.name.to_string().into();
             shown["max_entries"] = abilities.max_entries.into();
-            shown["wildcards"] = old_match::wildcards(abilities.wildcards).into();
+            shown["wildcards"] = v10_match::wildcards(abilities.wildcards).into();
         }
         shown
     };
     tables.iter().map(table).collect()
 }
 
-/// Returns what queues have counted.
+/// Formats queue statistics.
 pub(in crate::ofctl) fn queues(version: Version, queues: &[QueueStats]) -> Vec<Value> {
     let queue = |queue: &QueueStats| {
-        let is_old = version == Version::V1_0;
+        let is_v10 = version == Version::V1_0;
         let port = queue.port_no.0;
         let mut shown = json!({
-            "port_no": if is_old { port & 0xffff } else { port },
+            "port_no": if is_v10 { port & 0xffff } else { port },
             "queue_id": queue.queue_id.0,
             "tx_bytes": queue.tx_bytes,
             "tx_errors": queue.tx_errors,
             "tx_packets": queue.tx_packets,
         });
-        if !is_old {
+        if !is_v10 {
             shown["duration_sec"] = queue.duration_sec.into();
             shown["duration_nsec"] = queue.duration_nsec.into();
         }

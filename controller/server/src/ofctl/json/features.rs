@@ -1,4 +1,4 @@
-//! What tables, groups and meters of a switch can do.
+//! Table, group and meter features.
 
 use super::number::TABLES;
 use super::{group, meter};
@@ -8,11 +8,11 @@ use openflow::{
 };
 use serde_json::{Value, json};
 
-/// Returns what tables can do.
+/// Formats table features.
 pub(in crate::ofctl) fn table_features(tables: &[TableFeatures]) -> Vec<Value> {
     let table = |table: &TableFeatures| {
         json!({
-            "table_id": TABLES.shown(table.table_id.0.into()),
+            "table_id": TABLES.render(table.table_id.0.into()),
             "name": table.name,
             "metadata_match": table.metadata_match,
             "metadata_write": table.metadata_write,
@@ -62,7 +62,7 @@ fn fields(kind: &str, ids: &[OxmHeader]) -> Value {
     json!({ "type": kind, "oxm_ids": ids.iter().map(id).collect::<Vec<_>>() })
 }
 
-/// Returns what groups can do.
+/// Formats group features.
 pub(in crate::ofctl) fn group_features(features: &GroupFeatures) -> Value {
     let types = || group::TYPES.iter().enumerate().map(|(at, (name, _))| (at, *name));
     let has = |bits: u32, at: usize| bits >> at & 1 != 0;
@@ -79,7 +79,7 @@ pub(in crate::ofctl) fn group_features(features: &GroupFeatures) -> Value {
     })
 }
 
-/// Returns what meters can do.
+/// Formats meter features.
 pub(in crate::ofctl) fn meter_features(features: &MeterFeatures) -> Value {
     let bands = [("DROP", 1), ("DSCP_REMARK", 2)];
     let bands = bands.iter().filter(|(_, number)| features.band_types >> number & 1 != 0);

@@ -1,33 +1,33 @@
-//! The fields of an object in a request, and what is wrong with them.
+//! The fields of a JSON object in a request, and their errors.
 
 use super::number::{Reserved, read_number};
 use serde_json::{Map, Value};
 
-/// What is wrong with a request: where, and why.
+/// An error in a request, with its location.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("{place}: {why}")]
-pub(in crate::ofctl) struct Fault {
-    place: String,
+#[error("{location}: {why}")]
+pub(in crate::ofctl) struct ParseError {
+    location: String,
     why: String,
-    /// Whether Ryu would take it, and Baton cannot.
+    /// Whether Ryu supports the request but Baton does not.
     pub(in crate::ofctl) is_unsupported: bool,
 }
 
-impl Fault {
-    pub(in crate::ofctl) fn new(place: &str, why: impl Into<String>) -> Self {
-        Self { place: place.to_owned(), why: why.into(), is_unsupported: false }
+impl ParseError {
+    pub(in crate::ofctl) fn new(location: &str, why: impl Into<String>) -> Self {
+        Self { location: location.to_owned(), why: why.into(), is_unsupported: false }
     }
 
-    /// Returns the fault of what Ryu takes and Baton cannot do.
-    pub(in crate::ofctl) fn unsupported(place: &str, why: &str) -> Self {
-        Self { is_unsupported: true, ..Self::new(place, why) }
+    /// Returns the error for a feature that only Ryu supports.
+    pub(in crate::ofctl) fn unsupported(location: &str, why: &str) -> Self {
+        Self { is_unsupported: true, ..Self::new(location, why) }
     }
 
-    /// Returns the fault of a value that is something else than `expected`.
-    pub(in crate::ofctl) fn expected(place: &str, expected: &str, value: &Value) -> Self {
+    /// Returns the error for an unexpected value.
+    pub(in crate::ofctl) fn expected(location: &str, expected: &str, value: &Value) -> Self {
         let value = value.to_string();
         let shown = value.chars().take(MAX_SHOWN).collect::<String>();
-        Self::new(place, format!("expected {expected}, not {shown}"))
+        Self::new(location, format!("expected {expected}, not {shown}"))
     }
 }
 
@@ -37,24 +37,25 @@ const MAX_SHOWN: usize = 80;
 /// An object of a request.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::ofctl) struct Fields<'j> {
-    /// What errors call it.
-    place: &'static str,
+    /// Its name in errors.
+    location: &'static str,
     all: &'j Map<String, Value>,
 }
 
 impl<'j> Fields<'j> {
-    /// Returns the fields of an object that has no others than these.
+    /// Returns the fields of an object, and refuses unknown ones.
     pub(in crate::ofctl) fn of(
-        place: &'static str,
+        location: &'static str,
         value: &'j Value,
         known: &[&str],
-    ) -> Result<Self, Fault> {
-        let all = value.as_object().ok_or_else(|| Fault::expected(place, "an object", value))?;
+    ) -> Result<Self, ParseError> {
+        let all =
+            value.as_object().ok_or_else(|| ParseError::expected(location, "an object", value))?;
         match all.keys().find(|name| !known.contains(&name.as_str())) {
-            None => Ok(Self { place, all }),
+            None => Ok(Self { location, all }),
             Some(name) => {
                 let why = format!("unknown field {name:?}; expected {}", known.join(", "));
-                Err(Fault::new(place, why))
+                Err(ParseError::new(location, why))
             }
         }
     }
@@ -68,35 +69,40 @@ impl<'j> Fields<'j> {
         &self,
         name: &str,
         absent: T,
-    ) -> Result<T, Fault> {
+    ) -> Result<T, ParseError> {
         self.get(name).map_or(Ok(absent), |value| read_number(name, value))
     }
 
     /// Returns a number that may have a name, or `absent` if there is none.
-    pub(super) fn reserved(&self, name: &str, names: &Reserved, absent: u32) -> Result<u32, Fault> {
+    pub(super) fn reserved(
+        &self,
+        name: &str,
+        names: &Reserved,
+        absent: u32,
+    ) -> Result<u32, ParseError> {
         self.get(name).map_or(Ok(absent), |value| names.read(name, value))
     }
 
-    /// Returns a number that has to be there.
-    pub(super) fn needed<T: TryFrom<u64>>(&self, name: &str) -> Result<T, Fault> {
-        read_number(name, self.get(name).ok_or_else(|| self.lacks(name))?)
+    /// Returns a required number.
+    pub(super) fn required<T: TryFrom<u64>>(&self, name: &str) -> Result<T, ParseError> {
+        read_number(name, self.get(name).ok_or_else(|| self.missing(name))?)
     }
 
-    pub(super) fn text(&self, name: &str) -> Result<&'j str, Fault> {
-        let value = self.get(name).ok_or_else(|| self.lacks(name))?;
-        value.as_str().ok_or_else(|| Fault::expected(name, "a text", value))
+    pub(super) fn text(&self, name: &str) -> Result<&'j str, ParseError> {
+        let value = self.get(name).ok_or_else(|| self.missing(name))?;
+        value.as_str().ok_or_else(|| ParseError::expected(name, "a text", value))
     }
 
     /// Returns the items of a list, none if it is absent.
-    pub(super) fn list(&self, name: &str) -> Result<&'j [Value], Fault> {
+    pub(super) fn list(&self, name: &str) -> Result<&'j [Value], ParseError> {
         match self.get(name) {
             None => Ok(&[]),
             Some(Value::Array(items)) => Ok(items),
-            Some(other) => Err(Fault::expected(name, "a list", other)),
+            Some(other) => Err(ParseError::expected(name, "a list", other)),
         }
     }
 
-    pub(super) fn lacks(&self, name: &str) -> Fault {
-        Fault::new(self.place, format!("the field {name:?} is missing"))
+    pub(super) fn missing(&self, name: &str) -> ParseError {
+        ParseError::new(self.location, format!("the field {name:?} is missing"))
     }
 }

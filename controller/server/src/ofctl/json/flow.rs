@@ -1,8 +1,8 @@
-//! Flows: those of requests, those that a switch reports, and which of them somebody wants to see.
+//! Flows in requests and replies, and flow filters.
 
 use super::actions::{read_instructions, read_table};
-use super::number::{OLD_PORTS, TABLES};
-use super::{Fault, Fields, GROUPS, PORTS, matching, old_actions, old_match, shown_actions};
+use super::number::{TABLES, V10_PORTS};
+use super::{Fields, GROUPS, PORTS, ParseError, action_text, matching, v10_actions, v10_match};
 use openflow::ofctl::DEFAULT_PRIORITY;
 use openflow::{
     FlowMod, FlowModCommand, FlowModFlags, FlowStats, FlowStatsRequest, GroupId, Match, Message,
@@ -10,31 +10,31 @@ use openflow::{
 };
 use serde_json::{Map, Value, json};
 
-/// Reads what `/stats/flowentry/…` is asked for; a buffered packet is left alone.
+/// Reads the body of `/stats/flowentry/…`; `buffer_id` is ignored.
 pub(in crate::ofctl) fn read_flow(
     version: Version,
     command: FlowModCommand,
     body: &Value,
-) -> Result<FlowMod, Fault> {
+) -> Result<FlowMod, ParseError> {
     let fields = Fields::of("the flow", body, &[&SETTINGS[..], &COUNTERS].concat())?;
     let deletes = matches!(command, FlowModCommand::Delete | FlowModCommand::DeleteStrict);
-    // What is deleted goes whatever it does: answers, which have its actions as texts, can be sent back.
+    // A deletion ignores actions, so a script can send back a response, whose actions are strings.
     let actions = if deletes { &[] } else { fields.list("actions")? };
-    let is_old = version == Version::V1_0;
+    let is_v10 = version == Version::V1_0;
     let instructions =
-        if is_old { old_actions::read(actions)? } else { read_instructions(actions)? };
-    let table = match is_old {
-        // It names no table.
+        if is_v10 { v10_actions::read(actions)? } else { read_instructions(actions)? };
+    let table = match is_v10 {
+        // OpenFlow 1.0 has no table id in a flow-mod.
         true if deletes => TableId::ALL,
         true => TableId(0),
         false => read_table(fields.reserved("table_id", &TABLES, 0)?)?,
     };
-    let priority = if is_old { DEFAULT_PRIORITY } else { 0 };
+    let priority = if is_v10 { DEFAULT_PRIORITY } else { 0 };
     let flags = FlowModFlags::from_bits_retain(fields.number("flags", 0)?);
     Ok(FlowMod {
         command,
         cookie: fields.number("cookie", 0)?,
-        cookie_mask: if is_old { 0 } else { fields.number("cookie_mask", 0)? },
+        cookie_mask: if is_v10 { 0 } else { fields.number("cookie_mask", 0)? },
         idle_timeout: fields.number("idle_timeout", 0)?,
         hard_timeout: fields.number("hard_timeout", 0)?,
         out_port: read_out_port(version, &fields)?,
@@ -48,16 +48,16 @@ pub(in crate::ofctl) fn read_flow(
     })
 }
 
-fn read_match(version: Version, fields: &Fields<'_>) -> Result<Match, Fault> {
+fn read_match(version: Version, fields: &Fields<'_>) -> Result<Match, ParseError> {
     match fields.get("match") {
         None => Ok(Match::any()),
-        Some(fields) if version == Version::V1_0 => old_match::read(fields),
+        Some(fields) if version == Version::V1_0 => v10_match::read(fields),
         Some(fields) => matching::read(fields),
     }
 }
 
 /// Reads the port that flows have to send to.
-fn read_out_port(version: Version, fields: &Fields<'_>) -> Result<PortNo, Fault> {
+fn read_out_port(version: Version, fields: &Fields<'_>) -> Result<PortNo, ParseError> {
     fields.get("out_port").map_or(Ok(PortNo::ANY), |port| read_port(version, "out_port", port))
 }
 
@@ -66,16 +66,16 @@ pub(in crate::ofctl) fn read_port(
     version: Version,
     name: &str,
     port: &Value,
-) -> Result<PortNo, Fault> {
+) -> Result<PortNo, ParseError> {
     if version > Version::V1_0 {
         return PORTS.read(name, port).map(PortNo);
     }
-    let port = OLD_PORTS.read(name, port)?;
+    let port = V10_PORTS.read(name, port)?;
     // Reserved ports have the highest numbers in 16 bits as in 32.
     Ok(PortNo(if port > 0xff00 { port | 0xffff_0000 } else { port }))
 }
 
-/// What the fields of a flow can be.
+/// The fields of a flow.
 const SETTINGS: [&str; 13] = [
     "dpid",
     "table_id",
@@ -91,29 +91,29 @@ const SETTINGS: [&str; 13] = [
     "out_port",
     "out_group",
 ];
-/// What answers have besides: scripts send them back as they are.
+/// Extra fields of responses, which scripts send back unchanged.
 const COUNTERS: [&str; 5] =
     ["length", "byte_count", "packet_count", "duration_sec", "duration_nsec"];
 
-/// Which flows somebody wants to see.
+/// A filter for flow statistics.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(in crate::ofctl) struct Filter {
-    /// What the switch can choose by.
+    /// The part that the switch applies.
     pub(in crate::ofctl) request: FlowStatsRequest,
     cookie: u64,
     cookie_mask: u64,
     priority: Option<u16>,
 }
 
-/// Reads which flows somebody wants to see; `Null` for all.
-pub(in crate::ofctl) fn read_filter(version: Version, body: &Value) -> Result<Filter, Fault> {
+/// Reads a filter; `Null` matches all flows.
+pub(in crate::ofctl) fn read_filter(version: Version, body: &Value) -> Result<Filter, ParseError> {
     let nothing = json!({});
     let body = if body.is_null() { &nothing } else { body };
     let fields = Fields::of("the filter", body, &[&SETTINGS[..], &COUNTERS].concat())?;
     let priority = match fields.get("priority") {
         // As Ryu's own default.
         Some(number) if *number == json!(-1) => None,
-        Some(_) => Some(fields.needed("priority")?),
+        Some(_) => Some(fields.required("priority")?),
         None => None,
     };
     Ok(Filter {
@@ -131,8 +131,8 @@ pub(in crate::ofctl) fn read_filter(version: Version, body: &Value) -> Result<Fi
 }
 
 impl Filter {
-    /// Returns whether a flow of the answer is among them.
-    pub(in crate::ofctl) fn takes(&self, flow: &FlowStats) -> bool {
+    /// Returns whether a reported flow passes the filter.
+    pub(in crate::ofctl) fn accepts(&self, flow: &FlowStats) -> bool {
         let has_cookie = (flow.cookie ^ self.cookie) & self.cookie_mask == 0;
         has_cookie && self.priority.is_none_or(|priority| priority == flow.priority)
     }
@@ -152,19 +152,19 @@ pub(in crate::ofctl) fn flow(version: Version, flow: &FlowStats) -> Value {
     put("duration_nsec", flow.duration_nsec.into());
     if version == Version::V1_0 {
         put("table_id", flow.table_id.0.into());
-        put("match", old_match::shown(&flow.fields));
-        put("actions", old_actions::shown(&flow.instructions).into());
+        put("match", v10_match::render(&flow.fields));
+        put("actions", v10_actions::render(&flow.instructions).into());
     } else {
-        put("table_id", TABLES.shown(flow.table_id.0.into()));
-        put("match", matching::shown(&flow.fields));
-        put("actions", shown_actions::instructions(&flow.instructions).into());
+        put("table_id", TABLES.render(flow.table_id.0.into()));
+        put("match", matching::render(&flow.fields));
+        put("actions", action_text::instructions(&flow.instructions).into());
         put("flags", flow.flags.bits().into());
         put("length", length(MultipartReplyBody::Flow(vec![flow.clone()])).into());
     }
     shown.into()
 }
 
-/// Returns the bytes that the only item of an answer has in OpenFlow 1.3.
+/// Returns the length of a reply's only item in OpenFlow 1.3.
 pub(super) fn length(body: MultipartReplyBody) -> usize {
     let mut bytes = Vec::new();
     let reply = Message::MultipartReply(MultipartReply::new(body));

@@ -1,28 +1,28 @@
-//! Groups: those of requests, and those that a switch reports.
+//! Groups in requests and replies.
 
 use super::actions::read_action;
 use super::flow::length;
-use super::{Fault, Fields, GROUPS, shown_actions};
+use super::{Fields, GROUPS, ParseError, action_text};
 use openflow::{
     Bucket, Counters, GroupDesc, GroupId, GroupMod, GroupStats, GroupType, MultipartReplyBody,
     PortNo,
 };
 use serde_json::{Value, json};
 
-/// Reads the group that `/stats/groupentry/…` is asked for, as one to add.
-pub(in crate::ofctl) fn read_group(body: &Value) -> Result<GroupMod, Fault> {
+/// Reads the body of `/stats/groupentry/…` as a group to add.
+pub(in crate::ofctl) fn read_group(body: &Value) -> Result<GroupMod, ParseError> {
     let fields = Fields::of("the group", body, &["dpid", "type", "group_id", "buckets"])?;
     let name = fields.get("type").map_or(Ok("ALL"), |_| fields.text("type"))?;
     let kind = TYPES.iter().find(|(known, _)| *known == name);
     let unknown =
-        || Fault::new("type", format!("expected ALL, SELECT, INDIRECT or FF, not {name:?}"));
+        || ParseError::new("type", format!("expected ALL, SELECT, INDIRECT or FF, not {name:?}"));
     let (_, kind) = kind.ok_or_else(unknown)?;
     let group_id = GroupId(fields.reserved("group_id", &GROUPS, 0)?);
     let buckets = fields.list("buckets")?.iter().map(read_bucket).collect::<Result<_, _>>()?;
     Ok(GroupMod::add(*kind, group_id, buckets))
 }
 
-fn read_bucket(bucket: &Value) -> Result<Bucket, Fault> {
+fn read_bucket(bucket: &Value) -> Result<Bucket, ParseError> {
     let known = ["weight", "watch_port", "watch_group", "actions"];
     let fields = Fields::of("buckets", bucket, &known)?;
     let actions = fields.list("actions")?.iter().map(read_action).collect::<Result<_, _>>()?;
@@ -34,14 +34,14 @@ fn read_bucket(bucket: &Value) -> Result<Bucket, Fault> {
     })
 }
 
-/// Returns what groups have counted.
+/// Formats group statistics.
 pub(in crate::ofctl) fn groups(groups: &[GroupStats]) -> Vec<Value> {
     let group = |group: &GroupStats| {
         let count =
             |it: &Counters| json!({ "packet_count": it.packet_count, "byte_count": it.byte_count });
         json!({
             "length": length(MultipartReplyBody::Group(vec![group.clone()])),
-            "group_id": GROUPS.shown(group.group_id.0),
+            "group_id": GROUPS.render(group.group_id.0),
             "ref_count": group.ref_count,
             "packet_count": group.packet_count,
             "byte_count": group.byte_count,
@@ -53,20 +53,20 @@ pub(in crate::ofctl) fn groups(groups: &[GroupStats]) -> Vec<Value> {
     groups.iter().map(group).collect()
 }
 
-/// Returns what groups do.
+/// Formats group descriptions.
 pub(in crate::ofctl) fn group_desc(groups: &[GroupDesc]) -> Vec<Value> {
     let bucket = |bucket: &Bucket| {
         json!({
             "weight": bucket.weight,
             "watch_port": bucket.watch_port.0,
             "watch_group": bucket.watch_group.0,
-            "actions": shown_actions::texts(&bucket.actions),
+            "actions": action_text::texts(&bucket.actions),
         })
     };
     let group = |group: &GroupDesc| {
         json!({
             "type": TYPES.iter().find(|(_, kind)| *kind == group.kind).map(|(name, _)| *name),
-            "group_id": GROUPS.shown(group.group_id.0),
+            "group_id": GROUPS.render(group.group_id.0),
             "buckets": group.buckets.iter().map(bucket).collect::<Vec<_>>(),
         })
     };

@@ -1,13 +1,13 @@
 //! The match of a flow from OpenFlow 1.3 on.
 
-use super::octets::{Form, read_vlan, shown_vlan};
-use super::{Fault, PORTS};
+use super::octets::{Form, read_vlan, render_vlan};
+use super::{PORTS, ParseError};
 use openflow::{Field, FieldId, Match};
 use serde_json::{Map, Value};
 
 /// Reads a match: fields go by their names in OpenFlow 1.3 or in 1.0.
-pub(super) fn read(value: &Value) -> Result<Match, Fault> {
-    let all = value.as_object().ok_or_else(|| Fault::expected("match", "an object", value))?;
+pub(super) fn read(value: &Value) -> Result<Match, ParseError> {
+    let all = value.as_object().ok_or_else(|| ParseError::expected("match", "an object", value))?;
     let number = |names: [&str; 2]| {
         let value = names.iter().find_map(|name| all.get(*name))?;
         super::read_number::<u64>(names[0], value).ok()
@@ -24,7 +24,7 @@ pub(super) fn read(value: &Value) -> Result<Match, Fault> {
             ("tp_src", Some(UDP)) => "udp_src",
             ("tp_dst", Some(UDP)) => "udp_dst",
             ("tp_src" | "tp_dst", _) => {
-                return Err(Fault::new(name, "it needs nw_proto, 6 for TCP or 17 for UDP"));
+                return Err(ParseError::new(name, "it needs nw_proto, 6 for TCP or 17 for UDP"));
             }
             (name, _) => ALIASES.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new),
         };
@@ -33,7 +33,7 @@ pub(super) fn read(value: &Value) -> Result<Match, Fault> {
     Ok(fields)
 }
 
-fn read_field(name: &str, value: &Value) -> Result<Field, Fault> {
+fn read_field(name: &str, value: &Value) -> Result<Field, ParseError> {
     let (octets, mask) = match name {
         "in_port" => (PORTS.read(name, value)?.to_be_bytes().to_vec(), None),
         "vlan_vid" => read_vlan(name, value)?,
@@ -42,38 +42,43 @@ fn read_field(name: &str, value: &Value) -> Result<Field, Fault> {
     field(name, &octets, mask.as_deref(), value)
 }
 
-/// Reads the field that a set-field writes: its value is that of the OXM field, of a VLAN too.
-pub(super) fn read_set_field(name: &str, value: &Value) -> Result<Field, Fault> {
+/// Reads the field of a set-field action. The value is the raw OXM value, even for a VLAN.
+pub(super) fn read_set_field(name: &str, value: &Value) -> Result<Field, ParseError> {
     let (octets, _) = form(name)?.read(name, value)?;
     field(name, &octets, None, value)
 }
 
-fn field(name: &str, octets: &[u8], mask: Option<&[u8]>, value: &Value) -> Result<Field, Fault> {
+fn field(
+    name: &str,
+    octets: &[u8],
+    mask: Option<&[u8]>,
+    value: &Value,
+) -> Result<Field, ParseError> {
     let number = FIELDS.iter().position(|(known, _)| *known == name).unwrap_or_default() as u8;
     let id = FieldId { class: FieldId::BASIC, number, experimenter: 0 };
     let unfit =
-        || Fault::expected(name, "what the field has bits for, with a mask if it may", value);
+        || ParseError::expected(name, "a value that fits the field, masked only if allowed", value);
     Field::raw(id, octets, mask).ok_or_else(unfit)
 }
 
-fn form(name: &str) -> Result<Form, Fault> {
+fn form(name: &str) -> Result<Form, ParseError> {
     let known = FIELDS.iter().find(|(known, _)| *known == name);
     known.map(|(_, form)| *form).ok_or_else(|| {
         let names: Vec<_> = FIELDS.iter().map(|(name, _)| *name).collect();
-        Fault::new("match", format!("unknown field {name:?}; expected {}", names.join(", ")))
+        ParseError::new("match", format!("unknown field {name:?}; expected {}", names.join(", ")))
     })
 }
 
 /// Returns a match as Ryu shows it, under the names of OpenFlow 1.0 where there are any.
-pub(super) fn shown(fields: &Match) -> Value {
+pub(super) fn render(fields: &Match) -> Value {
     let mut all = Map::new();
     for field in fields.fields() {
         let name = field.id().to_string();
         let name = SHOWN.iter().find(|(new, _)| *new == name).map_or(&*name, |(_, old)| old);
         let value = match name {
-            "in_port" => fields.in_port().map_or(Value::Null, |port| PORTS.shown(port.0)),
-            "dl_vlan" => shown_vlan(field.value(), field.mask()),
-            _ => form_of(field).shown(field.value(), field.mask()),
+            "in_port" => fields.in_port().map_or(Value::Null, |port| PORTS.render(port.0)),
+            "dl_vlan" => render_vlan(field.value(), field.mask()),
+            _ => form_of(field).render(field.value(), field.mask()),
         };
         all.entry(name).or_insert(value);
     }
@@ -81,7 +86,7 @@ pub(super) fn shown(fields: &Match) -> Value {
 }
 
 /// Returns a field of a set-field action as Ryu shows it.
-pub(super) fn shown_set_field(field: &Field) -> String {
+pub(super) fn render_set_field(field: &Field) -> String {
     format!("SET_FIELD: {{{}:{}}}", field.id(), form_of(field).text(field.value()))
 }
 
@@ -106,7 +111,7 @@ const ALIASES: [(&str, &str); 7] = [
     ("nw_proto", "ip_proto"),
 ];
 
-/// Names that answers have in place of those of OpenFlow 1.3.
+/// The OpenFlow 1.0 names that responses use.
 const SHOWN: [(&str, &str); 11] = [
     ("eth_src", "dl_src"),
     ("eth_dst", "dl_dst"),
@@ -173,7 +178,7 @@ mod tests {
     use openflow::key;
 
     #[test]
-    fn each_field_stands_at_its_number() {
+    fn fields_are_indexed_by_oxm_number() {
         for (number, (name, form)) in (0..).zip(FIELDS) {
             let id = FieldId { class: FieldId::BASIC, number, experimenter: 0 };
             assert_eq!(id.name(), Some(name));

@@ -1,15 +1,15 @@
-//! Meters: those of requests, and those that a switch reports.
+//! Meters in requests and replies.
 
 use super::flow::length;
-use super::{Fault, Fields, METERS};
+use super::{Fields, METERS, ParseError};
 use openflow::{
     BandEffect, Counters, MeterBand, MeterConfig, MeterFlags, MeterId, MeterMod, MeterStats,
     MultipartReplyBody,
 };
 use serde_json::{Value, json};
 
-/// Reads the meter that `/stats/meterentry/…` is asked for, as one to add.
-pub(in crate::ofctl) fn read_meter(body: &Value) -> Result<MeterMod, Fault> {
+/// Reads the body of `/stats/meterentry/…` as a meter to add.
+pub(in crate::ofctl) fn read_meter(body: &Value) -> Result<MeterMod, ParseError> {
     let fields = Fields::of("the meter", body, &["dpid", "flags", "meter_id", "bands"])?;
     let names = match fields.get("flags") {
         Some(name @ Value::String(_)) => std::slice::from_ref(name),
@@ -18,24 +18,27 @@ pub(in crate::ofctl) fn read_meter(body: &Value) -> Result<MeterMod, Fault> {
     let mut flags = MeterFlags::empty();
     for name in names {
         let flag = FLAGS.iter().find(|(known, _)| name == known);
-        flags |= flag.ok_or_else(|| Fault::expected("flags", EXPECTED_FLAGS, name))?.1;
+        flags |= flag.ok_or_else(|| ParseError::expected("flags", EXPECTED_FLAGS, name))?.1;
     }
     let meter_id = MeterId(fields.reserved("meter_id", &METERS, 0)?);
     let bands = fields.list("bands")?.iter().map(read_band).collect::<Result<_, _>>()?;
     Ok(MeterMod::add(meter_id, flags, bands))
 }
 
-fn read_band(band: &Value) -> Result<MeterBand, Fault> {
+fn read_band(band: &Value) -> Result<MeterBand, ParseError> {
     let known = ["type", "rate", "burst_size", "prec_level"];
     let fields = Fields::of("bands", band, &known)?;
     let effect = match fields.text("type")? {
         "DROP" => BandEffect::Drop,
         "DSCP_REMARK" => BandEffect::DscpRemark(fields.number("prec_level", 0)?),
         "EXPERIMENTER" => {
-            return Err(Fault::unsupported("bands", "Baton cannot declare EXPERIMENTER bands"));
+            return Err(ParseError::unsupported(
+                "bands",
+                "Baton cannot declare EXPERIMENTER bands",
+            ));
         }
         other => {
-            return Err(Fault::new(
+            return Err(ParseError::new(
                 "bands",
                 format!("expected DROP or DSCP_REMARK, not {other:?}"),
             ));
@@ -45,13 +48,13 @@ fn read_band(band: &Value) -> Result<MeterBand, Fault> {
     Ok(MeterBand { rate, burst_size, effect })
 }
 
-/// Returns what meters have counted.
+/// Formats meter statistics.
 pub(in crate::ofctl) fn meters(meters: &[MeterStats]) -> Vec<Value> {
     let meter = |meter: &MeterStats| {
         let count = |it: &Counters| json!({ "packet_band_count": it.packet_count, "byte_band_count": it.byte_count });
         json!({
             "len": length(MultipartReplyBody::Meter(vec![meter.clone()])),
-            "meter_id": METERS.shown(meter.meter_id.0),
+            "meter_id": METERS.render(meter.meter_id.0),
             "flow_count": meter.flow_count,
             "packet_in_count": meter.packet_in_count,
             "byte_in_count": meter.byte_in_count,
@@ -63,13 +66,13 @@ pub(in crate::ofctl) fn meters(meters: &[MeterStats]) -> Vec<Value> {
     meters.iter().map(meter).collect()
 }
 
-/// Returns what meters do.
+/// Formats meter configurations.
 pub(in crate::ofctl) fn meter_config(meters: &[MeterConfig]) -> Vec<Value> {
     let meter = |meter: &MeterConfig| {
         let flags = FLAGS.iter().filter(|(_, flag)| meter.flags.contains(*flag));
         json!({
             "flags": flags.map(|(name, _)| *name).collect::<Vec<_>>(),
-            "meter_id": METERS.shown(meter.meter_id.0),
+            "meter_id": METERS.render(meter.meter_id.0),
             "bands": meter.bands.iter().map(band).collect::<Vec<_>>(),
         })
     };

@@ -1,25 +1,30 @@
-//! Numbers as Ryu takes them: as such, or as a text that Python's `int(text, 0)` reads; reserved ones by name.
+//! Numbers as Ryu accepts them: JSON numbers, strings for Python's `int(text, 0)`, and names of reserved values.
 
-use super::Fault;
+use super::ParseError;
 use serde_json::Value;
 
 /// Reads a number that fits into `T`.
 pub(in crate::ofctl) fn read_number<T: TryFrom<u64>>(
     name: &str,
     value: &Value,
-) -> Result<T, Fault> {
+) -> Result<T, ParseError> {
     let number = match value {
         Value::Number(number) => number.as_u64(),
         Value::String(text) => parse(text),
         _ => None,
     };
-    let number = number.ok_or_else(|| Fault::expected(name, "a number from 0 on", value))?;
+    let number =
+        number.ok_or_else(|| ParseError::expected(name, "a non-negative number", value))?;
     T::try_from(number).map_err(|_| {
-        Fault::expected(name, &format!("a number of {} bits at most", 8 * size_of::<T>()), value)
+        ParseError::expected(
+            name,
+            &format!("a number of {} bits at most", 8 * size_of::<T>()),
+            value,
+        )
     })
 }
 
-/// Reads the text of a number: decimal without leading zeroes, or behind `0x`, `0o` or `0b`.
+/// Parses a decimal number without leading zeroes, or one with the prefix `0x`, `0o` or `0b`.
 pub(super) fn parse(text: &str) -> Option<u64> {
     let text = text.trim().to_ascii_lowercase();
     let radixes = [("0x", 16), ("0o", 8), ("0b", 2)];
@@ -31,17 +36,17 @@ pub(super) fn parse(text: &str) -> Option<u64> {
     (is_number && !has_zeroes).then(|| u64::from_str_radix(digits, radix).ok()).flatten()
 }
 
-/// Numbers of one sort that have names, like `FLOOD`.
+/// Reserved values of one type, like the port `FLOOD`.
 #[derive(Debug)]
 pub(in crate::ofctl) struct Reserved {
-    /// What may stand before a name, like `OFPP_`.
+    /// The optional prefix of a name, like `OFPP_`.
     prefix: &'static str,
     names: &'static [(&'static str, u32)],
 }
 
 impl Reserved {
     /// Reads a number or a name.
-    pub(in crate::ofctl) fn read(&self, field: &str, value: &Value) -> Result<u32, Fault> {
+    pub(in crate::ofctl) fn read(&self, field: &str, value: &Value) -> Result<u32, ParseError> {
         let name = value.as_str().map(str::to_ascii_uppercase).unwrap_or_default();
         let name = name.strip_prefix(self.prefix).unwrap_or(&name);
         match self.names.iter().find(|(known, _)| *known == name) {
@@ -49,19 +54,19 @@ impl Reserved {
             None if value.as_str().is_some_and(|text| parse(text).is_none()) => {
                 let names: Vec<_> = self.names.iter().map(|(name, _)| *name).collect();
                 let expected = format!("a number or one of {}", names.join(", "));
-                Err(Fault::expected(field, &expected, value))
+                Err(ParseError::expected(field, &expected, value))
             }
             None => read_number(field, value),
         }
     }
 
     /// Returns the name of a number, or the number if it has none.
-    pub(in crate::ofctl) fn shown(&self, number: u32) -> Value {
+    pub(in crate::ofctl) fn render(&self, number: u32) -> Value {
         let known = self.names.iter().find(|(_, known)| *known == number);
         known.map_or(number.into(), |(name, _)| (*name).into())
     }
 
-    /// As [`Self::shown`], as text within another.
+    /// Like [`Self::render`], but returns a string.
     pub(super) fn text(&self, number: u32) -> String {
         let known = self.names.iter().find(|(_, known)| *known == number);
         known.map_or_else(|| number.to_string(), |(name, _)| (*name).to_owned())
@@ -84,7 +89,7 @@ pub(in crate::ofctl) const PORTS: Reserved = Reserved {
     ],
 };
 /// Ports of OpenFlow 1.0.
-pub(super) const OLD_PORTS: Reserved = Reserved {
+pub(super) const V10_PORTS: Reserved = Reserved {
     prefix: "OFPP_",
     names: &[
         ("MAX", 0xff00),
@@ -146,7 +151,7 @@ mod tests {
         for port in [json!("FLOOD"), json!("ofpp_flood"), json!(0xffff_fffb_u32)] {
             assert_eq!(PORTS.read("port", &port), Ok(0xffff_fffb));
         }
-        assert_eq!((PORTS.shown(0xffff_fffb), PORTS.shown(2)), (json!("FLOOD"), json!(2)));
+        assert_eq!((PORTS.render(0xffff_fffb), PORTS.render(2)), (json!("FLOOD"), json!(2)));
         let error = PORTS.read("port", &json!("FLOD")).unwrap_err().to_string();
         assert!(error.contains("FLOOD") && error.contains("\"FLOD\""), "{error}");
     }

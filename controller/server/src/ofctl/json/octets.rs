@@ -1,6 +1,6 @@
 //! Values of header fields: numbers and addresses in JSON, octets in messages.
 
-use super::Fault;
+use super::ParseError;
 use super::number::{parse, read_number};
 use openflow::{FieldValue, MacAddr};
 use serde_json::Value;
@@ -11,7 +11,7 @@ use std::str::FromStr;
 /// How the value of a field is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Form {
-    /// A number of so many bytes.
+    /// A number of this many bytes.
     Number(usize),
     Mac,
     Ipv4,
@@ -29,33 +29,34 @@ impl Form {
         }
     }
 
-    /// Reads a value, and behind a slash its mask.
+    /// Reads `value` or `value/mask`.
     pub(super) fn read(
         self,
         name: &str,
         value: &Value,
-    ) -> Result<(Vec<u8>, Option<Vec<u8>>), Fault> {
+    ) -> Result<(Vec<u8>, Option<Vec<u8>>), ParseError> {
         let halves = value.as_str().and_then(|text| text.split_once('/'));
         let Some((left, right)) = halves else { return Ok((self.octets(name, value)?, None)) };
         let octets = self.octets(name, &left.into())?;
         let mask = match (self, right.parse()) {
             (Self::Ipv4 | Self::Ipv6, Ok(length)) => prefix(octets.len(), length)
-                .ok_or_else(|| Fault::expected(name, "a shorter prefix", value))?,
+                .ok_or_else(|| ParseError::expected(name, "a shorter prefix", value))?,
             _ => self.octets(name, &right.into())?,
         };
         let octets = octets.iter().zip(&mask).map(|(octet, mask)| octet & mask);
         Ok((octets.collect(), Some(mask)))
     }
 
-    fn octets(self, name: &str, value: &Value) -> Result<Vec<u8>, Fault> {
+    fn octets(self, name: &str, value: &Value) -> Result<Vec<u8>, ParseError> {
         match self {
             Self::Number(bytes) => {
                 let number: u64 = read_number(name, value)?;
                 let octets = number.to_be_bytes();
                 let (unused, octets) = octets.split_at(octets.len() - bytes);
                 let fits = unused.iter().all(|octet| *octet == 0);
-                let too_long =
-                    || Fault::expected(name, &format!("a number of {} bits", 8 * bytes), value);
+                let too_long = || {
+                    ParseError::expected(name, &format!("a number of {} bits", 8 * bytes), value)
+                };
                 if fits { Ok(octets.to_vec()) } else { Err(too_long()) }
             }
             Self::Mac => address::<MacAddr>(name, "an Ethernet address", value),
@@ -65,7 +66,7 @@ impl Form {
     }
 
     /// Returns a value as Ryu shows it: with a mask as a text.
-    pub(super) fn shown(self, octets: &[u8], mask: Option<&[u8]>) -> Value {
+    pub(super) fn render(self, octets: &[u8], mask: Option<&[u8]>) -> Value {
         match (self, mask) {
             (Self::Number(_), None) if octets.len() <= 8 => (number(octets) as u64).into(),
             (_, None) => self.text(octets).into(),
@@ -76,9 +77,9 @@ impl Form {
     pub(super) fn text(self, octets: &[u8]) -> String {
         let text = match self {
             Self::Number(_) => None,
-            Self::Mac => shown::<MacAddr>(octets),
-            Self::Ipv4 => shown::<Ipv4Addr>(octets),
-            Self::Ipv6 => shown::<Ipv6Addr>(octets),
+            Self::Mac => render::<MacAddr>(octets),
+            Self::Ipv4 => render::<Ipv4Addr>(octets),
+            Self::Ipv6 => render::<Ipv6Addr>(octets),
         };
         text.unwrap_or_else(|| number(octets).to_string())
     }
@@ -88,17 +89,17 @@ fn address<T: FromStr + FieldValue>(
     name: &str,
     expected: &str,
     value: &Value,
-) -> Result<Vec<u8>, Fault> {
+) -> Result<Vec<u8>, ParseError> {
     let address: Option<T> = value.as_str().and_then(|text| text.parse().ok());
-    let address = address.ok_or_else(|| Fault::expected(name, expected, value))?;
+    let address = address.ok_or_else(|| ParseError::expected(name, expected, value))?;
     Ok(address.octets().as_ref().to_vec())
 }
 
-fn shown<T: FieldValue + Display>(octets: &[u8]) -> Option<String> {
+fn render<T: FieldValue + Display>(octets: &[u8]) -> Option<String> {
     T::from_octets(octets).map(|address| address.to_string())
 }
 
-/// Returns the mask of an address of so many bytes whose first `length` bits count.
+/// Returns the mask of a prefix of `length` bits.
 fn prefix(bytes: usize, length: usize) -> Option<Vec<u8>> {
     let ones = |byte: usize| match length.saturating_sub(8 * byte) {
         0 => 0,
@@ -114,7 +115,10 @@ fn number(octets: &[u8]) -> u128 {
 }
 
 /// Reads a VLAN as the value of its OXM field: in decimal it is an id and the packet has a tag, in hexadecimal it is the value itself.
-pub(super) fn read_vlan(name: &str, value: &Value) -> Result<(Vec<u8>, Option<Vec<u8>>), Fault> {
+pub(super) fn read_vlan(
+    name: &str,
+    value: &Value,
+) -> Result<(Vec<u8>, Option<Vec<u8>>), ParseError> {
     let is_id = match value {
         Value::String(text) => text.parse::<u16>().is_ok() && parse(text).is_some(),
         _ => true,
@@ -127,7 +131,7 @@ pub(super) fn read_vlan(name: &str, value: &Value) -> Result<(Vec<u8>, Option<Ve
 }
 
 /// Returns a VLAN as Ryu shows it.
-pub(super) fn shown_vlan(octets: &[u8], mask: Option<&[u8]>) -> Value {
+pub(super) fn render_vlan(octets: &[u8], mask: Option<&[u8]>) -> Value {
     let value = number(octets);
     let present = u128::from(VLAN_PRESENT) << 8;
     let text = match mask {

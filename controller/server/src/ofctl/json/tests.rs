@@ -1,4 +1,4 @@
-//! Ryu's JSON against os-ken: `tests/said.json` has what `tests/ask_os_ken.py` was told.
+//! Compares Ryu's JSON with os-ken's, which `tests/ask_os_ken.py` records in `tests/said.json`.
 
 mod random;
 
@@ -10,7 +10,7 @@ use openflow::{
 };
 use serde_json::{Value, json};
 
-fn said(what: impl Fn(&str) -> bool) -> Vec<Value> {
+fn recorded(what: impl Fn(&str) -> bool) -> Vec<Value> {
     let all: Vec<Value> = serde_json::from_str(include_str!("tests/said.json")).unwrap();
     all.into_iter().filter(|line| what(line["what"].as_str().unwrap())).collect()
 }
@@ -41,15 +41,15 @@ fn command(line: &Value) -> FlowModCommand {
     }
 }
 
-/// Returns the same flow with fields and instructions in the usual order, which means nothing.
+/// Sorts the fields and instructions of a flow, whose order has no meaning.
 fn sorted(mut flow: FlowMod) -> FlowMod {
-    flow.instructions.sort_by_key(actions::turn);
+    flow.instructions.sort_by_key(actions::execution_order);
     FlowMod { fields: flow.fields.clone().sorted(), ..flow }
 }
 
 #[test]
-fn a_request_means_what_os_ken_makes_of_it() {
-    let lines = said(|what| what.ends_with("entry"));
+fn requests_parse_as_in_os_ken() {
+    let lines = recorded(|what| what.ends_with("entry"));
     assert!(lines.len() > 50);
     for line in lines {
         let request = &line["request"];
@@ -67,7 +67,7 @@ fn a_request_means_what_os_ken_makes_of_it() {
 
 #[test]
 fn a_filter_asks_the_switch_for_what_os_ken_asks_for() {
-    for line in said(|what| what == "filter") {
+    for line in recorded(|what| what == "filter") {
         let Message::MultipartRequest(theirs) = message(&line, "message") else { panic!("{line}") };
         let ours = read_filter(version(&line), &line["request"]).unwrap();
         assert_eq!(MultipartRequestBody::Flow(ours.request), theirs.body, "{line}");
@@ -75,41 +75,41 @@ fn a_filter_asks_the_switch_for_what_os_ken_asks_for() {
 }
 
 #[test]
-fn an_answer_looks_as_from_os_ken() {
-    let lines = said(|what| what.starts_with("get_") || what == "flowentry");
+fn responses_match_os_ken() {
+    let lines = recorded(|what| what.starts_with("get_") || what == "flowentry");
     for line in lines.iter().filter(|line| line["reply"].is_string()) {
         if line["what"] == "get_role" {
             continue;
         }
         let version = version(line);
         let shown: Vec<Value> = match reply(line) {
-            MultipartReplyBody::Desc(said) => {
-                assert_eq!(desc(&said), line["answer"]);
+            MultipartReplyBody::Desc(body) => {
+                assert_eq!(desc(&body), line["answer"]);
                 continue;
             }
             MultipartReplyBody::Flow(flows) => flows.iter().map(|it| flow(version, it)).collect(),
-            MultipartReplyBody::Table(said) => tables(&said),
-            MultipartReplyBody::PortStats(said) => ports(version, &said),
-            MultipartReplyBody::Queue(said) => queues(version, &said),
-            MultipartReplyBody::Group(said) => groups(&said),
-            MultipartReplyBody::GroupDesc(said) => group_desc(&said),
-            MultipartReplyBody::GroupFeatures(said) => vec![group_features(&said)],
-            MultipartReplyBody::Meter(said) => meters(&said),
-            MultipartReplyBody::MeterConfig(said) => meter_config(&said),
-            MultipartReplyBody::MeterFeatures(said) => vec![meter_features(&said)],
-            MultipartReplyBody::TableFeatures(said) => table_features(&said),
-            MultipartReplyBody::PortDesc(said) => port_desc(&said),
+            MultipartReplyBody::Table(body) => tables(&body),
+            MultipartReplyBody::PortStats(body) => ports(version, &body),
+            MultipartReplyBody::Queue(body) => queues(version, &body),
+            MultipartReplyBody::Group(body) => groups(&body),
+            MultipartReplyBody::GroupDesc(body) => group_desc(&body),
+            MultipartReplyBody::GroupFeatures(body) => vec![group_features(&body)],
+            MultipartReplyBody::Meter(body) => meters(&body),
+            MultipartReplyBody::MeterConfig(body) => meter_config(&body),
+            MultipartReplyBody::MeterFeatures(body) => vec![meter_features(&body)],
+            MultipartReplyBody::TableFeatures(body) => table_features(&body),
+            MultipartReplyBody::PortDesc(body) => port_desc(&body),
             other => panic!("{other:?}"),
         };
         assert_eq!(Value::from(shown), line["answer"], "{}", line["what"]);
     }
 }
 
-/// What is declared goes through its text. The switch then reports what os-ken would have put there.
+/// A declared flow is stored as text. The switch must still report what os-ken would have installed.
 #[test]
-fn a_declared_flow_looks_as_from_os_ken() {
+fn declared_flows_match_os_ken() {
     let mut refused = Vec::new();
-    for line in said(|what| what == "flowentry") {
+    for line in recorded(|what| what == "flowentry") {
         let MultipartReplyBody::Flow(mut reported) = (match line["reply"].is_string() {
             true => reply(&line),
             false => continue,
@@ -117,8 +117,8 @@ fn a_declared_flow_looks_as_from_os_ken() {
             panic!("{line}")
         };
         let version = version(&line);
-        let asked = read_flow(version, FlowModCommand::Add, &line["request"]).unwrap();
-        let text = Spec::Flow(FlowMod { cookie: 0, cookie_mask: 0, ..asked }).text();
+        let requested = read_flow(version, FlowModCommand::Add, &line["request"]).unwrap();
+        let text = Spec::Flow(FlowMod { cookie: 0, cookie_mask: 0, ..requested }).text();
         let declared = match Spec::read(Kind::Flow, &text) {
             Ok(Spec::Flow(declared)) => declared,
             Ok(_) => panic!("{text}"),
@@ -139,14 +139,14 @@ fn a_declared_flow_looks_as_from_os_ken() {
         }
         assert_eq!(ours, theirs, "{text}");
     }
-    // Baton would hear of no packet; and the notation wants to know that there is a tag, which OpenFlow 1.0 does not.
+    // The first would hide all packets from Baton. The second needs a match on a VLAN tag in the notation, but not in OpenFlow 1.0.
     let [takes_all, no_tag] = &refused[..] else { panic!("{refused:#?}") };
     assert!(takes_all.starts_with("it takes every packet in table 0"), "{takes_all}");
     assert!(no_tag.starts_with("vlan_vid: needs a VLAN tag"), "{no_tag}");
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn errors_name_the_invalid_part() {
     let flow = |body: Value| {
         let read = read_flow(Version::V1_3, FlowModCommand::Add, &body);
         read.unwrap_err().to_string()

@@ -1,151 +1,146 @@
-//! Telling clients everything that happens, in the order of the log.
-//!
-//! `teller` puts entries of the log into words, once for all clients, and `places` tells of hosts.
+//! Streams events to clients in log order.
 
-mod places;
-mod teller;
-
-pub(crate) use teller::Teller;
+mod hosts;
 
 use super::Operations;
-use super::convert::{Marks, alarm_of, declared_of, node_of, record_of, switch_of};
-use super::hosts::link_of;
-use crate::chronicle::TooOld;
+use crate::convert::{
+    Marks, alarm_of, declared_of, link_of, links_of, node_of, record_of, switch_of,
+};
+use crate::events::TooOld;
 use baton_proto::admin as proto;
+use hosts::HostWatcher;
 use migration::NodeId;
 use migration::ownership::Ownership;
-use places::Places;
 use std::time::Duration;
-use teller::links_of;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-/// What happens, as it happens.
-pub(crate) type Happenings = ReceiverStream<Result<proto::WatchReply, Status>>;
+/// A stream of events.
+pub(crate) type Events = ReceiverStream<Result<proto::WatchReply, Status>>;
 
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 64;
 /// Declared objects in one reply.
 const MAX_IN_REPLY: usize = 1_000;
 /// Time between two replies about loads.
-const LOADS_EVERY: Duration = Duration::from_secs(1);
+const LOADS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A client that watches.
 struct Client {
     sender: mpsc::Sender<Result<proto::WatchReply, Status>>,
-    asked: proto::WatchRequest,
-    /// The last revision that it was told.
-    told: u64,
+    request: proto::WatchRequest,
+    /// The last revision sent.
+    revision: u64,
 }
 
-/// The client has enough, or was told that it cannot go on.
-struct Over;
+/// The client has disconnected, or has received a final error.
+struct Closed;
 
 impl Client {
     /// Sends what the client has asked for.
-    async fn tell(&mut self, mut reply: proto::WatchReply) -> Result<(), Over> {
-        if !self.asked.declared {
+    async fn send(&mut self, mut reply: proto::WatchReply) -> Result<(), Closed> {
+        if !self.request.declared {
             reply.declared.clear();
         }
-        self.sender.send(Ok(reply)).await.map_err(|_| Over)
+        self.sender.send(Ok(reply)).await.map_err(|_| Closed)
     }
 }
 
 impl Operations {
-    /// Tells all that happens from now on, or after a revision, until the client has enough.
+    /// Streams events from now on, or after a revision, until the client disconnects.
     ///
     /// # Errors
-    /// Says so if this node no longer keeps what happened after that revision, or the log has never come so far.
-    pub(crate) async fn watch(&self, request: proto::WatchRequest) -> Result<Happenings, Status> {
+    /// Fails if the events after that revision have left the buffer, or the log has not reached it.
+    pub(crate) async fn watch(&self, request: proto::WatchRequest) -> Result<Events, Status> {
         if let Some(since) = request.since {
-            self.reach(since).await?;
+            self.await_revision(since).await?;
             self.node.chronicle.since(since).map_err(|gap| self.gap(since, gap))?;
         }
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
-        let client = Client { sender, asked: request, told: request.since.unwrap_or_default() };
+        let client = Client { sender, request, revision: request.since.unwrap_or_default() };
         let operations = self.clone();
-        tokio::spawn(async move { operations.tell_all(client).await });
+        tokio::spawn(async move { operations.stream(client).await });
         Ok(ReceiverStream::new(receiver))
     }
 
-    /// Waits until this node has applied a revision that another one has told of.
-    async fn reach(&self, revision: u64) -> Result<(), Status> {
-        let is_there = || self.seen().1 >= revision;
+    /// Waits until this node has applied a revision that the client saw at another node.
+    async fn await_revision(&self, revision: u64) -> Result<(), Status> {
+        let is_there = || self.progress().1 >= revision;
         if is_there() {
             return Ok(());
         }
         self.catch_up().await?;
         let restored = || {
             Status::out_of_range(format!(
-                "the log has not come to revision {revision}: it was restored, or is another cluster's; watch from now on"
+                "the log has not reached revision {revision}: it was restored, or is another cluster's; watch from now on"
             ))
         };
         is_there().then_some(()).ok_or_else(restored)
     }
 
-    async fn tell_all(self, mut client: Client) -> Result<(), Over> {
+    async fn stream(self, mut client: Client) -> Result<(), Closed> {
         let mut newest = self.node.chronicle.newest();
-        let (wants_hosts, wants_loads) = (client.asked.hosts, client.asked.loads);
-        let mut loads_due = interval(LOADS_EVERY);
+        let (wants_hosts, wants_loads) = (client.request.hosts, client.request.loads);
+        let mut loads_due = interval(LOADS_INTERVAL);
         loads_due.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut places = Places::new(self.node.registry.hosts.watch());
-        if client.asked.since.is_none() {
-            self.tell_present(&mut client).await?;
+        let mut watcher = HostWatcher::new(self.node.registry.hosts.watch());
+        if client.request.since.is_none() {
+            self.send_state(&mut client).await?;
         }
         loop {
             newest.mark_unchanged();
-            self.tell_events(&mut client).await?;
+            self.send_events(&mut client).await?;
             tokio::select! {
-                changed = newest.changed() => changed.map_err(|_| Over)?,
-                hosts = places.next(), if wants_hosts => {
+                changed = newest.changed() => changed.map_err(|_| Closed)?,
+                hosts = watcher.next(), if wants_hosts => {
                     let reply = proto::WatchReply {
-                        revision: client.told,
+                        revision: client.revision,
                         hosts: Some(hosts),
                         ..Default::default()
                     };
-                    client.tell(reply).await?;
+                    client.send(reply).await?;
                 }
                 _ = loads_due.tick(), if wants_loads => {
-                    let loads = self.list_loads(Default::default()).await.map_err(|_| Over)?.loads;
-                    let revision = client.told;
-                    client.tell(proto::WatchReply { revision, loads, ..Default::default() }).await?;
+                    let loads = self.list_loads(Default::default()).await.map_err(|_| Closed)?.loads;
+                    let revision = client.revision;
+                    client.send(proto::WatchReply { revision, loads, ..Default::default() }).await?;
                 }
-                () = client.sender.closed() => return Err(Over),
+                () = client.sender.closed() => return Err(Closed),
             }
         }
     }
 
-    fn gap(&self, told: u64, gap: TooOld) -> Status {
+    fn gap(&self, revision: u64, gap: TooOld) -> Status {
         Status::out_of_range(format!(
-            "node {} keeps what happened after revision {}, not after {told}: watch from now on",
+            "node {} keeps events after revision {}, not after {revision}: watch from now on",
             self.node.id, gap.after
         ))
     }
 
-    /// Tells what has happened since the client was told last.
-    async fn tell_events(&self, client: &mut Client) -> Result<(), Over> {
-        let events = match self.node.chronicle.since(client.told) {
+    /// Sends the events that the client has not received.
+    async fn send_events(&self, client: &mut Client) -> Result<(), Closed> {
+        let events = match self.node.chronicle.since(client.revision) {
             Ok(events) => events,
             Err(gap) => {
-                let _ = client.sender.send(Err(self.gap(client.told, gap))).await;
-                return Err(Over);
+                let _ = client.sender.send(Err(self.gap(client.revision, gap))).await;
+                return Err(Closed);
             }
         };
         for event in events {
-            client.told = event.revision;
-            client.tell((*event).clone()).await?;
+            client.revision = event.revision;
+            client.send((*event).clone()).await?;
         }
         Ok(())
     }
 
-    /// Tells all that there is. What is declared comes first, in parts whose revision is 0: a client that loses its node
-    /// between them begins anew.
-    async fn tell_present(&self, client: &mut Client) -> Result<(), Over> {
+    /// Sends the current state. Declared objects come first, in parts with revision 0, so a client that loses its node
+    /// between them starts again.
+    async fn send_state(&self, client: &mut Client) -> Result<(), Closed> {
         let (all, declared) = self.node.consensus.read_applied(|state, revision| {
-            let declared = client.asked.declared.then(|| state.declared().clone());
-            (Self::present(state, revision), declared.unwrap_or_default())
+            let declared = client.request.declared.then(|| state.declared().clone());
+            (Self::current_state(state, revision), declared.unwrap_or_default())
         });
         for (dpid, declared) in declared {
             let objects: Vec<_> = declared.objects.iter().collect();
@@ -161,15 +156,15 @@ impl Operations {
                     declared: vec![change],
                     ..Default::default()
                 };
-                client.tell(part).await?;
+                client.send(part).await?;
             }
         }
-        client.told = all.revision;
-        client.tell(all).await
+        client.revision = all.revision;
+        client.send(all).await
     }
 
-    /// Returns all that there is but for what is declared.
-    fn present(state: &Ownership, revision: u64) -> proto::WatchReply {
+    /// Returns the current state without declared objects.
+    fn current_state(state: &Ownership, revision: u64) -> proto::WatchReply {
         let running = state.migrations().iter().filter(|(_, it)| !it.state.is_final());
         let nodes = state.nodes().iter().map(|(&id, node): (&NodeId, _)| node_of(id, Some(node)));
         let switches = state.switches().iter();

@@ -1,7 +1,7 @@
-//! What is read and written again is equal.
+//! Round-trip properties.
 
 use super::*;
-use crate::ofctl::json::{matching, old_actions, old_match};
+use crate::ofctl::json::{matching, v10_actions, v10_match};
 use openflow::{Match, PortNo, key};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -69,32 +69,32 @@ fn flow_of(version: Version) -> impl Strategy<Value = (Version, Value)> {
 
 proptest! {
     #[test]
-    fn a_match_that_is_shown_is_read_as_the_same(request in fields()) {
+    fn matches_survive_a_round_trip(request in fields()) {
         let new = matching::read(&request).unwrap();
-        prop_assert_eq!(matching::read(&matching::shown(&new)).unwrap().sorted(), new.sorted());
-        let old = old_match::read(&request).unwrap();
-        prop_assert_eq!(old_match::read(&old_match::shown(&old)).unwrap(), old);
+        prop_assert_eq!(matching::read(&matching::render(&new)).unwrap().sorted(), new.sorted());
+        let old = v10_match::read(&request).unwrap();
+        prop_assert_eq!(v10_match::read(&v10_match::render(&old)).unwrap(), old);
     }
 
     #[test]
-    fn a_flow_says_the_same_as_a_text_of_ovs_ofctl(
+    fn flows_survive_a_round_trip_through_ovs_ofctl_syntax(
         (version, request) in prop_oneof![flow_of(Version::V1_0), flow_of(Version::V1_3)],
     ) {
-        let asked = read_flow(version, FlowModCommand::Add, &request).unwrap();
-        let text = Spec::Flow(asked.clone()).text();
+        let requested = read_flow(version, FlowModCommand::Add, &request).unwrap();
+        let text = Spec::Flow(requested.clone()).text();
         let Ok(Spec::Flow(read)) = Spec::read(Kind::Flow, &text) else { panic!("{text}") };
-        prop_assert_eq!((read.priority, read.idle_timeout), (asked.priority, asked.idle_timeout));
+        prop_assert_eq!((read.priority, read.idle_timeout), (requested.priority, requested.idle_timeout));
         prop_assert_eq!(Spec::Flow(read.clone()).text(), text);
-        let shown = |flow: &FlowMod| match version {
-            Version::V1_0 => old_actions::shown(&flow.instructions),
-            _ => shown_actions::instructions(&flow.instructions),
+        let render = |flow: &FlowMod| match version {
+            Version::V1_0 => v10_actions::render(&flow.instructions),
+            _ => action_text::instructions(&flow.instructions),
         };
-        prop_assert_eq!(shown(&read), shown(&asked));
+        prop_assert_eq!(render(&read), render(&requested));
     }
 
     #[test]
-    fn numbers_and_names_of_ports_are_one(port in any::<u32>()) {
-        prop_assert_eq!(PORTS.read("port", &PORTS.shown(port)), Ok(port));
+    fn ports_survive_a_round_trip(port in any::<u32>()) {
+        prop_assert_eq!(PORTS.read("port", &PORTS.render(port)), Ok(port));
     }
 }
 
@@ -108,5 +108,5 @@ fn fields_with_any_mask_are_read_as_they_are_shown() {
         .with_masked(key::VLAN_VID, 0x1000, 0x1000)
         .with_masked(key::IPV6_DST, network, mask)
         .with_masked(key::METADATA, 0x10, 0xf0);
-    assert_eq!(matching::read(&matching::shown(&fields)).unwrap().sorted(), fields.sorted());
+    assert_eq!(matching::read(&matching::render(&fields)).unwrap().sorted(), fields.sorted());
 }

@@ -1,20 +1,20 @@
-//! Flows of OpenFlow 1.0: in Ryu's JSON they are the structures of the wire, with names.
+//! Flows of OpenFlow 1.0, for which Ryu's JSON mirrors the wire structures.
 //!
 //! ```text
 //! JSON ──> bytes of a flow-mod ──> openflow ──> Match, Action      and back
 //! ```
 
-use super::Fault;
+use super::ParseError;
 use bytes::Bytes;
 use openflow::{FlowMod, Frame, Message, Version, Xid, encode};
 
-/// Has `openflow` read a flow-mod with this match and these actions.
-pub(super) fn decode(fixed: [u8; MATCH], actions: &[u8]) -> Result<FlowMod, Fault> {
+/// Decodes a flow-mod with this match and these actions.
+pub(super) fn decode(fixed: [u8; MATCH], actions: &[u8]) -> Result<FlowMod, ParseError> {
     let length = HEAD + MATCH + REST + actions.len();
     let mut bytes = vec![1, FLOW_MOD];
     bytes.extend(
         u16::try_from(length)
-            .map_err(|_| Fault::new("actions", "there are too many"))?
+            .map_err(|_| ParseError::new("actions", "there are too many"))?
             .to_be_bytes(),
     );
     bytes.extend([0; 4]);
@@ -23,12 +23,12 @@ pub(super) fn decode(fixed: [u8; MATCH], actions: &[u8]) -> Result<FlowMod, Faul
     bytes.extend(actions);
     match Frame::decode(&Bytes::from(bytes)).map(|frame| frame.message) {
         Ok(Message::FlowMod(flow)) => Ok(flow),
-        Ok(_) => Err(Fault::new("flow", "no flow of OpenFlow 1.0")),
-        Err(error) => Err(Fault::new("flow", error.to_string())),
+        Ok(_) => Err(ParseError::new("flow", "not an OpenFlow 1.0 flow")),
+        Err(error) => Err(ParseError::new("flow", error.to_string())),
     }
 }
 
-/// Returns the match and the actions of a flow as bytes, if OpenFlow 1.0 can say it.
+/// Encodes the match and the actions of a flow, if OpenFlow 1.0 can express them.
 pub(super) fn fixed(flow: FlowMod) -> Option<([u8; MATCH], Vec<u8>)> {
     let mut bytes = Vec::new();
     encode(Version::V1_0, Xid(0), &Message::FlowMod(flow), &mut bytes).ok()?;

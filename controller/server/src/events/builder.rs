@@ -1,7 +1,8 @@
-//! Puts into words what entries of the log have changed.
+//! Builds events from the changes of log entries, once for all clients.
 
-use super::super::convert::{Marks, alarm_of, declared_of, node_of, record_of, switch_of};
-use super::super::hosts::link_of;
+use crate::convert::{
+    Marks, alarm_of, declared_of, link_of, links_of, node_of, record_of, switch_of,
+};
 use baton_proto::admin as proto;
 use consensus::Revision;
 use migration::ownership::{Alarm, Changes, Details, ObjectKind, Ownership};
@@ -9,24 +10,24 @@ use network::Link;
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What was told last of alarms and links: the log says of these only that they have changed.
+/// The previous alarms and links: the log reports only that they changed, not how.
 #[derive(Debug, Default)]
-pub(crate) struct Teller {
+pub(crate) struct EventBuilder {
     alarms: BTreeMap<Alarm, Details>,
     cables: BTreeSet<Link>,
-    /// Links with bridges of others in between.
+    /// Links that cross unmanaged bridges.
     bridged: BTreeSet<Link>,
 }
 
-impl Teller {
-    /// Returns a teller of what changes from `state` on.
+impl EventBuilder {
+    /// Returns a builder for changes after `state`.
     pub(crate) fn new(state: &Ownership) -> Self {
         let (cables, bridged) = (state.links().clone(), state.paths().clone());
         Self { alarms: state.alarms().clone(), cables, bridged }
     }
 
-    /// Returns what an entry has changed; nothing if that concerns nobody.
-    pub(crate) fn tell(
+    /// Returns the event of a log entry, unless it would be empty.
+    pub(crate) fn build(
         &mut self,
         state: &Ownership,
         changes: &Changes,
@@ -40,7 +41,7 @@ impl Teller {
             ..Default::default()
         };
         if changes.links {
-            self.tell_links(state, &mut reply);
+            self.diff_links(state, &mut reply);
         }
         for &id in &changes.nodes {
             match state.nodes().get(&id) {
@@ -54,13 +55,13 @@ impl Teller {
                 None => reply.gone_switches.push(dpid.to_string()),
             }
         }
-        // One that is gone is only too old to be kept.
+        // A missing migration has merely expired from the history.
         let migrations = changes.migrations.iter();
         let known = migrations.filter_map(|id| state.migrations().get_key_value(id));
         reply.migrations = known.map(|(&id, it)| record_of(id, it, Marks::Without)).collect();
-        // Those of a node's earlier runs go when it starts anew.
+        // A restart of a node clears its alarms.
         if changes.alarms || !changes.nodes.is_empty() {
-            self.tell_alarms(state.alarms(), &mut reply);
+            self.diff_alarms(state.alarms(), &mut reply);
         }
         let nothing = proto::WatchReply {
             revision: reply.revision,
@@ -70,20 +71,20 @@ impl Teller {
         (reply != nothing).then_some(reply)
     }
 
-    fn tell_links(&mut self, state: &Ownership, reply: &mut proto::WatchReply) {
+    fn diff_links(&mut self, state: &Ownership, reply: &mut proto::WatchReply) {
         for (now, before, bridged) in
             [(state.links(), &mut self.cables, false), (state.paths(), &mut self.bridged, true)]
         {
-            let told = |links: &mut dyn Iterator<Item = &Link>| {
+            let converted = |links: &mut dyn Iterator<Item = &Link>| {
                 links.map(|&link| link_of(link, bridged)).collect::<Vec<_>>()
             };
-            reply.new_links.extend(told(&mut now.difference(before)));
-            reply.gone_links.extend(told(&mut before.difference(now)));
+            reply.new_links.extend(converted(&mut now.difference(before)));
+            reply.gone_links.extend(converted(&mut before.difference(now)));
             before.clone_from(now);
         }
     }
 
-    fn tell_alarms(&mut self, now: &BTreeMap<Alarm, Details>, reply: &mut proto::WatchReply) {
+    fn diff_alarms(&mut self, now: &BTreeMap<Alarm, Details>, reply: &mut proto::WatchReply) {
         let missing = |all: &BTreeMap<Alarm, Details>, from: &BTreeMap<Alarm, Details>| {
             let missing = all.iter().filter(|(alarm, _)| !from.contains_key(alarm));
             missing.map(alarm_of).collect::<Vec<_>>()
@@ -95,25 +96,21 @@ impl Teller {
     }
 }
 
-pub(super) fn links_of(state: &Ownership) -> proto::LinkCount {
-    proto::LinkCount { cables: state.links().len() as u64, paths: state.paths().len() as u64 }
-}
-
 /// Returns these objects as they are now.
 fn declarations_of(
     state: &Ownership,
     (dpid, keys): (&Dpid, &BTreeSet<(ObjectKind, String)>),
 ) -> proto::DeclaredChange {
-    let mut told = proto::DeclaredChange { dpid: dpid.to_string(), ..Default::default() };
+    let mut converted = proto::DeclaredChange { dpid: dpid.to_string(), ..Default::default() };
     let known = state.declared().get(dpid).map(|declared| &declared.objects);
     for key in keys {
         match known.and_then(|objects| objects.get(key)) {
-            Some(object) => told.objects.push(declared_of(key, object)),
+            Some(object) => converted.objects.push(declared_of(key, object)),
             None => {
                 let (kind, name) = (key.0.name().to_owned(), key.1.clone());
-                told.gone.push(proto::Declared { kind, name, ..Default::default() });
+                converted.gone.push(proto::Declared { kind, name, ..Default::default() });
             }
         }
     }
-    told
+    converted
 }

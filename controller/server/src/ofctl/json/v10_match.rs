@@ -1,49 +1,51 @@
 //! The match of OpenFlow 1.0 (§5.2.3).
 
-use super::number::OLD_PORTS;
+use super::number::V10_PORTS;
 use super::octets::Form::{self, Ipv4, Ipv6, Mac, Number};
-use super::old::{ALL_WILDCARDS, MATCH, decode, fixed, octets_of};
-use super::{Fault, Fields};
+use super::v10::{ALL_WILDCARDS, MATCH, decode, fixed, octets_of};
+use super::{Fields, ParseError};
 use openflow::{FlowMod, Match};
 use serde_json::{Map, Value};
 
 /// A field of `struct ofp_match` (OpenFlow 1.0 §5.2.3).
-struct Place {
+struct Layout {
     name: &'static str,
     /// Its first byte.
-    at: usize,
+    offset: usize,
     form: Form,
     /// Its lowest bit in the wildcards.
     bit: u32,
 }
 
 /// Reads a match.
-pub(super) fn read(value: &Value) -> Result<Match, Fault> {
-    let names: Vec<_> = PLACES.iter().map(|place| place.name).collect();
+pub(super) fn read(value: &Value) -> Result<Match, ParseError> {
+    let names: Vec<_> = FIELDS.iter().map(|field| field.name).collect();
     let fields = Fields::of("match", value, &names)?;
     let mut wildcards = ALL_WILDCARDS;
     let mut fixed = [0; MATCH];
-    for Place { name, at, form, bit } in PLACES {
+    for Layout { name, offset, form, bit } in FIELDS {
         let Some(value) = fields.get(name) else { continue };
         let (octets, mask) = match name {
-            "in_port" => (octets_of(OLD_PORTS.read(name, value)?, 2), None),
+            "in_port" => (octets_of(V10_PORTS.read(name, value)?, 2), None),
             _ => form.read(name, value)?,
         };
         let ignored = match (form, mask) {
             (_, None) => 0,
             (Ipv4, Some(mask)) => ignored_bits(&mask)
-                .ok_or_else(|| Fault::expected(name, "a prefix of 1 to 32 bits", value))?,
-            (_, Some(_)) => return Err(Fault::expected(name, "a value without a mask", value)),
+                .ok_or_else(|| ParseError::expected(name, "a prefix of 1 to 32 bits", value))?,
+            (_, Some(_)) => {
+                return Err(ParseError::expected(name, "a value without a mask", value));
+            }
         };
         let bits = if form == Ipv4 { 0x3f } else { 1 };
         wildcards = wildcards & !(bits << bit) | ignored << bit;
-        fixed[at..at + octets.len()].copy_from_slice(&octets);
+        fixed[offset..offset + octets.len()].copy_from_slice(&octets);
     }
     fixed[..4].copy_from_slice(&wildcards.to_be_bytes());
     Ok(decode(fixed, &[])?.fields)
 }
 
-/// Returns how many low bits of an address do not count, if the others do.
+/// Returns the number of wildcarded low bits, if the mask is a prefix.
 fn ignored_bits(mask: &[u8]) -> Option<u32> {
     let mask = mask.iter().fold(0, |all, octet| all << 8 | u32::from(*octet));
     let ignored = mask.trailing_zeros();
@@ -51,24 +53,24 @@ fn ignored_bits(mask: &[u8]) -> Option<u32> {
 }
 
 /// Returns a match as Ryu shows it.
-pub(super) fn shown(fields: &Match) -> Value {
+pub(super) fn render(fields: &Match) -> Value {
     let flow = FlowMod::add().with_match(fields.clone());
     let Some((fixed, _)) = fixed(flow) else { return Value::Null };
-    let number = |at: usize| u32::from_be_bytes([0, 1, 2, 3].map(|byte| fixed[at + byte]));
+    let number = |offset: usize| u32::from_be_bytes([0, 1, 2, 3].map(|byte| fixed[offset + byte]));
     let wildcards = number(0);
     let mut all = Map::new();
-    for Place { name, at, form, bit } in PLACES {
-        let octets = |bytes: usize| &fixed[at..at + bytes];
+    for Layout { name, offset, form, bit } in FIELDS {
+        let octets = |bytes: usize| &fixed[offset..offset + bytes];
         let value = match form {
             Ipv4 => match wildcards >> bit & 0x3f {
-                0 => form.shown(octets(4), None),
+                0 => form.render(octets(4), None),
                 ignored @ 1..32 => format!("{}/{}", form.text(octets(4)), 32 - ignored).into(),
                 _ => continue,
             },
             _ if wildcards >> bit & 1 != 0 => continue,
-            Number(2) if name == "in_port" => OLD_PORTS.shown(number(at) >> 16),
-            Number(bytes) => form.shown(octets(bytes), None),
-            Mac | Ipv6 => form.shown(octets(6), None),
+            Number(2) if name == "in_port" => V10_PORTS.render(number(offset) >> 16),
+            Number(bytes) => form.render(octets(bytes), None),
+            Mac | Ipv6 => form.render(octets(6), None),
         };
         all.insert(name.to_owned(), value);
     }
@@ -92,21 +94,21 @@ pub(super) fn wildcards(wildcards: u32) -> Vec<&'static str> {
     set.map(|(_, name)| *name).collect()
 }
 
-const fn place(name: &'static str, at: usize, form: Form, bit: u32) -> Place {
-    Place { name, at, form, bit }
+const fn field(name: &'static str, offset: usize, form: Form, bit: u32) -> Layout {
+    Layout { name, offset, form, bit }
 }
 
-const PLACES: [Place; 12] = [
-    place("in_port", 4, Number(2), 0),
-    place("dl_src", 6, Mac, 2),
-    place("dl_dst", 12, Mac, 3),
-    place("dl_vlan", 18, Number(2), 1),
-    place("dl_vlan_pcp", 20, Number(1), 20),
-    place("dl_type", 22, Number(2), 4),
-    place("nw_tos", 24, Number(1), 21),
-    place("nw_proto", 25, Number(1), 5),
-    place("nw_src", 28, Ipv4, 8),
-    place("nw_dst", 32, Ipv4, 14),
-    place("tp_src", 36, Number(2), 6),
-    place("tp_dst", 38, Number(2), 7),
+const FIELDS: [Layout; 12] = [
+    field("in_port", 4, Number(2), 0),
+    field("dl_src", 6, Mac, 2),
+    field("dl_dst", 12, Mac, 3),
+    field("dl_vlan", 18, Number(2), 1),
+    field("dl_vlan_pcp", 20, Number(1), 20),
+    field("dl_type", 22, Number(2), 4),
+    field("nw_tos", 24, Number(1), 21),
+    field("nw_proto", 25, Number(1), 5),
+    field("nw_src", 28, Ipv4, 8),
+    field("nw_dst", 32, Ipv4, 14),
+    field("tp_src", 36, Number(2), 6),
+    field("tp_dst", 38, Number(2), 7),
 ];

@@ -1,6 +1,6 @@
-//! Telling a client where hosts are. They are no part of the log: the client hears of all at first, and of changes then.
+//! Streams host locations, which are not in the log. A client receives all hosts first, then changes.
 
-use super::super::hosts::host_of;
+use crate::operations::hosts::host_of;
 use baton_proto::admin as proto;
 use network::{Directory, HostRecord, Station};
 use openflow::{Dpid, PortNo};
@@ -12,22 +12,22 @@ use tokio::sync::watch::Receiver;
 use tokio::time::{Instant, sleep_until};
 
 /// What one client knows of hosts.
-pub(super) struct Places {
+pub(super) struct HostWatcher {
     directory: Receiver<Arc<Directory>>,
-    told: Option<BTreeMap<Station, HostRecord>>,
-    /// When the client may hear again.
+    sent: Option<BTreeMap<Station, HostRecord>>,
+    /// The earliest time of the next update.
     due: Instant,
 }
 
-/// Time between two answers: with many hosts, something changes all the time.
-const EVERY: Duration = Duration::from_millis(500);
+/// Minimum time between updates: with many hosts, something changes all the time.
+const INTERVAL: Duration = Duration::from_millis(500);
 
-impl Places {
+impl HostWatcher {
     pub(super) fn new(directory: Receiver<Arc<Directory>>) -> Self {
-        Self { directory, told: None, due: Instant::now() }
+        Self { directory, sent: None, due: Instant::now() }
     }
 
-    /// Waits for something that the client does not know, and returns it.
+    /// Waits for the next change.
     pub(super) async fn next(&mut self) -> proto::HostChange {
         loop {
             sleep_until(self.due).await;
@@ -35,37 +35,37 @@ impl Places {
                 // The node stops.
                 std::future::pending::<()>().await;
             }
-            self.due = Instant::now() + EVERY;
+            self.due = Instant::now() + INTERVAL;
             let directory = self.directory.borrow_and_update().clone();
-            if let Some(news) = self.compare(&directory) {
-                return news;
+            if let Some(change) = self.compare(&directory) {
+                return change;
             }
         }
     }
 
     fn compare(&mut self, directory: &Directory) -> Option<proto::HostChange> {
-        let is_present = self.told.is_none();
-        let before = self.told.take().unwrap_or_default();
-        let mut told = proto::HostChange { is_present, ..Default::default() };
+        let is_present = self.sent.is_none();
+        let before = self.sent.take().unwrap_or_default();
+        let mut change = proto::HostChange { is_present, ..Default::default() };
         let mut now = BTreeMap::new();
         for host in directory.iter() {
-            if before.get(&host.station).map(place) != Some(place(host)) {
-                told.hosts.push(host_of(host));
+            if before.get(&host.station).map(location) != Some(location(host)) {
+                change.hosts.push(host_of(host));
             }
             now.insert(host.station, host.clone());
         }
         let gone = before.into_iter().filter(|(station, _)| !now.contains_key(station));
-        // Only its place is told of a host that is gone.
+        // A departed host is reported with its location only.
         let departed =
             |host: &HostRecord| proto::Host { since_s: 0, heard_s: 0, moves: 0, ..host_of(host) };
-        told.gone = gone.map(|(_, host)| departed(&host)).collect();
-        self.told = Some(now);
-        (is_present || !told.hosts.is_empty() || !told.gone.is_empty()).then_some(told)
+        change.gone = gone.map(|(_, host)| departed(&host)).collect();
+        self.sent = Some(now);
+        (is_present || !change.hosts.is_empty() || !change.gone.is_empty()).then_some(change)
     }
 }
 
 /// Returns where a host is, and the addresses that it uses.
-fn place(host: &HostRecord) -> (Dpid, PortNo, &[IpAddr]) {
+fn location(host: &HostRecord) -> (Dpid, PortNo, &[IpAddr]) {
     (host.dpid, host.port, &host.addresses)
 }
 
@@ -76,7 +76,7 @@ mod tests {
     use openflow::MacAddr;
 
     #[test]
-    fn a_client_hears_of_all_hosts_once_and_then_of_changes() {
+    fn a_client_receives_all_hosts_and_then_changes() {
         let mut directory = Directory::default();
         let see = |directory: &mut Directory, last: u8, port| {
             let station = Station { vlan: 0, address: MacAddr([2, 0, 0, 0, 0, last]) };
@@ -84,15 +84,15 @@ mod tests {
             directory.observe(Dpid(1), &seen, 1, Duration::ZERO);
             station
         };
-        let mut client = Places::new(tokio::sync::watch::Sender::default().subscribe());
+        let mut client = HostWatcher::new(tokio::sync::watch::Sender::default().subscribe());
         assert!(client.compare(&directory).unwrap().is_present, "even if there are none");
         see(&mut directory, 1, 1);
         let second = see(&mut directory, 2, 2);
         assert_eq!(client.compare(&directory).unwrap().hosts.len(), 2);
         assert_eq!(client.compare(&directory), None);
         directory.depart(Dpid(1), second, 2);
-        let news = client.compare(&directory).unwrap();
-        assert_eq!((news.hosts.len(), news.gone.len()), (0, 1));
-        assert_eq!(news.gone[0].mac, "02:00:00:00:00:02");
+        let change = client.compare(&directory).unwrap();
+        assert_eq!((change.hosts.len(), change.gone.len()), (0, 1));
+        assert_eq!(change.gone[0].mac, "02:00:00:00:00:02");
     }
 }

@@ -1,27 +1,28 @@
 //! The actions of OpenFlow 1.0 (§5.2.4).
 
-use super::number::{LENGTHS, OLD_PORTS};
+use super::number::{LENGTHS, V10_PORTS};
 use super::octets::Form::{self, Ipv4, Mac, Number};
-use super::old::{ALL_WILDCARDS, MATCH, decode, fixed, octets_of};
-use super::{Fault, Fields, QUEUES};
+use super::v10::{ALL_WILDCARDS, MATCH, decode, fixed, octets_of};
+use super::{Fields, ParseError, QUEUES};
 use openflow::{Action, FlowMod, Instructions};
 use serde_json::Value;
 
 /// An action (OpenFlow 1.0 §5.2.4): its name in JSON, its type and its arguments.
 struct Kind(&'static str, u16, &'static [Argument]);
 
-/// An argument of an action: its name, where it stands behind type and length, its form and what it is if it is absent.
+/// An argument of an action: its name, offset after type and length, format and default.
 struct Argument(&'static str, usize, Form, Option<u32>);
 
 /// Reads the actions of a flow.
-pub(super) fn read(list: &[Value]) -> Result<Instructions, Fault> {
+pub(super) fn read(list: &[Value]) -> Result<Instructions, ParseError> {
     let mut bytes = Vec::new();
     for item in list {
         let name = item["type"].as_str();
-        let name = name.ok_or_else(|| Fault::expected("actions", "objects with a type", item))?;
+        let name =
+            name.ok_or_else(|| ParseError::expected("actions", "objects with a type", item))?;
         let Some(Kind(_, kind, arguments)) = KINDS.iter().find(|Kind(known, ..)| *known == name)
         else {
-            return Err(Fault::new("actions", format!("unknown type {name:?}")));
+            return Err(ParseError::new("actions", format!("unknown type {name:?}")));
         };
         let known: Vec<_> = arguments.iter().map(|Argument(name, ..)| *name).collect();
         let fields = Fields::of("actions", item, &[&["type"], &known[..]].concat())?;
@@ -32,8 +33,8 @@ pub(super) fn read(list: &[Value]) -> Result<Instructions, Fault> {
         for Argument(name, at, form, absent) in *arguments {
             let octets = match (fields.get(name), absent, form) {
                 (None, Some(absent), Number(bytes)) => octets_of(*absent, *bytes),
-                (None, ..) => return Err(fields.lacks(name)),
-                (Some(port), ..) if *name == "port" => octets_of(OLD_PORTS.read(name, port)?, 2),
+                (None, ..) => return Err(fields.missing(name)),
+                (Some(port), ..) if *name == "port" => octets_of(V10_PORTS.read(name, port)?, 2),
                 (Some(queue), ..) if *name == "queue_id" => octets_of(QUEUES.read(name, queue)?, 4),
                 (Some(length), ..) if *name == "max_len" => {
                     octets_of(LENGTHS.read(name, length)?, 2)
@@ -54,15 +55,15 @@ fn length(arguments: &[Argument]) -> usize {
     (4 + arguments.iter().map(end).max().unwrap_or_default()).next_multiple_of(MIN_ACTION)
 }
 
-/// Returns what a flow does as Ryu shows it.
-pub(super) fn shown(instructions: &Instructions) -> Vec<Value> {
+/// Formats a flow's actions as Ryu does.
+pub(super) fn render(instructions: &Instructions) -> Vec<Value> {
     let flow = FlowMod::add().with_instructions(instructions.iter().cloned());
     let Some((_, bytes)) = fixed(flow) else { return vec!["UNKNOWN".into()] };
     let (mut rest, mut shown) = (&bytes[..], Vec::new());
     while let [high, low, long, short, ..] = *rest {
         let length = usize::from(u16::from_be_bytes([long, short]));
         let Some((action, next)) = rest.split_at_checked(length.max(MIN_ACTION)) else { break };
-        shown.push(shown_action(u16::from_be_bytes([high, low]), &action[4..]).into());
+        shown.push(render_action(u16::from_be_bytes([high, low]), &action[4..]).into());
         rest = next;
     }
     shown
@@ -71,19 +72,19 @@ pub(super) fn shown(instructions: &Instructions) -> Vec<Value> {
 /// Bytes of the shortest action.
 const MIN_ACTION: usize = 8;
 
-fn shown_action(kind: u16, body: &[u8]) -> String {
+fn render_action(kind: u16, body: &[u8]) -> String {
     let Some(Kind(name, _, arguments)) = KINDS.iter().find(|Kind(_, known, _)| *known == kind)
     else {
         return if kind == Action::EXPERIMENTER { "VENDOR" } else { "UNKNOWN" }.to_owned();
     };
-    // How much of a packet goes to a controller is not shown.
+    // Ryu omits `max_len`.
     let shown = arguments.iter().filter(|Argument(name, ..)| *name != "max_len");
     let shown = shown.map(|Argument(name, at, form, _)| {
         // `openflow` has written whole actions.
         let octets = &body[*at..*at + form.bytes()];
         let number = octets.iter().fold(0, |all, octet| all << 8 | u32::from(*octet));
         match *name {
-            "port" => OLD_PORTS.text(number),
+            "port" => V10_PORTS.text(number),
             "queue_id" => QUEUES.text(number),
             _ => form.text(octets),
         }

@@ -1,4 +1,4 @@
-//! Records of the log as messages of `admin.proto`, and their time lines back again.
+//! Converts between log records and the messages of `admin.proto`.
 
 use baton_node::config::bridge;
 use baton_proto::admin as proto;
@@ -10,18 +10,16 @@ use migration::ownership::{
 };
 use migration::report::{Mark, Message, Report, What};
 use migration::seat::Guarantee;
+use network::Link;
 use openflow::Dpid;
 
-/// Whether a record carries what each party saw and did.
+/// Whether a migration record includes its timeline. Lists leave it out.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Marks {
-    /// It does.
     With,
-    /// It does not: in lists.
     Without,
 }
 
-/// Returns an alarm as the admin service tells it.
 pub(super) fn alarm_of((alarm, details): (&Alarm, &Details)) -> proto::Alarm {
     proto::Alarm {
         node: alarm.node.0,
@@ -32,7 +30,6 @@ pub(super) fn alarm_of((alarm, details): (&Alarm, &Details)) -> proto::Alarm {
     }
 }
 
-/// Returns a migration as the admin service tells it.
 pub(super) fn record_of(id: MigrationId, migration: &Migration, marks: Marks) -> proto::Migration {
     let report = migration.report.as_ref();
     let winner = migration.winner.filter(|_| migration.state.is_final());
@@ -80,7 +77,7 @@ pub(super) fn record_of(id: MigrationId, migration: &Migration, marks: Marks) ->
     }
 }
 
-/// Returns what each party saw and did; what a newer node may know besides is left out.
+/// Returns the timeline of a migration, without marks that only newer releases know.
 pub fn marks_from(record: &proto::Migration) -> Vec<Mark> {
     record.marks.iter().filter_map(mark_from).collect()
 }
@@ -120,7 +117,7 @@ fn mark_from(mark: &proto::Mark) -> Option<Mark> {
     Some(Mark { at_us: mark.at_us, node: NodeId(mark.node), what, peer: mark.peer.map(NodeId) })
 }
 
-/// Returns what the log says of a node; nothing of one that never registered.
+/// Converts a node's record; a node that never registered has none.
 pub(super) fn node_of(id: NodeId, record: Option<&Node>) -> proto::Node {
     let addresses = record.map(|record| record.addresses.clone()).unwrap_or_default();
     proto::Node {
@@ -151,7 +148,7 @@ pub(super) fn switch_of(state: &Ownership, dpid: Dpid, switch: &Switch) -> proto
     }
 }
 
-/// Returns what `node` tells of the trail after entry `since`.
+/// Returns the reply of `node` with the audit entries after `since`.
 pub(super) fn audit_of(
     node: NodeId,
     applied: u64,
@@ -207,33 +204,33 @@ fn entry_of(AuditEntry { sequence, deed, hash }: &AuditEntry) -> proto::AuditEnt
     }
 }
 
-/// Returns the trail that somebody tells, to be verified; nothing if that is no trail.
-pub fn trail_from(told: &proto::ListAuditReply) -> Result<Trail, NoSeal> {
-    let entries = told.entries.iter().map(entry_from).collect::<Result<Vec<_>, _>>()?;
-    Ok(Trail::told(place_from(told.anchor.as_ref())?, entries))
+/// Parses an audit trail for verification.
+pub fn trail_from(message: &proto::ListAuditReply) -> Result<Trail, NoSeal> {
+    let entries = message.entries.iter().map(entry_from).collect::<Result<Vec<_>, _>>()?;
+    Ok(Trail::told(place_from(message.anchor.as_ref())?, entries))
 }
 
-/// Returns a place that somebody tells.
-pub fn place_from(told: Option<&proto::AuditPlace>) -> Result<Place, NoSeal> {
-    let proto::AuditPlace { sequence, hash } = told.ok_or(NoSeal)?;
+/// Parses a position in the audit trail.
+pub fn place_from(message: Option<&proto::AuditPlace>) -> Result<Place, NoSeal> {
+    let proto::AuditPlace { sequence, hash } = message.ok_or(NoSeal)?;
     Ok(Place { sequence: *sequence, hash: hash.parse()? })
 }
 
-fn entry_from(told: &proto::AuditEntry) -> Result<AuditEntry, NoSeal> {
-    let proto::AuditEntry { sequence, at_ms, certified, node, refused, times, .. } = *told;
-    let outcome = told.outcome.clone();
-    let origin = Origin { node: NodeId(node), address: told.address.clone(), certified };
+fn entry_from(message: &proto::AuditEntry) -> Result<AuditEntry, NoSeal> {
+    let proto::AuditEntry { sequence, at_ms, certified, node, refused, times, .. } = *message;
+    let outcome = message.outcome.clone();
+    let origin = Origin { node: NodeId(node), address: message.address.clone(), certified };
     let deed = Deed {
         at_ms,
-        actor: told.actor.clone(),
+        actor: message.actor.clone(),
         origin,
-        action: told.action.clone(),
-        object: told.object.clone(),
-        reason: told.reason.clone(),
+        action: message.action.clone(),
+        object: message.object.clone(),
+        reason: message.reason.clone(),
         outcome: if refused { Verdict::Refused(outcome) } else { Verdict::Done(outcome) },
         times,
     };
-    Ok(AuditEntry { sequence, deed, hash: told.hash.parse()? })
+    Ok(AuditEntry { sequence, deed, hash: message.hash.parse()? })
 }
 
 pub(super) fn change_of(change: &Change) -> proto::Change {
@@ -257,9 +254,9 @@ pub(super) fn change_of(change: &Change) -> proto::Change {
     }
 }
 
-/// Returns what a switch lacks in the eyes of the nodes at these seats.
+/// Returns the guarantees that a switch lacks, according to these sessions.
 ///
-/// One that has told any of them of a lost role tells all of them.
+/// A switch that has sent ROLE_STATUS to one node sends it to all.
 pub(super) fn lacks_of(seats: &[proto::Seat]) -> Vec<proto::Lack> {
     let sessions: Vec<_> = seats.iter().filter_map(|seat| seat.session.as_ref()).collect();
     let lacks = |session: &proto::Session, lack: Guarantee| {
@@ -270,11 +267,11 @@ pub(super) fn lacks_of(seats: &[proto::Seat]) -> Vec<proto::Lack> {
         Guarantee::RoleStatus => !sessions.is_empty() && sessions.iter().all(|it| lacks(it, *lack)),
     };
     let lacking = Guarantee::ALL.into_iter().filter(is_lacking);
-    let told = |lack: Guarantee| proto::Lack {
+    let message = |lack: Guarantee| proto::Lack {
         guarantee: lack.name().to_owned(),
         consequence: lack.consequence().to_owned(),
     };
-    lacking.map(told).collect()
+    lacking.map(message).collect()
 }
 
 pub(super) fn drain_of(node: NodeId, drain: &Drain, state: &Ownership) -> proto::Drain {
@@ -315,12 +312,22 @@ pub(super) fn cordon_of(note: &Note) -> proto::Cordon {
     proto::Cordon { actor, reason, at_ms }
 }
 
+pub(super) fn link_of(link: Link, bridged: bool) -> proto::Link {
+    let Link { from, from_port, to, to_port } = link;
+    let (from, to) = (from.to_string(), to.to_string());
+    proto::Link { from, from_port: from_port.0, to, to_port: to_port.0, bridged }
+}
+
+pub(super) fn links_of(state: &Ownership) -> proto::LinkCount {
+    proto::LinkCount { cables: state.links().len() as u64, paths: state.paths().len() as u64 }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_time_line_survives_the_way_to_the_client() {
+    fn marks_survive_a_round_trip() {
         let whats = [What::Opened, What::Proposed, What::Committed, What::Released];
         let sent = Message::ALL.into_iter().map(What::Sent);
         let got = Message::ALL.into_iter().map(What::Got);

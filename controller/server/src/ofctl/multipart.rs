@@ -1,60 +1,60 @@
-//! What a switch is asked for each path, and how its answer is shown.
+//! The multipart request for each path, and the format of its reply.
 
 use super::json;
-use super::{Refusal, Switch, Taken};
+use super::{Incoming, Refusal, Switch};
 use openflow::{
     GroupId, MeterId, MultipartReplyBody, MultipartRequestBody, PortNo, QueueId, QueueRequest,
     Version,
 };
 use serde_json::{Value, json};
 
-/// Returns the question for a path; nothing for paths that ask no switch.
-pub(super) fn question(
-    taken: &Taken,
+/// Returns the multipart request for a path, if it has one.
+pub(super) fn multipart(
+    incoming: &Incoming,
     switch: Switch,
 ) -> Result<Option<MultipartRequestBody>, Refusal> {
-    use MultipartRequestBody as Question;
-    let what = taken.path[0].as_str();
-    let number = |at, reserved: &json::Reserved, all| match taken.part(at) {
+    use MultipartRequestBody as Body;
+    let what = incoming.path[0].as_str();
+    let number = |at, reserved: &json::Reserved, all| match incoming.part(at) {
         Some(number) => reserved.read(what, &number),
         None => Ok(all),
     };
-    let port = || match taken.part(2) {
+    let port = || match incoming.part(2) {
         Some(port) => json::read_port(switch.version, "port", &port),
         None => Ok(PortNo::ANY),
     };
     let group = || number(2, &json::GROUPS, GroupId::ALL.0).map(GroupId);
     let meter = || number(2, &json::METERS, MeterId::ALL.0).map(MeterId);
-    let question = match what {
-        "desc" => Question::Desc,
-        "table" => Question::Table,
-        "tablefeatures" => Question::TableFeatures(vec![]),
-        "port" => Question::PortStats(port()?),
-        "portdesc" => Question::PortDesc(PortNo::ANY),
+    let multipart = match what {
+        "desc" => Body::Desc,
+        "table" => Body::Table,
+        "tablefeatures" => Body::TableFeatures(vec![]),
+        "port" => Body::PortStats(port()?),
+        "portdesc" => Body::PortDesc(PortNo::ANY),
         "queue" => {
             let queue_id = QueueId(number(3, &json::QUEUES, QueueId::ALL.0)?);
-            Question::Queue(QueueRequest { port_no: port()?, queue_id })
+            Body::Queue(QueueRequest { port_no: port()?, queue_id })
         }
-        "group" => Question::Group(group()?),
-        "groupdesc" => Question::GroupDesc(GroupId::ALL),
-        "groupfeatures" => Question::GroupFeatures,
-        "meter" => Question::Meter(meter()?),
-        "meterconfig" => Question::MeterConfig(meter()?),
-        "meterfeatures" => Question::MeterFeatures,
+        "group" => Body::Group(group()?),
+        "groupdesc" => Body::GroupDesc(GroupId::ALL),
+        "groupfeatures" => Body::GroupFeatures,
+        "meter" => Body::Meter(meter()?),
+        "meterconfig" => Body::MeterConfig(meter()?),
+        "meterfeatures" => Body::MeterFeatures,
         _ => return Ok(None),
     };
     if switch.version == Version::V1_0 && !SINCE_1_0.contains(&what) {
         let why = format!("switch {} speaks OpenFlow 1.0, which has no {what}", switch.dpid.0);
         return Err(Refusal::unsupported(why));
     }
-    Ok(Some(question))
+    Ok(Some(multipart))
 }
 
 /// What OpenFlow 1.0 has.
 const SINCE_1_0: [&str; 4] = ["desc", "table", "port", "queue"];
 
 /// Returns the answer of a switch in Ryu's JSON.
-pub(super) fn shown(version: Version, parts: &[MultipartReplyBody]) -> Value {
+pub(super) fn render(version: Version, parts: &[MultipartReplyBody]) -> Value {
     let lists = parts.iter().flat_map(|part| match part {
         MultipartReplyBody::Table(tables) => json::tables(tables),
         MultipartReplyBody::TableFeatures(tables) => json::table_features(tables),
@@ -75,7 +75,7 @@ pub(super) fn shown(version: Version, parts: &[MultipartReplyBody]) -> Value {
     }
 }
 
-/// Returns why a path of Ryu's has no answer, or that there is none such.
+/// Returns the error for an unsupported or unknown path.
 pub(super) fn refusal(what: &str) -> Refusal {
     let known = UNSUPPORTED.iter().find(|(known, _)| *known == what);
     known.map_or_else(
@@ -89,7 +89,7 @@ const UNSUPPORTED: [(&str, &str); 5] = [
     ("queueconfig", "Baton does not ask for the configuration of queues; see /stats/queue"),
     ("queuedesc", "Baton does not ask for the description of queues; see /stats/queue"),
     ("meterdesc", "only OpenFlow 1.5 has it; see /stats/meterconfig"),
-    ("experimenter", "Baton sends no messages of experimenters for others"),
+    ("experimenter", "Baton does not relay experimenter messages"),
     ("role", "Baton decides which node is the master; see baton migrate"),
 ];
 

@@ -1,11 +1,12 @@
-//! Actions and instructions as Ryu's answers have them, from OpenFlow 1.3 on: texts like `OUTPUT:2`.
+//! Formats actions and instructions of OpenFlow 1.3 and later as Ryu does, like `OUTPUT:2`.
 
 use super::number::TABLES;
 use super::{GROUPS, METERS, PORTS, QUEUES, matching};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use openflow::{Action, FlowMod, Instruction, Message, Version, Xid, encode};
 use serde_json::{Value, json};
 
-/// Returns what a flow does, each action and instruction an item of its own.
+/// Returns one item for each action and instruction.
 pub(super) fn instructions(instructions: &[Instruction]) -> Vec<Value> {
     instructions.iter().flat_map(instruction).collect()
 }
@@ -49,7 +50,7 @@ fn text(action: &Action) -> String {
         Action::Group(group) => format!("GROUP:{}", GROUPS.text(group.0)),
         Action::SetNwTtl(ttl) => format!("SET_NW_TTL:{ttl}"),
         Action::DecNwTtl => "DEC_NW_TTL".to_owned(),
-        Action::SetField(field) => matching::shown_set_field(field),
+        Action::SetField(field) => matching::render_set_field(field),
         Action::PushPbb(ethertype) => format!("PUSH_PBB:{ethertype}"),
         Action::PopPbb => "POP_PBB".to_owned(),
         Action::Meter(meter) => format!("METER:{}", METERS.text(meter.0)),
@@ -71,28 +72,15 @@ fn experimenter(action: &Action) -> Option<String> {
     let (kind, body) = bytes.get(FLOW_MOD + INSTRUCTION..)?.split_first_chunk::<4>()?;
     let (experimenter, data) = body.split_first_chunk::<4>()?;
     let number = u32::from_be_bytes(*experimenter);
+    let data = BASE64_STANDARD.encode(data);
     let is_it = kind.starts_with(&Action::EXPERIMENTER.to_be_bytes());
-    is_it.then(|| format!("EXPERIMENTER: {{experimenter:{number}, data:{}}}", base64(data)))
+    is_it.then(|| format!("EXPERIMENTER: {{experimenter:{number}, data:{data}}}"))
 }
 
 /// Bytes of a flow-mod before its instructions, if it matches every packet (OpenFlow 1.3.5 §7.3.4.1).
 const FLOW_MOD: usize = 56;
 /// Bytes of an instruction before its actions.
 const INSTRUCTION: usize = 8;
-
-fn base64(data: &[u8]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let group = |bytes: &[u8]| {
-        let number = (0..3)
-            .fold(0, |all, at| all << 8 | usize::from(bytes.get(at).copied().unwrap_or_default()));
-        let digit = |at: usize| match at <= bytes.len() {
-            true => char::from(DIGITS[number >> (18 - 6 * at) & 0x3f]),
-            false => '=',
-        };
-        (0..4).map(digit).collect::<String>()
-    };
-    data.chunks(3).map(group).collect()
-}
 
 #[cfg(test)]
 mod tests {
@@ -101,9 +89,6 @@ mod tests {
 
     #[test]
     fn an_action_of_an_experimenter_is_shown_with_its_bytes() {
-        for (data, text) in [("", ""), ("a", "YQ=="), ("ab", "YWI="), ("abc", "YWJj")] {
-            assert_eq!(base64(data.as_bytes()), text);
-        }
         let flow = parse_flow("actions=resubmit(,2)", &()).unwrap();
         let shown = instructions(&flow.instructions);
         assert_eq!(shown, [json!("EXPERIMENTER: {experimenter:8992, data:AA7/+AIAAAA=}")]);

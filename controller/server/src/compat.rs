@@ -1,0 +1,4 @@
+//! The paths that public items had in earlier releases.
+
+#[doc(hidden)]
+pub use crate::events::EventBuffer as Chronicle;

@@ -1,0 +1,160 @@
+//! Recent events by log revision, for watching clients.
+//!
+//! All nodes apply the same entries, so they keep the same events under the same revisions. A client that loses its node
+//! resumes at another and misses nothing.
+
+mod builder;
+
+use baton_node::cluster::feed::{self, Feed};
+use baton_proto::admin::WatchReply;
+use builder::EventBuilder;
+use consensus::{News, Revision};
+use migration::ownership::Ownership;
+use prost::Message;
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::watch;
+
+/// The events of the latest log entries.
+#[derive(Debug)]
+pub struct EventBuffer {
+    inner: Mutex<Inner>,
+    /// Revision of the newest event.
+    newest: watch::Sender<u64>,
+}
+
+#[derive(Debug, Default)]
+struct Inner {
+    /// The revision after which nothing is missing.
+    after: u64,
+    events: VecDeque<Arc<WatchReply>>,
+    /// Their encoded size.
+    bytes: usize,
+    builder: EventBuilder,
+}
+
+/// Returns an observer of the log, and the two things that it fills: the feed for this node's tasks, and the buffer for clients.
+pub fn witnesses() -> (impl Fn(&Ownership, News, Revision) + Send + Sync, Feed, Arc<EventBuffer>) {
+    let ((publish, feed), buffer) = (feed::start(), Arc::<EventBuffer>::default());
+    let clients = Arc::clone(&buffer);
+    let observer = move |state: &Ownership, change: News, revision| {
+        clients.note(state, &change, revision);
+        publish(change);
+    };
+    (observer, feed, buffer)
+}
+
+/// The requested events have left the buffer.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct TooOld {
+    /// The revision after which all are kept.
+    pub after: u64,
+}
+
+/// Events in the buffer; the oldest is dropped first.
+const MAX_EVENTS: usize = 10_000;
+/// Their total encoded size. An event that declares flows has up to 64 KiB.
+const MAX_BYTES: usize = 64 << 20;
+
+impl Default for EventBuffer {
+    fn default() -> Self {
+        Self { inner: Mutex::default(), newest: watch::Sender::new(0) }
+    }
+}
+
+impl EventBuffer {
+    /// Records the changes of a log entry.
+    pub fn note(&self, state: &Ownership, change: &News, revision: Revision) {
+        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        let News::Applied(changes) = change else {
+            *inner = Inner {
+                after: revision.index,
+                builder: EventBuilder::new(state),
+                ..Inner::default()
+            };
+            drop(inner);
+            self.newest.send_replace(revision.index);
+            return;
+        };
+        let Some(event) = inner.builder.build(state, changes, revision) else { return };
+        inner.bytes += event.encoded_len();
+        inner.events.push_back(Arc::new(event));
+        while inner.events.len() > MAX_EVENTS || inner.bytes > MAX_BYTES {
+            let Some(oldest) = inner.events.pop_front() else { break };
+            inner.bytes -= oldest.encoded_len();
+            inner.after = oldest.revision;
+        }
+        drop(inner);
+        self.newest.send_replace(revision.index);
+    }
+
+    /// Returns the events after a revision, the oldest first.
+    ///
+    /// # Errors
+    /// Fails if some of them have been dropped.
+    pub fn since(&self, revision: u64) -> Result<Vec<Arc<WatchReply>>, TooOld> {
+        let inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        if revision < inner.after {
+            return Err(TooOld { after: inner.after });
+        }
+        let first = inner.events.partition_point(|event| event.revision <= revision);
+        Ok(inner.events.range(first..).cloned().collect())
+    }
+
+    /// Subscribes to the revision of the newest event.
+    pub fn newest(&self) -> watch::Receiver<u64> {
+        self.newest.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use migration::NodeId;
+    use migration::ownership::{Addresses, Command, Op};
+
+    fn register(state: &mut Ownership, index: u64, buffer: &EventBuffer) {
+        let op = Op::Register { node: NodeId(index), boot: 1, addresses: Addresses::default() };
+        let command = Command { actor: String::new(), at_ms: 5, origin: None, op };
+        let changes = state.apply(command).changes;
+        buffer.note(state, &News::Applied(changes), Revision { index, at_ms: 5 });
+    }
+
+    fn revisions(events: &[Arc<WatchReply>]) -> Vec<u64> {
+        events.iter().map(|event| event.revision).collect()
+    }
+
+    #[test]
+    fn a_client_resumes_after_any_buffered_revision() {
+        let (mut state, buffer) = (Ownership::default(), EventBuffer::default());
+        for index in [3, 4, 7] {
+            register(&mut state, index, &buffer);
+        }
+        for (since, left) in
+            [(0, vec![3, 4, 7]), (3, vec![4, 7]), (5, vec![7]), (7, vec![]), (9, vec![])]
+        {
+            assert_eq!(revisions(&buffer.since(since).unwrap()), left, "{since}");
+        }
+        assert_eq!(*buffer.newest().borrow(), 7);
+    }
+
+    #[test]
+    fn a_snapshot_leaves_a_reported_gap() {
+        let (mut state, buffer) = (Ownership::default(), EventBuffer::default());
+        register(&mut state, 3, &buffer);
+        buffer.note(&state, &News::Anything, Revision { index: 9, at_ms: 0 });
+        register(&mut state, 10, &buffer);
+        assert_eq!(buffer.since(3), Err(TooOld { after: 9 }));
+        assert_eq!(revisions(&buffer.since(9).unwrap()), [10]);
+    }
+
+    #[test]
+    fn the_oldest_events_go_first() {
+        let (mut state, buffer) = (Ownership::default(), EventBuffer::default());
+        for index in 1..=MAX_EVENTS as u64 + 2 {
+            register(&mut state, index, &buffer);
+        }
+        assert_eq!(buffer.since(1), Err(TooOld { after: 2 }));
+        assert_eq!(buffer.since(2).unwrap().len(), MAX_EVENTS);
+    }
+}

@@ -1,0 +1,36 @@
+//! REST queries at a real admin port.
+
+use super::Bench;
+use baton_proto::http::{Request, send};
+use serde_json::Value;
+
+/// Sends a request like `GET /v1/nodes`, and returns the status and the body.
+async fn call(bench: &Bench, line: &str) -> (u16, Value) {
+    let (verb, uri) = line.split_once(' ').unwrap();
+    let request = Request::builder().method(verb).uri(uri).body(String::new()).unwrap();
+    let response = send(&bench.address, request, 1 << 20).await.unwrap();
+    (response.status().as_u16(), response.body().parse().unwrap())
+}
+
+#[tokio::test]
+async fn an_invalid_query_is_refused_before_the_operation_runs() {
+    let bench = Bench::with_switch().await;
+    let typo = "unknown query parameter `dry-run`; did you mean `dry_run`?";
+    for (line, why) in [
+        ("DELETE /v1/nodes/2?dry-run=true", typo),
+        ("POST /v1/nodes/2/cordon?dry-run=true", typo),
+        ("POST /v1/nodes/2/cordon?limit=1", "`limit`; expected actor, dry_run, node, reason"),
+        ("POST /v1/nodes/2/drain?to=1", "unknown query parameter `to`"),
+        ("GET /v1/switches?tennant=b", "did you mean `tenant`?"),
+        ("GET /v1/switches?limit=b", "expected a number"),
+        ("GET /v1/declared?tabel=0", "did you mean `table`?"),
+        ("GET /v1/watch?load=true", "did you mean `loads`?"),
+    ] {
+        let (status, problem) = call(&bench, line).await;
+        assert_eq!(status, 400, "{line}: {problem}");
+        assert!(problem["detail"].as_str().unwrap().contains(why), "{line}: {problem}");
+    }
+    let (_, list) = call(&bench, "GET /v1/nodes?id=2&cordoned=false&peer=127.0.0.1%3A1").await;
+    assert_eq!(list["nodes"][0]["id"], 2, "{list}");
+    assert_eq!(call(&bench, "GET /v1/switches/dec%3A10/history").await.0, 200);
+}
