@@ -24,21 +24,21 @@ pub fn decode_lines(mut input: impl BufRead, mut output: impl Write) -> io::Resu
             return output.flush();
         }
         let answer = if line.len() > MAX_LINE && line.last() != Some(&b'\n') {
-            skip_line(&mut input)?;
+            input.skip_until(b'\n')?;
             Answer::garbage(format!("a line of more than {MAX_LINE} characters"))
         } else {
             decode_line(&line)
         };
         serde_json::to_writer(&mut output, &answer)?;
         output.write_all(b"\n")?;
-        // Whoever waits for this answer before asking again gets it.
+        // Flush for a caller that waits for each answer.
         if input.fill_buf().is_ok_and(<[u8]>::is_empty) {
             output.flush()?;
         }
     }
 }
 
-/// What a line comes to.
+/// The result for one line.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 enum Answer {
@@ -113,7 +113,7 @@ fn decode_message(bytes: &Bytes) -> Answer {
 
 fn refused(refusal: &Refusal) -> Answer {
     let reply = refusal.reply();
-    // What answers a version that is not spoken has the same numbers in all.
+    // The error for an unsupported version has the same numbers in all versions.
     let version = refusal.quote.first().copied().and_then(Version::from_wire);
     let version = version.unwrap_or(Version::V1_3);
     Answer::Refused {
@@ -124,7 +124,7 @@ fn refused(refusal: &Refusal) -> Answer {
     }
 }
 
-/// Gives an error the numbers that it has in the message, and the name that the version or the experimenter has for it.
+/// Adds an error's wire numbers, and its name in this version or extension.
 fn name_error(error: &ErrorMessage, version: Version, body: &mut Value) {
     let ErrorCode { kind, code } = error.code.to_wire(version);
     body["type"] = kind.into();
@@ -134,8 +134,7 @@ fn name_error(error: &ErrorMessage, version: Version, body: &mut Value) {
     }
 }
 
-/// Returns the version that the first byte of a message stands for. A hello may come in any, also in one that is not
-/// spoken, or that does not exist: that is shown as its byte.
+/// Returns the version for the first byte of a message. A hello can have any version; an unknown one is shown as its byte.
 fn version_of(byte: u8) -> String {
     match (Version::from_wire(byte), byte) {
         (Some(version), _) => version.to_string(),
@@ -174,18 +173,6 @@ fn bytes_of(line: &[u8]) -> Result<Vec<u8>, String> {
 
 fn hex_of(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn skip_line(input: &mut impl BufRead) -> io::Result<()> {
-    loop {
-        let chunk = input.fill_buf()?;
-        let end = chunk.iter().position(|&byte| byte == b'\n');
-        let (used, over) = end.map_or((chunk.len(), chunk.is_empty()), |end| (end + 1, true));
-        input.consume(used);
-        if over {
-            return Ok(());
-        }
-    }
 }
 
 /// Room for the longest OpenFlow message, with a blank after each byte.

@@ -1,6 +1,6 @@
 //! Descriptions of protocols and rules, and hints after a refused migration.
 
-use super::args::{MigrateHow, Switch};
+use super::args::{MigrateOptions, Switch};
 use migration::ownership::{Protocol, Rule};
 use migration::protocol::Probe;
 
@@ -46,13 +46,13 @@ pub(super) fn on_rule(rule: Rule) -> &'static str {
 }
 
 /// Returns hints after a guard has refused a migration.
-pub(super) fn after_refusal(how: &MigrateHow, switch: Switch) -> Vec<String> {
+pub(super) fn after_refusal(options: &MigrateOptions, switch: Switch) -> Vec<String> {
     let dpid = switch.dpid;
-    let table = how.protocol.table();
+    let table = options.protocol.table();
     let mut hints = Vec::new();
-    if !how.protocol.is_exact() {
+    if !options.protocol.is_exact() {
         hints.push("for a hand-over that loses nothing: --protocol erc".to_owned());
-    } else if table.probe == Probe::None && how.candidates.len() > 1 {
+    } else if table.probe == Probe::None && options.candidates.len() > 1 {
         hints.push("name one node: --to NODE; or let several race: --protocol erc".to_owned());
     } else if table.exchange.target_was_equal {
         hints.push(format!(
@@ -61,6 +61,6 @@ pub(super) fn after_refusal(how: &MigrateHow, switch: Switch) -> Vec<String> {
             Protocol::ErcM2eS2m
         ));
     }
-    hints.push(format!("see who could take it: baton switch show {dpid}"));
+    hints.push(format!("see the possible targets: baton switch show {dpid}"));
     hints
 }

@@ -4,7 +4,7 @@ mod file;
 #[cfg(test)]
 mod tests;
 
-use super::args::{Apply, Common, DeclareHow, View};
+use super::args::{Apply, ChangeOptions, Common, View};
 use super::declared::{declare, list};
 use super::exit::{Exit, Failure};
 use super::{actor, connection, out, request};
@@ -14,7 +14,7 @@ use baton_proto::admin::{
     SetPlacementReply, SetPlacementRequest,
 };
 use baton_proto::client::Client;
-use file::{File, Texts, Wanted};
+use file::{Desired, File, Texts};
 use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
 use network::connection::Pair;
 use openflow::Dpid;
@@ -39,22 +39,22 @@ struct Difference {
 struct Pass<'a> {
     client: Client,
     common: &'a Common,
-    how: DeclareHow,
+    options: ChangeOptions,
     prune: bool,
     has_changed: bool,
 }
 
 pub(super) async fn apply(client: Client, common: &Common, args: Apply) -> Result<(), Failure> {
     let file = file::read(&args.file)?;
-    // The first pass changes nothing, so that a mistake at the end of a file leaves its beginning undone too.
-    let how = DeclareHow { dry_run: true, ..args.how };
-    let mut pass = Pass { client, common, how, prune: args.prune, has_changed: false };
+    // The first pass is a dry run, so that a mistake anywhere in the file changes nothing.
+    let options = ChangeOptions { dry_run: true, ..args.options };
+    let mut pass = Pass { client, common, options, prune: args.prune, has_changed: false };
     let mut done = pass.over(&file).await?;
-    if !args.how.dry_run {
-        pass.how.dry_run = false;
-        done = pass.over(&file).await.map_err(|failure| pass.broken_off(failure))?;
+    if !args.options.dry_run {
+        pass.options.dry_run = false;
+        done = pass.over(&file).await.map_err(|failure| pass.partial_failure(failure))?;
     }
-    out::show(common.output, &done, |done| describe(done, args.how.dry_run))
+    out::show(common.output, &done, |done| describe(done, args.options.dry_run))
 }
 
 impl Pass<'_> {
@@ -64,10 +64,10 @@ impl Pass<'_> {
             let mut tries = 1..MAX_TRIES;
             done.push(loop {
                 match self.switch(dpid, wanted).await {
-                    // Somebody else has declared something meanwhile: the difference is another one now.
+                    // Another client changed the declarations: compare again.
                     Err(it)
                         if it.exit == Exit::Refused
-                            && !self.how.dry_run
+                            && !self.options.dry_run
                             && tries.next().is_some() => {}
                     difference => break difference?,
                 }
@@ -82,7 +82,7 @@ impl Pass<'_> {
         Ok(done)
     }
 
-    async fn switch(&mut self, dpid: Dpid, wanted: &Wanted) -> Result<Difference, Failure> {
+    async fn switch(&mut self, dpid: Dpid, wanted: &Desired) -> Result<Difference, Failure> {
         let dpid = dpid.to_string();
         let known =
             list(&mut self.client, self.common, None, Some(dpid.clone()), View::default(), false);
@@ -92,9 +92,9 @@ impl Pass<'_> {
             objects_to_change(&wanted.texts(known.table).map_err(wrong)?, &known, self.prune);
         // Only what is pruned depends on what others declare.
         let mut expects =
-            (!self.how.dry_run && !difference.removed.is_empty()).then_some(known.revision);
+            (!self.options.dry_run && !difference.removed.is_empty()).then_some(known.revision);
         for changes in requests(changes, MAX_REQUEST / 2) {
-            let (DeclareHow { reason, dry_run }, dpid) = (self.how.clone(), dpid.clone());
+            let (ChangeOptions { reason, dry_run }, dpid) = (self.options.clone(), dpid.clone());
             let asked = DeclareRequest { dpid, changes, expects, actor: actor(), reason, dry_run };
             let reply = declare(&mut self.client, self.common, asked).await?;
             expects = expects.map(|_| reply.revision);
@@ -109,9 +109,9 @@ impl Pass<'_> {
     ) -> Result<Difference, Failure> {
         let known = connection::list(&mut self.client, self.common, View::default()).await?;
         let known = known.connections.into_iter().map(|it| (it.name, (it.hosts, it.vlan)));
-        let told =
+        let to_wire =
             |pair: &Pair| (pair.hosts.map(|it| it.to_string()).to_vec(), pair.vlan.map(u32::from));
-        let wanted = wanted.iter().map(|(name, pair)| (name.clone(), told(pair)));
+        let wanted = wanted.iter().map(|(name, pair)| (name.clone(), to_wire(pair)));
         let (difference, changes) = compare(wanted, known.collect(), self.prune, String::clone);
         let changes = changes.into_iter().map(|(name, pair)| {
             let (hosts, vlan) = pair.unwrap_or_default();
@@ -119,17 +119,17 @@ impl Pass<'_> {
         });
         // Each request is one entry of the log.
         for changes in requests(changes.collect(), consensus::MAX_COMMAND_BYTES / 4) {
-            connection::change(&mut self.client, self.common, changes, &self.how).await?;
-            self.has_changed |= !self.how.dry_run;
+            connection::change(&mut self.client, self.common, changes, &self.options).await?;
+            self.has_changed |= !self.options.dry_run;
         }
         Ok(Difference { section: "connections", ..difference })
     }
 
     async fn placement(&mut self, placement: Placement) -> Result<Difference, Failure> {
-        let DeclareHow { reason, dry_run } = self.how.clone();
+        let ChangeOptions { reason, dry_run } = self.options.clone();
         let asked =
             SetPlacementRequest { placement: Some(placement), actor: actor(), reason, dry_run };
-        let failed = |status| Failure::from_status("the placement is as it was", &status);
+        let failed = |status| Failure::from_status("the placement was not changed", &status);
         let reply = self.client.set_placement(request(self.common, asked)).await.map_err(failed)?;
         let SetPlacementReply { added, removed, same, moves } = reply.into_inner();
         Ok(Difference {
@@ -142,7 +142,7 @@ impl Pass<'_> {
         })
     }
 
-    fn broken_off(&self, failure: Failure) -> Failure {
+    fn partial_failure(&self, failure: Failure) -> Failure {
         let (exit, what) = match failure.exit {
             _ if self.has_changed => (Exit::Partly, "only a part of the file is declared"),
             // A request without an answer may have been committed.
@@ -150,11 +150,11 @@ impl Pass<'_> {
             _ => return failure,
         };
         Failure::new(exit, what, failure.why)
-            .hint("apply it again: what is there already stays as it is")
+            .hint("apply it again: existing declarations stay unchanged")
     }
 }
 
-/// Returns what differs at a switch. The flows of connections are no file's.
+/// Returns the differences at a switch, ignoring the flows of connections.
 fn objects_to_change(
     wanted: &Texts,
     known: &ListDeclaredReply,
@@ -174,7 +174,7 @@ fn objects_to_change(
     (difference, changes.collect())
 }
 
-/// Returns what differs, in words and as changes; what is to go has no value, and comes last.
+/// Returns the differences as a summary and as changes. Removals have no value, and come last.
 fn compare<K: Ord, V: PartialEq>(
     wanted: impl Iterator<Item = (K, V)>,
     mut known: BTreeMap<K, V>,
@@ -202,17 +202,17 @@ fn compare<K: Ord, V: PartialEq>(
 
 /// Splits changes into requests of at most `bytes`; a longer change is a request by itself.
 fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
-    let (mut requests, mut room) = (Vec::<Vec<T>>::new(), 0);
+    let (mut requests, mut bytes_left) = (Vec::<Vec<T>>::new(), 0);
     for change in changes {
         let size = change.encoded_len();
-        match requests.last_mut().filter(|_| size <= room) {
+        match requests.last_mut().filter(|_| size <= bytes_left) {
             Some(request) => request.push(change),
             None => {
                 requests.push(vec![change]);
-                room = bytes;
+                bytes_left = bytes;
             }
         }
-        room = room.saturating_sub(size);
+        bytes_left = bytes_left.saturating_sub(size);
     }
     requests
 }
@@ -232,5 +232,5 @@ fn describe(done: &[Difference], dry_run: bool) -> String {
     if dry_run { text + "nothing was changed\n" } else { text }
 }
 
-/// How often a file is compared anew because others declare something at the same time.
+/// Maximum number of comparisons when other clients make concurrent changes.
 const MAX_TRIES: u32 = 10;

@@ -7,6 +7,7 @@ mod config;
 mod connection;
 mod context;
 mod declared;
+mod help;
 mod hosts;
 mod lab;
 mod migrate;
@@ -24,20 +25,20 @@ mod wait;
 mod web;
 
 pub(super) use audit::{AuditList, AuditVerb};
-pub(super) use balance::{BalanceHow, BalanceVerb};
+pub(super) use balance::{BalanceOptions, BalanceVerb};
 pub(super) use completion::Shell;
 pub(super) use config::ConfigVerb;
 pub(super) use connection::{Connect, ConnectionVerb};
 pub(super) use context::ContextVerb;
 pub(super) use declared::{
-    Apply, DeclareHow, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
+    Apply, ChangeOptions, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
 };
 pub(super) use hosts::{HostVerb, LinkVerb, Path, Why};
 pub(super) use lab::Lab;
-pub(super) use migrate::{Migrate, MigrateHow};
+pub(super) use migrate::{Migrate, MigrateOptions};
 pub(super) use migration::MigrationVerb;
 pub(super) use node::{NodeAdd, NodeDrain, NodeRemove, NodeVerb};
-pub(super) use pki::{PkiHow, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
+pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 pub(super) use run::Run;
 pub(super) use snapshot::{Restore, SnapshotVerb};
 pub(super) use support::SupportBundle;
@@ -67,10 +68,9 @@ pub struct Cli {
     pub(super) verb: Verb,
 }
 
-/// Reads the arguments of this process; ends it with an error, or with help, if that is what they come to.
+/// Parses the arguments of this process, or exits with an error or with help.
 ///
-/// The whole command line takes longer to make than most commands take. It is made for errors and help, and for what only it
-/// understands.
+/// Building all commands takes longer than most commands run, so it is done only for errors, help, `~` and empty values.
 pub(super) fn matches() -> ArgMatches {
     let is_special = |text: &OsStr| text.is_empty() || text.as_encoded_bytes().contains(&b'~');
     let is_ours = |name: &OsStr| name.as_encoded_bytes().starts_with(b"BATON_");
@@ -82,11 +82,13 @@ pub(super) fn matches() -> ArgMatches {
     {
         return matches;
     }
-    command().get_matches()
+    let mut command = command();
+    let matches = command.try_get_matches_from_mut(std::env::args_os());
+    matches.unwrap_or_else(|_| help::grouped(command).get_matches())
 }
 
-/// Returns the command line, with what holds of the arguments of all commands: `~` is the home directory in every path, and
-/// an empty variable of the environment counts as none, since many programs cannot remove one.
+/// Builds all commands. `~` is the home directory in every path. An empty environment variable counts as unset, since many
+/// programs cannot remove one.
 pub(super) fn command() -> Command {
     fn is_empty(variable: &OsStr) -> bool {
         std::env::var_os(variable).is_some_and(|value| value.is_empty())
@@ -107,7 +109,7 @@ pub(super) fn command() -> Command {
     with_usage(complete(command))
 }
 
-/// Has errors show what a command needs: by default they show only what was given, by the environment too.
+/// Makes errors show the full usage. By default they show only the arguments and variables that were given.
 fn with_usage(command: Command) -> Command {
     command.mut_subcommands(|mut command| {
         let usage = command.render_usage().to_string();
@@ -126,7 +128,7 @@ pub(super) struct Common {
     /// Your certificate folder, made by `baton pki issue person`; without it, connections are in plain text
     #[arg(long, global = true, env = "BATON_TLS", value_name = "DIR", hide_env_values = true)]
     pub(super) tls: Option<PathBuf>,
-    /// Cluster to ask, from `baton context list`; --admin and --tls win over it [default: the one in use]
+    /// Cluster to use, from `baton context list`; --admin and --tls override it [default: the current one]
     #[arg(long, global = true, env = "BATON_CONTEXT", value_name = "NAME", hide_env_values = true)]
     pub(super) context: Option<String>,
     /// Output format
@@ -161,7 +163,7 @@ impl View {
     }
 }
 
-// Only the verb that is typed gets its arguments made. A doc comment on their type would replace the verb's description.
+// Arguments are built only for the verb in use. A doc comment on their type would replace the verb's description.
 #[derive(Debug, Subcommand)]
 #[command(defer = true)]
 pub(super) enum Verb {
@@ -184,13 +186,13 @@ pub(super) enum Verb {
         #[arg(short, long)]
         watch: bool,
     },
-    /// Show how many packet-ins nodes and switches handle, the busiest first, until interrupted
+    /// Show the packet-in rates of nodes and switches, until interrupted
     #[command(after_help = "Examples:
   baton top
   baton top --every 5s
   baton top --count 1 -o json")]
     Top(Top),
-    /// Print what happens in the cluster, as it happens
+    /// Print the events of the cluster as they happen
     ///
     /// Each line has the time, the revision, and what happened. If the node goes away, another one is asked, and nothing is
     /// missed. Nodes keep the last 10,000 changes.
@@ -202,7 +204,7 @@ pub(super) enum Verb {
         #[arg(long, value_name = "REVISION")]
         since: Option<u64>,
     },
-    /// Wait until the cluster is in a certain state; exits with 6 if it takes longer than --timeout
+    /// Wait for a state of the cluster; exits with 6 after --timeout
     #[command(after_help = "Examples:
   baton wait --for healthy
   baton wait --for nodes=3 --for switches=10 --timeout 30s
@@ -211,16 +213,16 @@ pub(super) enum Verb {
     /// Spread the load of switches evenly over the nodes
     #[command(subcommand)]
     Balance(BalanceVerb),
-    /// Show the rules that say which nodes may own which switches; `baton apply` sets them
+    /// Show which nodes may own which switches; `baton apply` sets these rules
     #[command(after_help = "Examples:
   baton placement")]
     Placement,
-    /// Show the cluster in a browser, with the rights that you have at the command line
+    /// Show the cluster in a browser, with your permissions
     #[command(after_help = "Examples:
   baton web
   baton web --port 8080")]
     Web(Web),
-    /// Ask one node whether it is ready, as health checks do; exits with 5 if it is not
+    /// Check the readiness of one node; exits with 5 if it is not ready
     #[command(after_help = "Examples:
   baton ready
   baton ready --http 10.0.0.1:6656")]
@@ -229,7 +231,7 @@ pub(super) enum Verb {
         #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:6656")]
         http: String,
     },
-    /// Find out what is wrong, and what to do about it; exits with 1 if something needs attention
+    /// Diagnose problems and suggest fixes; exits with 1 if there are any
     ///
     /// Checks the nodes, their releases, clocks, disks and certificates, the switches, and the bridges of this machine's Open
     /// vSwitch. Changes nothing.
@@ -237,12 +239,12 @@ pub(super) enum Verb {
   baton doctor
   baton doctor -o json")]
     Doctor,
-    /// Write one .tar file with what a maintainer asks for: the cluster's state, audit trail and metrics, without keys
+    /// Save state, audit trail and metrics to a .tar file for support, without keys
     #[command(after_help = "Examples:
   baton support-bundle
   baton support-bundle problem.tar --config node.toml")]
     SupportBundle(SupportBundle),
-    /// Name clusters, and choose the one that commands ask
+    /// Manage named clusters, and choose the current one
     ///
     /// The list is in $XDG_CONFIG_HOME/baton/contexts.toml, by default in ~/.config.
     #[command(subcommand)]
@@ -259,19 +261,19 @@ pub(super) enum Verb {
     /// Show the links of the network
     #[command(subcommand)]
     Link(LinkVerb),
-    /// Show the ways that frames take from one host to another
+    /// Show the paths from one host to another
     ///
-    /// All ways are equally short. Each conversation takes one of them.
+    /// All paths have the same length. Each conversation uses one of them.
     #[command(after_help = "Examples:
   baton path 10.0.0.1 10.0.0.2
   baton path 02:00:00:00:00:01 10.0.0.2 --vlan 10")]
     Path(Path),
-    /// Explain what becomes of a packet: which flow decides at each switch, and who has put it there
+    /// Trace a packet: the matching flow at each switch, and who declared it
     #[command(after_help = "Examples:
   baton why tcp,nw_src=10.0.0.1,nw_dst=10.0.0.2,tp_dst=80
   baton why in_port=1,tcp,nw_dst=10.0.0.2,tp_dst=80 --at s1")]
     Why(Why),
-    /// Declare what a file says: flows, groups, meters, connections, and where switches may be
+    /// Declare flows, groups, meters, connections and placement rules from a file
     ///
     /// The file has the switches by name, each with its flows, groups and meters as `ovs-ofctl` writes them. Only what differs is
     /// changed.
@@ -279,7 +281,7 @@ pub(super) enum Verb {
   baton apply -f network.yaml --dry-run
   baton apply -f network.yaml --prune --reason 'change 4711'")]
     Apply(Apply),
-    /// Give two hosts permanent flows to each other, which follow links and hosts
+    /// Connect two hosts with permanent flows that follow topology changes
     #[command(after_help = "Examples:
   baton connect 10.0.0.1 10.0.0.2
   baton connect 10.0.0.1 02:00:00:00:00:02 --name backup")]
@@ -340,12 +342,12 @@ baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NOD
     /// Manage the keys and certificates of nodes, switches and people
     #[command(subcommand)]
     Pki(PkiVerb),
-    /// Print the Mininet plugin, which starts a cluster of this program as the controller of a network
+    /// Print the Mininet plugin, which starts a cluster as the controller of a network
     #[command(after_help = "Examples:
   baton mininet > baton.py
   sudo mn --custom baton.py --controller baton,3 --switch baton --topo tree,2")]
     Mininet,
-    /// Start a cluster with virtual switches on this machine, to try things out; needs no root
+    /// Start a local test cluster with virtual switches; needs no root
     ///
     /// Every node is a process of its own. One that is killed starts again after 5 seconds.
     #[command(after_help = "Examples:
@@ -353,7 +355,7 @@ baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NOD
   baton lab --nodes 5 --switches 20
   baton lab --port 7653")]
     Lab(Lab),
-    /// Decode OpenFlow messages: reads one hexadecimal message per line, prints one JSON object per line
+    /// Decode OpenFlow messages from hexadecimal to JSON, one per line
     #[command(after_help = "Examples:
   echo 0402000800000001 | baton decode")]
     Decode,
@@ -415,7 +417,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_holds_together() {
+    fn the_command_definitions_are_consistent() {
         command().debug_assert();
     }
 

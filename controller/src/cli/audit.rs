@@ -3,7 +3,7 @@
 use super::args::{AuditList, AuditVerb, Common, View};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
-use super::{connect, not_read, request, seen};
+use super::{connect, footer, read_failure, request};
 use baton_proto::admin::{
     AuditEntry, AuditPlace, ListAuditReply, ListAuditRequest, ListNodesRequest,
 };
@@ -14,7 +14,7 @@ use serde::Serialize;
 use std::fs;
 use std::path::Path;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     client: Client,
     common: &Common,
     verb: AuditVerb,
@@ -29,7 +29,7 @@ async fn list(mut client: Client, common: &Common, args: &AuditList) -> Result<(
     let mut reply = trail(&mut client, common, args.since, args.view).await?;
     narrow(&mut reply, args);
     out::show(common.output, &reply, |reply| {
-        table(&reply.entries, common.output) + &seen(reply.answered_by, reply.applied, common)
+        table(&reply.entries, common.output) + &footer(reply.answered_by, reply.applied, common)
     })
 }
 
@@ -41,7 +41,7 @@ async fn trail(
 ) -> Result<ListAuditReply, Failure> {
     let message = ListAuditRequest { since, linearizable: view.is_linearizable() };
     let answer = client.list_audit(request(common, message)).await;
-    let failed = |status| not_read("the audit trail could not be read", view, &status);
+    let failed = |status| read_failure("the audit trail could not be read", view, &status);
     Ok(answer.map_err(failed)?.into_inner())
 }
 
@@ -57,30 +57,23 @@ fn narrow(reply: &mut ListAuditReply, args: &AuditList) {
 }
 
 fn table(entries: &[AuditEntry], format: Format) -> String {
-    let short = |entry: &AuditEntry| {
+    let cells = |entry: &AuditEntry| {
         [
             entry.sequence.to_string(),
             out::moment(entry.at_ms),
             actor(entry),
             dash(&entry.address),
+            entry.node.to_string(),
             entry.action.clone(),
             dash(&entry.object),
             dash(&entry.reason),
             outcome(entry),
+            entry.hash.clone(),
         ]
     };
-    if format != Format::Wide {
-        let header = ["ENTRY", "AT", "ACTOR", "FROM", "ACTION", "OBJECT", "REASON", "OUTCOME"];
-        return out::table(header, entries.iter().map(short));
-    }
     let header =
-        ["ENTRY", "AT", "ACTOR", "FROM", "NODE", "ACTION", "OBJECT", "REASON", "OUTCOME", "HASH"];
-    let wide = |entry: &AuditEntry| {
-        let [number, at, actor, from, action, object, reason, outcome] = short(entry);
-        let (node, hash) = (entry.node.to_string(), entry.hash.clone());
-        [number, at, actor, from, node, action, object, reason, outcome, hash]
-    };
-    out::table(header, entries.iter().map(wide))
+        ["ENTRY", "AT", "ACTOR", "FROM", "+NODE", "ACTION", "OBJECT", "REASON", "OUTCOME", "+HASH"];
+    out::table_for(format, header, entries.iter().map(cells))
 }
 
 fn dash(text: &str) -> String {
@@ -112,12 +105,12 @@ struct Verified {
     #[serde(skip_serializing_if = "Option::is_none")]
     against: Option<AuditPlace>,
     /// Comparison with each node.
-    nodes: Vec<Seen>,
+    nodes: Vec<NodeHead>,
 }
 
 /// The head of one node's trail.
 #[derive(Debug, Serialize)]
-struct Seen {
+struct NodeHead {
     node: u64,
     head: Option<AuditPlace>,
     /// Result of the comparison.
@@ -132,12 +125,12 @@ async fn verify(
     let known = against.map(archived).transpose()?;
     // Read before the trail, so that no node's head is newer than the trail.
     let heads = heads(&mut client, common).await?;
-    let told = trail(&mut client, common, 0, View::default()).await?;
-    let trail = trail_from(&told).map_err(|error| broken(&told, &error.to_string()))?;
-    let head = trail.verify().map_err(|flaw| broken(&told, &flaw.to_string()))?;
+    let listing = trail(&mut client, common, 0, View::default()).await?;
+    let trail = trail_from(&listing).map_err(|error| broken(&listing, &error.to_string()))?;
+    let head = trail.verify().map_err(|flaw| broken(&listing, &flaw.to_string()))?;
     if let Some(known) = known {
         trail.continues(known).map_err(|flaw| {
-            broken(&told, &flaw.to_string()).hint("compared with the list that you gave")
+            broken(&listing, &flaw.to_string()).hint("compared with the list that you gave")
         })?;
     }
     let mut nodes = Vec::new();
@@ -158,10 +151,10 @@ fn archived(file: &Path) -> Result<Place, Failure> {
             .hint("make one with: baton audit list -o json > FILE")
     };
     let text = fs::read_to_string(file).map_err(|error| unusable(error.to_string()))?;
-    let told: ListAuditReply =
+    let listing: ListAuditReply =
         serde_json::from_str(&text).map_err(|error| unusable(error.to_string()))?;
-    let trail = trail_from(&told).map_err(|error| unusable(error.to_string()))?;
-    let head = place_from(told.head.as_ref()).map_err(|error| unusable(error.to_string()))?;
+    let trail = trail_from(&listing).map_err(|error| unusable(error.to_string()))?;
+    let head = place_from(listing.head.as_ref()).map_err(|error| unusable(error.to_string()))?;
     let flawed = |flaw: Broken| {
         let what = format!("the list in {} is inconsistent", file.display());
         Failure::new(Exit::Failed, what, flaw.to_string())
@@ -178,7 +171,7 @@ async fn heads(
     common: &Common,
 ) -> Result<Vec<(u64, Result<Place, String>)>, Failure> {
     let answer = client.list_nodes(request(common, ListNodesRequest { linearizable: true })).await;
-    let failed = |status| not_read("the nodes could not be listed", View::default(), &status);
+    let failed = |status| read_failure("the nodes could not be listed", View::default(), &status);
     let nodes = answer.map_err(failed)?.into_inner().nodes;
     let mut heads = Vec::new();
     for node in nodes {
@@ -199,7 +192,7 @@ async fn head(node: u64, common: &Common) -> Result<Place, String> {
     place_from(reply.head.as_ref()).map_err(|error| error.to_string())
 }
 
-fn compared(node: u64, head: Result<Place, String>, trail: &Trail) -> Result<Seen, Failure> {
+fn compared(node: u64, head: Result<Place, String>, trail: &Trail) -> Result<NodeHead, Failure> {
     let place = |Place { sequence, hash }| AuditPlace { sequence, hash: hash.to_string() };
     let (head, says) = match head {
         Err(why) => (None, format!("no answer: {why}")),
@@ -212,7 +205,7 @@ fn compared(node: u64, head: Result<Place, String>, trail: &Trail) -> Result<See
             }
         },
     };
-    Ok(Seen { node, head, says })
+    Ok(NodeHead { node, head, says })
 }
 
 fn describe(verified: &Verified) -> String {
@@ -224,15 +217,15 @@ fn describe(verified: &Verified) -> String {
     if let Some(known) = against {
         text += &format!("they go on from entry {} of the list\n", known.sequence);
     }
-    let row = |seen: &Seen| {
-        let ends = or_dash(seen.head.as_ref().map(|head| head.sequence));
-        [seen.node.to_string(), ends, seen.says.clone()]
+    let row = |it: &NodeHead| {
+        let ends = or_dash(it.head.as_ref().map(|head| head.sequence));
+        [it.node.to_string(), ends, it.says.clone()]
     };
     text + "\n" + &out::table(["NODE", "ENDS WITH", "SAYS"], nodes.iter().map(row))
 }
 
-fn broken(told: &ListAuditReply, why: &str) -> Failure {
-    let what = format!("the audit trail that node {} has does not hold", told.answered_by);
+fn broken(listing: &ListAuditReply, why: &str) -> Failure {
+    let what = format!("the audit trail of node {} is invalid", listing.answered_by);
     Failure::new(Exit::Failed, what, why)
         .hint("ask another node: --admin HOST:PORT")
         .hint("compare with an earlier list: baton audit verify --against FILE")
@@ -273,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shorter_list_goes_on_from_the_entry_before_it() {
+    fn a_limited_list_is_anchored_at_the_previous_entry() {
         let all = ListAuditReply {
             entries: (1..=5).map(|number| entry(number, number % 2 == 0)).collect(),
             anchor: Some(AuditPlace { sequence: 0, hash: "0".repeat(64) }),

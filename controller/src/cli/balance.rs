@@ -2,7 +2,7 @@
 //!
 //! The load of a switch is the packet-ins that it sends, counted over `--over`. The crate [`balance`] makes the plan.
 
-use super::args::{BalanceHow, BalanceVerb, Common};
+use super::args::{BalanceOptions, BalanceVerb, Common};
 use super::exit::{Exit, Failure};
 use super::{actor, group, out, placement, request, status, top};
 use balance::{Idle, Input, LOAD_OF_ONE, Meter, Move, NodeId, Oversized, Plan};
@@ -15,16 +15,16 @@ use migration::ownership::Motive;
 use std::path::Path;
 use tokio::time::{Instant, sleep};
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     verb: BalanceVerb,
 ) -> Result<(), Failure> {
     match verb {
-        BalanceVerb::Plan(how) => {
-            out::show(common.output, &plan(&mut client, common, &how).await?, describe)
+        BalanceVerb::Plan(options) => {
+            out::show(common.output, &plan(&mut client, common, &options).await?, describe)
         }
-        BalanceVerb::Run(how) => run(client, common, &how).await,
+        BalanceVerb::Run(options) => run(client, common, &options).await,
         BalanceVerb::Replay { file } => replay(common, &file),
         BalanceVerb::On { moves, threshold, cooldown, quiet, reason } => {
             let (threshold_percent, cooldown_ms) = (threshold, cooldown.map(millis));
@@ -36,14 +36,14 @@ pub(super) async fn carry_out(
                 reason,
                 ..Default::default()
             };
-            turn(client, common, asked).await
+            configure(client, common, asked).await
         }
         BalanceVerb::Off { reason } => {
-            turn(client, common, BalanceRequest { reason, ..Default::default() }).await
+            configure(client, common, BalanceRequest { reason, ..Default::default() }).await
         }
         BalanceVerb::Status => {
             let status = status::ask(&mut client, common, StatusRequest::default()).await?;
-            out::show(common.output, &status.balancer, say)
+            out::show(common.output, &status.balancer, describe_balancer)
         }
     }
 }
@@ -61,12 +61,12 @@ pub(super) fn replay(common: &Common, file: &Path) -> Result<(), Failure> {
     out::show(common.output, &Plan::balance(&input), describe)
 }
 
-async fn run(mut client: Client, common: &Common, how: &BalanceHow) -> Result<(), Failure> {
-    let plan = plan(&mut client, common, how).await?;
+async fn run(mut client: Client, common: &Common, options: &BalanceOptions) -> Result<(), Failure> {
+    let plan = plan(&mut client, common, options).await?;
     if plan.moves.is_empty() {
         return out::show(common.output, &plan, describe);
     }
-    out::say(describe(&plan).trim_end());
+    out::notice(describe(&plan).trim_end());
     let step = |Move { dpid, to, reason, .. }| {
         let reason = format!("{} {reason}", Motive::Balance);
         GroupMove { dpid: dpid.to_string(), to: to.0, reason, ..GroupMove::default() }
@@ -82,20 +82,24 @@ async fn run(mut client: Client, common: &Common, how: &BalanceHow) -> Result<()
     group::migrate(client, common, asked, true).await
 }
 
-async fn turn(mut client: Client, common: &Common, asked: BalanceRequest) -> Result<(), Failure> {
+async fn configure(
+    mut client: Client,
+    common: &Common,
+    asked: BalanceRequest,
+) -> Result<(), Failure> {
     let failed = |status| {
-        Failure::from_status("the balancer is as it was", &status)
+        Failure::from_status("the balancer was not changed", &status)
             .hint("see it: baton balance status")
     };
     let asked = request(common, BalanceRequest { actor: actor(), ..asked });
     out::show(
         common.output,
         &client.balance(asked).await.map_err(failed)?.into_inner().balancer,
-        say,
+        describe_balancer,
     )
 }
 
-fn say(balancer: &Option<Balancer>) -> String {
+fn describe_balancer(balancer: &Option<Balancer>) -> String {
     let Some(Balancer { moves, actor, reason, at_ms, threshold_percent, cooldown_ms, quiet }) =
         balancer
     else {
@@ -114,12 +118,16 @@ fn say(balancer: &Option<Balancer>) -> String {
     )
 }
 
-/// Returns the plan after a look at the load.
-async fn plan(client: &mut Client, common: &Common, how: &BalanceHow) -> Result<Plan, Failure> {
-    let mut meter = Meter::new(millis(how.over));
+/// Measures the load, and returns a plan.
+async fn plan(
+    client: &mut Client,
+    common: &Common,
+    options: &BalanceOptions,
+) -> Result<Plan, Failure> {
+    let mut meter = Meter::new(millis(options.over));
     balancing::count(&mut meter, &top::loads(client, common).await?, 0);
     let began = Instant::now();
-    sleep(how.over).await;
+    sleep(options.over).await;
     balancing::count(&mut meter, &top::loads(client, common).await?, millis(began.elapsed()));
     let outlook = serde_json::from_str(&placement::ask(client, common, true).await?.outlook);
     let outlook = outlook.map_err(|error| {
@@ -127,8 +135,8 @@ async fn plan(client: &mut Client, common: &Common, how: &BalanceHow) -> Result<
             .hint("use the release that the nodes run")
     })?;
     let mut input = balancing::weighed(outlook, &meter);
-    input.settings.budget = how.moves.unwrap_or(input.settings.budget);
-    if let Some(file) = &how.record {
+    input.settings.budget = options.moves.unwrap_or(input.settings.budget);
+    if let Some(file) = &options.record {
         let write = || std::fs::write(file, serde_json::to_string_pretty(&input)? + "\n");
         write().map_err(|error| {
             Failure::new(Exit::Failed, file.display().to_string(), error.to_string())
@@ -170,7 +178,7 @@ fn describe(plan: &Plan) -> String {
     text + &out::table(["NODE", "PACKET-INS/S", "AFTERWARDS"], plan.before.nodes.iter().map(node))
 }
 
-/// Returns a load in words.
+/// Formats a load as packet-ins per second.
 fn per_second(load: u64) -> String {
     (load / LOAD_OF_ONE).to_string()
 }
@@ -182,7 +190,7 @@ mod tests {
     use openflow::Dpid;
 
     #[test]
-    fn a_plan_says_what_moves_why_and_what_comes_of_it() {
+    fn a_plan_shows_moves_reasons_and_resulting_load() {
         let mut input = Input::default();
         let nodes = [1, 2].map(NodeId);
         input.nodes.extend(nodes.map(|node| (node, Node::default())));

@@ -121,8 +121,8 @@ impl Chart {
 
     /// Adds a row for each candidate without a column: when it was invited, and its answer.
     fn add_others(&mut self, parties: &Parties, marks: &[Mark], start: u64) {
-        let told = |mark: &&Mark| mark.node == self.source;
-        let Some(first) = marks.iter().find(told) else { return };
+        let is_source = |mark: &&Mark| mark.node == self.source;
+        let Some(first) = marks.iter().find(is_source) else { return };
         let (source, target) = (self.source, self.target);
         for &node in parties.candidates.iter().filter(|&&node| node != target) {
             let asked = |mark: &&Mark| {
@@ -162,9 +162,9 @@ impl Chart {
 
     /// Returns the shape of a message between parties, or `None` if the chart already shows it.
     fn between(&mut self, mark: &Mark, message: Message, side: Side, at_us: u64) -> Option<Shape> {
-        let stranger = mark.peer.filter(|&peer| self.side(peer).is_none());
+        let third_party = mark.peer.filter(|&peer| self.side(peer).is_none());
         let text = message.name().to_owned();
-        match (mark.what, stranger) {
+        match (mark.what, third_party) {
             // `add_others` adds a row for this candidate.
             (What::Sent(Message::Start), Some(_)) => None,
             (What::Sent(_), Some(peer)) => Some(note(&format!("{text} to node {peer}"), side)),
@@ -240,20 +240,21 @@ impl Shape {
         let blank = " ".repeat(SEGMENT);
         match self {
             Self::Across { text, to } => {
-                let ahead = if *to == Side::Target { Ahead::Right } else { Ahead::Left };
-                format!("|{}|", arrow(text, 2 * SEGMENT + 1, ahead))
+                let direction =
+                    if *to == Side::Target { Direction::Right } else { Direction::Left };
+                format!("|{}|", arrow(text, 2 * SEGMENT + 1, direction))
             }
             Self::ToSwitch { text, from: Side::Source } => {
-                format!("|{}|{blank}|", arrow(text, SEGMENT, Ahead::Right))
+                format!("|{}|{blank}|", arrow(text, SEGMENT, Direction::Right))
             }
             Self::ToSwitch { text, from: Side::Target } => {
-                format!("|{blank}|{}|", arrow(text, SEGMENT, Ahead::Left))
+                format!("|{blank}|{}|", arrow(text, SEGMENT, Direction::Left))
             }
             Self::FromSwitch { text, to: Side::Source } => {
-                format!("|{}|{blank}|", arrow(text, SEGMENT, Ahead::Left))
+                format!("|{}|{blank}|", arrow(text, SEGMENT, Direction::Left))
             }
             Self::FromSwitch { text, to: Side::Target } => {
-                format!("|{blank}|{}|", arrow(text, SEGMENT, Ahead::Right))
+                format!("|{blank}|{}|", arrow(text, SEGMENT, Direction::Right))
             }
             Self::Note { text, at } => draw_note(text, *at),
             Self::Aside(text) => text.clone(),
@@ -273,17 +274,17 @@ fn draw_note(text: &str, at: Side) -> String {
     }
 }
 
-enum Ahead {
+enum Direction {
     Left,
     Right,
 }
 
 /// Returns an arrow of `width` characters with `text` in its middle.
-fn arrow(text: &str, width: usize, ahead: Ahead) -> String {
+fn arrow(text: &str, width: usize, direction: Direction) -> String {
     let shaft = format!("{:-^width$}", format!(" {text} "), width = width - 1);
-    match ahead {
-        Ahead::Left => format!("<{shaft}"),
-        Ahead::Right => format!("{shaft}>"),
+    match direction {
+        Direction::Left => format!("<{shaft}"),
+        Direction::Right => format!("{shaft}>"),
     }
 }
 

@@ -5,7 +5,7 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Format};
 use baton_node::config::{Config, ConfigError};
 
-pub(super) fn carry_out(verb: ConfigVerb, format: Format) -> Result<(), Failure> {
+pub(super) fn execute(verb: ConfigVerb, format: Format) -> Result<(), Failure> {
     match verb {
         ConfigVerb::Check { file } => {
             let (effective, _) = Config::load(&file).map_err(|error| wrong(&error))?;

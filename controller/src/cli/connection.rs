@@ -1,9 +1,9 @@
 //! `baton connect` and `baton connection`: permanent flows between two hosts.
 
-use super::args::{Common, Connect, ConnectionVerb, DeclareHow, View};
+use super::args::{ChangeOptions, Common, Connect, ConnectionVerb, View};
 use super::exit::Failure;
 use super::out::{self, or_dash};
-use super::{actor, hosts, not_read, request};
+use super::{actor, hosts, read_failure, request};
 use baton_proto::admin::{
     ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
     ListConnectionsRequest,
@@ -15,13 +15,13 @@ pub(super) async fn connect(
     common: &Common,
     args: Connect,
 ) -> Result<(), Failure> {
-    let Connect { one, other, vlan, name, how } = args;
+    let Connect { one, other, vlan, name, options } = args;
     let wanted = ConnectionChange { name, hosts: vec![one.to_string(), other.to_string()], vlan };
-    let done = change(&mut client, common, vec![wanted], &how).await?;
-    out::show(common.output, &done, |done| describe("declared", done, &how))
+    let done = change(&mut client, common, vec![wanted], &options).await?;
+    out::show(common.output, &done, |done| describe("declared", done, &options))
 }
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     verb: ConnectionVerb,
@@ -30,11 +30,11 @@ pub(super) async fn carry_out(
         ConnectionVerb::List { view } => {
             out::show(common.output, &list(&mut client, common, view).await?, table)
         }
-        ConnectionVerb::Delete { names, how } => {
+        ConnectionVerb::Delete { names, options } => {
             let gone = |name| ConnectionChange { name, ..ConnectionChange::default() };
-            let done =
-                change(&mut client, common, names.into_iter().map(gone).collect(), &how).await?;
-            out::show(common.output, &done, |done| describe("taken back", done, &how))
+            let done = change(&mut client, common, names.into_iter().map(gone).collect(), &options)
+                .await?;
+            out::show(common.output, &done, |done| describe("taken back", done, &options))
         }
     }
 }
@@ -43,13 +43,13 @@ pub(super) async fn change(
     client: &mut Client,
     common: &Common,
     changes: Vec<ConnectionChange>,
-    how: &DeclareHow,
+    options: &ChangeOptions,
 ) -> Result<ConnectHostsReply, Failure> {
-    let DeclareHow { reason, dry_run } = how.clone();
+    let ChangeOptions { reason, dry_run } = options.clone();
     let asked = request(common, ConnectHostsRequest { changes, actor: actor(), reason, dry_run });
     let failed = |status| {
         Failure::from_status("no connection was changed", &status)
-            .hint("see what there is: baton connection list")
+            .hint("list them: baton connection list")
     };
     Ok(client.connect_hosts(asked).await.map_err(failed)?.into_inner())
 }
@@ -60,18 +60,22 @@ pub(super) async fn list(
     view: View,
 ) -> Result<ListConnectionsReply, Failure> {
     let asked = request(common, ListConnectionsRequest { linearizable: view.is_linearizable() });
-    let failed = |status| not_read("the connections could not be listed", view, &status);
+    let failed = |status| read_failure("the connections could not be listed", view, &status);
     Ok(client.list_connections(asked).await.map_err(failed)?.into_inner())
 }
 
-fn describe(deed: &str, done: &ConnectHostsReply, how: &DeclareHow) -> String {
-    format!("{}{deed}: {}\n", if how.dry_run { "could be " } else { "" }, done.names.join(", "))
+fn describe(action: &str, done: &ConnectHostsReply, options: &ChangeOptions) -> String {
+    format!(
+        "{}{action}: {}\n",
+        if options.dry_run { "could be " } else { "" },
+        done.names.join(", ")
+    )
 }
 
 fn table(reply: &ListConnectionsReply) -> String {
     let row = |connection: &Connection| {
         let Connection { name, hosts, vlan, state, error, path, .. } = connection;
-        let path = or_dash((!path.is_empty()).then(|| hosts::way(path)));
+        let path = or_dash((!path.is_empty()).then(|| hosts::format_path(path)));
         let state = if error.is_empty() { state.clone() } else { format!("{state}: {error}") };
         [name.clone(), hosts.join(" "), or_dash(*vlan), path, state]
     };

@@ -9,8 +9,8 @@
 //! tls = "/etc/baton/person-ann"
 //! ```
 //!
-//! What the command line or a variable says wins. An address from there may be of another cluster, so that the current context
-//! then counts for nothing; one that `--context` names still gives its certificate.
+//! Options and variables override the context. An explicit address may belong to another cluster, so the current context is
+//! then ignored. A context named by `--context` still provides its certificate.
 
 mod file;
 
@@ -22,26 +22,26 @@ use clap::parser::ValueSource;
 use file::{Context, Contexts};
 use serde::Serialize;
 
-/// What the user has said, and not left to the defaults.
+/// Which options the user has set explicitly.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(super) struct Said {
+pub(super) struct Explicit {
     admin: bool,
     tls: bool,
 }
 
-impl Said {
+impl Explicit {
     pub(super) fn of(matches: &ArgMatches) -> Self {
-        let said =
+        let explicit =
             |id| matches.value_source(id).is_some_and(|source| source != ValueSource::DefaultValue);
-        Self { admin: said("admin"), tls: said("tls") }
+        Self { admin: explicit("admin"), tls: explicit("tls") }
     }
 }
 
 /// Returns the options with what the context adds to them.
-pub(super) fn apply(common: Common, said: Said) -> Result<Common, Failure> {
+pub(super) fn apply(common: Common, explicit: Explicit) -> Result<Common, Failure> {
     let named = common.context.as_deref();
     // An empty name asks for no context.
-    if named == Some("") || said.admin && (named.is_none() || said.tls) {
+    if named == Some("") || explicit.admin && (named.is_none() || explicit.tls) {
         return Ok(common);
     }
     let Some(mut contexts) = Contexts::read()? else {
@@ -55,13 +55,21 @@ pub(super) fn apply(common: Common, said: Said) -> Result<Common, Failure> {
     };
     let Context { admin, tls } = contexts.contexts.remove(&name).ok_or_else(|| unknown(&name))?;
     Ok(Common {
-        admin: if said.admin { common.admin } else { admin.into_iter().map(Into::into).collect() },
-        tls: if said.tls { common.tls } else { tls },
+        admin: if explicit.admin {
+            common.admin
+        } else {
+            admin.into_iter().map(Into::into).collect()
+        },
+        tls: if explicit.tls { common.tls } else { tls },
         ..common
     })
 }
 
-pub(super) fn carry_out(common: &Common, said: Said, verb: ContextVerb) -> Result<(), Failure> {
+pub(super) fn execute(
+    common: &Common,
+    explicit: Explicit,
+    verb: ContextVerb,
+) -> Result<(), Failure> {
     let mut contexts = Contexts::read()?.unwrap_or_default();
     let (done, dry_run) = match verb {
         ContextVerb::List => {
@@ -71,14 +79,14 @@ pub(super) fn carry_out(common: &Common, said: Said, verb: ContextVerb) -> Resul
             if !contexts.contexts.contains_key(&name) {
                 return Err(unknown(&name));
             }
-            if said.admin {
-                out::say("warning: BATON_ADMIN or --admin is set, and wins over any context");
+            if explicit.admin {
+                out::notice("warning: BATON_ADMIN or --admin is set, and wins over any context");
             }
             contexts.current = Some(name.clone());
             (format!("commands ask the cluster {name}"), dry_run)
         }
         ContextVerb::Add { name, dry_run } => {
-            let context = context_of(common, said)?;
+            let context = context_of(common, explicit)?;
             let known = contexts.contexts.get(&name);
             if known.is_some_and(|known| *known != context) {
                 let why = "there is another one of this name";
@@ -100,16 +108,16 @@ pub(super) fn carry_out(common: &Common, said: Said, verb: ContextVerb) -> Resul
     if !dry_run {
         contexts.write()?;
     }
-    let would = if dry_run { "would be as told: " } else { "" };
+    let would = out::dry_run_prefix(dry_run);
     out::show(common.output, &List::of(&contexts), |_| format!("{would}{done}\n"))
 }
 
 /// Returns the context that the options describe.
-fn context_of(common: &Common, said: Said) -> Result<Context, Failure> {
+fn context_of(common: &Common, explicit: Explicit) -> Result<Context, Failure> {
     let wrong = |why: String| Failure::new(Exit::Usage, "no context was added", why);
     let admin = common.admin.iter().filter(|address| !address.is_empty());
     let admin: Vec<_> = admin.cloned().map(file::Address::from_checked).collect();
-    if !said.admin || admin.is_empty() {
+    if !explicit.admin || admin.is_empty() {
         return Err(wrong("it needs the nodes' admin ports".to_owned())
             .hint("name them: --admin HOST:PORT[,HOST:PORT…]"));
     }

@@ -1,9 +1,9 @@
 //! `baton flow`, `baton group` and `baton meter`: what is declared for switches.
 
-use super::args::{Common, DeclareHow, ObjectAdd, ObjectDelete, ObjectVerb, Switch, View};
+use super::args::{ChangeOptions, Common, ObjectAdd, ObjectDelete, ObjectVerb, Switch, View};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
-use super::{actor, not_read, request};
+use super::{actor, read_failure, request};
 use baton_proto::admin::{
     Declaration, DeclareReply, DeclareRequest, Declared, ListDeclaredReply, ListDeclaredRequest,
 };
@@ -11,24 +11,24 @@ use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
 use serde::Serialize;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     kind: ObjectKind,
     verb: ObjectVerb,
 ) -> Result<(), Failure> {
     match verb {
-        ObjectVerb::Add(ObjectAdd { dpid, spec, name, adopt, how }) => {
+        ObjectVerb::Add(ObjectAdd { dpid, spec, name, adopt, options }) => {
             let (kind, spec) = (kind.to_string(), Some(spec));
             let change = Declaration { kind, name, spec, adopts: adopt };
-            let done = change_one(&mut client, common, dpid, vec![change], how).await?;
+            let done = change_one(&mut client, common, dpid, vec![change], options).await?;
             out::show(common.output, &done, |done| format!("declared: {}\n", done.names.join(", ")))
         }
-        ObjectVerb::Delete(ObjectDelete { dpid, names, how }) => {
+        ObjectVerb::Delete(ObjectDelete { dpid, names, options }) => {
             let kind = kind.to_string();
             let change = |name| Declaration { kind: kind.clone(), name, spec: None, adopts: false };
             let changes = names.into_iter().map(change).collect();
-            let done = change_one(&mut client, common, dpid, changes, how).await?;
+            let done = change_one(&mut client, common, dpid, changes, options).await?;
             let text = |done: &DeclareReply| format!("taken back: {}\n", done.names.join(", "));
             out::show(common.output, &done, text)
         }
@@ -38,12 +38,8 @@ pub(super) async fn carry_out(
             let mut objects = parts.into_iter().flat_map(|it| it.objects);
             let object = objects.find(|object| object.name == name).ok_or_else(|| {
                 let what = format!("no {kind} {name:?} is declared for switch {dpid}");
-                Failure::new(
-                    Exit::NotFound,
-                    what,
-                    "nobody has declared it, or somebody took it back",
-                )
-                .hint(format!("next: baton {kind} list {}", dpid.dpid))
+                Failure::new(Exit::NotFound, what, "it was never declared, or was deleted")
+                    .hint(format!("next: baton {kind} list {}", dpid.dpid))
             })?;
             out::show(common.output, &object, describe)
         }
@@ -67,9 +63,9 @@ async fn change_one(
     common: &Common,
     dpid: Switch,
     changes: Vec<Declaration>,
-    how: DeclareHow,
+    options: ChangeOptions,
 ) -> Result<DeclareReply, Failure> {
-    let (DeclareHow { reason, dry_run }, dpid) = (how, dpid.dpid.to_string());
+    let (ChangeOptions { reason, dry_run }, dpid) = (options, dpid.dpid.to_string());
     let asked = DeclareRequest { dpid, changes, expects: None, actor: actor(), reason, dry_run };
     declare(client, common, asked).await
 }
@@ -96,7 +92,7 @@ pub(super) async fn list(
 ) -> Result<Vec<ListDeclaredReply>, Failure> {
     let (kind, linearizable) = (kind.map(|kind| kind.to_string()), view.is_linearizable());
     let asked = ListDeclaredRequest { dpid, kind, states, linearizable };
-    let failed = |status| not_read("what is declared could not be read", view, &status);
+    let failed = |status| read_failure("the declarations could not be read", view, &status);
     let mut parts =
         client.list_declared(request(common, asked)).await.map_err(failed)?.into_inner();
     let mut switches: Vec<ListDeclaredReply> = Vec::new();
@@ -121,23 +117,16 @@ fn describe(object: &Declared) -> String {
 fn table(all: &All, format: Format) -> String {
     let rows =
         all.switches.iter().flat_map(|it| it.objects.iter().map(|object| (&it.dpid, object)));
-    let short = rows.map(|(dpid, object)| {
+    let rows = rows.map(|(dpid, object)| {
         let state = match object.error.as_str() {
             "" if object.state.is_empty() => "-".to_owned(),
             "" => object.state.clone(),
             error => format!("{}: {error}", object.state),
         };
         let name = if object.spec.starts_with(&object.name) { "-" } else { &object.name };
-        [out::named(dpid), state, name.to_owned(), object.spec.clone()]
-            .map(|text| text.replace('\n', " "))
+        let [state, name, spec] =
+            [state.as_str(), name, object.spec.as_str()].map(|text| text.replace('\n', " "));
+        [out::named(dpid), state, name, object.actor.clone(), out::moment(object.at_ms), spec]
     });
-    if format != Format::Wide {
-        return out::table(["SWITCH", "STATE", "NAME", "SPEC"], short);
-    }
-    let declared = all.switches.iter().flat_map(|it| &it.objects);
-    let who = declared.map(|it| [it.actor.clone(), out::moment(it.at_ms)]);
-    let wide = short
-        .zip(who)
-        .map(|([dpid, state, name, spec], [actor, at])| [dpid, state, name, actor, at, spec]);
-    out::table(["SWITCH", "STATE", "NAME", "ACTOR", "AT", "SPEC"], wide)
+    out::table_for(format, ["SWITCH", "STATE", "NAME", "+ACTOR", "+AT", "SPEC"], rows)
 }

@@ -20,7 +20,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
-    let mut client = connect(common).await.map_err(nobody)?;
+    let mut client = connect(common).await.map_err(with_hints)?;
     let (status, _) = ask(&mut client, common, true).await?;
     let answers = ask_each(&status, common).await;
     let mut findings = checks::cluster(&status, &answers);
@@ -52,17 +52,17 @@ pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
     }
 }
 
-/// Returns what to look at if no node answers.
-fn nobody(failure: Failure) -> Failure {
+/// Adds troubleshooting hints if no node answers.
+fn with_hints(failure: Failure) -> Failure {
     if failure.exit != Exit::Unhealthy {
         return failure;
     }
     let hints = failure.hints.into_iter().filter(|hint| hint != "nothing has changed");
-    let look = [
+    let advice = [
         "see whether a node runs there, and what its log says last",
         "see which address it listens at: listen.admin in its configuration; a firewall may be in between",
     ];
-    Failure { hints: look.map(str::to_owned).into_iter().chain(hints).collect(), ..failure }
+    Failure { hints: advice.map(str::to_owned).into_iter().chain(hints).collect(), ..failure }
 }
 
 /// Returns a node's view of the cluster, and how far its clock is off.
@@ -109,7 +109,7 @@ struct Report {
     nodes: usize,
     switches: u64,
     findings: Vec<Finding>,
-    /// What could not be looked at, with the reason.
+    /// Skipped checks, with the reason.
     not_checked: Vec<String>,
 }
 

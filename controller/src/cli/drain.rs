@@ -17,8 +17,8 @@ pub(super) async fn drain(
     common: &Common,
     args: &NodeDrain,
 ) -> Result<(), Failure> {
-    let limit = common.timeout.unwrap_or(DEFAULT_LIMIT);
-    let deadline = Instant::now() + limit + SETTLE;
+    let limit = common.timeout.unwrap_or(DEFAULT_TIMEOUT);
+    let deadline = Instant::now() + limit + GRACE_PERIOD;
     let message = DrainNodeRequest {
         node: args.node.0,
         parallel: args.parallel,
@@ -27,13 +27,16 @@ pub(super) async fn drain(
         actor: actor(),
         dry_run: args.dry_run,
     };
-    let asked = client.drain_node(request_within(limit.max(ANSWER), message)).await;
+    let asked = client.drain_node(request_within(limit.max(REQUEST_TIMEOUT), message)).await;
     let reply = asked.map_err(|status| refused(args, &status))?.into_inner();
     if args.dry_run {
         return out::show(common.output, &reply, |reply| plan(args, reply));
     }
     let switches = reply.moves.len() + reply.moving.len();
-    out::say(format!("node {}: {switches} switches to move, {} at once", args.node, args.parallel));
+    out::notice(format!(
+        "node {}: {switches} switches to move, {} at once",
+        args.node, args.parallel
+    ));
     if args.no_wait {
         return out::show(common.output, &reply, |_| {
             format!("follow it: baton node show {}\n", args.node)
@@ -42,7 +45,7 @@ pub(super) async fn drain(
     follow(client, common, args, reply.drain.unwrap_or_default(), deadline).await
 }
 
-/// Looks at the drain's record whenever something changes, until the drain ends, at any node that answers.
+/// Follows a drain until it ends, at any node that answers.
 async fn follow(
     mut client: Client,
     common: &Common,
@@ -51,17 +54,17 @@ async fn follow(
     deadline: Instant,
 ) -> Result<(), Failure> {
     let mut changes = Changes::of(&mut client).await;
-    let mut told = String::new();
+    let mut printed = String::new();
     loop {
-        let message = request_within(ANSWER, ShowNodeRequest { node: args.node.0 });
-        match timeout(ANSWER, client.show_node(message)).await {
+        let message = request_within(REQUEST_TIMEOUT, ShowNodeRequest { node: args.node.0 });
+        match timeout(REQUEST_TIMEOUT, client.show_node(message)).await {
             Ok(Ok(reply)) => {
                 let drain = drain_of(reply.into_inner()).filter(|drain| drain.id == id);
                 let Some(drain) = drain else { return Err(replaced(args)) };
-                let news = line(args, &drain);
-                if news != told {
-                    out::say(&news);
-                    told = news;
+                let progress = line(args, &drain);
+                if progress != printed {
+                    out::notice(&progress);
+                    printed = progress;
                 }
                 if drain.state != "running" {
                     return conclude(common, args, &drain);
@@ -75,11 +78,11 @@ async fn follow(
             }
         }
         if Instant::now() >= deadline {
-            return Err(still_running(args, &told));
+            return Err(still_running(args, &printed));
         }
         tokio::select! {
-            () = changes.next(LOOK_EVERY) => {}
-            _ = tokio::signal::ctrl_c() => return Err(still_running(args, &told)),
+            () = changes.next(POLL_INTERVAL) => {}
+            _ = tokio::signal::ctrl_c() => return Err(still_running(args, &printed)),
         }
     }
 }
@@ -155,9 +158,7 @@ fn refused(args: &NodeDrain, status: &tonic::Status) -> Failure {
         Code::FailedPrecondition => {
             failure.hint(format!("see what it has and does: baton node show {node}"))
         }
-        Code::NotFound => {
-            failure.hint("nothing has changed").hint("see what there is: baton node list")
-        }
+        Code::NotFound => failure.hint("nothing has changed").hint("list them: baton node list"),
         _ => failure,
     }
 }
@@ -172,16 +173,16 @@ fn replaced(args: &NodeDrain) -> Failure {
     .hint(format!("see its progress: baton node show {}", args.node))
 }
 
-fn still_running(args: &NodeDrain, told: &str) -> Failure {
-    let why = if told.is_empty() { "no answer in time" } else { told };
+fn still_running(args: &NodeDrain, printed: &str) -> Failure {
+    let why = if printed.is_empty() { "no answer in time" } else { printed };
     Failure::new(Exit::StillRunning, format!("node {} is still being drained", args.node), why)
         .hint(format!("see its progress: baton node show {}", args.node))
         .hint(format!("cancel the drain: baton node uncordon {}", args.node))
 }
 
 /// Default time limit of a drain.
-const DEFAULT_LIMIT: Duration = Duration::from_secs(60);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Additional time in which the drain's end may be reported, because running migrations finish first.
-const SETTLE: Duration = Duration::from_secs(6);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
-const ANSWER: Duration = Duration::from_secs(6);
+const GRACE_PERIOD: Duration = Duration::from_secs(6);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);

@@ -5,6 +5,7 @@ use super::exit::{Exit, Failure};
 use super::{connect, migration, out};
 use baton_proto::admin::{Alarm, DeclaredChange, Link, Node, Switch, WatchReply, WatchRequest};
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::fmt::Write;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -24,27 +25,25 @@ async fn follow(common: &Common, since: Option<u64>) -> Result<(), Failure> {
     let (mut since, mut known) = (since, Known::default());
     let mut lost: Option<Instant> = None;
     loop {
-        let failure = match attend(common, &mut since, &mut known, &mut lost).await {
+        let failure = match stream_events(common, &mut since, &mut known, &mut lost).await {
             Ok(never) => match never {},
             Err(failure) => failure,
         };
         let since_lost = lost.get_or_insert_with(Instant::now).elapsed();
-        if failure.exit != Exit::Unhealthy || since.is_none() || since_lost > GIVE_UP {
+        if failure.exit != Exit::Unhealthy || since.is_none() || since_lost > RECONNECT_TIMEOUT {
             return Err(failure);
         }
         sleep(RETRY).await;
     }
 }
 
-enum Never {}
-
-/// Prints what one node tells, until it goes away.
-async fn attend(
+/// Prints the events from one node until the connection fails.
+async fn stream_events(
     common: &Common,
     since: &mut Option<u64>,
     known: &mut Known,
     lost: &mut Option<Instant>,
-) -> Result<Never, Failure> {
+) -> Result<Infallible, Failure> {
     let failed = |status: tonic::Status| {
         let failure = Failure::from_status("the events cannot be followed", &status);
         let is_gap = status.code() == Code::OutOfRange;
@@ -58,7 +57,7 @@ async fn attend(
         *lost = None;
         let is_new = since.is_none_or(|since| event.revision > since);
         *since = Some(event.revision);
-        let text = known.take_in(&event);
+        let text = known.apply(&event);
         if !event.is_present && is_new {
             out::show(common.output, &event, |_| text)?;
         }
@@ -66,7 +65,7 @@ async fn attend(
     Err(Failure::new(Exit::Unhealthy, "the events cannot be followed", "the node has gone away"))
 }
 
-/// What was told so far, to say what is new.
+/// The last known state, to detect changes.
 #[derive(Debug, Default)]
 struct Known {
     nodes: BTreeMap<u64, Node>,
@@ -74,11 +73,11 @@ struct Known {
 }
 
 impl Known {
-    /// Takes in an event, and returns it in words: a line for each thing that happened.
-    fn take_in(&mut self, event: &WatchReply) -> String {
+    /// Applies an event, and returns one line for each change.
+    fn apply(&mut self, event: &WatchReply) -> String {
         let mut lines: Vec<String> = Vec::new();
         for node in &event.nodes {
-            lines.extend(news_of_node(self.nodes.insert(node.id, node.clone()).as_ref(), node));
+            lines.extend(node_change(self.nodes.insert(node.id, node.clone()).as_ref(), node));
         }
         for id in &event.gone_nodes {
             self.nodes.remove(id);
@@ -86,7 +85,7 @@ impl Known {
         }
         for switch in &event.switches {
             let before = self.switches.insert(switch.dpid.clone(), switch.clone());
-            lines.extend(news_of_switch(before.as_ref(), switch));
+            lines.extend(switch_changes(before.as_ref(), switch));
         }
         for dpid in &event.gone_switches {
             self.switches.remove(dpid);
@@ -98,9 +97,10 @@ impl Known {
         lines.extend(event.raised.iter().map(|it| alarm("alarm", it)));
         lines.extend(event.cleared.iter().map(|it| alarm("alarm is over", it)));
         for (what, links) in [("is up", &event.new_links), ("is down", &event.gone_links)] {
-            // Most links are told twice, once for each direction.
+            // Most links are reported twice, once for each direction.
             let (there, back): (Vec<_>, Vec<_>) = links.iter().partition(|it| it.from <= it.to);
-            let alone = back.into_iter().filter(|it| !there.iter().any(|there| is_back(there, it)));
+            let alone =
+                back.into_iter().filter(|it| !there.iter().any(|there| is_reverse(there, it)));
             lines.extend(there.iter().copied().chain(alone).map(|it| {
                 let (from, to) = (out::named(&it.from), out::named(&it.to));
                 format!(
@@ -109,7 +109,7 @@ impl Known {
                 )
             }));
         }
-        lines.extend(event.declared.iter().flat_map(news_of_declared));
+        lines.extend(event.declared.iter().flat_map(declared_changes));
         let mut text = String::new();
         for line in lines {
             let _ = writeln!(text, "{}  {:>6}  {line}", out::moment(event.at_ms), event.revision);
@@ -119,56 +119,53 @@ impl Known {
 }
 
 /// Returns whether a link is the other direction of one.
-fn is_back(there: &Link, back: &Link) -> bool {
+fn is_reverse(there: &Link, back: &Link) -> bool {
     (&there.from, there.from_port) == (&back.to, back.to_port)
         && (&there.to, there.to_port) == (&back.from, back.from_port)
 }
 
-fn news_of_declared(change: &DeclaredChange) -> impl Iterator<Item = String> {
+fn declared_changes(change: &DeclaredChange) -> impl Iterator<Item = String> {
     let switch = out::named(&change.dpid);
     let now = change.objects.iter().map(|it| format!("declared: {} {}", it.kind, it.spec));
     let gone = change.gone.iter().map(|it| format!("no longer declared: {} {}", it.kind, it.name));
     now.chain(gone).map(move |what| format!("switch {switch}: {what}"))
 }
 
-fn news_of_node(before: Option<&Node>, now: &Node) -> Vec<String> {
-    let mut news = Vec::new();
-    if before.is_none_or(|before| before.state != now.state || before.boot != now.boot) {
-        news.push(format!("node {} is {}", now.id, now.state));
-    }
-    news
+fn node_change(before: Option<&Node>, now: &Node) -> Option<String> {
+    let has_changed = before.is_none_or(|it| it.state != now.state || it.boot != now.boot);
+    has_changed.then(|| format!("node {} is {}", now.id, now.state))
 }
 
-fn news_of_switch(before: Option<&Switch>, now: &Switch) -> Vec<String> {
+fn switch_changes(before: Option<&Switch>, now: &Switch) -> Vec<String> {
     let name = out::named(&now.dpid);
-    let mut news = Vec::new();
+    let mut changes = Vec::new();
     let was = before.map(|before| &before.connected[..]).unwrap_or_default();
     let missing = |from: &[u64], all: &[u64]| {
         all.iter().copied().filter(|node| !from.contains(node)).collect::<Vec<_>>()
     };
     for node in missing(was, &now.connected) {
-        news.push(format!("switch {name} is connected to node {node}"));
+        changes.push(format!("switch {name} is connected to node {node}"));
     }
     for node in missing(&now.connected, was) {
-        news.push(format!("switch {name} is disconnected from node {node}"));
+        changes.push(format!("switch {name} is disconnected from node {node}"));
     }
     let owner = before.and_then(|before| before.owner);
     match (owner, now.owner) {
         (before, Some(now)) if before != Some(now) => {
             let before = before.map(|node| format!(", after node {node}")).unwrap_or_default();
-            news.push(format!("switch {name} is owned by node {now}{before}"));
+            changes.push(format!("switch {name} is owned by node {now}{before}"));
         }
         (Some(before), None) => {
-            news.push(format!("switch {name} has lost its owner, node {before}"))
+            changes.push(format!("switch {name} has lost its owner, node {before}"))
         }
         _ => {}
     }
-    news
+    changes
 }
 
 const RETRY: Duration = Duration::from_millis(200);
-/// How long no node may answer, after one has.
-const GIVE_UP: Duration = Duration::from_secs(30);
+/// Time limit for reconnecting.
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests {
@@ -180,21 +177,21 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_new_is_told() {
+    fn only_changes_are_printed() {
         let mut known = Known::default();
         let event =
             |switch| WatchReply { revision: 9, switches: vec![switch], ..Default::default() };
-        known.take_in(&event(switch(Some(1), &[1, 2])));
-        let text = known.take_in(&event(switch(Some(2), &[2, 3])));
-        let told: Vec<&str> = text.lines().map(|line| &line[34..]).collect();
+        known.apply(&event(switch(Some(1), &[1, 2])));
+        let text = known.apply(&event(switch(Some(2), &[2, 3])));
+        let printed: Vec<&str> = text.lines().map(|line| &line[34..]).collect();
         assert_eq!(
-            told,
+            printed,
             [
                 "switch 0000000000000001 (s1) is connected to node 3",
                 "switch 0000000000000001 (s1) is disconnected from node 1",
                 "switch 0000000000000001 (s1) is owned by node 2, after node 1",
             ]
         );
-        assert_eq!(known.take_in(&event(switch(Some(2), &[2, 3]))), "");
+        assert_eq!(known.apply(&event(switch(Some(2), &[2, 3]))), "");
     }
 }

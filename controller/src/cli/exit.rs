@@ -61,10 +61,7 @@ impl Failure {
             Code::NotFound => (Exit::NotFound, None),
             Code::FailedPrecondition => (Exit::Refused, Some("nothing has changed")),
             Code::InvalidArgument => (Exit::Usage, Some("nothing has changed")),
-            Code::Unavailable => {
-                (Exit::Unhealthy, Some("see the state of the cluster: baton status"))
-            }
-            Code::DeadlineExceeded | Code::Cancelled => {
+            Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled => {
                 (Exit::Unhealthy, Some("see the state of the cluster: baton status"))
             }
             Code::PermissionDenied | Code::Unauthenticated => {

@@ -1,7 +1,7 @@
 //! `baton flow diff`, `adopt` and `remove`: flows of other programs beside those that are declared.
 
-use super::args::{Common, DeclareHow, FlowVerb, ForeignFlows, Switch, View};
-use super::declared::{carry_out as carry_out_declared, declare, list};
+use super::args::{ChangeOptions, Common, FlowVerb, ForeignFlows, Switch, View};
+use super::declared::{declare, execute as execute_declared, list};
 use super::exit::{Exit, Failure};
 use super::{actor, out, request};
 use baton_proto::admin::{
@@ -12,13 +12,13 @@ use migration::ownership::ObjectKind;
 use network::declared::Spec;
 use serde::Serialize;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     verb: FlowVerb,
 ) -> Result<(), Failure> {
     match verb {
-        FlowVerb::Object(verb) => carry_out_declared(client, common, ObjectKind::Flow, verb).await,
+        FlowVerb::Object(verb) => execute_declared(client, common, ObjectKind::Flow, verb).await,
         FlowVerb::Diff { dpid } => diff(client, common, dpid).await,
         FlowVerb::Adopt(args) => {
             let flows = chosen(&mut client, common, &args).await?;
@@ -29,7 +29,7 @@ pub(super) async fn carry_out(
                 adopts: true,
             };
             let changes = flows.into_iter().map(change).collect();
-            let DeclareHow { reason, dry_run } = args.how;
+            let ChangeOptions { reason, dry_run } = args.options;
             let dpid = args.dpid.dpid.to_string();
             let asked =
                 DeclareRequest { dpid, changes, expects: None, actor: actor(), reason, dry_run };
@@ -39,7 +39,7 @@ pub(super) async fn carry_out(
         FlowVerb::Remove(args) => {
             let names = chosen(&mut client, common, &args).await?;
             let names = names.into_iter().map(|flow| flow.name).collect();
-            let DeclareHow { reason, dry_run } = args.how;
+            let ChangeOptions { reason, dry_run } = args.options;
             let dpid = args.dpid.dpid.to_string();
             let asked = RemoveFlowsRequest { dpid, names, actor: actor(), reason, dry_run };
             let failed = |status| {
@@ -59,9 +59,9 @@ pub(super) async fn carry_out(
 #[derive(Debug, Serialize)]
 struct Difference {
     dpid: String,
-    /// Declared, and not there.
+    /// Declared but not installed.
     missing: Vec<Declared>,
-    /// There, and of another program.
+    /// Installed by another program.
     foreign: Vec<Counted>,
 }
 
@@ -104,7 +104,8 @@ async fn foreign(
     switch: Switch,
 ) -> Result<Vec<Counted>, Failure> {
     let asked = DumpSwitchRequest { dpid: switch.dpid.to_string(), what: "flows".to_owned() };
-    let failed = |status| Failure::from_status(format!("switch {switch} does not tell"), &status);
+    let failed =
+        |status| Failure::from_status(format!("switch {switch} could not be queried"), &status);
     let mut flows =
         client.dump_switch(request(common, asked)).await.map_err(failed)?.into_inner().rows;
     flows.retain(|flow| flow.whose == "foreign");
@@ -122,9 +123,10 @@ async fn chosen(
         return Ok(foreign);
     }
     let find = |name: &String| {
-        let usual = usual(name);
-        let flow =
-            foreign.iter().find(|flow| flow.name == *name || Some(&flow.name) == usual.as_ref());
+        let canonical = canonical(name);
+        let flow = foreign
+            .iter()
+            .find(|flow| flow.name == *name || Some(&flow.name) == canonical.as_ref());
         flow.cloned().ok_or_else(|| {
             let what = format!("nothing has changed at switch {}", args.dpid);
             Failure::new(
@@ -138,8 +140,8 @@ async fn chosen(
     args.names.iter().map(find).collect()
 }
 
-/// Returns the name of a flow that is given by its place, or whole, in whatever order.
-fn usual(text: &str) -> Option<String> {
+/// Returns the canonical name of a flow, given with or without actions and in any field order.
+fn canonical(text: &str) -> Option<String> {
     let read = |text: &str| Spec::read(ObjectKind::Flow, text).ok();
     let spec = read(text).or_else(|| read(&format!("{text} actions=drop")))?;
     Some(spec.usual_name())
@@ -157,9 +159,9 @@ mod tests {
             "tcp,tp_dst=23,priority=5",
             "tp_dst=23,tcp,priority=5,actions=drop",
         ] {
-            assert_eq!(usual(text), name, "{text}");
+            assert_eq!(canonical(text), name, "{text}");
         }
-        assert_eq!(usual("tpc"), None);
+        assert_eq!(canonical("tpc"), None);
     }
 
     #[test]

@@ -25,14 +25,14 @@ pub(super) async fn migrate(
         return out::show(common.output, &begun, describe);
     }
     let id = begun.id;
-    out::say(format!("group {id}: {} switches", begun.moves.len()));
+    out::notice(format!("group {id}: {} switches", begun.moves.len()));
     let runs = |why: &str| {
-        Failure::new(Exit::StillRunning, format!("group {id} goes on by itself"), why)
+        Failure::new(Exit::StillRunning, format!("group {id} is still running"), why)
             .hint(format!("see how it ends: baton migration group {id}"))
     };
     let ended = tokio::select! {
         ended = end(client, common, id) => ended,
-        () = sleep(common.timeout.unwrap_or(DEFAULT_LIMIT)) => return Err(runs("the timeout expired")),
+        () = sleep(common.timeout.unwrap_or(DEFAULT_TIMEOUT)) => return Err(runs("the timeout expired")),
         _ = tokio::signal::ctrl_c() => return Err(runs("the command was interrupted")),
     };
     out::show(common.output, &ended, describe)?;
@@ -44,7 +44,7 @@ pub(super) async fn migrate(
         }
         _ => {
             Err(Failure::new(Exit::Partly, format!("group {id} was moved in part"), ended.trouble)
-                .hint(format!("take it back: baton migrate --undo {id}")))
+                .hint(format!("undo it: baton migrate --undo {id}")))
         }
     }
 }
@@ -84,6 +84,6 @@ fn describe(GroupMigration { id, state, trouble, moves, .. }: &GroupMigration) -
     format!("{}{result}\n", out::table(["SWITCH", "FROM", "TO", "NOW AT"], moves.iter().map(row)))
 }
 
-const DEFAULT_LIMIT: Duration = Duration::from_secs(60);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time between attempts to reach another node.
 const RETRY: Duration = Duration::from_millis(200);

@@ -55,12 +55,12 @@ pub(super) async fn path(mut client: Client, common: &Common, args: Path) -> Res
     let asked = ShowPathsRequest { from, to, vlan: vlan.map(u32::from) };
     let reply = client.show_paths(request(common, asked)).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |ShowPathsReply { paths, .. }| {
-        paths.iter().map(|path| way(&path.transits) + "\n").collect()
+        paths.iter().map(|path| format_path(&path.transits) + "\n").collect()
     })
 }
 
 /// Returns the switches of a path with their ports, on one line.
-pub(super) fn way(transits: &[Transit]) -> String {
+pub(super) fn format_path(transits: &[Transit]) -> String {
     let hop = |Transit { dpid, in_port, out_port }: &Transit| {
         format!("{}:{}->{}", out::short(dpid), shown(*in_port), shown(*out_port))
     };

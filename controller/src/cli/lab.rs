@@ -4,7 +4,7 @@ use super::args::{self, Common, Condition, Wait};
 use super::exit::{Exit, Failure};
 use super::out;
 use super::wait::wait;
-use crate::lab::{Lab, LabError, Plan, Tally};
+use crate::lab::{ArpStats, Lab, LabError, Plan};
 use std::pin::pin;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
@@ -18,35 +18,35 @@ pub(super) async fn run(common: &Common, args: args::Lab) -> Result<(), Failure>
     let dir = std::env::temp_dir().join(format!("baton-lab-{}", std::process::id()));
     let mut lab = Lab::start(plan, dir).map_err(|error| not_started(&error))?;
     let admin = plan.admins().iter().map(ToString::to_string).collect();
-    // Nothing here is meant for another cluster.
+    // Ignore the user's context and certificate.
     let common = Common { admin, tls: None, context: None, ..common.clone() };
     tokio::select! {
         ready = ready(&common, &lab, args) => ready?,
         () = &mut interrupted => return Ok(()),
     }
-    out::say(welcome(&common, &lab, args));
-    lab.reset_tally();
+    out::notice(welcome(&common, &lab, args));
+    lab.reset_stats();
     loop {
         tokio::select! {
             () = &mut interrupted => break,
-            () = sleep(LOOK_EVERY) => {}
+            () = sleep(POLL_INTERVAL) => {}
         }
         let Some((node, how)) = lab.ended() else { continue };
-        out::say(format!(
+        out::notice(format!(
             "node {node} has ended ({how}); it starts again in {} s",
-            BREAK.as_secs()
+            RESTART_DELAY.as_secs()
         ));
-        if timeout(BREAK, &mut interrupted).await.is_ok() {
+        if timeout(RESTART_DELAY, &mut interrupted).await.is_ok() {
             break;
         }
         let process = lab.restart(node).map_err(|error| not_started(&error))?;
-        out::say(format!("node {node} is process {process} now"));
+        out::notice(format!("node {node} is process {process} now"));
     }
-    out::say(farewell(lab.tally()));
+    out::notice(summary(lab.stats()));
     Ok(())
 }
 
-/// Waits until all switches are served, and a host has heard another one.
+/// Waits until all switches have an owner, and an ARP request was answered.
 async fn ready(common: &Common, lab: &Lab, args: args::Lab) -> Result<(), Failure> {
     let conditions =
         vec![Condition::Nodes(args.nodes.into()), Condition::Switches(args.switches.into())];
@@ -56,11 +56,11 @@ async fn ready(common: &Common, lab: &Lab, args: args::Lab) -> Result<(), Failur
         let log = std::fs::read_to_string(lab.log(1)).unwrap_or_default();
         let last = log.lines().last().unwrap_or("nothing").to_owned();
         Failure::new(failure.exit, "the lab has not come up", why)
-            .hint(format!("the last that node 1 said: {last}"))
+            .hint(format!("last log line of node 1: {last}"))
             .hint("everything was stopped and deleted")
     })?;
-    while lab.tally().answered == 0 {
-        sleep(LOOK_EVERY).await;
+    while lab.stats().answered == 0 {
+        sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -70,7 +70,7 @@ fn welcome(common: &Common, lab: &Lab, args: args::Lab) -> String {
     let processes: Vec<_> = lab.processes().map(|id| id.to_string()).collect();
     let (admin, first) = (common.admin.join(","), &processes[0]);
     let mut text = format!(
-        "{nodes} nodes and {switches} switches are up, and hosts ask for each other\n\n\
+        "{nodes} nodes and {switches} switches are up, and hosts exchange ARP requests\n\n\
          In another terminal:\n  export BATON_ADMIN={admin}\n  baton status\n  baton top\n"
     );
     if nodes > 1 {
@@ -82,7 +82,7 @@ fn welcome(common: &Common, lab: &Lab, args: args::Lab) -> String {
     text + "\nCtrl-C ends the lab and deletes its data"
 }
 
-fn farewell(Tally { answered, lost, longest }: Tally) -> String {
+fn summary(ArpStats { answered, lost, longest }: ArpStats) -> String {
     let longest_ms = longest.as_secs_f64() * 1_000.0;
     format!(
         "\n{answered} questions of hosts were answered, {lost} were not; the longest answer took {longest_ms:.1} ms"
@@ -103,19 +103,19 @@ fn not_started(error: &LabError) -> Failure {
 
 /// Returns once the process is asked to end.
 async fn interruption() {
-    let heard = |kind| async move {
+    let received = |kind| async move {
         match signal(kind) {
             Ok(mut signal) => drop(signal.recv().await),
             Err(_) => std::future::pending().await,
         }
     };
     tokio::select! {
-        () = heard(SignalKind::interrupt()) => {}
-        () = heard(SignalKind::terminate()) => {}
-        () = heard(SignalKind::hangup()) => {}
+        () = received(SignalKind::interrupt()) => {}
+        () = received(SignalKind::terminate()) => {}
+        () = received(SignalKind::hangup()) => {}
     }
 }
 
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time from the end of a node to its next start: long enough to see what the others do.
-const BREAK: Duration = Duration::from_secs(5);
+const RESTART_DELAY: Duration = Duration::from_secs(5);

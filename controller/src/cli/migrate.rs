@@ -3,7 +3,7 @@
 mod chosen;
 mod several;
 
-use super::args::{Common, Migrate, MigrateHow, Switch};
+use super::args::{Common, Migrate, MigrateOptions, Switch};
 use super::exit::{Exit, Failure};
 use super::migration::line;
 use super::summary::describe;
@@ -31,11 +31,11 @@ pub(super) async fn migrate(
     let switches = chosen::chosen(&mut client, common, args).await?;
     match args.switches[..] {
         _ if switches.is_empty() => {
-            out::say("no switch is to be moved: nothing was to do");
+            out::notice("there is no switch to move");
             Ok(())
         }
         _ if args.is_group() => as_group(client, common, args, &switches).await,
-        [switch] => one(client, common, &args.how, switch).await,
+        [switch] => one(client, common, &args.options, switch).await,
         _ => several::migrate(client, common, args, switches).await,
     }
 }
@@ -46,11 +46,11 @@ async fn as_group(
     args: &Migrate,
     switches: &[Switch],
 ) -> Result<(), Failure> {
-    let MigrateHow { to, protocol, reason, no_wait, dry_run, .. } = args.how.clone();
+    let MigrateOptions { to, protocol, reason, no_wait, dry_run, .. } = args.options.clone();
     if protocol != Protocol::Erc {
         return Err(Failure::new(Exit::Usage, "--protocol", "a group moves by erc")
             .hint("nothing has changed")
-            .hint("move each switch by itself: --candidates NODE in the place of --to NODE"));
+            .hint("move each switch by itself: --candidates NODE instead of --to NODE"));
     }
     let step = |switch: &Switch| {
         Some(GroupMove { dpid: switch.dpid.to_string(), to: to?.0, ..GroupMove::default() })
@@ -70,30 +70,30 @@ async fn as_group(
 async fn one(
     client: Client,
     common: &Common,
-    how: &MigrateHow,
+    options: &MigrateOptions,
     switch: Switch,
 ) -> Result<(), Failure> {
-    let mut course = Course::open(client, common, how, switch).await?;
+    let mut tracker = Tracker::open(client, common, options, switch).await?;
     loop {
-        let record = course.next().await?;
-        if !how.dry_run && record.state != "unchanged" {
-            out::say(line(&record).trim_end());
+        let record = tracker.next().await?;
+        if !options.dry_run && record.state != "unchanged" {
+            out::notice(line(&record).trim_end());
         }
-        if course.is_enough(&record) {
-            let answer = Answer::new(&record, course.asked.elapsed());
+        if tracker.is_last(&record) {
+            let answer = Answer::new(&record, tracker.asked.elapsed());
             out::show(common.output, &answer, |_| match record.state.as_str() {
                 "planned" | "unchanged" => line(&record),
                 _ => describe(&record),
             })?;
-            return judge(how, switch, &record);
+            return check_outcome(options, switch, &record);
         }
     }
 }
 
-/// A migration that was asked for, as far as it is known.
-struct Course {
+/// Follows a requested migration.
+struct Tracker {
     common: Common,
-    how: MigrateHow,
+    options: MigrateOptions,
     switch: Switch,
     asked: Instant,
     deadline: Instant,
@@ -101,24 +101,24 @@ struct Course {
     last: Option<Migration>,
 }
 
-impl Course {
+impl Tracker {
     /// Asks for the migration.
     async fn open(
         mut client: Client,
         common: &Common,
-        how: &MigrateHow,
+        options: &MigrateOptions,
         switch: Switch,
     ) -> Result<Self, Failure> {
         let asked = Instant::now();
-        let deadline = asked + common.timeout() + SETTLE;
-        let opening = client.migrate(request_of(common, how, switch));
+        let deadline = asked + common.timeout() + GRACE_PERIOD;
+        let opening = client.migrate(request_of(common, options, switch));
         let opened = match timeout_at(deadline, opening).await {
             Ok(opened) => opened,
             Err(_) => Err(Status::unavailable("no answer in time; whether it opened is not known")),
         };
-        let updates = opened.map_err(|status| refused(how, switch, &status))?.into_inner();
-        let (common, how) = (common.clone(), how.clone());
-        Ok(Self { common, how, switch, asked, deadline, updates, last: None })
+        let updates = opened.map_err(|status| refused(options, switch, &status))?.into_inner();
+        let (common, options) = (common.clone(), options.clone());
+        Ok(Self { common, options, switch, asked, deadline, updates, last: None })
     }
 
     /// Returns the record once it has changed.
@@ -132,40 +132,40 @@ impl Course {
                 // Any other node can report the progress too.
                 Next::Lost(why) => {
                     let Some(record) = &self.last else {
-                        return Err(refused(&self.how, self.switch, &why));
+                        return Err(refused(&self.options, self.switch, &why));
                     };
                     self.updates = follow(&self.common, record, self.deadline).await?;
                 }
-                Next::TimeOver => return Err(still_running(self.switch, self.last.as_ref())),
+                Next::TimedOut => return Err(still_running(self.switch, self.last.as_ref())),
             }
         }
     }
 
     /// Returns whether the command waits for no later record.
-    fn is_enough(&self, record: &Migration) -> bool {
-        self.how.no_wait || self.how.dry_run || record.outcome.is_some()
+    fn is_last(&self, record: &Migration) -> bool {
+        self.options.no_wait || self.options.dry_run || record.outcome.is_some()
     }
 }
 
-fn request_of(common: &Common, how: &MigrateHow, switch: Switch) -> MigrateRequest {
-    let nodes = how.to.iter().chain(&how.candidates);
+fn request_of(common: &Common, options: &MigrateOptions, switch: Switch) -> MigrateRequest {
+    let nodes = options.to.iter().chain(&options.candidates);
     MigrateRequest {
         dpid: switch.dpid.to_string(),
         candidates: nodes.map(|node| node.0).collect(),
-        protocol: how.protocol.name().to_owned(),
-        rule: how.rule.name().to_owned(),
-        reason: how.reason.clone(),
+        protocol: options.protocol.name().to_owned(),
+        rule: options.rule.name().to_owned(),
+        reason: options.reason.clone(),
         deadline_ms: millis(common.timeout()),
         actor: actor(),
-        dry_run: how.dry_run,
-        auto: how.auto.unwrap_or_default(),
+        dry_run: options.dry_run,
+        auto: options.auto.unwrap_or_default(),
     }
 }
 
 enum Next {
     Update(Box<Migration>),
     Lost(Status),
-    TimeOver,
+    TimedOut,
 }
 
 async fn next(updates: &mut Streaming<Migration>, deadline: Instant) -> Next {
@@ -174,9 +174,9 @@ async fn next(updates: &mut Streaming<Migration>, deadline: Instant) -> Next {
             Ok(Some(Ok(record))) => Next::Update(Box::new(record)),
             Ok(Some(Err(status))) => Next::Lost(status),
             Ok(None) => Next::Lost(Status::unavailable("the node ended the stream")),
-            Err(_) => Next::TimeOver,
+            Err(_) => Next::TimedOut,
         },
-        _ = tokio::signal::ctrl_c() => Next::TimeOver,
+        _ = tokio::signal::ctrl_c() => Next::TimedOut,
     }
 }
 
@@ -222,19 +222,23 @@ impl<'a> Answer<'a> {
 }
 
 /// Returns a failure unless the switch moved as requested.
-fn judge(how: &MigrateHow, switch: Switch, record: &Migration) -> Result<(), Failure> {
+fn check_outcome(
+    options: &MigrateOptions,
+    switch: Switch,
+    record: &Migration,
+) -> Result<(), Failure> {
     let what = format!("switch {switch} was not moved");
     match record.outcome.as_deref() {
         Some("aborted") => {
             let why = record.aborted_because.as_deref().unwrap_or("aborted");
             Err(Failure::new(Exit::Failed, what, why)
                 .hint(format!("nothing has changed: node {} still owns it", record.source))
-                .hint(format!("see who could take it: baton switch show {}", switch.dpid)))
+                .hint(format!("see the possible targets: baton switch show {}", switch.dpid)))
         }
         Some(_) => {
             let winner = record.winner.unwrap_or_default();
-            let asked = how.to.iter().chain(&how.candidates).any(|node| node.0 == winner);
-            if asked || (how.auto.is_some() && winner != record.source) {
+            let asked = options.to.iter().chain(&options.candidates).any(|node| node.0 == winner);
+            if asked || (options.auto.is_some() && winner != record.source) {
                 return Ok(());
             }
             let what = format!("switch {switch} was not moved as asked");
@@ -246,15 +250,15 @@ fn judge(how: &MigrateHow, switch: Switch, record: &Migration) -> Result<(), Fai
     }
 }
 
-fn refused(how: &MigrateHow, switch: Switch, status: &Status) -> Failure {
+fn refused(options: &MigrateOptions, switch: Switch, status: &Status) -> Failure {
     let failure = Failure::from_status(format!("switch {switch} was not moved"), status);
     match status.code() {
         Code::FailedPrecondition => {
-            advice::after_refusal(how, switch).into_iter().fold(failure, Failure::hint)
+            advice::after_refusal(options, switch).into_iter().fold(failure, Failure::hint)
         }
         Code::NotFound => failure
             .hint("nothing has changed")
-            .hint("see what there is: baton switch list, baton node list"),
+            .hint("list them: baton switch list, baton node list"),
         Code::Unavailable => failure.hint("see whether it runs: baton migration list --running"),
         _ => failure,
     }
@@ -263,7 +267,7 @@ fn refused(how: &MigrateHow, switch: Switch, status: &Status) -> Failure {
 fn still_running(switch: Switch, last: Option<&Migration>) -> Failure {
     let what = format!("switch {switch} may yet move");
     let why = match last {
-        Some(record) => format!("migration {} is {} still", record.id, record.state),
+        Some(record) => format!("migration {} is still {}", record.id, record.state),
         None => "no answer in time".to_owned(),
     };
     let failure = Failure::new(Exit::StillRunning, what, why);
@@ -276,6 +280,6 @@ fn still_running(switch: Switch, last: Option<&Migration>) -> Failure {
 }
 
 /// Additional time after the deadline in which the migration's end may be reported.
-const SETTLE: Duration = Duration::from_secs(1);
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 /// Time between attempts to reach another node.
 const RETRY: Duration = Duration::from_millis(200);

@@ -3,7 +3,7 @@
 use super::args::{Common, MigrationVerb, Switch, View};
 use super::exit::Failure;
 use super::out::{self, Format, duration_us, list, or_dash};
-use super::{actor, chart, not_read, request, seen, summary};
+use super::{actor, chart, footer, read_failure, request, summary};
 use baton_proto::admin::{
     CancelMigrationRequest, ListMigrationsReply, ListMigrationsRequest, Migration,
     ShowMigrationRequest, WatchMigrationsRequest,
@@ -13,7 +13,7 @@ use baton_server::marks_from;
 use migration::ownership::MigrationId;
 use tokio_stream::StreamExt;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     client: Client,
     common: &Common,
     verb: MigrationVerb,
@@ -43,15 +43,15 @@ async fn list_all(
     let dpid = switch.map(|it| it.dpid.to_string());
     let message = ListMigrationsRequest { dpid, running, linearizable: view.is_linearizable() };
     let answer = client.list_migrations(request(common, message)).await;
-    let failed = |status| not_read("the migrations could not be listed", view, &status);
+    let failed = |status| read_failure("the migrations could not be listed", view, &status);
     let reply = answer.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |ListMigrationsReply { migrations, answered_by, applied }| {
-        table(migrations, common.output) + &seen(*answered_by, *applied, common)
+        table(migrations, common.output) + &footer(*answered_by, *applied, common)
     })
 }
 
 pub(super) fn table(migrations: &[Migration], format: Format) -> String {
-    let short = |migration: &Migration| {
+    let cells = |migration: &Migration| {
         [
             migration.id.to_string(),
             migration.dpid.clone(),
@@ -60,13 +60,14 @@ pub(super) fn table(migrations: &[Migration], format: Format) -> String {
             migration.state.clone(),
             or_dash(migration.phases.map(|phases| duration_us(phases.total_us))),
             or_dash(migration.window_us.map(duration_us)),
+            migration.protocol.clone(),
+            out::moment(migration.started_at_ms),
+            migration.actor.clone(),
+            migration.reason.clone(),
+            or_dash(migration.aborted_because.as_ref()),
             out::bridge_of(&migration.dpid),
         ]
     };
-    if format != Format::Wide {
-        let header = ["ID", "SWITCH", "FROM", "TO", "STATE", "TOOK", "WINDOW", "NAME"];
-        return out::table(header, migrations.iter().map(short));
-    }
     let header = [
         "ID",
         "SWITCH",
@@ -75,21 +76,14 @@ pub(super) fn table(migrations: &[Migration], format: Format) -> String {
         "STATE",
         "TOOK",
         "WINDOW",
-        "PROTOCOL",
-        "STARTED",
-        "ACTOR",
-        "REASON",
-        "ABORTED BECAUSE",
+        "+PROTOCOL",
+        "+STARTED",
+        "+ACTOR",
+        "+REASON",
+        "+ABORTED BECAUSE",
         "NAME",
     ];
-    let wide = |migration: &Migration| {
-        let [id, dpid, from, to, state, took, window, name] = short(migration);
-        let Migration { protocol, actor, reason, .. } = migration.clone();
-        let started = out::moment(migration.started_at_ms);
-        let because = or_dash(migration.aborted_because.as_ref());
-        [id, dpid, from, to, state, took, window, protocol, started, actor, reason, because, name]
-    };
-    out::table(header, migrations.iter().map(wide))
+    out::table_for(format, header, migrations.iter().map(cells))
 }
 
 /// Returns the winner, or the candidates while there is no winner.
@@ -111,7 +105,7 @@ async fn show(
     let message = ShowMigrationRequest { id: id.0, linearizable: view.is_linearizable() };
     let answer = client.show_migration(request(common, message)).await;
     let what = || format!("migration {id} could not be shown");
-    let failed = |status| not_read(what(), view, &status).hint(KNOWN);
+    let failed = |status| read_failure(what(), view, &status).hint(KNOWN);
     let record = answer.map_err(failed)?.into_inner();
     out::show(common.output, &record, |record| {
         let marks = marks_from(record);
@@ -178,7 +172,7 @@ async fn cancel(
     let failed = |status| unknown(format!("migration {id} was not cancelled"), &status);
     let record = answer.map_err(failed)?.into_inner();
     if dry_run {
-        out::say(format!("migration {id} could be cancelled now"));
+        out::notice(format!("migration {id} could be cancelled now"));
     }
     out::show(common.output, &record, line)
 }

@@ -7,7 +7,7 @@ const PLUGIN: &str = include_str!("../../mininet/baton.py");
 /// Where the plugin names the executable that it starts.
 const PRINTED_BY: &str = "PRINTED_BY = \"\"";
 
-/// Prints the plugin with the path of this program in it: sudo does not search the folders of whoever calls it.
+/// Prints the plugin with the path of this program in it, because sudo ignores the caller's PATH.
 pub(super) fn print() -> Result<(), Failure> {
     let path = std::env::current_exe().map_err(|error| {
         Failure::new(Exit::Failed, "the path of this program is not known", error.to_string())

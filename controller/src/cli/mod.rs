@@ -66,37 +66,37 @@ use tonic::transport::Channel;
 pub fn main() -> ExitCode {
     let matches = args::matches();
     let Cli { common, verb } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    match carry_out(common, context::Said::of(&matches), verb) {
+    match execute(common, context::Explicit::of(&matches), verb) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            out::say(&failure);
+            out::notice(&failure);
             failure.exit.into()
         }
     }
 }
 
-fn carry_out(common: Common, said: context::Said, verb: Verb) -> Result<(), Failure> {
-    let common = if verb.is_local() { common } else { context::apply(common, said)? };
+fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<(), Failure> {
+    let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
     match verb {
-        Verb::Context(verb) => context::carry_out(&common, said, verb),
+        Verb::Context(verb) => context::execute(&common, explicit, verb),
         Verb::Run(args) => run::run(args),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
-        Verb::Lab(args) => wait_for(lab::run(&common, args)),
-        Verb::Config(verb) => config::carry_out(verb, common.output),
-        Verb::Snapshot(verb) => snapshot::carry_out(&common, verb),
-        Verb::Pki(verb) => pki::carry_out(common.output, verb),
-        // They outlive any node.
-        Verb::Events { since } => wait_for(events::events(&common, since)),
-        Verb::Wait(args) => wait_for(wait::wait(&common, &args)),
-        Verb::Ready { http } => wait_for(ready::ready(&common, &http)),
+        Verb::Lab(args) => block_on(lab::run(&common, args)),
+        Verb::Config(verb) => config::execute(verb, common.output),
+        Verb::Snapshot(verb) => snapshot::execute(&common, verb),
+        Verb::Pki(verb) => pki::execute(common.output, verb),
+        // These reconnect when a node fails.
+        Verb::Events { since } => block_on(events::events(&common, since)),
+        Verb::Wait(args) => block_on(wait::wait(&common, &args)),
+        Verb::Ready { http } => block_on(ready::ready(&common, &http)),
         Verb::Completion { shell } => completion::print(shell),
         Verb::Manual { dir } => manual::write(&dir),
-        Verb::Web(args) => wait_for(web::web(common, args)),
+        Verb::Web(args) => block_on(web::web(common, args)),
         Verb::Balance(BalanceVerb::Replay { file }) => balance::replay(&common, &file),
-        Verb::Doctor => wait_for(doctor::doctor(&common)),
-        Verb::SupportBundle(args) => wait_for(support::save(&common, &args)),
-        verb => wait_for(ask(common, verb)),
+        Verb::Doctor => block_on(doctor::doctor(&common)),
+        Verb::SupportBundle(args) => block_on(support::save(&common, &args)),
+        verb => block_on(ask(common, verb)),
     }
 }
 
@@ -110,25 +110,25 @@ async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
         Verb::Status { watch: false } => status::status(client, &common).await,
         Verb::Status { watch: true } => status::watch(client, &common).await,
         Verb::Top(args) => top::top(client, &common, &args).await,
-        Verb::Node(verb) => node::carry_out(client, &common, verb).await,
-        Verb::Switch(verb) => switch::carry_out(client, &common, verb).await,
+        Verb::Node(verb) => node::execute(client, &common, verb).await,
+        Verb::Switch(verb) => switch::execute(client, &common, verb).await,
         Verb::Host(HostVerb::List) => hosts::hosts(client, &common).await,
         Verb::Link(LinkVerb::List) => hosts::links(client, &common).await,
         Verb::Path(args) => hosts::path(client, &common, args).await,
         Verb::Why(args) => why::why(client, &common, args).await,
         Verb::Apply(args) => apply::apply(client, &common, args).await,
         Verb::Connect(args) => connection::connect(client, &common, args).await,
-        Verb::Connection(verb) => connection::carry_out(client, &common, verb).await,
-        Verb::Flow(verb) => foreign::carry_out(client, &common, verb).await,
-        Verb::Group(verb) => declared::carry_out(client, &common, ObjectKind::Group, verb).await,
-        Verb::Meter(verb) => declared::carry_out(client, &common, ObjectKind::Meter, verb).await,
-        Verb::Port(verb) => declared::carry_out(client, &common, ObjectKind::Port, verb).await,
+        Verb::Connection(verb) => connection::execute(client, &common, verb).await,
+        Verb::Flow(verb) => foreign::execute(client, &common, verb).await,
+        Verb::Group(verb) => declared::execute(client, &common, ObjectKind::Group, verb).await,
+        Verb::Meter(verb) => declared::execute(client, &common, ObjectKind::Meter, verb).await,
+        Verb::Port(verb) => declared::execute(client, &common, ObjectKind::Port, verb).await,
         Verb::Migrate(args) => migrate::migrate(client, &common, &args).await,
-        Verb::Migration(verb) => migration::carry_out(client, &common, verb).await,
-        Verb::Balance(verb) => balance::carry_out(client, &common, verb).await,
+        Verb::Migration(verb) => migration::execute(client, &common, verb).await,
+        Verb::Balance(verb) => balance::execute(client, &common, verb).await,
         Verb::Placement => placement::show(client, &common).await,
-        Verb::Upgrade(verb) => upgrade::carry_out(client, &common, verb).await,
-        Verb::Audit(verb) => audit::carry_out(client, &common, verb).await,
+        Verb::Upgrade(verb) => upgrade::execute(client, &common, verb).await,
+        Verb::Audit(verb) => audit::execute(client, &common, verb).await,
         Verb::Run(_)
         | Verb::Decode
         | Verb::Lab(_)
@@ -144,23 +144,23 @@ async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
         | Verb::Wait(_)
         | Verb::Web(_)
         | Verb::Doctor
-        | Verb::SupportBundle(_) => unreachable!("`carry_out` has done them"),
+        | Verb::SupportBundle(_) => unreachable!("`execute` handles them"),
     }
 }
 
 async fn connect(common: &Common) -> Result<Client, Failure> {
-    let (admin, tls) = way(common)?;
+    let (admin, tls) = endpoints(common)?;
     client::connect(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
 }
 
 /// Connects as [`connect`] does, for other requests than those of gRPC.
 async fn reach(common: &Common) -> Result<Channel, Failure> {
-    let (admin, tls) = way(common)?;
+    let (admin, tls) = endpoints(common)?;
     client::reach(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
 }
 
-/// Returns the nodes to ask, and how.
-fn way(common: &Common) -> Result<(Vec<String>, Option<Arc<ClientConfig>>), Failure> {
+/// Returns the admin addresses and the TLS settings.
+fn endpoints(common: &Common) -> Result<(Vec<String>, Option<Arc<ClientConfig>>), Failure> {
     let tls = person(common)?.map(|person| person.config);
     let admin: Vec<_> = common.admin.iter().filter(|it| !it.is_empty()).cloned().collect();
     if admin.is_empty() {
@@ -170,7 +170,7 @@ fn way(common: &Common) -> Result<(Vec<String>, Option<Arc<ClientConfig>>), Fail
     Ok((admin, tls))
 }
 
-/// Returns whose certificate is to be shown, if any is.
+/// Loads the user's certificate, if one is configured.
 fn person(common: &Common) -> Result<Option<ClientMaterial>, Failure> {
     let person = common.tls.as_deref().map(ClientMaterial::load).transpose();
     person.map_err(|error| {
@@ -216,7 +216,7 @@ fn request_within<T>(limit: std::time::Duration, message: T) -> tonic::Request<T
 }
 
 /// Returns the failure of a read, with a hint if `--stale` could help.
-fn not_read(what: impl Into<String>, view: View, status: &tonic::Status) -> Failure {
+fn read_failure(what: impl Into<String>, view: View, status: &tonic::Status) -> Failure {
     let failure = Failure::from_status(what, status);
     if failure.exit == Exit::Unhealthy && view.is_linearizable() {
         return failure.hint("see what one node has, which may be old: --stale");
@@ -225,7 +225,7 @@ fn not_read(what: impl Into<String>, view: View, status: &tonic::Status) -> Fail
 }
 
 /// Returns a line that names the answering node, for the output format `wide`.
-fn seen(answered_by: u64, applied: u64, common: &Common) -> String {
+fn footer(answered_by: u64, applied: u64, common: &Common) -> String {
     match common.output {
         Format::Wide => {
             format!("\nanswered by node {answered_by}, which had applied entry {applied}\n")
@@ -236,8 +236,8 @@ fn seen(answered_by: u64, applied: u64, common: &Common) -> String {
 
 /// Returns the name of the user and the host, as this machine knows them.
 fn actor() -> String {
-    let told = |name| std::env::var(name).ok().filter(|user| !user.is_empty());
-    let user = told("USER").or_else(|| told("LOGNAME")).unwrap_or_else(user);
+    let variable = |name| std::env::var(name).ok().filter(|user| !user.is_empty());
+    let user = variable("USER").or_else(|| variable("LOGNAME")).unwrap_or_else(user);
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
     let host = host.as_deref().map_or("localhost", str::trim);
     format!("{user}@{host}").replace(char::is_control, "?")
@@ -258,7 +258,7 @@ fn decode() -> Result<(), Failure> {
     }
 }
 
-fn wait_for<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| {
         Failure::new(Exit::Failed, "the program could not start", error.to_string())

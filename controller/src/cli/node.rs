@@ -1,10 +1,10 @@
 //! `baton node`: lists and changes the nodes of the cluster.
 
-use super::args::{Common, NodeAdd, NodeRemove, NodeVerb};
+use super::args::{ChangeOptions, Common, NodeAdd, NodeRemove, NodeVerb};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format};
 use super::upgrade::version;
-use super::{actor, connect, drain, not_read, request, request_within};
+use super::{actor, connect, drain, read_failure, request, request_within};
 use baton_proto::admin::{
     AddNodeReply, AddNodeRequest, CordonNodeRequest, ListNodesRequest, Node, RemoveNodeRequest,
     SetLogLevelRequest, ShowNodeReply, ShowNodeRequest, UncordonNodeRequest,
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     verb: NodeVerb,
@@ -24,11 +24,11 @@ pub(super) async fn carry_out(
         NodeVerb::List { view } => {
             let message = ListNodesRequest { linearizable: view.is_linearizable() };
             let answer = client.list_nodes(request(common, message)).await;
-            let failed = |status| not_read("the nodes could not be listed", view, &status);
+            let failed = |status| read_failure("the nodes could not be listed", view, &status);
             let reply = answer.map_err(failed)?.into_inner();
             out::show(common.output, &reply, |reply| {
                 table(&reply.nodes, common.output)
-                    + &super::seen(reply.answered_by, reply.applied, common)
+                    + &super::footer(reply.answered_by, reply.applied, common)
             })
         }
         NodeVerb::Show { node } => {
@@ -38,18 +38,18 @@ pub(super) async fn carry_out(
             let reply = answer.map_err(|status| unchanged(what, &status))?.into_inner();
             out::show(common.output, &reply, describe)
         }
-        NodeVerb::Cordon { node, reason, dry_run } => {
+        NodeVerb::Cordon { node, options: ChangeOptions { reason, dry_run } } => {
             let message = CordonNodeRequest { node: node.0, reason, actor: actor(), dry_run };
             let answer = client.cordon_node(request(common, message)).await;
             let done = "is given no switch until it is uncordoned";
-            told(common, node, dry_run, done, answer)
+            show_cordon(common, node, dry_run, done, answer)
         }
-        NodeVerb::Uncordon { node, reason, dry_run } => {
+        NodeVerb::Uncordon { node, options: ChangeOptions { reason, dry_run } } => {
             let message = UncordonNodeRequest { node: node.0, reason, actor: actor(), dry_run };
             let answer = client.uncordon_node(request(common, message)).await;
-            told(common, node, dry_run, "may be given switches", answer)
+            show_cordon(common, node, dry_run, "may be given switches", answer)
         }
-        NodeVerb::LogLevel { node, level, reason, dry_run } => {
+        NodeVerb::LogLevel { node, level, options: ChangeOptions { reason, dry_run } } => {
             let message =
                 SetLogLevelRequest { node: node.0, level, reason, actor: actor(), dry_run };
             log_level(client, common, message).await
@@ -65,7 +65,7 @@ pub(super) fn is_up(node: &Node) -> bool {
     ["up", "cordoned", "draining"].contains(&node.state.as_str())
 }
 
-/// Asks the node itself, at the address that the cluster has of it.
+/// Sends the request to the node itself, at its advertised address.
 async fn log_level(
     mut client: Client,
     common: &Common,
@@ -83,7 +83,7 @@ async fn log_level(
 }
 
 /// Prints the result of `cordon` or `uncordon`.
-fn told(
+fn show_cordon(
     common: &Common,
     node: NodeId,
     dry_run: bool,
@@ -92,15 +92,15 @@ fn told(
 ) -> Result<(), Failure> {
     let what = format!("node {node} was not changed");
     let reply = answer.map_err(|status| unchanged(what, &status))?.into_inner();
-    let would = if dry_run { "would be as told: " } else { "" };
+    let would = out::dry_run_prefix(dry_run);
     out::show(common.output, &reply, |_| format!("{would}node {node} {done}\n"))
 }
 
 /// Adds a node: repeats the request until the node votes, or the time limit expires.
 async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), Failure> {
-    let limit = common.timeout.unwrap_or(JOIN_LIMIT);
+    let limit = common.timeout.unwrap_or(JOIN_TIMEOUT);
     let deadline = Instant::now() + limit;
-    let what = format!("node {} was not let in", args.node);
+    let what = format!("node {} was not added", args.node);
     let mut progress = String::new();
     loop {
         let message = AddNodeRequest {
@@ -111,7 +111,7 @@ async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), 
             actor: actor(),
             dry_run: args.dry_run,
         };
-        let reply = match client.add_node(request_within(ANSWER, message)).await {
+        let reply = match client.add_node(request_within(REQUEST_TIMEOUT, message)).await {
             Ok(reply) => reply.into_inner(),
             // The request can be repeated safely.
             Err(status) if status.code() == Code::Unavailable && Instant::now() < deadline => {
@@ -125,16 +125,16 @@ async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), 
         if reply.behind == 0 {
             return out::show(common.output, &reply, |_| added(args));
         }
-        let news = format!(
+        let update = format!(
             "node {} at {}: {} entries of the log are missing",
             args.node, args.peer_address, reply.behind
         );
-        if news != progress {
-            out::say(&news);
-            progress = news;
+        if update != progress {
+            out::notice(&update);
+            progress = update;
         }
         if Instant::now() >= deadline {
-            return Err(not_in_yet(args, &reply));
+            return Err(not_voter_yet(args, &reply));
         }
     }
 }
@@ -147,7 +147,7 @@ fn added(args: &NodeAdd) -> String {
     }
 }
 
-fn not_in_yet(args: &NodeAdd, reply: &AddNodeReply) -> Failure {
+fn not_voter_yet(args: &NodeAdd, reply: &AddNodeReply) -> Failure {
     let node = args.node;
     let what = format!("node {node} is a member without a vote");
     let why = format!("it lacks {} entries of the log, or is not in contact", reply.behind);
@@ -168,7 +168,7 @@ async fn remove(mut client: Client, common: &Common, args: &NodeRemove) -> Resul
         actor: actor(),
         dry_run: args.dry_run,
     };
-    let limit = common.timeout.unwrap_or(ANSWER);
+    let limit = common.timeout.unwrap_or(REQUEST_TIMEOUT);
     let answer = client.remove_node(request_within(limit, message)).await;
     let what = format!("node {node} was not removed");
     let reply = answer.map_err(|status| membership(node, what, &status))?.into_inner();
@@ -185,9 +185,7 @@ async fn remove(mut client: Client, common: &Common, args: &NodeRemove) -> Resul
 fn unchanged(what: String, status: &Status) -> Failure {
     let failure = Failure::from_status(what, status);
     match status.code() {
-        Code::NotFound => {
-            failure.hint("nothing has changed").hint("see what there is: baton node list")
-        }
+        Code::NotFound => failure.hint("nothing has changed").hint("list them: baton node list"),
         _ => failure,
     }
 }
@@ -239,15 +237,11 @@ fn describe(reply: &ShowNodeReply) -> String {
 }
 
 pub(super) fn table(nodes: &[Node], format: Format) -> String {
-    let short = |node: &Node| {
-        let Node { id, raft, owned, connected, .. } = node;
-        let [owned, connected] = [owned, connected].map(u64::to_string);
-        [id.to_string(), state(node), raft.clone(), owned, connected, version(node)]
+    let cells = |node: &Node| {
+        let Node { id, raft, owned, connected, openflow, peer, admin, http, .. } = node.clone();
+        let [id, owned, connected] = [id, owned, connected].map(|number| number.to_string());
+        [id, state(node), raft, owned, connected, version(node), openflow, peer, admin, http]
     };
-    if format != Format::Wide {
-        let header = ["NODE", "STATE", "RAFT", "OWNS", "CONNECTED", "VERSION"];
-        return out::table(header, nodes.iter().map(short));
-    }
     let header = [
         "NODE",
         "STATE",
@@ -255,17 +249,12 @@ pub(super) fn table(nodes: &[Node], format: Format) -> String {
         "OWNS",
         "CONNECTED",
         "VERSION",
-        "OPENFLOW",
-        "PEER",
-        "ADMIN",
-        "HTTP",
+        "+OPENFLOW",
+        "+PEER",
+        "+ADMIN",
+        "+HTTP",
     ];
-    let wide = |node: &Node| {
-        let [id, state, raft, owned, connected, version] = short(node);
-        let Node { openflow, peer, admin, http, .. } = node.clone();
-        [id, state, raft, owned, connected, version, openflow, peer, admin, http]
-    };
-    out::table(header, nodes.iter().map(wide))
+    out::table_for(format, header, nodes.iter().map(cells))
 }
 
 /// Returns a node's state, and the progress of its drain.
@@ -278,6 +267,6 @@ fn state(node: &Node) -> String {
 
 const RETRY: Duration = Duration::from_millis(300);
 /// Default time limit for a new node to catch up.
-const JOIN_LIMIT: Duration = Duration::from_secs(60);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time limit of one request that changes the membership.
-const ANSWER: Duration = Duration::from_secs(15);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);

@@ -49,7 +49,7 @@ pub(super) fn show<T: Serialize>(
     }
 }
 
-/// Begins a new page on a terminal, for a result that is shown again and again.
+/// Clears the terminal before a refresh.
 pub(super) fn clear(format: Format) -> Result<(), Failure> {
     let is_page = matches!(format, Format::Table | Format::Wide) && io::stdout().is_terminal();
     if is_page { data("\x1b[H\x1b[2J") } else { Ok(()) }
@@ -69,7 +69,7 @@ pub(super) fn data(text: &str) -> Result<(), Failure> {
 }
 
 /// Prints progress, a warning or an error on standard error.
-pub(super) fn say(text: impl Display) {
+pub(super) fn notice(text: impl Display) {
     // A failure here cannot be reported anywhere.
     let _ = writeln!(io::stderr().lock(), "{}", visible(&text.to_string(), Place::Lines));
 }
@@ -79,10 +79,23 @@ pub(super) fn table<const N: usize>(
     header: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
+    table_for(Format::Wide, header, rows)
+}
+
+/// Returns a [`table`] in which only the wide format has the columns whose header starts with `+`.
+pub(super) fn table_for<const N: usize>(
+    format: Format,
+    header: [&str; N],
+    rows: impl IntoIterator<Item = [String; N]>,
+) -> String {
+    let shown: Vec<usize> =
+        (0..N).filter(|&at| format == Format::Wide || !header[at].starts_with('+')).collect();
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    table.set_header(header);
-    table.add_rows(rows.into_iter().map(|row| row.map(|cell| cell_of(&cell))));
+    table.set_header(shown.iter().map(|&at| header[at].trim_start_matches('+')));
+    for row in rows {
+        table.add_row(shown.iter().map(|&at| cell_of(&row[at])));
+    }
     let lines = table.lines().map(|line| line.trim().to_owned() + "\n");
     lines.collect()
 }
@@ -90,6 +103,11 @@ pub(super) fn table<const N: usize>(
 /// Returns the text of a cell as one line, with control characters escaped.
 fn cell_of(text: &str) -> String {
     visible(text, Place::Line).into_owned()
+}
+
+/// Returns the prefix of a result that was only checked.
+pub(super) fn dry_run_prefix(dry_run: bool) -> &'static str {
+    if dry_run { "would be as told: " } else { "" }
 }
 
 /// Returns an optional value, or a dash.
@@ -163,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_turns_a_line_around_or_begins_one() {
+    fn control_characters_in_cells_are_escaped() {
         let rows = [["1".to_owned(), "a\u{202e}b\u{2028}c\nd\x1b[8m".to_owned()]];
         let expected = "NODE  REASON\n1     a\\u{202e}b\\u{2028}c\\u{a}d\\u{1b}[8m\n";
         assert_eq!(table(["NODE", "REASON"], rows), expected);

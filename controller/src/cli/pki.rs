@@ -1,6 +1,6 @@
 //! `baton pki`: keys and certificates. It works on files alone, without a cluster.
 
-use super::args::{PkiHow, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
+use super::args::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, list, moment};
 use baton_node::tasks::expiry::WARN_DAYS;
@@ -11,13 +11,13 @@ use baton_pki::utc::unix_ms;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
-pub(super) fn carry_out(format: Format, verb: PkiVerb) -> Result<(), Failure> {
+pub(super) fn execute(format: Format, verb: PkiVerb) -> Result<(), Failure> {
     let dir = verb.dir().to_owned();
     let done = match verb {
         PkiVerb::Init { dir, days, dry_run } => {
-            let _alone = alone(&dir, "no authority was made")?;
+            let _lock = lock(&dir, "no authority was made")?;
             let change = Pki::init(&dir, Validity::days(days));
-            carry_on(format, "no authority was made", change, dry_run, None)
+            commit(format, "no authority was made", change, dry_run, None)
         }
         PkiVerb::Issue(issue) => make(format, issue),
         PkiVerb::Rotate(args) => rotate(format, &args),
@@ -25,13 +25,13 @@ pub(super) fn carry_out(format: Format, verb: PkiVerb) -> Result<(), Failure> {
         PkiVerb::Show { path } => show(format, &path),
     };
     done.map_err(|failure| {
-        let hints = failure.hints.iter().map(|hint| typed(hint, &dir)).collect();
+        let hints = failure.hints.iter().map(|hint| with_dir(hint, &dir)).collect();
         Failure { hints, ..failure }
     })
 }
 
-/// Returns a text whose commands find the authorities in `dir`, wherever that is.
-fn typed(text: &str, dir: &Path) -> String {
+/// Adds `--dir` to the commands in a hint, unless `dir` is the default.
+fn with_dir(text: &str, dir: &Path) -> String {
     let usual = std::env::var_os("BATON_PKI").filter(|usual| !usual.is_empty());
     if dir == usual.map_or_else(|| PathBuf::from("pki"), PathBuf::from) {
         return text.to_owned();
@@ -46,27 +46,29 @@ fn typed(text: &str, dir: &Path) -> String {
 }
 
 fn make(format: Format, issue: PkiIssue) -> Result<(), Failure> {
-    let (subject, how) = match issue {
-        PkiIssue::Node { node, host, how } => (Subject::new(Identity::Node(node), host), how),
-        PkiIssue::Switch { name, dpid: dpids, how } => {
-            (Subject::new(Identity::Switch { name, dpids }, vec![]), how)
+    let (subject, options) = match issue {
+        PkiIssue::Node { node, host, options } => {
+            (Subject::new(Identity::Node(node), host), options)
         }
-        PkiIssue::Person { name, role, tenant, how } => {
-            (Subject::new(Identity::Person { name, role, tenant }, vec![]), how)
+        PkiIssue::Switch { name, dpid: dpids, options } => {
+            (Subject::new(Identity::Switch { name, dpids }, vec![]), options)
+        }
+        PkiIssue::Person { name, role, tenant, options } => {
+            (Subject::new(Identity::Person { name, role, tenant }, vec![]), options)
         }
     };
-    let PkiHow { dir, days, dry_run } = how;
-    let _alone = alone(&dir, "no certificate was issued")?;
+    let IssueOptions { dir, days, dry_run } = options;
+    let _lock = lock(&dir, "no certificate was issued")?;
     let change = Pki::open(&dir).and_then(|pki| pki.issue(&subject, Validity::days(days)));
     let command = match subject.identity() {
         Identity::Switch { .. } => Some(set_ssl(&dir.join(subject.folder()))),
         Identity::Node(_) | Identity::Person { .. } => None,
     };
-    carry_on(format, "no certificate was issued", change, dry_run, command)
+    commit(format, "no certificate was issued", change, dry_run, command)
 }
 
 fn rotate(format: Format, args: &PkiRotate) -> Result<(), Failure> {
-    let _alone = alone(&args.dir, "nothing was rotated")?;
+    let _lock = lock(&args.dir, "nothing was rotated")?;
     let validity = Validity::days(args.days());
     let pki = Pki::open(&args.dir);
     let change = match (args.what.as_str(), args.authority) {
@@ -82,19 +84,19 @@ fn rotate(format: Format, args: &PkiRotate) -> Result<(), Failure> {
     };
     let next = change.as_ref().ok().filter(|_| args.authority.is_none()).map(|change| {
         match &change.still_counts {
-            None => format!("the old certificate is revoked; {SPREAD}"),
+            None => format!("the old certificate is revoked; {DISTRIBUTE}"),
             Some(authority) => format!(
                 "the old certificate counts until the roll-over ends: baton pki rotate ca {authority} --finish"
             ),
         }
     });
-    let next = next.map(|next| typed(&next, &args.dir));
-    carry_on(format, "nothing was rotated", change, args.dry_run, next)
+    let next = next.map(|next| with_dir(&next, &args.dir));
+    commit(format, "nothing was rotated", change, args.dry_run, next)
 }
 
 fn revoke(format: Format, args: PkiRevoke) -> Result<(), Failure> {
     let PkiRevoke { what, authority, dir, dry_run } = args;
-    let _alone = alone(&dir, "nothing was revoked")?;
+    let _lock = lock(&dir, "nothing was revoked")?;
     let pki = Pki::open(&dir);
     let change = match (what, authority) {
         (Revoked::Folder(folder), None) => pki.and_then(|pki| pki.revoke(&folder)),
@@ -104,7 +106,7 @@ fn revoke(format: Format, args: PkiRevoke) -> Result<(), Failure> {
         (Revoked::Serial(serial), None) => {
             let why = format!("which authority has signed {serial}?");
             return Err(Failure::new(Exit::Usage, "nothing was revoked", why)
-                .hint(format!("say so: baton pki revoke {serial} node|switch|admin")));
+                .hint(format!("name it: baton pki revoke {serial} node|switch|admin")));
         }
         (Revoked::Folder(folder), Some(authority)) => {
             let why = format!(
@@ -115,16 +117,16 @@ fn revoke(format: Format, args: PkiRevoke) -> Result<(), Failure> {
         }
     };
     let next = "copy crl.pem of each folder to where the folder is used, then: kill -HUP each node";
-    carry_on(format, "nothing was revoked", change, dry_run, Some(next.to_owned()))
+    commit(format, "nothing was revoked", change, dry_run, Some(next.to_owned()))
 }
 
 /// Locks the folder against other commands until the lock is dropped; waits if another command holds it.
-fn alone(dir: &Path, what: &str) -> Result<Lock, Failure> {
+fn lock(dir: &Path, what: &str) -> Result<Lock, Failure> {
     Pki::lock(dir).map_err(|error| failure(what, &error, "nothing has changed"))
 }
 
 /// Writes the change, unless this is a dry run, and prints it.
-fn carry_on(
+fn commit(
     format: Format,
     what: &str,
     change: Result<Change, PkiError>,
@@ -138,7 +140,7 @@ fn carry_on(
     }
     let written = change.paths();
     let certificates = change.certificates.iter().map(Entry::of).collect();
-    let record = Made { certificates, written, command, dry_run };
+    let record = Written { certificates, written, command, dry_run };
     out::show(format, &record, |record| record.text(format))
 }
 
@@ -148,12 +150,12 @@ fn show(format: Format, path: &Path) -> Result<(), Failure> {
     let certificates =
         certificates.map_err(|error| failure(what, &error, "nothing has changed"))?;
     if certificates.is_empty() {
-        let why = format!("{}: there is none in it", path.display());
+        let why = format!("{}: it contains no certificate", path.display());
         return Err(Failure::new(Exit::NotFound, what, why));
     }
     let shown = Shown { certificates: certificates.iter().map(Entry::of).collect() };
     out::show(format, &shown, |shown| table(&shown.certificates, format))?;
-    certificates.iter().filter_map(warning).for_each(out::say);
+    certificates.iter().filter_map(warning).for_each(out::notice);
     Ok(())
 }
 
@@ -193,7 +195,7 @@ fn next(error: &PkiError) -> Option<String> {
         PkiError::Missing(path) if path.ends_with("ca") => {
             "make it with baton pki init DIR, or say where it is: --dir DIR".to_owned()
         }
-        PkiError::Missing(_) => "see what there is: baton pki show DIR".to_owned(),
+        PkiError::Missing(_) => "list them: baton pki show DIR".to_owned(),
         PkiError::Outlives { authority, .. } => {
             format!("ask for fewer --days, or first: baton pki rotate ca {authority}")
         }
@@ -218,13 +220,7 @@ fn next(error: &PkiError) -> Option<String> {
             "its signer was rolled over: rotate what it has signed, and end the roll-over with --finish"
                 .to_owned()
         }
-        PkiError::Revoked(_)
-        | PkiError::Unreadable { .. }
-        | PkiError::Unwritten { .. }
-        | PkiError::Damaged { .. }
-        | PkiError::Nobody(_)
-        | PkiError::Unparsed(_)
-        | PkiError::Unmade(_) => return None,
+        _ => return None,
     };
     Some(next)
 }
@@ -254,7 +250,7 @@ fn set_ssl(folder: &Path) -> String {
 
 /// Result of a command that changes files.
 #[derive(Serialize)]
-struct Made {
+struct Written {
     certificates: Vec<Entry>,
     written: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -262,13 +258,17 @@ struct Made {
     dry_run: bool,
 }
 
-impl Made {
+impl Written {
     fn text(&self, format: Format) -> String {
         let verb = if self.dry_run { "would be written" } else { "written" };
         let written = self.written.iter().map(|path| format!("{verb}: {}\n", path.display()));
         let command = self.command.iter().map(|command| format!("{command}\n"));
-        let talk: String = written.chain(command).collect();
-        if self.certificates.is_empty() { talk } else { table(&self.certificates, format) + &talk }
+        let lines: String = written.chain(command).collect();
+        if self.certificates.is_empty() {
+            lines
+        } else {
+            table(&self.certificates, format) + &lines
+        }
     }
 }
 
@@ -335,45 +335,36 @@ impl Entry {
 }
 
 fn table(entries: &[Entry], format: Format) -> String {
-    let short = |entry: &Entry| {
+    let cells = |entry: &Entry| {
         [
             entry.file.display().to_string(),
             entry.kind.to_owned(),
             entry.subject.clone(),
             entry.bound_to(),
+            moment(entry.not_before_ms),
             moment(entry.not_after_ms),
             entry.days_left.to_string(),
+            entry.issuer.clone(),
+            entry.serial.clone(),
+            list(&entry.names),
+            entry.sha256.clone(),
         ]
     };
-    if format != Format::Wide {
-        let header = ["FILE", "KIND", "SUBJECT", "BOUND TO", "NOT AFTER", "DAYS LEFT"];
-        return out::table(header, entries.iter().map(short));
-    }
     let header = [
         "FILE",
         "KIND",
         "SUBJECT",
         "BOUND TO",
-        "NOT BEFORE",
+        "+NOT BEFORE",
         "NOT AFTER",
         "DAYS LEFT",
-        "ISSUER",
-        "SERIAL",
-        "NAMES",
-        "SHA-256",
+        "+ISSUER",
+        "+SERIAL",
+        "+NAMES",
+        "+SHA-256",
     ];
-    let wide = |entry: &Entry| {
-        let [file, kind, subject, bound_to, not_after, days_left] = short(entry);
-        let (not_before, names) = (moment(entry.not_before_ms), list(&entry.names));
-        let (issuer, serial) = (entry.issuer.clone(), entry.serial.clone());
-        let sha256 = entry.sha256.clone();
-        [
-            file, kind, subject, bound_to, not_before, not_after, days_left, issuer, serial, names,
-            sha256,
-        ]
-    };
-    out::table(header, entries.iter().map(wide))
+    out::table_for(format, header, entries.iter().map(cells))
 }
 
-const SPREAD: &str = "first copy the folder to where it is used, then crl.pem of each other folder to where that is used, \
+const DISTRIBUTE: &str = "first copy the folder to where it is used, then crl.pem of each other folder to where that is used, \
                       and then: kill -HUP each node";

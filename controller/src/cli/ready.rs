@@ -1,4 +1,4 @@
-//! `baton ready`: whether one node does its part, asked at its HTTP port.
+//! `baton ready`: checks the readiness of one node at its HTTP port.
 //!
 //! It is the health check of a container, which has no other program that could ask.
 

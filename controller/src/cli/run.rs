@@ -56,10 +56,10 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
     let runtime = start(threads("baton"))?;
     let sessions = threads_for_sessions().map_err(|error| failed(error.to_string()))?;
     let mut doors = threads("baton-doors");
-    doors.on_thread_start(step_back).event_interval(STEPS_BETWEEN_LOOKS);
+    doors.on_thread_start(lower_priority).event_interval(EVENT_INTERVAL);
     let doors = start(doors)?;
-    let log =
-        live(LOG, Builder::new_current_thread()).map_err(|error| failed(error.to_string()))?;
+    let log = start_runtime(LOG, Builder::new_current_thread())
+        .map_err(|error| failed(error.to_string()))?;
     let threads = Threads { log, sessions, doors: doors.handle().clone() };
     let api = Arc::new(baton_server::Server::default());
     match runtime.block_on(baton_node::node::run(config.clone(), source, join, &threads, api)) {
@@ -69,7 +69,7 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
         }
         Err(RunError::DiskFull(shortage)) => {
             let why = disk::start_anew();
-            Err(failed(format!("{shortage}; and it could not wait for room: {why}")))
+            Err(failed(format!("{shortage}; and it could not wait for free space: {why}")))
         }
         Err(RunError::Consensus(error)) if error.is_denied() => {
             let (dir, user) = (config.data_dir.display(), rustix::process::getuid().as_raw());
@@ -92,7 +92,7 @@ fn welcome(config: &Config) {
     let admin = config.listen.admin;
     let other_port =
         if admin.port() == ADMIN_PORT { String::new() } else { format!(" --admin {admin}") };
-    out::say(format!(
+    out::notice(format!(
         "no --config: this node is a cluster of its own, with its data in {dir}\n  \
          switches connect to {openflow}; Mininet's do with: sudo mn --controller remote,port={}\n  \
          in another terminal: baton status{other_port}",
@@ -106,18 +106,19 @@ fn welcome(config: &Config) {
 /// less time.
 fn threads_for_sessions() -> io::Result<Handle> {
     let is_alone = available_parallelism().is_ok_and(|processors| processors.get() == 1);
-    live(
+    start_runtime(
         SESSIONS,
         if is_alone { Builder::new_current_thread() } else { Builder::new_multi_thread() },
     )
 }
 
 /// Starts a runtime that lives until the process ends.
-fn live(name: &str, mut builder: Builder) -> io::Result<Handle> {
+fn start_runtime(name: &str, mut builder: Builder) -> io::Result<Handle> {
     let runtime = builder.thread_name(name).enable_all().build()?;
     let handle = runtime.handle().clone();
-    let live = move || runtime.block_on(pending::<()>());
-    thread::Builder::new().name(name.to_owned()).spawn(live)?;
+    thread::Builder::new()
+        .name(name.to_owned())
+        .spawn(move || runtime.block_on(pending::<()>()))?;
     Ok(handle)
 }
 
@@ -132,15 +133,15 @@ fn raise_file_limit() {
 }
 
 /// Lowers the priority of the calling thread: under full load it gets about a tenth of another thread's time.
-fn step_back() {
+fn lower_priority() {
     // If this fails, the thread keeps its normal priority.
     let _ = rustix::process::nice(NICE);
 }
 
 const LOG: &str = "baton-log";
 const SESSIONS: &str = "baton-switches";
-/// Number of tasks that a door's thread polls before it checks the sockets again. A step of a handshake takes up to a
+/// Number of tasks that a listener's thread polls before it checks the sockets again. A step of a handshake takes up to a
 /// millisecond, so with tokio's default of 61 the kernel's queue of new connections would overflow.
-const STEPS_BETWEEN_LOOKS: u32 = 4;
-/// Nice value of the doors' threads; the maximum is 19.
+const EVENT_INTERVAL: u32 = 4;
+/// Nice value of the listeners' threads; the maximum is 19.
 const NICE: i32 = 10;

@@ -7,7 +7,7 @@
 use super::args::{Common, Restore, SnapshotVerb};
 use super::exit::{Exit, Failure};
 use super::out::{self, moment};
-use super::{actor, connect, request, wait_for};
+use super::{actor, block_on, connect, request};
 use baton_node::audit::restored::Restored;
 use baton_node::config::Config;
 use baton_pki::utc::unix_ms;
@@ -20,12 +20,12 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use tonic::Streaming;
 
-pub(super) fn carry_out(common: &Common, verb: SnapshotVerb) -> Result<(), Failure> {
+pub(super) fn execute(common: &Common, verb: SnapshotVerb) -> Result<(), Failure> {
     match verb {
-        SnapshotVerb::Save { file, reason } => wait_for(save(common, &file, reason)),
+        SnapshotVerb::Save { file, reason } => block_on(save(common, &file, reason)),
         SnapshotVerb::Verify { file } => {
             let archive = read(&file, "the snapshot is invalid")?;
-            out::show(common.output, &About::of(&file, &archive), About::text)
+            out::show(common.output, &Summary::of(&file, &archive), Summary::text)
         }
         SnapshotVerb::Restore(args) => make_directory(common, &args),
     }
@@ -37,27 +37,27 @@ async fn save(common: &Common, file: &Path, reason: String) -> Result<(), Failur
     let chunks =
         client.save_snapshot(request(common, SaveSnapshotRequest { reason, actor: actor() })).await;
     let mut chunks = chunks.map_err(failed)?.into_inner();
-    let beside = beside(file);
-    let written = write(&mut chunks, &beside).await.and_then(|()| {
-        let archive = read(&beside, "the node sent an invalid snapshot")?;
-        fs::rename(&beside, file).map_err(|error| unwritten(file, &error))?;
-        sync_dir(file).map_err(|error| unwritten(file, &error))?;
+    let temporary = temporary(file);
+    let written = write(&mut chunks, &temporary).await.and_then(|()| {
+        let archive = read(&temporary, "the node sent an invalid snapshot")?;
+        fs::rename(&temporary, file).map_err(|error| write_failure(file, &error))?;
+        sync_dir(file).map_err(|error| write_failure(file, &error))?;
         Ok(archive)
     });
     if written.is_err() {
         // The file may not exist.
-        let _ = fs::remove_file(&beside);
+        let _ = fs::remove_file(&temporary);
     }
-    out::show(common.output, &About::of(file, &written?), About::text)
+    out::show(common.output, &Summary::of(file, &written?), Summary::text)
 }
 
 /// Writes the received chunks to a file and syncs it.
 async fn write(chunks: &mut Streaming<SnapshotChunk>, path: &Path) -> Result<(), Failure> {
     let failed = |status| Failure::from_status("no snapshot was saved", &status);
-    let mut file = owners_alone(path).map_err(|error| unwritten(path, &error))?;
+    let mut file = create_private(path).map_err(|error| write_failure(path, &error))?;
     let mut left = None;
     while let Some(SnapshotChunk { file_len, data }) = chunks.message().await.map_err(failed)? {
-        file.write_all(&data).map_err(|error| unwritten(path, &error))?;
+        file.write_all(&data).map_err(|error| write_failure(path, &error))?;
         left = left.unwrap_or(file_len).checked_sub(data.len() as u64);
         if left.is_none() {
             break;
@@ -67,17 +67,17 @@ async fn write(chunks: &mut Streaming<SnapshotChunk>, path: &Path) -> Result<(),
         let why = "the node sent more or fewer bytes than it had announced";
         return Err(Failure::new(Exit::Failed, "no snapshot was saved", why));
     }
-    file.sync_all().map_err(|error| unwritten(path, &error))
+    file.sync_all().map_err(|error| write_failure(path, &error))
 }
 
 /// Creates a file that only its owner can read and write, regardless of an existing file and of the umask.
-fn owners_alone(path: &Path) -> io::Result<File> {
+fn create_private(path: &Path) -> io::Result<File> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
-    let file = OpenOptions::new().write(true).create_new(true).mode(OWNERS_ALONE).open(path)?;
-    file.set_permissions(Permissions::from_mode(OWNERS_ALONE))?;
+    let file = OpenOptions::new().write(true).create_new(true).mode(PRIVATE_MODE).open(path)?;
+    file.set_permissions(Permissions::from_mode(PRIVATE_MODE))?;
     Ok(file)
 }
 
@@ -105,12 +105,12 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
     }
     let own = format!("{}={}", config.node, config.advertised.peer);
     let config = baton_node::node::consensus_config(&config);
-    let record = Made {
+    let record = RestoreResult {
         node: config.node.0,
         data_dir: config.data_dir.clone(),
         members: config.members.iter().map(|(node, at)| format!("{node}={at}")).collect(),
         dry_run: args.dry_run,
-        snapshot: About::of(&args.file, &archive),
+        snapshot: Summary::of(&args.file, &archive),
     };
     let restored = Restored {
         at_ms: unix_ms(),
@@ -138,9 +138,9 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
     if !args.dry_run
         && let Err(error) = restored.leave(&config.data_dir)
     {
-        out::say(format!("warning: this restore will be missing from the audit trail: {error}"));
+        out::notice(format!("warning: this restore will be missing from the audit trail: {error}"));
     }
-    out::show(common.output, &record, Made::text)
+    out::show(common.output, &record, RestoreResult::text)
 }
 
 fn file_name(path: &Path) -> String {
@@ -149,7 +149,7 @@ fn file_name(path: &Path) -> String {
 
 /// Summary of a snapshot.
 #[derive(Serialize)]
-struct About {
+struct Summary {
     file: PathBuf,
     applied: u64,
     term: u64,
@@ -160,7 +160,7 @@ struct About {
     saved_at_ms: u64,
 }
 
-impl About {
+impl Summary {
     fn of(file: &Path, archive: &Archive) -> Self {
         let Archive { origin, state } = archive;
         Self {
@@ -188,15 +188,15 @@ impl About {
 
 /// Result of a restore.
 #[derive(Serialize)]
-struct Made {
+struct RestoreResult {
     node: u64,
     data_dir: PathBuf,
     members: Vec<String>,
     dry_run: bool,
-    snapshot: About,
+    snapshot: Summary,
 }
 
-impl Made {
+impl RestoreResult {
     fn text(&self) -> String {
         let verb = if self.dry_run { "would be restored" } else { "is restored" };
         let (node, dir) = (self.node, self.data_dir.display());
@@ -206,7 +206,7 @@ impl Made {
     }
 }
 
-fn beside(file: &Path) -> PathBuf {
+fn temporary(file: &Path) -> PathBuf {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(".part");
     file.with_file_name(name)
@@ -217,10 +217,10 @@ fn sync_dir(file: &Path) -> io::Result<()> {
     File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
 }
 
-fn unwritten(path: &Path, error: &io::Error) -> Failure {
+fn write_failure(path: &Path, error: &io::Error) -> Failure {
     let why = format!("{}: {error}", path.display());
     Failure::new(Exit::Failed, "no snapshot was saved", why)
 }
 
 /// Permissions of a file that only its owner can read and write.
-const OWNERS_ALONE: u32 = 0o600;
+const PRIVATE_MODE: u32 = 0o600;

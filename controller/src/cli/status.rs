@@ -11,7 +11,7 @@ use baton_proto::client::Client;
 use std::time::Duration;
 
 pub(super) async fn status(mut client: Client, common: &Common) -> Result<(), Failure> {
-    let reply = look(&mut client, common).await?;
+    let reply = poll(&mut client, common).await?;
     out::show(common.output, &reply, |reply| describe(reply, common))?;
     if reply.verdict == Verdict::Unhealthy.name() {
         let why = reply.problems.join("; ");
@@ -24,17 +24,17 @@ pub(super) async fn status(mut client: Client, common: &Common) -> Result<(), Fa
 pub(super) async fn watch(mut client: Client, common: &Common) -> Result<(), Failure> {
     let mut changes = Changes::of(&mut client).await;
     loop {
-        let reply = look(&mut client, common).await?;
+        let reply = poll(&mut client, common).await?;
         out::clear(common.output)?;
         out::show(common.output, &reply, |reply| describe(reply, common))?;
         tokio::select! {
-            () = changes.next(LOOK_EVERY) => {}
+            () = changes.next(POLL_INTERVAL) => {}
             _ = tokio::signal::ctrl_c() => return Ok(()),
         }
     }
 }
 
-async fn look(client: &mut Client, common: &Common) -> Result<StatusReply, Failure> {
+async fn poll(client: &mut Client, common: &Common) -> Result<StatusReply, Failure> {
     let digest = common.output != Format::Table;
     ask(client, common, StatusRequest { digest, ask_down: true, brief: false }).await
 }
@@ -91,5 +91,5 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     text
 }
 
-/// Longest time between two looks: health also depends on what is in no log.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// Maximum time between refreshes: health also depends on state outside the log.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);

@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn what_did_not_go_as_planned_is_said() {
+    fn deviations_are_noted() {
         let because = Some("no candidate answered in time".to_owned());
         let aborted = Migration {
             aborted_because: because,
@@ -314,17 +314,17 @@ mod tests {
                 "note       nothing has moved: node 1 kept the switch",
             ],
         );
-        let heir = Migration {
+        let replaced = Migration {
             marks: vec![mark(1, "end_migration", 2), mark(3, "collect", 1)],
             ..done(&[(2, Some(250)), (3, None)], 3)
         };
         let expected =
             "note       node 2 was chosen and lost on the way: node 3 has taken its place\n";
-        assert!(describe(&heir).contains(expected), "{}", describe(&heir));
-        let bereft =
+        assert!(describe(&replaced).contains(expected), "{}", describe(&replaced));
+        let without_source =
             Migration { marks: vec![mark(2, "ROLE_REQUEST(MASTER)", 1)], ..done(&[(2, None)], 2) };
         let expected = "note       node 1 has given no account: what it saw is not known\n";
-        assert!(describe(&bereft).contains(expected), "{}", describe(&bereft));
+        assert!(describe(&without_source).contains(expected), "{}", describe(&without_source));
     }
 
     #[test]

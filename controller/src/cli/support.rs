@@ -8,7 +8,7 @@ mod http;
 
 use super::args::{Common, SupportBundle, View};
 use super::exit::{Exit, Failure};
-use super::{connect, not_read, out, request};
+use super::{connect, out, read_failure, request};
 use baton_node::config::Config;
 use baton_pki::utc::{moment, unix_ms};
 use baton_proto::admin::{
@@ -42,7 +42,7 @@ pub(super) async fn save(common: &Common, args: &SupportBundle) -> Result<(), Fa
         bundle.add("node.toml", configuration(config));
     }
     let written = bundle.write(&path, now_ms / 1_000).inspect_err(|error| {
-        // A part of it is of no use.
+        // Remove the incomplete file.
         if error.kind() != io::ErrorKind::AlreadyExists {
             let _ = fs::remove_file(&path);
         }
@@ -50,7 +50,7 @@ pub(super) async fn save(common: &Common, args: &SupportBundle) -> Result<(), Fa
     written.map_err(|error| {
         Failure::new(Exit::Failed, WHAT, format!("{}: {error}", path.display()))
     })?;
-    bundle.tell();
+    bundle.print_contents();
     let files = bundle.files.into_iter().map(|(name, _)| name).collect();
     out::show(common.output, &Saved { file: path, files, missing: bundle.missing }, |saved| {
         format!("{}\n", saved.file.display())
@@ -78,7 +78,7 @@ struct Saved {
     missing: Vec<Missing>,
 }
 
-/// Something that could not be had.
+/// A file that could not be collected.
 #[derive(Debug, Serialize)]
 struct Missing {
     file: String,
@@ -125,7 +125,7 @@ impl Bundle {
         reply: Result<Response<T>, Status>,
     ) -> Option<T> {
         let view = View { stale: true };
-        let reply = reply.map(Response::into_inner).map_err(|it| not_read(name, view, &it).why);
+        let reply = reply.map(Response::into_inner).map_err(|it| read_failure(name, view, &it).why);
         let text = reply.as_ref().map_err(Clone::clone).and_then(|reply| {
             serde_json::to_string_pretty(reply).map_err(|error| error.to_string())
         });
@@ -159,15 +159,15 @@ impl Bundle {
     }
 
     /// Says what is in the file.
-    fn tell(&self) {
-        out::say("The file has:");
+    fn print_contents(&self) {
+        out::notice("The file has:");
         for (name, text) in &self.files {
-            out::say(format!("  {name}  {} bytes", text.len()));
+            out::notice(format!("  {name}  {} bytes", text.len()));
         }
         for Missing { file, why } in &self.missing {
-            out::say(format!("  without {file}: {why}"));
+            out::notice(format!("  without {file}: {why}"));
         }
-        out::say(
+        out::notice(
             "It names your nodes, switches, users and their reasons, and has no keys. Read it before you give it away.",
         );
     }

@@ -1,9 +1,11 @@
 //! `baton switch`: lists switches and changes their tenants and pins.
 
-use super::args::{self, Common, SwitchForget, SwitchLabel, SwitchPin, SwitchVerb, View};
+use super::args::{
+    self, ChangeOptions, Common, SwitchForget, SwitchLabel, SwitchPin, SwitchVerb, View,
+};
 use super::exit::Failure;
 use super::out::{self, Format, list, or_dash};
-use super::{actor, not_read, request, seen};
+use super::{actor, footer, read_failure, request};
 use baton_node::config::Named;
 use baton_proto::admin::{
     Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchRequest, HistoryReply,
@@ -13,7 +15,7 @@ use baton_proto::admin::{
 use baton_proto::client::Client;
 use migration::NodeId;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     client: Client,
     common: &Common,
     verb: SwitchVerb,
@@ -25,25 +27,10 @@ pub(super) async fn carry_out(
         SwitchVerb::Dump { dpid, what } => dump(client, common, dpid, what).await,
         SwitchVerb::Label(args) => label(client, common, args).await,
         SwitchVerb::Forget(args) => forget(client, common, args).await,
-        SwitchVerb::Pin(SwitchPin { dpid, certificate, reason, dry_run }) => {
-            let certificate = Some(certificate);
-            let dpid = dpid.dpid.to_string();
-            pin(
-                client,
-                common,
-                PinSwitchRequest { dpid, certificate, reason, actor: actor(), dry_run },
-            )
-            .await
+        SwitchVerb::Pin(SwitchPin { dpid, certificate, options }) => {
+            pin(client, common, dpid, Some(certificate), options).await
         }
-        SwitchVerb::Unpin { dpid, reason, dry_run } => {
-            let dpid = dpid.dpid.to_string();
-            pin(
-                client,
-                common,
-                PinSwitchRequest { dpid, certificate: None, reason, actor: actor(), dry_run },
-            )
-            .await
-        }
+        SwitchVerb::Unpin { dpid, options } => pin(client, common, dpid, None, options).await,
     }
 }
 
@@ -54,7 +41,7 @@ pub(super) async fn warn_of_decimal(client: &mut Client, common: &Common, meant:
     let known = all(client, common).await.unwrap_or_default();
     if known.iter().any(|switch| switch.dpid == other.to_string()) {
         let number = other.0;
-        out::say(format!(
+        out::notice(format!(
             "warning: {number} is read as hexadecimal: switch {meant}; for switch {} write s{number}",
             Named(other)
         ));
@@ -77,15 +64,15 @@ async fn list_all(
     let (owner, linearizable) = (owner.map(|node| node.0), view.is_linearizable());
     let message = ListSwitchesRequest { owner, linearizable };
     let answer = client.list_switches(request(common, message)).await;
-    let failed = |status| not_read("the switches could not be listed", view, &status);
+    let failed = |status| read_failure("the switches could not be listed", view, &status);
     let reply = answer.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |ListSwitchesReply { switches, answered_by, applied }| {
-        table(switches, common.output) + &seen(*answered_by, *applied, common)
+        table(switches, common.output) + &footer(*answered_by, *applied, common)
     })
 }
 
 fn table(switches: &[Switch], format: Format) -> String {
-    let short = |switch: &Switch| {
+    let cells = |switch: &Switch| {
         let equal = if has_no_master(switch) { " (EQUAL)" } else { "" };
         [
             switch.dpid.clone(),
@@ -95,14 +82,11 @@ fn table(switches: &[Switch], format: Format) -> String {
             list(&hot_peers(switch)),
             or_dash(switch.migration),
             or_dash(Some(&switch.tenant).filter(|tenant| !tenant.is_empty())),
+            or_dash(switch.pinned.as_ref()),
+            list(&switch.connected),
             out::bridge_of(&switch.dpid),
         ]
     };
-    if format != Format::Wide {
-        let header =
-            ["SWITCH", "OWNER", "TOKEN", "STANDBYS", "HOT PEERS", "MIGRATION", "TENANT", "NAME"];
-        return out::table(header, switches.iter().map(short));
-    }
     let header = [
         "SWITCH",
         "OWNER",
@@ -111,16 +95,11 @@ fn table(switches: &[Switch], format: Format) -> String {
         "HOT PEERS",
         "MIGRATION",
         "TENANT",
-        "PINNED TO",
-        "CONNECTED",
+        "+PINNED TO",
+        "+CONNECTED",
         "NAME",
     ];
-    let wide = |switch: &Switch| {
-        let [dpid, owner, token, standbys, peers, migration, tenant, name] = short(switch);
-        let (pinned, connected) = (or_dash(switch.pinned.as_ref()), list(&switch.connected));
-        [dpid, owner, token, standbys, peers, migration, tenant, pinned, connected, name]
-    };
-    out::table(header, switches.iter().map(wide))
+    out::table_for(format, header, switches.iter().map(cells))
 }
 
 /// Returns whether the owner answers as one of a group of `EQUAL` controllers.
@@ -179,7 +158,7 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
     text += &out::table(header, reply.seats.iter().map(seat));
     let sessions = reply.seats.iter().filter_map(|seat| seat.session.as_ref());
     text += &super::guests::table(sessions.filter_map(|session| session.guest.as_ref()));
-    text + &seen(reply.answered_by, reply.applied, common)
+    text + &footer(reply.answered_by, reply.applied, common)
 }
 
 /// Returns a line for each guarantee that the switch lacks.
@@ -219,7 +198,8 @@ async fn dump(
     dpid: args::Switch,
     what: String,
 ) -> Result<(), Failure> {
-    let failed = |status| Failure::from_status(format!("switch {dpid} does not tell"), &status);
+    let failed =
+        |status| Failure::from_status(format!("switch {dpid} could not be queried"), &status);
     let asked = DumpSwitchRequest { dpid: dpid.dpid.to_string(), what };
     let reply = client.dump_switch(request(common, asked)).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |DumpSwitchReply { rows, .. }| {
@@ -256,12 +236,12 @@ async fn history(
                 change.reason.clone(),
             ]
         };
-        out::table(header, changes.iter().map(row)) + &seen(*answered_by, *applied, common)
+        out::table(header, changes.iter().map(row)) + &footer(*answered_by, *applied, common)
     })
 }
 
 async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result<(), Failure> {
-    let SwitchLabel { dpid, tenant, reason, dry_run } = args;
+    let SwitchLabel { dpid, tenant, options: ChangeOptions { reason, dry_run } } = args;
     let message = LabelSwitchRequest {
         dpid: dpid.dpid.to_string(),
         tenant: tenant.clone(),
@@ -275,7 +255,7 @@ async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result
         failure.hint("see which switches there are: baton switch list")
     };
     let reply = answer.map_err(unchanged)?.into_inner();
-    let would = would(dry_run);
+    let would = out::dry_run_prefix(dry_run);
     out::show(common.output, &reply, |_| match tenant.as_str() {
         "" => format!("{would}switch {dpid} is nobody's\n"),
         tenant => format!("{would}switch {dpid} is {tenant}'s\n"),
@@ -283,7 +263,7 @@ async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result
 }
 
 async fn forget(mut client: Client, common: &Common, args: SwitchForget) -> Result<(), Failure> {
-    let SwitchForget { dpid, reason, dry_run } = args;
+    let SwitchForget { dpid, options: ChangeOptions { reason, dry_run } } = args;
     let message =
         ForgetSwitchRequest { dpid: dpid.dpid.to_string(), reason, actor: actor(), dry_run };
     let answer = client.forget_switch(request(common, message)).await;
@@ -295,16 +275,20 @@ async fn forget(mut client: Client, common: &Common, args: SwitchForget) -> Resu
         ))
     };
     let reply = answer.map_err(unchanged)?.into_inner();
-    let would = would(dry_run);
+    let would = out::dry_run_prefix(dry_run);
     out::show(common.output, &reply, |_| format!("{would}switch {dpid} is forgotten\n"))
 }
 
 async fn pin(
     mut client: Client,
     common: &Common,
-    message: PinSwitchRequest,
+    dpid: args::Switch,
+    certificate: Option<String>,
+    ChangeOptions { reason, dry_run }: ChangeOptions,
 ) -> Result<(), Failure> {
-    let (dpid, would) = (out::named(&message.dpid), would(message.dry_run));
+    let dpid = dpid.dpid.to_string();
+    let message = PinSwitchRequest { dpid, certificate, reason, actor: actor(), dry_run };
+    let (dpid, would) = (out::named(&message.dpid), out::dry_run_prefix(dry_run));
     let answer = client.pin_switch(request(common, message)).await;
     let unchanged = |status| Failure::from_status(format!("switch {dpid} was not pinned"), &status);
     let reply = answer.map_err(unchanged)?.into_inner();
@@ -316,12 +300,8 @@ async fn pin(
     })
 }
 
-fn would(dry_run: bool) -> &'static str {
-    if dry_run { "would be as told: " } else { "" }
-}
-
 fn unknown(dpid: args::Switch, view: View, status: &tonic::Status) -> Failure {
-    let failure = not_read(format!("switch {dpid} could not be shown"), view, status);
+    let failure = read_failure(format!("switch {dpid} could not be shown"), view, status);
     failure.hint("see which switches there are: baton switch list")
 }
 
@@ -359,7 +339,7 @@ lacks      roles: so be careful
     }
 
     #[test]
-    fn a_list_tells_hot_peers_and_groups_without_a_master() {
+    fn a_list_shows_hot_peers_and_groups_without_a_master() {
         let expected = "\
 SWITCH            OWNER      TOKEN  STANDBYS  HOT PEERS  MIGRATION  TENANT  NAME
 000000000000000a  1          7      2,3       -          -          -       s10

@@ -15,7 +15,7 @@ use std::io::{self, IsTerminal};
 use std::pin::pin;
 use tokio::time::sleep;
 
-/// What one look shows.
+/// One sample.
 #[derive(Debug, Serialize)]
 struct Page {
     /// Of all switches.
@@ -24,7 +24,7 @@ struct Page {
     switches: Vec<BusySwitch>,
     /// Those under way.
     migrations: Vec<Migration>,
-    /// Nodes that are up and do not tell their load.
+    /// Nodes that are up and report no load.
     silent: Vec<u64>,
 }
 
@@ -49,7 +49,7 @@ struct BusySwitch {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 struct Rates {
     packet_ins_per_s: f64,
-    /// Of them, those that nobody answered: there were more than the switch may have.
+    /// Packet-ins dropped because the switch exceeded its limit.
     shed_per_s: f64,
     messages_per_s: f64,
     /// Share of one processor.
@@ -59,17 +59,17 @@ struct Rates {
 /// Shows a page again and again until interrupted, or `count` times.
 pub(super) async fn top(mut client: Client, common: &Common, args: &Top) -> Result<(), Failure> {
     let mut interrupted = pin!(tokio::signal::ctrl_c());
-    let mut looks = 0;
-    while args.count.is_none_or(|count| looks < count.get()) {
-        looks += 1;
+    let mut samples = 0;
+    while args.count.is_none_or(|count| samples < count.get()) {
+        samples += 1;
         tokio::select! {
             () = sleep(args.every) => {}
             _ = &mut interrupted => return Ok(()),
         }
-        let told = loads(&mut client, common).await?;
+        let reply = loads(&mut client, common).await?;
         let status = status::ask(&mut client, common, StatusRequest::default()).await?;
         let switches = switch::all(&mut client, common).await?;
-        let page = Page::of(status, &switches, told);
+        let page = Page::of(status, &switches, reply);
         out::clear(common.output)?;
         out::show(common.output, &page, |page| page.describe(common.output))?;
     }
@@ -98,13 +98,13 @@ impl Rates {
 }
 
 impl Page {
-    fn of(status: StatusReply, switches: &[Switch], told: ListLoadsReply) -> Self {
-        let loads = told.loads.iter().map(|load| ((Some(load.node), &load.dpid), load));
+    fn of(status: StatusReply, switches: &[Switch], reply: ListLoadsReply) -> Self {
+        let loads = reply.loads.iter().map(|load| ((Some(load.node), &load.dpid), load));
         let loads: BTreeMap<_, _> = loads.collect();
         let mut by_node: BTreeMap<u64, Rates> = BTreeMap::new();
         let busy = |switch: &Switch| {
             let mut rates = Rates::default();
-            // Two nodes tell of a switch that moves.
+            // Two nodes report a switch while it moves.
             if let Some(load) = loads.get(&(switch.owner, &switch.dpid)) {
                 rates.add(load);
                 by_node.entry(load.node).or_default().add(load);
@@ -125,7 +125,7 @@ impl Page {
             nodes: nodes.collect(),
             switches,
             migrations: status.migrations,
-            silent: told.silent,
+            silent: reply.silent,
         }
     }
 
@@ -163,7 +163,7 @@ impl Page {
                 or_dash(name.as_ref()),
             ]
         };
-        let shown = count.min(room(text.lines().count()));
+        let shown = count.min(free_rows(text.lines().count()));
         text += "\n";
         text += &out::table(
             ["SWITCH", "OWNER", "PACKET-INS/S", "SHED/S", "MESSAGES/S", "CPU%", "NAME"],
@@ -176,17 +176,17 @@ impl Page {
     }
 }
 
-/// Returns how many switches there is room for below `lines` lines; for all of them where there is no screen.
-fn room(lines: usize) -> usize {
+/// Returns how many switches fit on the screen below `lines` lines; unlimited without a terminal.
+fn free_rows(lines: usize) -> usize {
     let size = rustix::termios::tcgetwinsize(io::stdout());
     let rows =
         size.ok().filter(|_| io::stdout().is_terminal()).map(|size| usize::from(size.ws_row));
     rows.filter(|rows| *rows > 0)
-        .map_or(usize::MAX, |rows| rows.saturating_sub(lines + BESIDES).max(1))
+        .map_or(usize::MAX, |rows| rows.saturating_sub(lines + EXTRA_LINES).max(1))
 }
 
 /// Lines besides those of the switches: an empty one, the header, how many more there are, and the cursor's.
-const BESIDES: usize = 4;
+const EXTRA_LINES: usize = 4;
 
 #[cfg(test)]
 mod tests {

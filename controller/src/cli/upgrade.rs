@@ -9,7 +9,7 @@ use baton_proto::admin::{ListSwitchesRequest, Node, StatusReply, StatusRequest, 
 use baton_proto::client::Client;
 use serde::Serialize;
 
-pub(super) async fn carry_out(
+pub(super) async fn execute(
     mut client: Client,
     common: &Common,
     verb: UpgradeVerb,
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_goes_first_and_the_leader_last_of_its_like() {
+    fn the_oldest_release_goes_first_and_its_leader_last() {
         let check = Check::of(&status(three()), &[]);
         assert!(check.ready && check.warnings.is_empty(), "{check:?}");
         let order: Vec<u64> = check.order.iter().map(|it| it.node).collect();
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_a_restart_would_make_worse_is_a_reason() {
+    fn an_unhealthy_cluster_blocks_the_upgrade() {
         for (state, raft, reason) in [
             ("down", "follower", "node 2 is down: start it first"),
             ("draining", "follower", "node 2 is being drained"),
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_restart_costs_is_told_before() {
+    fn the_effects_of_a_restart_are_warnings() {
         let switch = Switch { dpid: "a".to_owned(), connected: vec![2], ..Switch::default() };
         let check = Check::of(&status(vec![node(1, "up", "leader", "")]), &[switch]);
         assert!(check.ready);

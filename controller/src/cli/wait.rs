@@ -1,4 +1,4 @@
-//! `baton wait`: returns once the cluster is as it should be.
+//! `baton wait`: waits for a state of the cluster.
 
 use super::args::{Common, Condition, Wait};
 use super::changes::Changes;
@@ -12,25 +12,25 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 /// Waits for all conditions, or until the time is over. Nodes that do not answer yet are waited for too.
 pub(super) async fn wait(common: &Common, args: &Wait) -> Result<(), Failure> {
-    let limit = common.timeout.unwrap_or(DEFAULT_LIMIT);
+    let limit = common.timeout.unwrap_or(DEFAULT_TIMEOUT);
     let deadline = Instant::now() + limit;
-    let mut last = Err(Failure::new(Exit::Unhealthy, "no node answers", "none has in that time"));
+    let mut last = Err(Failure::new(Exit::Unhealthy, "no node answers", "none answered in time"));
     let met = async {
         loop {
             match connect(common).await {
                 Ok(mut client) => {
                     let mut changes = Changes::of(&mut client).await;
                     loop {
-                        last = look(&mut client, common, &args.conditions).await;
+                        last = poll(&mut client, common, &args.conditions).await;
                         match &last {
                             Ok(None) => return Ok(()),
-                            Ok(Some(_)) => changes.next(LOOK_EVERY).await,
-                            Err(failure) if may_pass(failure) => break,
+                            Ok(Some(_)) => changes.next(POLL_INTERVAL).await,
+                            Err(failure) if is_transient(failure) => break,
                             Err(failure) => return Err(failure.clone()),
                         }
                     }
                 }
-                Err(failure) if may_pass(&failure) => last = Err(failure),
+                Err(failure) if is_transient(&failure) => last = Err(failure),
                 Err(failure) => return Err(failure),
             }
             sleep(RETRY).await;
@@ -51,7 +51,7 @@ pub(super) async fn wait(common: &Common, args: &Wait) -> Result<(), Failure> {
 }
 
 /// Returns the first condition that does not hold.
-async fn look(
+async fn poll(
     client: &mut Client,
     common: &Common,
     conditions: &[Condition],
@@ -87,11 +87,11 @@ fn holds(condition: Condition, status: &StatusReply, switches: &[Switch]) -> boo
 }
 
 /// Returns whether waiting may help.
-fn may_pass(failure: &Failure) -> bool {
+fn is_transient(failure: &Failure) -> bool {
     failure.exit == Exit::Unhealthy
 }
 
-const DEFAULT_LIMIT: Duration = Duration::from_secs(60);
-/// Health also depends on what is in no log.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
+/// Health also depends on state outside the log.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_millis(100);

@@ -1,4 +1,4 @@
-//! `baton web`: the page, on this machine, with the rights of whoever starts it.
+//! `baton web`: serves the page locally, with the user's permissions.
 //!
 //! ```text
 //!   browser ── HTTP, loopback ──> this process ── the person's certificate ──> any node that answers
@@ -45,24 +45,24 @@ pub(super) async fn web(common: Common, args: Web) -> Result<(), Failure> {
     };
     let proxy = Proxy { common, address, channel: Arc::new(Mutex::new(Some(channel))) };
     let router = files(powers)
-        .merge(Router::new().route("/ui/v1/{*path}", any(pass_on)).with_state(Arc::new(proxy)));
-    out::say(format!("the page is at http://{address}/ui/ until you press Ctrl+C"));
+        .merge(Router::new().route("/ui/v1/{*path}", any(forward)).with_state(Arc::new(proxy)));
+    out::notice(format!("the page is at http://{address}/ui/ until you press Ctrl+C"));
     tokio::select! {
         served = axum::serve(listener, router) => served.map_err(failed),
         _ = tokio::signal::ctrl_c() => Ok(()),
     }
 }
 
-/// The way to the cluster.
+/// Forwards the page's requests to the cluster.
 struct Proxy {
     common: Common,
     /// Where the page is served.
     address: SocketAddr,
-    /// The node that answers, as long as it does.
+    /// Connection to a node; dropped when it fails.
     channel: Arc<Mutex<Option<Channel>>>,
 }
 
-async fn pass_on(State(proxy): State<Arc<Proxy>>, request: Request) -> Response {
+async fn forward(State(proxy): State<Arc<Proxy>>, request: Request) -> Response {
     match proxy.ask(request).await {
         Ok(response) => response,
         Err(status) => problem(&status),
@@ -70,7 +70,7 @@ async fn pass_on(State(proxy): State<Arc<Proxy>>, request: Request) -> Response 
 }
 
 impl Proxy {
-    /// Has a node answer a request of the page. A question goes to another node if the first has gone; a change is sent once.
+    /// Forwards a request. A GET is retried at another node if the first one fails; other requests are sent once.
     async fn ask(&self, request: Request) -> Result<Response, Status> {
         self.check(&request)?;
         let (mut parts, body) = request.into_parts();
@@ -82,14 +82,14 @@ impl Proxy {
         if parts.method != Method::GET {
             return self.send(Request::from_parts(parts, body)).await;
         }
-        let question = || Request::from_parts(parts.clone(), Body::empty());
-        match self.send(question()).await {
-            Err(status) if status.code() == Code::Unavailable => self.send(question()).await,
+        let attempt = || Request::from_parts(parts.clone(), Body::empty());
+        match self.send(attempt()).await {
+            Err(status) if status.code() == Code::Unavailable => self.send(attempt()).await,
             answer => answer,
         }
     }
 
-    /// Refuses what another site's page asks for, also by a name of its own for this machine (DNS rebinding).
+    /// Refuses cross-origin requests, including those through DNS rebinding.
     fn check(&self, request: &Request) -> Result<(), Status> {
         let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
         let port = self.address.port();
@@ -99,7 +99,7 @@ impl Proxy {
         if is_here && is_same_origin(request) {
             return Ok(());
         }
-        Err(Status::permission_denied("a page of another site has asked for this"))
+        Err(Status::permission_denied("cross-origin requests are refused"))
     }
 
     async fn send(&self, request: Request) -> Result<Response, Status> {
@@ -128,7 +128,7 @@ impl Proxy {
     }
 }
 
-/// What concerns only the browser's own connection.
+/// Headers that apply only to the browser's connection.
 const OWN_HEADERS: [HeaderName; 6] = [
     header::HOST,
     header::ORIGIN,

@@ -1,4 +1,4 @@
-//! `baton why`: what becomes of a packet, and which flows decide.
+//! `baton why`: traces a packet through the flow tables.
 
 use super::args::{Common, Why};
 use super::exit::Failure;
@@ -10,7 +10,7 @@ use openflow::PortNo;
 pub(super) async fn why(mut client: Client, common: &Common, args: Why) -> Result<(), Failure> {
     let dpid = args.at.map(|switch| switch.dpid.to_string());
     let asked = request(common, WhyRequest { packet: args.packet, dpid });
-    let failed = |status| Failure::from_status("the packet was not followed", &status);
+    let failed = |status| Failure::from_status("the packet could not be traced", &status);
     let reply = client.why(asked).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |WhyReply { packet, visits, .. }| {
         let visits: Vec<_> = visits.iter().map(describe).collect();
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_table_tells_its_flow_and_who_put_it_there() {
+    fn each_table_shows_its_flow_and_its_origin() {
         let decision = |flow: &str, whose: &str, name: &str| Decision {
             table: 0,
             flow: flow.to_owned(),

@@ -1,6 +1,6 @@
 //! The switches of a lab, their cables and hosts.
 
-use super::frames::{Host, Said};
+use super::frames::{Arp, Host};
 use bytes::Bytes;
 use openflow::{Dpid, PortNo};
 use std::collections::{BTreeMap, VecDeque};
@@ -8,22 +8,22 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use vswitch::{ConnectionId, Output, Switch};
 
-/// Switches in a ring, with two hosts each that ask for each other.
+/// Switches in a ring, each with two hosts that send ARP requests.
 #[derive(Debug)]
 pub(super) struct Fabric {
     switches: Vec<Switch>,
-    lines: BTreeMap<(usize, ConnectionId), UnboundedSender<Vec<u8>>>,
+    senders: BTreeMap<(usize, ConnectionId), UnboundedSender<Vec<u8>>>,
     /// Frames that arrive at a port of a switch.
     wire: VecDeque<(usize, PortNo, Bytes)>,
-    /// Who has asked for whom, and when.
+    /// Send times of unanswered ARP requests, by sender and target.
     open: BTreeMap<(Host, Host), Duration>,
     asked: u64,
-    tally: Tally,
+    stats: ArpStats,
 }
 
-/// What has become of the hosts' questions.
+/// Statistics of the hosts' ARP requests.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Tally {
+pub(crate) struct ArpStats {
     /// Answered.
     pub(crate) answered: u64,
     /// Not answered in time.
@@ -37,11 +37,11 @@ impl Fabric {
     pub(super) fn new(size: u16) -> Self {
         Self {
             switches: (1..=size).map(|dpid| Switch::new(Dpid(dpid.into()), PORTS)).collect(),
-            lines: BTreeMap::new(),
+            senders: BTreeMap::new(),
             wire: VecDeque::new(),
             open: BTreeMap::new(),
             asked: 0,
-            tally: Tally::default(),
+            stats: ArpStats::default(),
         }
     }
 
@@ -50,31 +50,31 @@ impl Fabric {
         self.switches.len() as u16 * HOSTS
     }
 
-    pub(super) fn tally(&self) -> Tally {
-        self.tally
+    pub(super) fn stats(&self) -> ArpStats {
+        self.stats
     }
 
-    /// Counts anew.
+    /// Resets the statistics.
     pub(super) fn reset(&mut self) {
         self.open.clear();
-        self.tally = Tally::default();
+        self.stats = ArpStats::default();
     }
 
-    /// A controller is connected to a switch; what it is to get goes to `line`.
+    /// Connects a controller to a switch; messages for it go to `sender`.
     pub(super) fn connect(
         &mut self,
         switch: usize,
         id: ConnectionId,
-        line: UnboundedSender<Vec<u8>>,
+        sender: UnboundedSender<Vec<u8>>,
     ) {
-        self.lines.insert((switch, id), line);
+        self.senders.insert((switch, id), sender);
         let mut out = Vec::new();
         self.switches[switch].connect(id, &mut out);
-        self.carry_out(switch, out, Duration::ZERO);
+        self.execute(switch, out, Duration::ZERO);
     }
 
     pub(super) fn disconnect(&mut self, switch: usize, id: ConnectionId) {
-        self.lines.remove(&(switch, id));
+        self.senders.remove(&(switch, id));
         self.switches[switch].disconnect(id);
     }
 
@@ -88,31 +88,31 @@ impl Fabric {
     ) {
         let mut out = Vec::new();
         self.switches[switch].handle(id, message, now, &mut out);
-        self.carry_out(switch, out, now);
+        self.execute(switch, out, now);
         self.deliver(now);
     }
 
-    /// Takes in that time has passed: flows end, and questions that nobody has answered are lost.
+    /// Expires flows and unanswered ARP requests.
     pub(super) fn tick(&mut self, now: Duration) {
         for switch in 0..self.switches.len() {
             let mut out = Vec::new();
             self.switches[switch].tick(now, &mut out);
-            self.carry_out(switch, out, now);
+            self.execute(switch, out, now);
         }
         let before = self.open.len();
-        self.open.retain(|_, asked_at| now < *asked_at + PATIENCE);
-        self.tally.lost += (before - self.open.len()) as u64;
+        self.open.retain(|_, asked_at| now < *asked_at + ARP_TIMEOUT);
+        self.stats.lost += (before - self.open.len()) as u64;
     }
 
-    /// Has the next host ask for another one, each pair in its turn.
-    pub(super) fn ask(&mut self, now: Duration) {
+    /// Sends an ARP request between the next pair of hosts.
+    pub(super) fn send_arp(&mut self, now: Duration) {
         let hosts = u64::from(self.hosts());
         let (host, round) = (self.asked % hosts, self.asked / hosts);
         let other = (host + 1 + round % (hosts - 1)) % hosts;
         let (host, other) = (Host(host as u16), Host(other as u16));
         self.asked += 1;
         self.open.entry((host, other)).or_insert(now);
-        self.send(host, host.asks_for(other));
+        self.send(host, host.request(other));
         self.deliver(now);
     }
 
@@ -121,30 +121,30 @@ impl Fabric {
         self.wire.push_back((usize::from(host.0 / HOSTS), port, frame));
     }
 
-    /// Brings frames to where they go. Should one go round for ever, the rest waits for the next call.
+    /// Delivers a bounded number of frames, so that a forwarding loop cannot block the caller.
     fn deliver(&mut self, now: Duration) {
         for _ in 0..FRAMES_AT_ONCE {
             let Some((switch, port, frame)) = self.wire.pop_front() else { return };
             let mut out = Vec::new();
             self.switches[switch].receive(port, frame, now, &mut out);
-            self.carry_out(switch, out, now);
+            self.execute(switch, out, now);
         }
     }
 
-    fn carry_out(&mut self, switch: usize, out: Vec<Output>, now: Duration) {
+    fn execute(&mut self, switch: usize, out: Vec<Output>, now: Duration) {
         for output in out {
             match output {
                 Output::Send { to, frame } => {
                     let mut bytes = Vec::new();
-                    if let Some(line) = self.lines.get(&(switch, to))
+                    if let Some(sender) = self.senders.get(&(switch, to))
                         && frame.encode(&mut bytes).is_ok()
                     {
                         // The connection may have just ended.
-                        let _ = line.send(bytes);
+                        let _ = sender.send(bytes);
                     }
                 }
                 // Its writer ends with it.
-                Output::Close(id) => drop(self.lines.remove(&(switch, id))),
+                Output::Close(id) => drop(self.senders.remove(&(switch, id))),
                 Output::Emit { port, data } => self.emit(switch, port, data, now),
                 Output::Changed { .. } => {}
             }
@@ -157,27 +157,27 @@ impl Fabric {
         match port {
             TO_NEXT if last > 0 => {
                 let next = if switch == last { 0 } else { switch + 1 };
-                self.wire.push_back((next, TO_LAST, frame));
+                self.wire.push_back((next, TO_PREVIOUS, frame));
             }
-            TO_LAST if last > 0 => {
+            TO_PREVIOUS if last > 0 => {
                 let before = if switch == 0 { last } else { switch - 1 };
                 self.wire.push_back((before, TO_NEXT, frame));
             }
             PortNo(number @ 1..=2) => {
                 let host = Host(switch as u16 * HOSTS + number as u16 - 1);
-                self.hear(host, &frame, now);
+                self.receive(host, &frame, now);
             }
             _ => {}
         }
     }
 
-    fn hear(&mut self, host: Host, frame: &[u8], now: Duration) {
-        match host.hears(frame) {
-            Some(Said::Asks(other)) => self.send(host, host.answers(other)),
-            Some(Said::Answers(other)) => {
+    fn receive(&mut self, host: Host, frame: &[u8], now: Duration) {
+        match host.parse(frame) {
+            Some(Arp::Request(other)) => self.send(host, host.reply(other)),
+            Some(Arp::Reply(other)) => {
                 if let Some(asked_at) = self.open.remove(&(host, other)) {
-                    self.tally.answered += 1;
-                    self.tally.longest = self.tally.longest.max(now.saturating_sub(asked_at));
+                    self.stats.answered += 1;
+                    self.stats.longest = self.stats.longest.max(now.saturating_sub(asked_at));
                 }
             }
             None => {}
@@ -188,10 +188,10 @@ impl Fabric {
 /// Hosts at each switch, at ports 1 and 2.
 const HOSTS: u16 = 2;
 const TO_NEXT: PortNo = PortNo(3);
-const TO_LAST: PortNo = PortNo(4);
+const TO_PREVIOUS: PortNo = PortNo(4);
 const PORTS: u32 = 4;
-/// Time after which a question counts as lost.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// Time after which an ARP request counts as lost.
+const ARP_TIMEOUT: Duration = Duration::from_secs(1);
 const FRAMES_AT_ONCE: usize = 10_000;
 
 #[cfg(test)]
@@ -202,10 +202,10 @@ mod tests {
 
     const MASTER: ConnectionId = ConnectionId(1);
 
-    /// Has a switch flood everything, as the controller that it is connected to.
+    /// Connects as a controller, and installs a flow that floods everything.
     fn floods(fabric: &mut Fabric, switch: usize) {
-        let (line, heard) = unbounded_channel();
-        fabric.connect(switch, MASTER, line);
+        let (sender, received) = unbounded_channel();
+        fabric.connect(switch, MASTER, sender);
         let flood = FlowMod::add().with_actions([Action::output(PortNo::FLOOD)]);
         for message in
             [Message::Hello(Hello::offering(&[Version::V1_3]).unwrap()), Message::FlowMod(flood)]
@@ -215,7 +215,7 @@ mod tests {
             frame.encode(&mut bytes).unwrap();
             fabric.handle(switch, MASTER, &bytes.into(), Duration::ZERO);
         }
-        drop(heard);
+        drop(received);
     }
 
     #[test]
@@ -223,20 +223,20 @@ mod tests {
         let mut fabric = Fabric::new(2);
         (0..2).for_each(|switch| floods(&mut fabric, switch));
         // The second cable would make a loop.
-        fabric.switches[0].set_port(TO_LAST, false, &mut Vec::new());
+        fabric.switches[0].set_port(TO_PREVIOUS, false, &mut Vec::new());
         for ms in 0..12 {
-            fabric.ask(Duration::from_millis(ms));
+            fabric.send_arp(Duration::from_millis(ms));
         }
-        assert_eq!(fabric.tally(), Tally { answered: 12, ..Tally::default() });
+        assert_eq!(fabric.stats(), ArpStats { answered: 12, ..ArpStats::default() });
     }
 
     #[test]
-    fn questions_that_nobody_answers_are_lost() {
+    fn unanswered_requests_count_as_lost() {
         let mut fabric = Fabric::new(1);
-        fabric.ask(Duration::ZERO);
-        fabric.tick(PATIENCE / 2);
-        assert_eq!(fabric.tally(), Tally::default());
-        fabric.tick(PATIENCE);
-        assert_eq!(fabric.tally(), Tally { lost: 1, ..Tally::default() });
+        fabric.send_arp(Duration::ZERO);
+        fabric.tick(ARP_TIMEOUT / 2);
+        assert_eq!(fabric.stats(), ArpStats::default());
+        fabric.tick(ARP_TIMEOUT);
+        assert_eq!(fabric.stats(), ArpStats { lost: 1, ..ArpStats::default() });
     }
 }

@@ -1,4 +1,4 @@
-//! What the hosts of a lab say to each other: ARP.
+//! The ARP frames of a lab's hosts.
 
 use bytes::Bytes;
 use openflow::MacAddr;
@@ -8,13 +8,13 @@ use std::net::Ipv4Addr;
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Host(pub(super) u16);
 
-/// What a frame says to the host that gets it.
+/// An ARP message addressed to a host.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Said {
-    /// This host asks for it.
-    Asks(Host),
-    /// The host that it has asked for is there.
-    Answers(Host),
+pub(super) enum Arp {
+    /// A request from this host.
+    Request(Host),
+    /// A reply from this host.
+    Reply(Host),
 }
 
 impl Host {
@@ -33,13 +33,13 @@ impl Host {
         number.try_into().ok().map(Self)
     }
 
-    /// Returns the broadcast in which this host asks where `other` is.
-    pub(super) fn asks_for(self, other: Self) -> Bytes {
+    /// Returns a broadcast ARP request for `other`.
+    pub(super) fn request(self, other: Self) -> Bytes {
         self.frame(MacAddr::BROADCAST, REQUEST, MacAddr([0; 6]), other)
     }
 
-    /// Returns the answer to that, from this host.
-    pub(super) fn answers(self, other: Self) -> Bytes {
+    /// Returns an ARP reply to `other`.
+    pub(super) fn reply(self, other: Self) -> Bytes {
         self.frame(other.address(), REPLY, other.address(), other)
     }
 
@@ -59,15 +59,15 @@ impl Host {
         Bytes::from(parts.concat())
     }
 
-    /// Returns what a frame that arrives at this host says to it.
-    pub(super) fn hears(self, frame: &[u8]) -> Option<Said> {
+    /// Returns the ARP message in a frame, if it is addressed to this host.
+    pub(super) fn parse(self, frame: &[u8]) -> Option<Arp> {
         let (header, arp) = frame.split_at_checked(14)?;
         let (sender, target) = (arp.get(14..18)?.try_into().ok()?, arp.get(24..28)?);
         let is_arp = header.ends_with(&[0x08, 0x06]) && target == self.ip().octets();
         let sender = Self::of_ip(sender).filter(|_| is_arp)?;
         match arp[7] {
-            REQUEST => Some(Said::Asks(sender)),
-            REPLY if header.starts_with(&self.address().0) => Some(Said::Answers(sender)),
+            REQUEST => Some(Arp::Request(sender)),
+            REPLY if header.starts_with(&self.address().0) => Some(Arp::Reply(sender)),
             _ => None,
         }
     }
@@ -83,23 +83,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_and_its_answer_reach_the_right_host_only() {
+    fn requests_and_replies_reach_only_their_target() {
         let (a, b, c) = (Host(0), Host(1), Host(300));
-        let question = a.asks_for(b);
-        assert_eq!((b.hears(&question), c.hears(&question)), (Some(Said::Asks(a)), None));
-        let answer = b.answers(a);
-        assert_eq!((a.hears(&answer), b.hears(&answer)), (Some(Said::Answers(b)), None));
+        let request = a.request(b);
+        assert_eq!((b.parse(&request), c.parse(&request)), (Some(Arp::Request(a)), None));
+        let answer = b.reply(a);
+        assert_eq!((a.parse(&answer), b.parse(&answer)), (Some(Arp::Reply(b)), None));
         assert_eq!(c.ip().to_string(), "10.0.1.45");
     }
 
     #[test]
-    fn other_frames_say_nothing() {
-        let question = Host(0).asks_for(Host(1));
+    fn other_frames_are_ignored() {
+        let request = Host(0).request(Host(1));
         for length in 0..42 {
-            assert_eq!(Host(1).hears(&question[..length]), None, "{length}");
+            assert_eq!(Host(1).parse(&request[..length]), None, "{length}");
         }
-        let mut other = question.to_vec();
+        let mut other = request.to_vec();
         other[13] = 0;
-        assert_eq!(Host(1).hears(&other), None);
+        assert_eq!(Host(1).parse(&other), None);
     }
 }

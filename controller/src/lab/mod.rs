@@ -13,5 +13,5 @@ mod frames;
 mod nodes;
 mod wires;
 
-pub(crate) use fabric::Tally;
+pub(crate) use fabric::ArpStats;
 pub(crate) use nodes::{Lab, LabError, MAX_NODES, PORTS_APART, Plan};

@@ -1,6 +1,6 @@
 //! The nodes of a lab: processes of this program, and their folder.
 
-use super::fabric::Tally;
+use super::fabric::ArpStats;
 use super::wires::Running;
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -17,7 +17,7 @@ pub(crate) struct Plan {
     pub(crate) nodes: u16,
     /// Virtual switches.
     pub(crate) switches: u16,
-    /// Questions that hosts ask each other a second.
+    /// ARP requests per second.
     pub(crate) rate: u32,
     /// Port for switches at node 1; its other ports follow, and those of the next node come [`PORTS_APART`] later.
     pub(crate) port: u16,
@@ -34,13 +34,13 @@ pub(crate) struct Lab {
 /// Why a lab does not start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LabError {
-    /// Something listens where a node is to.
+    /// A port is in use.
     #[error("{0} cannot be used: {1}")]
     Port(SocketAddr, #[source] io::Error),
     /// The folder or a file in it cannot be written.
     #[error("{0}: {1}")]
     Folder(PathBuf, #[source] io::Error),
-    /// This program cannot be started once more.
+    /// A node's process cannot be started.
     #[error("a node cannot be started: {0}")]
     Start(#[source] io::Error),
 }
@@ -58,7 +58,7 @@ impl Plan {
         (Ipv4Addr::LOCALHOST, port).into()
     }
 
-    /// Returns where each node answers people.
+    /// Returns the admin address of each node.
     pub(crate) fn admins(self) -> Vec<SocketAddr> {
         (1..=self.nodes).map(|node| self.address(node, ADMIN)).collect()
     }
@@ -98,10 +98,10 @@ impl Lab {
         let switches = Running::start(plan.switches, &controllers, plan.rate);
         let mut lab = Self { dir, nodes: Vec::new(), switches };
         for node in 1..=plan.nodes {
-            let place = lab.place(node);
-            let file = place.join("node.toml");
-            fs::create_dir(&place)
-                .and_then(|()| fs::write(&file, plan.configuration(node, &place)))
+            let node_dir = lab.node_dir(node);
+            let file = node_dir.join("node.toml");
+            fs::create_dir(&node_dir)
+                .and_then(|()| fs::write(&file, plan.configuration(node, &node_dir)))
                 .map_err(|error| LabError::Folder(file, error))?;
             let child = lab.start_node(node)?;
             lab.nodes.push(child);
@@ -109,13 +109,13 @@ impl Lab {
         Ok(lab)
     }
 
-    fn place(&self, node: u16) -> PathBuf {
+    fn node_dir(&self, node: u16) -> PathBuf {
         self.dir.join(format!("node{node}"))
     }
 
     /// Returns where a node writes its log.
     pub(crate) fn log(&self, node: u16) -> PathBuf {
-        self.place(node).join("log")
+        self.node_dir(node).join("log")
     }
 
     fn start_node(&self, node: u16) -> Result<Child, LabError> {
@@ -127,9 +127,9 @@ impl Lab {
         let (out, err) = open().map_err(|error| LabError::Folder(path.clone(), error))?;
         let program = std::env::current_exe().map_err(LabError::Start)?;
         let mut command = Command::new(program);
-        command.arg("run").arg("--config").arg(self.place(node).join("node.toml"));
+        command.arg("run").arg("--config").arg(self.node_dir(node).join("node.toml"));
         for (name, _) in std::env::vars_os() {
-            // Settings of a node by the environment are meant for another one.
+            // These variables configure the user's own node.
             if name.as_encoded_bytes().starts_with(b"BATON_") {
                 command.env_remove(name);
             }
@@ -157,14 +157,14 @@ impl Lab {
         Ok(id)
     }
 
-    /// Returns what has become of the hosts' questions.
-    pub(crate) fn tally(&self) -> Tally {
-        self.switches.tally()
+    /// Returns the statistics of the hosts' ARP requests.
+    pub(crate) fn stats(&self) -> ArpStats {
+        self.switches.stats()
     }
 
-    /// Counts them anew.
-    pub(crate) fn reset_tally(&self) {
-        self.switches.reset_tally();
+    /// Resets the statistics.
+    pub(crate) fn reset_stats(&self) {
+        self.switches.reset_stats();
     }
 }
 

@@ -1,6 +1,6 @@
 //! The connections of a lab's switches to its nodes, and their clock.
 
-use super::fabric::{Fabric, Tally};
+use super::fabric::{ArpStats, Fabric};
 use bytes::BytesMut;
 use openflow::framing::next_frame;
 use std::io;
@@ -29,26 +29,31 @@ struct Shared {
 }
 
 impl Running {
-    /// Connects `switches` switches to all `controllers`, and has hosts ask for each other `rate` times a second.
+    /// Connects `switches` switches to all `controllers`, and sends `rate` ARP requests per second.
     pub(super) fn start(switches: u16, controllers: &[SocketAddr], rate: u32) -> Self {
         let fabric = Mutex::new(Fabric::new(switches));
         let shared = Arc::new(Shared { fabric, started: Instant::now() });
         let mut tasks = JoinSet::new();
         for switch in 0..usize::from(switches) {
             for (number, &controller) in (1..).zip(controllers) {
-                tasks.spawn(keep(switch, ConnectionId(number), controller, Arc::clone(&shared)));
+                tasks.spawn(run_connection(
+                    switch,
+                    ConnectionId(number),
+                    controller,
+                    Arc::clone(&shared),
+                ));
             }
         }
         tasks.spawn(tick(Arc::clone(&shared)));
-        tasks.spawn(ask(Arc::clone(&shared), rate));
+        tasks.spawn(send_arp(Arc::clone(&shared), rate));
         Self { shared, _tasks: tasks }
     }
 
-    pub(super) fn tally(&self) -> Tally {
-        self.shared.fabric().tally()
+    pub(super) fn stats(&self) -> ArpStats {
+        self.shared.fabric().stats()
     }
 
-    pub(super) fn reset_tally(&self) {
+    pub(super) fn reset_stats(&self) {
         self.shared.fabric().reset();
     }
 }
@@ -64,14 +69,19 @@ impl Shared {
 }
 
 /// Keeps one connection of a switch up.
-async fn keep(switch: usize, id: ConnectionId, controller: SocketAddr, shared: Arc<Shared>) {
+async fn run_connection(
+    switch: usize,
+    id: ConnectionId,
+    controller: SocketAddr,
+    shared: Arc<Shared>,
+) {
     loop {
         if let Ok(stream) = TcpStream::connect(controller).await {
             // Messages are small; without this some would wait for the next.
             let _ = stream.set_nodelay(true);
             let (from, to) = stream.into_split();
-            let (line, waiting) = unbounded_channel();
-            shared.fabric().connect(switch, id, line);
+            let (sender, waiting) = unbounded_channel();
+            shared.fabric().connect(switch, id, sender);
             // How a connection ends makes no difference: it is made again.
             let _ = tokio::select! {
                 ended = read(switch, id, from, &shared) => ended,
@@ -114,12 +124,12 @@ async fn tick(shared: Arc<Shared>) {
     }
 }
 
-async fn ask(shared: Arc<Shared>, rate: u32) {
+async fn send_arp(shared: Arc<Shared>, rate: u32) {
     let mut clock = interval(Duration::from_secs(1) / rate);
     clock.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         clock.tick().await;
-        shared.fabric().ask(shared.now());
+        shared.fabric().send_arp(shared.now());
     }
 }
 

@@ -1,6 +1,6 @@
 //! Clusters by name.
 
-use super::{Cluster, baton, ended, nobody};
+use super::{Cluster, baton, reserve_port};
 use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;
@@ -19,13 +19,13 @@ impl User {
         let mut command = baton(arguments);
         command.env("XDG_CONFIG_HOME", self.home.path()).current_dir(self.home.path());
         command.envs(variables.iter().copied());
-        tokio::task::spawn_blocking(move || ended(command.output().unwrap())).await.unwrap()
+        super::spawn(command).await.unwrap()
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_context_is_asked_unless_something_else_is_said() {
-    let (cluster, user, dead) = (Cluster::start().await, User::new(), nobody());
+async fn a_context_applies_unless_it_is_overridden() {
+    let (cluster, user, dead) = (Cluster::start().await, User::new(), reserve_port());
     let here = cluster.admin();
     let (here, dead) = (here.as_str(), dead.as_str());
     for (name, admin) in [("lab", here), ("gone", dead)] {
@@ -92,7 +92,7 @@ async fn changes_that_make_no_sense_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bad_file_is_told_with_its_line_and_stops_only_what_needs_it() {
+async fn a_bad_file_is_reported_with_its_line_and_stops_only_what_needs_it() {
     let (cluster, user) = (Cluster::start().await, User::new());
     let file = user.home.path().join("baton/contexts.toml");
     fs::create_dir_all(file.parent().unwrap()).unwrap();
@@ -106,15 +106,15 @@ async fn a_bad_file_is_told_with_its_line_and_stops_only_what_needs_it() {
     }
 }
 
-/// The commands of the document, each ending well.
+/// Every command in the manual succeeds.
 #[tokio::test(flavor = "multi_thread")]
-async fn contexts_work_as_the_document_says() {
+async fn contexts_work_as_documented() {
     let (cluster, user) = (Cluster::start().await, User::new());
     let script = super::several::commands_of(&["Several clusters"]);
     let lab = "127.0.0.1:6655,127.0.0.1:7655,127.0.0.1:8655";
     assert!(script.contains(lab), "{script}");
     let script = script.replace(lab, &cluster.admin());
-    let mut shell = super::several::shell(&script, user.home.path());
-    let ran = tokio::task::spawn_blocking(move || ended(shell.output().unwrap())).await.unwrap();
+    let shell = super::several::shell(&script, user.home.path());
+    let ran = super::spawn(shell).await.unwrap();
     assert_eq!(ran.0, 0, "{ran:?}");
 }

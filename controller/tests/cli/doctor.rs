@@ -1,6 +1,7 @@
-//! `baton doctor` and `baton support-bundle`, with a node that runs, and with a cluster that is not well.
+//! `baton doctor` and `baton support-bundle`, with healthy and unhealthy clusters.
 
-use super::{Cluster, baton, ended, nobody, run};
+use super::process::NodeProcess;
+use super::{Cluster, baton, outcome, reserve_port, run};
 use migration::NodeId;
 use migration::ownership::Op;
 use serde_json::Value;
@@ -9,37 +10,10 @@ use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 use tempfile::TempDir;
 
-/// A cluster of one node, a process of its own.
-struct Lone {
-    process: Child,
-    admin: String,
-    dir: TempDir,
-}
-
-impl Lone {
-    fn start() -> Self {
-        let dir = TempDir::new().unwrap();
-        let [openflow, peer, admin, http] = [(); 4].map(|()| nobody());
-        let text = format!(
-            "# our password is swordfish\n[node]\nid = 1\ndata_dir = \"{}/data\"\n[listen]\nopenflow = \"{openflow}\"\n\
-             peer = \"{peer}\"\nadmin = \"{admin}\"\nhttp = \"{http}\"\n[cluster]\nmembers = {{ 1 = \"{peer}\" }}\n",
-            dir.path().display()
-        );
-        fs::write(dir.path().join("node.toml"), text).unwrap();
-        let log = fs::File::create(dir.path().join("log")).unwrap();
-        let mut command = baton(&["run", "--config", "node.toml"]);
-        let process = command.current_dir(dir.path()).stderr(log).spawn().unwrap();
-        let node = Self { process, admin, dir };
-        let (code, _, stderr) =
-            run(&["wait", "--for", "healthy", "--for", "nodes=1", "--admin", &node.admin]);
-        let log = || fs::read_to_string(node.dir.path().join("log")).unwrap();
-        assert_eq!(code, 0, "{stderr}{}", log());
-        node
-    }
-
+impl NodeProcess {
     /// Prepares a command in the node's folder, for which this machine has the bridges that `bridges` prints, if any.
     fn command(&self, program: &str, arguments: &[&str], bridges: Option<&str>) -> Command {
         let bin = self.dir.path().join("bin");
@@ -59,21 +33,16 @@ impl Lone {
     }
 
     fn baton(&self, arguments: &[&str], bridges: Option<&str>) -> (i32, String, String) {
-        ended(self.command("baton", arguments, bridges).output().unwrap())
+        outcome(self.command("baton", arguments, bridges).output().unwrap())
     }
 }
 
-impl Drop for Lone {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-/// Puts a program in the place of `ovs-vsctl`, so that the bridges of this machine are not asked for.
+/// Installs a fake `ovs-vsctl`, so that the real bridges are not queried.
 fn fake_bridges(bin: &Path, script: &str) {
     let file = bin.join("ovs-vsctl");
-    fs::write(&file, format!("#!/bin/sh\n{script}\n")).unwrap();
+    // A shell writes it: a child of another test could inherit our descriptor, and an open file cannot be executed (ETXTBSY).
+    let write = ["-c", r#"printf '#!/bin/sh\n%s\n' "$0" > "$1""#, script];
+    assert!(Command::new("sh").args(write).arg(&file).status().unwrap().success());
     fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
@@ -84,8 +53,8 @@ const ONE_BRIDGE: &str = r#"case "$*" in
 esac"#;
 
 #[test]
-fn a_node_that_is_well_needs_no_attention_and_a_forgotten_bridge_does() {
-    let node = Lone::start();
+fn the_doctor_passes_a_healthy_node_and_reports_an_unconfigured_bridge() {
+    let node = NodeProcess::start("");
     let well = "all is well: nodes 1, switches 0\n";
     assert_eq!(node.baton(&["doctor"], None), (0, well.to_owned(), String::new()));
     // Open vSwitch is installed and does not run.
@@ -108,7 +77,7 @@ async fn each_finding_has_a_next_step() {
     let bin = TempDir::new().unwrap();
     let mut command = baton(&["doctor"]);
     command.env("BATON_ADMIN", cluster.admin()).env("PATH", bin.path());
-    let ran = tokio::task::spawn_blocking(move || ended(command.output().unwrap())).await.unwrap();
+    let ran = super::spawn(command).await.unwrap();
     let expected = format!(
         "! node 3 has lost its vote, but its removal was broken off: baton node remove 3\n    next: baton node remove 3\n\
          ! node 1 answers at {}, the admin address of node 2\n    next: give node 2 an address ",
@@ -120,7 +89,7 @@ async fn each_finding_has_a_next_step() {
 
 #[test]
 fn without_an_answer_the_doctor_says_where_to_look() {
-    let (code, stdout, stderr) = run(&["doctor", "--admin", &nobody()]);
+    let (code, stdout, stderr) = run(&["doctor", "--admin", &reserve_port()]);
     assert_eq!((code, &*stdout), (5, ""));
     assert!(
         stderr.contains("\n  see whether a node runs there, and what its log says"),
@@ -142,7 +111,7 @@ fn unpacked(file: &Path) -> BTreeMap<String, String> {
 
 #[test]
 fn a_support_bundle_has_what_is_asked_for_and_no_secrets() {
-    let node = Lone::start();
+    let node = NodeProcess::start("# our password is swordfish");
     let key = "-----BEGIN PRIVATE KEY----- MHcCAQEE -----END PRIVATE KEY-----";
     let cordon = ["node", "cordon", "1", &format!("--reason={key}")];
     assert_eq!(node.baton(&cordon, None).0, 0);
@@ -176,8 +145,8 @@ fn a_support_bundle_has_what_is_asked_for_and_no_secrets() {
 }
 
 #[test]
-fn what_cannot_be_had_is_named() {
-    let node = Lone::start();
+fn a_support_bundle_lists_its_missing_files() {
+    let node = NodeProcess::start("");
     let save = ["support-bundle", "--config", "nowhere.toml", "-o", "json"];
     let (code, stdout, stderr) = node.baton(&save, None);
     assert_eq!(code, 0, "{stderr}");
@@ -189,13 +158,13 @@ fn what_cannot_be_had_is_named() {
     assert!(missing.contains("nowhere.toml: cannot be read"), "{missing}");
 }
 
-/// The commands of the document, each ending well.
+/// Every command in the manual succeeds.
 #[test]
-fn the_doctor_and_the_bundle_work_as_the_document_says() {
-    let node = Lone::start();
+fn the_doctor_and_the_bundle_work_as_documented() {
+    let node = NodeProcess::start("");
     let script = super::several::commands_of(&["Find out what is wrong", "Ask for help"]);
     let mut shell = node.command("/bin/sh", &["-exc", &script], None);
-    let ran = ended(shell.output().unwrap());
+    let ran = outcome(shell.output().unwrap());
     assert_eq!(ran.0, 0, "{ran:?}");
     assert!(ran.1.contains("all is well") && ran.1.contains("problem.tar\n"), "{ran:?}");
 }

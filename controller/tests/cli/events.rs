@@ -1,6 +1,6 @@
 //! Following the cluster: `events`, `wait` and `status --watch`.
 
-use super::{Cluster, SWITCH, baton, running};
+use super::{Cluster, SWITCH, baton};
 use migration::NodeId;
 use migration::ownership::{MigrationId, Op};
 use openflow::{Dpid, GenerationId};
@@ -8,12 +8,12 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, ChildStdout, Stdio};
 
 /// A command that prints until it is ended.
-struct Endless {
+struct Streaming {
     child: Child,
     lines: BufReader<ChildStdout>,
 }
 
-impl Endless {
+impl Streaming {
     fn start(cluster: &Cluster, arguments: &[&str]) -> Self {
         let mut command = baton(arguments);
         command.env("BATON_ADMIN", cluster.admin()).stdout(Stdio::piped());
@@ -37,7 +37,7 @@ impl Endless {
     }
 }
 
-impl Drop for Endless {
+impl Drop for Streaming {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -51,12 +51,11 @@ fn revision(line: &str) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn events_go_on_at_another_node_and_after_any_revision() {
     let mut cluster = Cluster::start().await;
-    let mut events = Endless::start(&cluster, &["events", "--since", "0"]);
+    let mut events = Streaming::start(&cluster, &["events", "--since", "0"]);
     tokio::task::block_in_place(|| {
         events.line_with("switch 000000000000000a (s10) is owned by node 1")
     });
-    let migrating = cluster.spawn(&["migrate", "a", "--to", "2"]);
-    cluster.until(running).await;
+    let migrating = cluster.open_migration(&["migrate", "a", "--to", "2"]);
     cluster.hand_over(MigrationId(1), NodeId(2)).await;
     migrating.await.unwrap();
     let moved = "(s10) is owned by node 2, after node 1";
@@ -70,7 +69,7 @@ async fn events_go_on_at_another_node_and_after_any_revision() {
     drop(events);
 
     let since = revision(&line).to_string();
-    let mut later = Endless::start(&cluster, &["events", "--since", &since, "-o", "json"]);
+    let mut later = Streaming::start(&cluster, &["events", "--since", &since, "-o", "json"]);
     let next = tokio::task::block_in_place(|| later.line_with("\"cordoned\":true"));
     let next: serde_json::Value = serde_json::from_str(&next).unwrap();
     assert_eq!(next["revision"], revision(&cordoned));
@@ -90,7 +89,7 @@ async fn waiting_ends_when_the_condition_holds_or_the_time_is_over() {
         cluster.propose(Op::Connected { node, boot: 1, up, down: vec![] }).await;
     }
     assert_eq!(waiting.await.unwrap().0, 0);
-    let (code, _, stderr) = cluster.baton(&["wait", "--for", "s10@2", "--timeout", "300ms"]).await;
+    let (code, _, stderr) = cluster.baton(&["wait", "--for", "s10@2", "--timeout", "2s"]).await;
     assert_eq!(code, 6);
     assert!(stderr.contains("still waiting for node 2 as the owner of switch"), "{stderr}");
 }
@@ -98,7 +97,7 @@ async fn waiting_ends_when_the_condition_holds_or_the_time_is_over() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_status_is_shown_again_when_something_changes() {
     let cluster = Cluster::start().await;
-    let mut status = Endless::start(&cluster, &["status", "--watch", "-o", "json"]);
+    let mut status = Streaming::start(&cluster, &["status", "--watch", "-o", "json"]);
     tokio::task::block_in_place(|| status.line_with("\"switches\":1,"));
     let up = vec![(Dpid(7), GenerationId::UNDEFINED).into()];
     cluster.propose(Op::Connected { node: NodeId(1), boot: 1, up, down: vec![] }).await;

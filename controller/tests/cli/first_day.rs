@@ -1,11 +1,15 @@
 //! What people do on their first day: files saved by other programs, names as they see them, a node on its own.
 
-use super::{Cluster, NAMED, SWITCH, baton, ended, nobody, run};
+use super::process::{NodeProcess, configuration};
+use super::{Cluster, NAMED, SWITCH, baton, outcome, reserve_port, run};
 use migration::NodeId;
 use migration::ownership::Op;
 use openflow::{Dpid, GenerationId};
 use rustix::process::{Pid, Signal, kill_process};
-use std::io::{BufRead, BufReader};
+use std::fs::{Permissions, set_permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 use tempfile::TempDir;
 
 /// Returns what `config check` says of a file with these bytes: its exit code, and both outputs.
@@ -35,9 +39,9 @@ fn a_file_is_read_as_other_programs_save_it() {
 }
 
 #[test]
-fn a_mistake_is_told_with_its_line_and_what_to_write() {
+fn a_mistake_is_reported_with_its_line_and_what_to_write() {
     let file = "[node]\nid = 1\ndata_dir = \"d\"\n[listen]\nadmin = \"127.0.0.1:6655\"\n";
-    for (right, wrong, told) in [
+    for (right, wrong, printed) in [
         ("id = 1", "id = \"1\"", "line 2: node.id: must not be in quotes: write id = 1"),
         (
             "\"d\"",
@@ -50,7 +54,7 @@ fn a_mistake_is_told_with_its_line_and_what_to_write() {
             "line 5: text needs quotes: write admin = \"127.0.0.1:6655\"",
         ),
     ] {
-        let expected = format!("error: configuration: node.toml: {told}\n");
+        let expected = format!("error: configuration: node.toml: {printed}\n");
         let answer = checked(file.replace(right, wrong).as_bytes());
         assert_eq!(answer, (2, String::new(), expected));
     }
@@ -69,9 +73,9 @@ fn a_level_that_would_silence_the_log_is_refused() {
         let path = file.to_str().unwrap();
         for arguments in [&["config", "check", path][..], &["run", "--config", path]] {
             let (code, _, stderr) = run(arguments);
-            let told =
+            let printed =
                 "line 5: log.level: expected error, warn, info, debug, trace, off, or module=level";
-            assert!(code == 2 && stderr.contains(told), "{stderr}");
+            assert!(code == 2 && stderr.contains(printed), "{stderr}");
         }
     }
 }
@@ -81,7 +85,7 @@ fn a_tilde_is_the_home_directory_in_files_and_options() {
     let home = TempDir::new().unwrap();
     let at_home = |arguments: &[&str]| {
         let mut command = baton(arguments);
-        ended(command.env("HOME", home.path()).current_dir(home.path()).output().unwrap())
+        outcome(command.env("HOME", home.path()).current_dir(home.path()).output().unwrap())
     };
     let text = "[node]\nid = 1\ndata_dir = \"~/data\"\n[tls]\ndir = \"~\"\n";
     std::fs::write(home.path().join("node.toml"), text).unwrap();
@@ -98,15 +102,19 @@ fn a_tilde_is_the_home_directory_in_files_and_options() {
 
 #[test]
 fn an_empty_variable_is_none_and_a_port_may_be_left_out() {
-    let told = |variable: &str| {
-        let mut command = baton(&["status", "--timeout", "1s"]);
-        ended(command.env("BATON_ADMIN", variable).env("BATON_TLS", "").output().unwrap()).2
+    let (home, unused) = (TempDir::new().unwrap(), reserve_port());
+    let with_admin = |variable: &str, arguments: &[&str]| {
+        let mut command = baton(arguments);
+        command.env("BATON_ADMIN", variable).env("BATON_TLS", "");
+        outcome(command.env("XDG_CONFIG_HOME", home.path()).output().unwrap())
     };
-    // Whether a node runs there or not: it is asked.
-    for variable in ["", "127.0.0.1"] {
-        let stderr = told(variable);
-        assert!(stderr.is_empty() || stderr.contains("127.0.0.1:6655"), "{variable:?}: {stderr}");
-    }
+    let (_, stdout, _) = with_admin("127.0.0.1", &["context", "add", "a", "-o", "json"]);
+    assert!(stdout.contains("127.0.0.1:6655"), "{stdout}");
+    assert!(with_admin("", &["status", "--help"]).1.contains("[default: 127.0.0.1:6655]"));
+    // A variable that is set would override the context.
+    assert_eq!(with_admin(&unused, &["context", "add", "b"]).0, 0);
+    let (code, _, stderr) = with_admin("", &["status", "--context", "b"]);
+    assert!(code == 5 && stderr.contains(&unused), "{stderr}");
     for wrong in ["http://127.0.0.1:1", "127.0.0.1:port", "a b"] {
         let (code, _, stderr) = run(&["status", "--admin", wrong]);
         assert!(code == 2 && stderr.contains("expected HOST:PORT"), "{stderr}");
@@ -120,24 +128,35 @@ fn usage_shows_what_a_command_needs() {
     let usage = "Usage: baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NODES>]>\n";
     assert!(stderr.contains(usage), "{stderr}");
     let mut command = baton(&["switch", "show", "--admin", "127.0.0.1:1"]);
-    let (_, _, stderr) = ended(command.env("BATON_ADMIN", "127.0.0.1:1").output().unwrap());
+    let (_, _, stderr) = outcome(command.env("BATON_ADMIN", "127.0.0.1:1").output().unwrap());
     assert!(stderr.contains("Usage: baton switch show [OPTIONS] <DPID>\n"), "{stderr}");
 }
 
 #[test]
-fn a_data_directory_that_may_not_be_made_says_what_to_do() {
-    if rustix::process::getuid().is_root() {
-        return eprintln!("not checked: root may write everywhere");
+fn an_unwritable_data_directory_gets_a_hint() {
+    // Every user can reach /tmp, unlike the checkout or a private TMPDIR.
+    let dir = TempDir::new_in("/tmp").unwrap();
+    std::fs::write(dir.path().join("node.toml"), configuration(&dir).0).unwrap();
+    std::fs::create_dir(dir.path().join("state")).unwrap();
+    for (name, mode) in [(".", 0o755), ("node.toml", 0o644), ("state", 0o555)] {
+        set_permissions(dir.path().join(name), Permissions::from_mode(mode)).unwrap();
     }
-    let dir = TempDir::new().unwrap();
-    let file = dir.path().join("node.toml");
-    std::fs::write(&file, "[node]\nid = 1\ndata_dir = \"/proc/baton\"\n").unwrap();
-    let (code, _, stderr) = run(&["run", "--config", file.to_str().unwrap()]);
+    let mut command = baton(&[]);
+    if rustix::process::geteuid().is_root() {
+        // Root can write anywhere, so the user `nobody` runs a copy of the program.
+        let copy = dir.path().join("baton");
+        let install = Command::new("install").arg(command.get_program()).arg(&copy).status();
+        assert!(install.unwrap().success());
+        command = Command::new(copy);
+        command.uid(65_534).gid(65_534);
+    }
+    command.args(["run", "--config", "node.toml"]).current_dir(dir.path());
+    let (code, _, stderr) = outcome(command.output().unwrap());
     assert!(code == 1 && stderr.contains("data_dir = \"~/baton/node1\""), "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_switch_that_is_where_it_should_be_is_left_there() {
+async fn migrating_to_the_current_owner_changes_nothing() {
     let cluster = Cluster::start().await;
     let expected = format!("switch {NAMED} is at node 1 already: nothing was to do\n");
     for dry_run in [&[][..], &["--dry-run"]] {
@@ -154,7 +173,7 @@ async fn a_switch_that_is_where_it_should_be_is_left_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_number_that_two_switches_go_by_is_told() {
+async fn an_ambiguous_switch_number_gets_a_warning() {
     let cluster = Cluster::start().await;
     let up = vec![(Dpid(16), GenerationId::UNDEFINED).into()];
     cluster.propose(Op::Connected { node: NodeId(2), boot: 1, up, down: vec![] }).await;
@@ -181,9 +200,10 @@ async fn the_audit_trail_names_the_user_of_the_process() {
     tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
     let (_, stdout, _) = cluster.baton(&["audit", "list", "-o", "json"]).await;
     let list: serde_json::Value = serde_json::from_str(&stdout).unwrap();
-    let user = platform::user_name().unwrap();
+    let uid = rustix::process::getuid().as_raw();
+    let user = platform::user_name().unwrap_or_else(|| format!("uid{uid}"));
     let actor = list["entries"][0]["actor"].as_str().unwrap();
-    assert!(actor.starts_with(&format!("{}@", user)), "{actor}");
+    assert!(actor.starts_with(&format!("{user}@")), "{actor}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -216,43 +236,48 @@ fn advice_finds_authorities_that_are_elsewhere() {
     assert_eq!(run(&command.split(' ').collect::<Vec<_>>()).0, 0);
 }
 
-/// A node on its own ends without an error in its log, and none of its libraries talks.
+/// The log has no errors, and no lines from libraries.
 #[test]
 fn a_node_starts_and_stops_with_a_quiet_log() {
-    let dir = TempDir::new().unwrap();
-    let http = nobody();
-    let file = dir.path().join("node.toml");
-    let any = "127.0.0.1:0";
-    let text = format!(
-        "[node]\nid = 1\ndata_dir = \"{}/data\"\n[listen]\nopenflow = \"{any}\"\npeer = \"{any}\"\n\
-         admin = \"{any}\"\nhttp = \"{http}\"\n[cluster]\nmembers = {{ 1 = \"127.0.0.1:1\" }}\n[log]\nlevel = \"info\"\n",
-        dir.path().display()
-    );
-    std::fs::write(&file, text).unwrap();
-    let mut command = baton(&["run", "--config", file.to_str().unwrap()]);
-    let mut node = command.stderr(std::process::Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(node.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let mut log = String::new();
-    while !log.contains("registered with the cluster") {
-        log += &lines.next().expect(&log);
-    }
-    kill_process(Pid::from_child(&node), Signal::TERM).unwrap();
-    log.extend(lines);
-    assert!(node.wait().unwrap().success());
+    let log = NodeProcess::start("level = 'info'").stop_after("registered with the cluster");
     assert!(!log.contains("ERROR") && !log.contains("openraft"), "{log}");
+}
+
+#[test]
+fn a_log_filter_with_a_released_name_selects_exactly_its_lines() {
+    for (name, level, expected) in [
+        ("controller::rounds", "debug", &["::presence"][..]),
+        ("controller::node", "info", &["", "::departure"]),
+    ] {
+        let node = NodeProcess::start(&format!("format = 'json'\nlevel = '{name}={level}'"));
+        let log = node.stop_after(name);
+        let prefix = format!("\"target\":\"{name}");
+        assert!(log.lines().all(|line| line.contains(&prefix)), "{name}: {log}");
+        assert!(expected.iter().all(|it| log.contains(&format!("{prefix}{it}\""))), "{log}");
+    }
+}
+
+#[test]
+fn every_form_of_help_groups_the_commands() {
+    for (arguments, expected) in [(&["--help"][..], 0), (&["-h"], 0), (&["help"], 0), (&[], 2)] {
+        let (code, stdout, stderr) = run(arguments);
+        let help = if expected == 0 { stdout } else { stderr };
+        let parts = ["\n\nMonitoring:\n  status", "\n\nOptions:\n", "--admin", "\n\nExit codes:"];
+        assert!(code == expected && parts.iter().all(|part| help.contains(part)), "{help}");
+    }
 }
 
 #[test]
 fn a_node_runs_without_a_file_and_says_what_to_type_next() {
     let dir = TempDir::new().unwrap();
-    let ports = [nobody(), nobody(), nobody(), nobody()];
+    let ports = [reserve_port(), reserve_port(), reserve_port(), reserve_port()];
     let names = ["OPENFLOW", "PEER", "ADMIN", "HTTP"].map(|name| format!("BATON_LISTEN__{name}"));
     let mut command = baton(&["run"]);
     command.envs(names.iter().zip(&ports)).env("XDG_STATE_HOME", dir.path());
     let node = command.stderr(std::process::Stdio::piped()).spawn().unwrap();
     let waited = run(&["wait", "--for", "healthy", "--admin", &ports[2], "--timeout", "30s"]);
     kill_process(Pid::from_child(&node), Signal::TERM).unwrap();
-    let (code, _, stderr) = ended(node.wait_with_output().unwrap());
+    let (code, _, stderr) = outcome(node.wait_with_output().unwrap());
     assert_eq!((waited, code), ((0, String::new(), String::new()), 0), "{stderr}");
     let data = dir.path().join("baton");
     assert!(data.is_dir());
@@ -270,43 +295,23 @@ fn the_mininet_plugin_names_the_program_that_prints_it() {
 
 #[test]
 fn a_running_node_logs_by_another_level_and_names_what_needs_a_restart() {
-    let dir = TempDir::new().unwrap();
-    let [openflow, peer, admin, http] = [nobody(), nobody(), nobody(), nobody()];
-    let file = dir.path().join("node.toml");
-    let write = |log: &str| {
-        let text = format!(
-            "[node]\nid = 1\ndata_dir = {:?}\n[listen]\nopenflow = {openflow:?}\npeer = {peer:?}\n\
-             admin = {admin:?}\nhttp = {http:?}\n[cluster]\nmembers = {{ 1 = {peer:?} }}\n[log]\n{log}",
-            dir.path().join("data"),
-        );
-        std::fs::write(&file, text).unwrap();
-    };
-    write("");
-    let mut command = baton(&["run", "--config", file.to_str().unwrap()]);
-    let mut node = command.stderr(std::process::Stdio::piped()).spawn().unwrap();
-    let mut log = BufReader::new(node.stderr.take().unwrap()).lines();
-    let ask = |arguments: &[&str]| run(&[arguments, &["--admin", &admin]].concat());
-    assert_eq!(ask(&["wait", "--for", "healthy", "--timeout", "30s"]).0, 0);
+    let node = NodeProcess::start("");
+    let ask = |arguments: &[&str]| run(&[arguments, &["--admin", &node.admin]].concat());
 
-    let (code, told, _) = ask(&["node", "log-level", "1", "warn"]);
-    assert_eq!((code, told.as_str()), (0, "node 1 logs warn\n"));
+    let (code, printed, _) = ask(&["node", "log-level", "1", "warn"]);
+    assert_eq!((code, printed.as_str()), (0, "node 1 logs warn\n"));
     let (code, _, stderr) = ask(&["node", "log-level", "1", "loud"]);
     assert!(code == 2 && stderr.contains("expected error, warn, info"), "{code}: {stderr}");
 
-    write("level = \"info\"\nformat = \"json\"\n");
-    let id = Pid::from_child(&node);
-    kill_process(id, Signal::HUP).unwrap();
-    let mut told = String::new();
-    while !told.contains("need a restart of the node") {
-        told += &(log.next().unwrap().unwrap() + "\n");
-    }
-    kill_process(id, Signal::TERM).unwrap();
-    assert!(told.contains("log.format"), "{told}");
+    let file = node.dir.path().join("node.toml");
+    let text = std::fs::read_to_string(&file).unwrap() + "level = 'info'\nformat = 'json'\n";
+    std::fs::write(file, text).unwrap();
+    node.signal(Signal::HUP);
+    let printed = node.stop_after("log.format");
+    assert!(printed.contains("need a restart of the node"), "{printed}");
     // One is logged before the level is read again, and one after it.
     assert!(
-        !told.contains("SIGHUP") && told.contains("the level of the log is read again"),
-        "{told}"
+        !printed.contains("SIGHUP") && printed.contains("the level of the log is read again"),
+        "{printed}"
     );
-    drop(log);
-    assert!(node.wait().unwrap().success());
 }

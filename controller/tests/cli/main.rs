@@ -6,6 +6,7 @@ mod contexts;
 mod doctor;
 mod events;
 mod first_day;
+mod process;
 mod several;
 
 use baton_node::alarms::Alarms;
@@ -21,13 +22,14 @@ use migration::ownership::{Addresses, Command as Entry, MigrationId, Op, Protoco
 use migration::report::{Mark, Message, Report, What};
 use openflow::{Dpid, GenerationId};
 use std::collections::BTreeMap;
-use std::io::Write;
+use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 
 fn baton(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_baton"));
@@ -36,7 +38,7 @@ fn baton(arguments: &[&str]) -> Command {
         .env_remove("BATON_ADMIN")
         .env_remove("BATON_TLS")
         .env_remove("BATON_CONTEXT")
-        // The contexts of whoever runs the tests are not asked.
+        // Ignore the user's own contexts.
         .env("XDG_CONFIG_HOME", "/nonexistent")
         .env("USER", "me")
         .stdin(Stdio::null());
@@ -44,23 +46,31 @@ fn baton(arguments: &[&str]) -> Command {
 }
 
 fn run(arguments: &[&str]) -> (i32, String, String) {
-    let output = baton(arguments).output().unwrap();
-    ended(output)
+    outcome(baton(arguments).output().unwrap())
 }
 
-fn ended(Output { status, stdout, stderr }: Output) -> (i32, String, String) {
+/// Runs a command without blocking the runtime, which serves its requests.
+fn spawn(mut command: Command) -> JoinHandle<(i32, String, String)> {
+    tokio::task::spawn_blocking(move || outcome(command.output().unwrap()))
+}
+
+fn outcome(Output { status, stdout, stderr }: Output) -> (i32, String, String) {
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (status.code().unwrap(), text(stdout), text(stderr))
 }
 
-/// Returns the address of a port that nobody listens at.
-fn nobody() -> String {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.local_addr().unwrap().to_string()
+/// Returns a loopback address that refuses connections until a node listens on it.
+///
+/// The socket stays bound, so the kernel gives the port to no other test. `SO_REUSEADDR` lets a node bind it too.
+fn reserve_port() -> String {
+    let socket = Box::leak(Box::new(tokio::net::TcpSocket::new_v4().unwrap()));
+    socket.set_reuseaddr(true).unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    socket.local_addr().unwrap().to_string()
 }
 
 #[test]
-fn a_folder_of_certificates_that_cannot_be_used_is_told_before_anything_is_done() {
+fn an_invalid_certificate_folder_fails_before_any_change() {
     let dir = TempDir::new().unwrap();
     let (config, data) = (dir.path().join("node.toml"), dir.path().join("data"));
     let text = format!("[node]\nid = 1\ndata_dir = {data:?}\n[tls]\ndir = \"nowhere\"\n");
@@ -134,7 +144,7 @@ fn usage_errors_exit_2_and_help_exits_0() {
 
 #[test]
 fn a_cluster_out_of_reach_is_named_with_the_next_thing_to_try() {
-    let (a, b) = (nobody(), nobody());
+    let (a, b) = (reserve_port(), reserve_port());
     let (code, stdout, stderr) = run(&["status", "--admin", &format!("{a},{b}")]);
     let expected = format!(
         "error: no node answers: {a}: Connection refused (os error 111); \
@@ -144,7 +154,7 @@ fn a_cluster_out_of_reach_is_named_with_the_next_thing_to_try() {
     );
     assert_eq!((code, stdout.as_str(), stderr), (5, "", expected));
     let output = baton(&["status"]).env("BATON_ADMIN", &a).output().unwrap();
-    assert!(ended(output).2.contains(&a));
+    assert!(outcome(output).2.contains(&a));
 }
 
 #[test]
@@ -177,7 +187,7 @@ fn decode_answers_each_line() {
     let mut child =
         baton(&["decode"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"0402000800000001\nnonsense\n").unwrap();
-    let (code, stdout, _) = ended(child.wait_with_output().unwrap());
+    let (code, stdout, _) = outcome(child.wait_with_output().unwrap());
     let lines: Vec<serde_json::Value> =
         stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((code, lines.len()), (0, 2));
@@ -190,7 +200,7 @@ fn certificates_are_made_shown_and_replaced_without_a_cluster() {
     let pki = dir.path().join("pki").to_str().unwrap().to_owned();
     let run = |arguments: &[&str]| {
         let command = baton(&[&["pki"], arguments].concat()).env("BATON_PKI", &pki).output();
-        ended(command.unwrap())
+        outcome(command.unwrap())
     };
     let json = |arguments: &[&str]| -> serde_json::Value {
         let (code, stdout, stderr) = run(&[arguments, &["-o", "json"]].concat());
@@ -237,12 +247,12 @@ fn certificates_are_made_shown_and_replaced_without_a_cluster() {
     let (_, stdout, _) = run(&["show", "-o", "wide"]);
     assert!(stdout.contains("baton://role/operator") && stdout.contains("SHA-256"), "{stdout}");
     let (code, _, stderr) = run(&["show", &format!("{pki}/node-1/key.pem")]);
-    assert!(code == 3 && stderr.contains("there is none in it"), "{stderr}");
+    assert!(code == 3 && stderr.contains("it contains no certificate"), "{stderr}");
 
     let document = include_str!("../../../docs/certificates.md");
     let (_, chapter) = document.split_once("\n## Revoke them\n").unwrap();
-    let told = chapter.split_once("\nbaton pki ").unwrap().1.split_once(" #").unwrap().0;
-    let revoked = json(&told.split_whitespace().collect::<Vec<_>>());
+    let printed = chapter.split_once("\nbaton pki ").unwrap().1.split_once(" #").unwrap().0;
+    let revoked = json(&printed.split_whitespace().collect::<Vec<_>>());
     let written = [format!("{pki}/ca/admin.crl"), format!("{pki}/node-1/crl.pem")];
     assert_eq!(revoked["written"], serde_json::json!(written));
     let (_, shown, _) = run(&["show", &format!("{pki}/person-ann/cert.pem"), "-o", "json"]);
@@ -253,12 +263,12 @@ fn certificates_are_made_shown_and_replaced_without_a_cluster() {
         format!("error: nothing was revoked: {serial} is revoked already\n  nothing has changed\n");
     assert_eq!((code, stderr), (4, expected));
     let (code, _, stderr) = run(&["revoke", serial]);
-    let hint = format!("  say so: baton pki revoke {serial} node|switch|admin\n");
+    let hint = format!("  name it: baton pki revoke {serial} node|switch|admin\n");
     assert!(code == 2 && stderr.ends_with(&hint), "{stderr}");
 
     json(&["rotate", "ca", "node"]);
     let (code, _, stderr) = run(&["rotate", "ca", "node", "--finish"]);
-    let expected = "error: nothing was rotated: the old node CA has signed what is in use: node-1\n  \
+    let expected = "error: nothing was rotated: the old node CA signed certificates that are still in use: node-1\n  \
                     nothing has changed\n  rotate them first: baton pki rotate node-1\n";
     assert_eq!((code, stderr.as_str()), (4, expected));
     json(&["rotate", "node-1"]);
@@ -362,23 +372,31 @@ impl Cluster {
         self.spawn(arguments).await.unwrap()
     }
 
-    fn spawn(&self, arguments: &[&str]) -> tokio::task::JoinHandle<(i32, String, String)> {
+    /// Starts `baton migrate`, and returns once it has reported the open migration.
+    fn open_migration(&self, arguments: &[&str]) -> JoinHandle<(i32, String, String)> {
+        let mut command = baton(arguments);
+        command.args(["--admin", &self.admin(), "--timeout", "30s"]);
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let (mut pipe, mut stderr) = (BufReader::new(child.stderr.take().unwrap()), Vec::new());
+        tokio::task::block_in_place(|| pipe.read_until(b'\n', &mut stderr).unwrap());
+        tokio::task::spawn_blocking(move || {
+            pipe.read_to_end(&mut stderr).unwrap();
+            outcome(Output { stderr, ..child.wait_with_output().unwrap() })
+        })
+    }
+
+    fn spawn(&self, arguments: &[&str]) -> JoinHandle<(i32, String, String)> {
         let mut command = baton(arguments);
         command.env("BATON_ADMIN", self.admin());
-        tokio::task::spawn_blocking(move || ended(command.output().unwrap()))
+        spawn(command)
     }
-}
-
-fn running(state: &migration::ownership::Ownership) -> bool {
-    state.migration_of(SWITCH).is_some()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_migration_prints_its_progress_and_one_object() {
     let cluster = Cluster::start().await;
-    let wish = ["migrate", "a", "--to", "2", "--reason", "a test", "-o", "json"];
-    let migrating = cluster.spawn(&wish);
-    cluster.until(running).await;
+    let args = ["migrate", "a", "--to", "2", "--reason", "a test", "-o", "json"];
+    let migrating = cluster.open_migration(&args);
     cluster.hand_over(MigrationId(1), NodeId(2)).await;
     let (code, stdout, stderr) = migrating.await.unwrap();
     assert_eq!(code, 0, "{stderr}");
@@ -387,10 +405,13 @@ async fn a_migration_prints_its_progress_and_one_object() {
         "migration 1: committed to node 2".to_owned(),
         "migration 1: done, node 2 has it after 800 us, window 0 us".to_owned(),
     ];
-    // A commit and an end that follow each other closely may be told as one.
-    let told: Vec<&str> = stderr.lines().collect();
-    assert_eq!((told[0], *told.last().unwrap()), (progress[0].as_str(), progress[2].as_str()));
-    assert!(told.iter().all(|line| progress.iter().any(|known| known == line)), "{stderr}");
+    // A commit and a finish in quick succession may be reported together.
+    let printed: Vec<&str> = stderr.lines().collect();
+    assert_eq!(
+        (printed[0], *printed.last().unwrap()),
+        (progress[0].as_str(), progress[2].as_str())
+    );
+    assert!(printed.iter().all(|line| progress.iter().any(|known| known == line)), "{stderr}");
     let object: serde_json::Value = serde_json::from_str(&stdout).unwrap();
     for (key, expected) in [
         ("id", "1"),
@@ -431,7 +452,7 @@ async fn each_way_to_fail_has_its_exit_code_and_its_hint() {
     let (code, stdout, stderr) = cluster.baton(&["migrate", "b", "--to", "2"]).await;
     assert_eq!((code, stdout.as_str()), (3, ""));
     let expected = "error: switch 000000000000000b (s11) was not moved: no switch 000000000000000b\n  \
-                    nothing has changed\n  see what there is: baton switch list, baton node list\n";
+                    nothing has changed\n  list them: baton switch list, baton node list\n";
     assert_eq!(stderr, expected);
 
     for arguments in [
@@ -454,8 +475,8 @@ async fn each_way_to_fail_has_its_exit_code_and_its_hint() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guards_of_protocols_exit_4_and_say_what_to_do() {
     let cluster = Cluster::start().await;
-    let see = format!("see who could take it: baton switch show {HEX}\n");
-    for (wish, why, hint) in [
+    let see = format!("see the possible targets: baton switch show {HEX}\n");
+    for (args, why, hint) in [
         (
             &["--candidates", "2,3", "--protocol", "direct"][..],
             "direct takes one candidate: it has no first phase for several to race in",
@@ -488,32 +509,31 @@ async fn the_guards_of_protocols_exit_4_and_say_what_to_do() {
         ),
     ] {
         for dry_run in [&[][..], &["--dry-run"]] {
-            let arguments = [&["migrate", "a"], wish, dry_run].concat();
+            let arguments = [&["migrate", "a"], args, dry_run].concat();
             let (code, stdout, stderr) = cluster.baton(&arguments).await;
             assert_eq!((code, stdout.as_str()), (4, ""), "{arguments:?}: {stderr}");
-            let told = [why, "\n  nothing has changed\n  ", &hint, &see];
-            assert!(told.iter().all(|part| stderr.contains(part)), "{arguments:?}: {stderr}");
+            let printed = [why, "\n  nothing has changed\n  ", &hint, &see];
+            assert!(printed.iter().all(|part| stderr.contains(part)), "{arguments:?}: {stderr}");
         }
     }
     assert!(cluster.consensus.read(|state| state.migrations().is_empty()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn several_may_race_and_the_cluster_may_choose_who() {
+async fn candidates_race_and_auto_selects_them() {
     let cluster = Cluster::start().await;
-    for (wish, to) in [
+    for (args, to) in [
         (&["--candidates", "3,2"][..], "one of 3,2"),
         (&["--auto"], "one of 2,3"),
         (&["--auto=1", "--rule", "score"], "2"),
         (&["--auto", "--protocol", "direct"], "2"),
     ] {
         let (code, stdout, stderr) =
-            cluster.baton(&[&["migrate", "a", "--dry-run"], wish].concat()).await;
+            cluster.baton(&[&["migrate", "a", "--dry-run"], args].concat()).await;
         assert_eq!((code, stderr.as_str()), (0, ""));
         assert_eq!(stdout, format!("switch {NAMED} would move from node 1 to {to}\n"));
     }
-    let migrating = cluster.spawn(&["migrate", "a", "--auto", "--rule", "ready-first"]);
-    cluster.until(running).await;
+    let migrating = cluster.open_migration(&["migrate", "a", "--auto", "--rule", "ready-first"]);
     cluster.hand_over(MigrationId(1), NodeId(3)).await;
     let (code, stdout, stderr) = migrating.await.unwrap();
     assert_eq!(code, 0, "{stderr}");
@@ -531,8 +551,8 @@ async fn several_may_race_and_the_cluster_may_choose_who() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_switch_shows_its_hot_peers() {
     let cluster = Cluster::start().await;
-    let wish = ["migrate", "a", "--to", "2", "--protocol", "erc-m2e-s2m", "--no-wait"];
-    assert_eq!(cluster.baton(&wish).await.0, 0);
+    let args = ["migrate", "a", "--to", "2", "--protocol", "erc-m2e-s2m", "--no-wait"];
+    assert_eq!(cluster.baton(&args).await.0, 0);
     cluster.hand_over(MigrationId(1), NodeId(2)).await;
     let (_, stdout, _) = cluster.baton(&["switch", "show", "a"]).await;
     assert!(stdout.contains("owner      node 2\n"), "{stdout}");
@@ -543,8 +563,8 @@ async fn a_switch_shows_its_hot_peers() {
     let (_, stdout, _) = cluster.baton(&undo).await;
     assert_eq!(stdout, format!("switch {NAMED} would move from node 2 to 1\n"));
 
-    let wish = ["migrate", "a", "--to", "3", "--protocol", "erc-e2s-s2e", "--no-wait"];
-    assert_eq!(cluster.baton(&wish).await.0, 0);
+    let args = ["migrate", "a", "--to", "3", "--protocol", "erc-e2s-s2e", "--no-wait"];
+    assert_eq!(cluster.baton(&args).await.0, 0);
     cluster.hand_over(MigrationId(2), NodeId(3)).await;
     let (_, stdout, _) = cluster.baton(&["switch", "show", "a"]).await;
     assert!(stdout.contains("owner      node 3, as EQUAL: the switch has no master\n"), "{stdout}");
@@ -562,10 +582,10 @@ async fn a_switch_shows_its_hot_peers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_migration_that_nobody_finishes_is_left_running_and_can_be_cancelled() {
     let cluster = Cluster::start().await;
-    let wish = ["migrate", "a", "--to", "2", "--timeout", "100ms"];
-    let (code, stdout, stderr) = cluster.baton(&wish).await;
+    let args = ["migrate", "a", "--to", "2", "--timeout", "1500ms"];
+    let (code, stdout, stderr) = cluster.baton(&args).await;
     assert_eq!((code, stdout.as_str()), (6, ""), "{stderr}");
-    assert!(stderr.contains("migration 1 is open still\n  follow it: baton migration watch 1\n"));
+    assert!(stderr.contains("migration 1 is still open\n  follow it: baton migration watch 1\n"));
 
     let (code, _, stderr) = cluster.baton(&["migrate", "a", "--to", "2"]).await;
     assert!(code == 4 && stderr.contains("migration 1 is moving switch"), "{stderr}");
@@ -581,8 +601,7 @@ async fn a_migration_that_nobody_finishes_is_left_running_and_can_be_cancelled()
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aborted_migration_exits_1_and_one_that_ends_elsewhere_7() {
     let cluster = Cluster::start().await;
-    let migrating = cluster.spawn(&["migrate", "a", "--to", "2"]);
-    cluster.until(running).await;
+    let migrating = cluster.open_migration(&["migrate", "a", "--to", "2"]);
     cluster.baton(&["migration", "cancel", "1"]).await;
     let (code, stdout, stderr) = migrating.await.unwrap();
     assert_eq!(code, 1);
@@ -591,8 +610,7 @@ async fn an_aborted_migration_exits_1_and_one_that_ends_elsewhere_7() {
     );
     assert!(stderr.contains("nothing has changed: node 1 still owns it"), "{stderr}");
 
-    let migrating = cluster.spawn(&["migrate", "a", "--to", "2", "-o", "json"]);
-    cluster.until(running).await;
+    let migrating = cluster.open_migration(&["migrate", "a", "--to", "2", "-o", "json"]);
     let (id, token) = (MigrationId(2), migration::Token(3));
     cluster.propose(Op::Commit { id, token, winner: NodeId(2) }).await;
     cluster.propose(Op::NodesDown { nodes: vec![(NodeId(2), 1)] }).await;
@@ -606,8 +624,7 @@ async fn an_aborted_migration_exits_1_and_one_that_ends_elsewhere_7() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_that_waits_goes_on_at_another_node() {
     let mut cluster = Cluster::start().await;
-    let migrating = cluster.spawn(&["migrate", "a", "--to", "2", "-o", "json"]);
-    cluster.until(running).await;
+    let migrating = cluster.open_migration(&["migrate", "a", "--to", "2", "-o", "json"]);
     drop(cluster.ports[0].1.take());
     cluster.hand_over(MigrationId(1), NodeId(2)).await;
     let (code, stdout, stderr) = migrating.await.unwrap();
@@ -640,7 +657,7 @@ async fn lists_are_tables_for_people_and_objects_for_programs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn switches_are_labelled_and_pinned_in_words_that_say_what_is_so_now() {
+async fn label_and_pin_print_the_new_state() {
     let cluster = Cluster::start().await;
     for (arguments, expected) in [
         (&["label", "a", "tenant=blue", "--dry-run"][..], "would be as told: switch {} is blue's"),
@@ -671,7 +688,7 @@ async fn switches_are_labelled_and_pinned_in_words_that_say_what_is_so_now() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_audit_trail_is_listed_and_verified_and_a_changed_list_is_found_out() {
+async fn the_audit_trail_is_listed_and_tampering_is_detected() {
     let cluster = Cluster::start().await;
     let (code, stdout, _) = cluster.baton(&["audit", "verify"]).await;
     assert!(code == 0 && stdout.starts_with("the audit trail is empty\n"), "{stdout}");
@@ -698,8 +715,8 @@ async fn the_audit_trail_is_listed_and_verified_and_a_changed_list_is_found_out(
     cluster.baton(&["node", "uncordon", "2"]).await;
     let (code, stdout, stderr) = cluster.baton(&["audit", "verify", "--against", path]).await;
     assert_eq!(code, 0, "{stderr}");
-    for told in ["entries 1 to 3 hold: ", "they go on from entry 2 of the list\n", "agrees"] {
-        assert!(stdout.contains(told), "{stdout}");
+    for printed in ["entries 1 to 3 hold: ", "they go on from entry 2 of the list\n", "agrees"] {
+        assert!(stdout.contains(printed), "{stdout}");
     }
     assert!(stdout.contains("no answer: node 1 answers at its address"), "{stdout}");
 
@@ -723,20 +740,17 @@ async fn the_audit_trail_is_listed_and_verified_and_a_changed_list_is_found_out(
     assert_eq!(cluster.baton(&["audit", "verify", "--against", path]).await.0, 2);
 }
 
-/// The commands of a document, in its order, each ending well.
+/// Every command in the manual succeeds, in order.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_audit_trail_is_used_and_recomputed_as_the_document_says() {
+#[ignore = "test-all: needs python"]
+async fn the_audit_trail_is_used_and_recomputed_as_documented() {
     let cluster = Cluster::start().await;
     let dir = TempDir::new().unwrap();
     let blocks = include_str!("../../../docs/audit.md").split("```sh\n").skip(1);
     let blocks = blocks.map(|block| block.split("```").next().unwrap());
-    let script = "set -ex\n".to_owned() + &blocks.collect::<String>();
-    let baton = std::path::Path::new(env!("CARGO_BIN_EXE_baton")).parent().unwrap().to_owned();
-    let path = format!("{}:{}", baton.display(), std::env::var("PATH").unwrap());
-    let mut shell = Command::new("sh");
-    shell.args(["-c", &script]).current_dir(dir.path()).env("PATH", path);
-    shell.env("BATON_ADMIN", &cluster.ports[0].0).env_remove("BATON_TLS");
-    let ran = tokio::task::spawn_blocking(move || ended(shell.output().unwrap())).await.unwrap();
+    let mut shell = several::shell(&blocks.collect::<String>(), dir.path());
+    shell.env("BATON_ADMIN", &cluster.ports[0].0);
+    let ran = spawn(shell).await.unwrap();
     assert_eq!(ran.0, 0, "{ran:?}");
     assert!(ran.1.contains("1 entries hold\n"), "{}", ran.1);
 }

@@ -97,8 +97,8 @@ async fn a_node_or_a_tenant_names_its_switches() {
         (&["--tenant", "blue", "--from", "2"], &[]),
         (&["--from", "2"], &[]),
     ] {
-        let wish = [&["migrate", "--dry-run", "-o", "json", "--candidates", "1"], which].concat();
-        let (code, stdout, stderr) = cluster.baton(&wish).await;
+        let args = [&["migrate", "--dry-run", "-o", "json", "--candidates", "1"], which].concat();
+        let (code, stdout, stderr) = cluster.baton(&args).await;
         let objects = objects(&stdout);
         let dpids = objects.iter().map(|it| it["dpid"].as_str().unwrap().trim_start_matches('0'));
         assert_eq!((code, dpids.collect::<Vec<_>>()), (0, expected.to_vec()), "{stderr}");
@@ -126,8 +126,8 @@ async fn the_exit_code_tells_whether_all_some_or_none_have_moved() {
         "{stderr}"
     );
     for (switches, expected) in [(["d", "e"], 4), (["e", "d"], 3)] {
-        let wish = [&["migrate", "--to", "2", "-o", "json"], &switches[..]].concat();
-        let (code, stdout, stderr) = cluster.baton(&wish).await;
+        let args = [&["migrate", "--to", "2", "-o", "json"], &switches[..]].concat();
+        let (code, stdout, stderr) = cluster.baton(&args).await;
         assert_eq!(code, expected, "{stderr}");
         assert!(objects(&stdout).iter().all(|it| it["error"].is_string()), "{stdout}");
     }
@@ -136,8 +136,8 @@ async fn the_exit_code_tells_whether_all_some_or_none_have_moved() {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_switch_has_a_target_of_its_own() {
     let cluster = with_four().await;
-    let wish = ["migrate", "a", "b", "c", "--auto=1", "--no-wait", "-o", "json"];
-    let (code, stdout, stderr) = cluster.baton(&wish).await;
+    let args = ["migrate", "a", "b", "c", "--auto=1", "--no-wait", "-o", "json"];
+    let (code, stdout, stderr) = cluster.baton(&args).await;
     assert_eq!(code, 0, "{stderr}");
     let targets: Vec<Value> =
         objects(&stdout).iter().map(|it| it["candidates"][0]["node"].clone()).collect();
@@ -173,9 +173,9 @@ pub(super) fn shell(script: &str, dir: &Path) -> Command {
     shell
 }
 
-/// The commands of the document, each ending well, while the nodes do as they are told.
+/// Every command in the manual succeeds.
 #[tokio::test(flavor = "multi_thread")]
-async fn several_switches_move_as_the_document_says() {
+async fn several_switches_move_as_documented() {
     let cluster = Cluster::start().await;
     for node in [1, 2, 3].map(NodeId) {
         let up = (1..=3).map(|it| (Dpid(it), GenerationId::UNDEFINED).into()).collect();
@@ -185,7 +185,7 @@ async fn several_switches_move_as_the_document_says() {
     let dir = TempDir::new().unwrap();
     let mut shell = shell(&commands_of(&["Move several switches"]), dir.path());
     shell.env("BATON_ADMIN", cluster.admin());
-    let ran = tokio::task::spawn_blocking(move || super::ended(shell.output().unwrap()));
+    let ran = super::spawn(shell);
     let hand_over = async {
         let mut ticks = tokio::time::interval(std::time::Duration::from_millis(5));
         loop {

@@ -1,4 +1,4 @@
-//! What a certificate says.
+//! The fields of a certificate.
 
 use super::identity::IdentityError;
 use super::serial::Serial;
@@ -7,14 +7,14 @@ use aws_lc_rs::digest;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
-/// What a certificate says, whoever signed it.
+/// The fields of a certificate; its signature is not verified.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Facts {
     /// Distinguished name of its owner.
     pub subject: String,
-    /// Distinguished name of who signed it.
+    /// Distinguished name of its issuer.
     pub issuer: String,
-    /// Its number among those of who signed it.
+    /// Serial number.
     pub serial: Serial,
     /// Common name of its owner.
     pub common_name: Option<String>,
@@ -24,13 +24,13 @@ pub struct Facts {
     pub uris: Vec<String>,
     /// Its public key, with the algorithm's name (`SubjectPublicKeyInfo`, DER).
     pub public_key: Vec<u8>,
-    /// Whether it may sign others.
+    /// Whether it is a CA certificate.
     pub is_authority: bool,
-    /// From when it counts, in milliseconds since 1970.
+    /// Start of its validity, in milliseconds since 1970.
     pub not_before_ms: u64,
-    /// Until when it counts, in milliseconds since 1970.
+    /// Expiry time, in milliseconds since 1970.
     pub not_after_ms: u64,
-    /// SHA-256 of it all, as `openssl x509 -fingerprint -sha256` prints it.
+    /// Fingerprint, as `openssl x509 -fingerprint -sha256` prints it.
     pub sha256: String,
 }
 
@@ -59,7 +59,7 @@ impl Facts {
         })
     }
 
-    /// Returns the whole days that are left of it at `now_ms`; negative ones are over.
+    /// Returns the whole days from `now_ms` until it expires; negative after that.
     pub fn days_left(&self, now_ms: u64) -> i64 {
         (self.not_after_ms.cast_signed() - now_ms.cast_signed()).div_euclid(DAY_MS.cast_signed())
     }

@@ -4,15 +4,15 @@
 pub const CERTIFICATE: &str = "cert.pem";
 /// Its private key.
 pub(crate) const KEY: &str = "key.pem";
-/// Whom a node trusts as a node.
+/// The CA by which a node verifies other nodes.
 pub(crate) const NODE_CA: &str = "node-ca.pem";
-/// Whom a node trusts as a switch.
+/// The CA by which a node verifies switches.
 pub(crate) const SWITCH_CA: &str = "switch-ca.pem";
-/// Whom a node trusts as a person.
+/// The CA by which a node verifies people.
 pub(crate) const ADMIN_CA: &str = "admin-ca.pem";
-/// Whom everybody else trusts, as a node.
+/// The CA by which switches and people verify nodes.
 pub const CA: &str = "ca.pem";
-/// What these authorities have revoked; need not be there.
+/// Revocation lists of these CAs; optional.
 pub(crate) const CRL: &str = "crl.pem";
 /// What Open vSwitch takes, in the order of `ovs-vsctl set-ssl`.
 pub const SWITCH_FILES: [&str; 3] = [KEY, CERTIFICATE, CA];

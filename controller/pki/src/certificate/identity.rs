@@ -1,6 +1,6 @@
-//! Who the owner of a certificate is: what it is called, and what it may do.
+//! The identity in a certificate: its name and its permissions.
 //!
-//! Our certificates say so in URIs among their subject alternative names:
+//! Baton's certificates carry it as URIs among their subject alternative names:
 //!
 //! ```text
 //! baton://node/1
@@ -8,8 +8,7 @@
 //! baton://person/ann   baton://role/operator          baton://tenant/blue
 //! ```
 //!
-//! Which of them a port takes is decided by its authority: the switches' one could sign `baton://node/1`, but no
-//! node would listen.
+//! Each port trusts one CA. The switch CA could sign `baton://node/1`, but no node would accept that certificate.
 
 use super::facts::Facts;
 use migration::NodeId;
@@ -25,57 +24,57 @@ pub enum Identity {
     Node(NodeId),
     /// A switch.
     Switch {
-        /// What it is called; its common name, if the certificate is of foreign make.
+        /// Its name; the common name if Baton did not issue the certificate.
         name: String,
         /// Datapath ids that it may have; empty if its certificate binds it to none.
         dpids: Vec<Dpid>,
     },
-    /// Somebody at the command line.
+    /// A user of the API or the command line.
     Person {
-        /// What they are called.
+        /// User name.
         name: String,
-        /// What they may do.
+        /// Permissions.
         role: Role,
         /// The only tenant whose switches they see and change; every switch if there is none.
         tenant: Option<String>,
     },
 }
 
-/// What a person may do; who may do more comes later.
+/// Permissions of a person, in ascending order.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Role {
-    /// Look.
+    /// Reads.
     Viewer,
-    /// Move switches, and empty nodes.
+    /// Also moves switches and drains nodes.
     Operator,
-    /// Let nodes in and out.
+    /// Also adds and removes nodes.
     Admin,
 }
 
-/// Why a certificate says nothing of its owner.
+/// Why a certificate has no valid identity.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum IdentityError {
-    /// It is no certificate.
+    /// It cannot be parsed.
     #[error("not a certificate: {0}")]
     Unreadable(String),
     /// It has neither our URIs nor a common name.
     #[error("the certificate names nobody: no baton:// URI, no common name")]
     Nameless,
-    /// A URI of ours that means nothing.
+    /// A `baton://` URI is unknown.
     #[error("the certificate has the name {0:?}, which means nothing")]
     Unknown(String),
-    /// URIs of ours that cannot go together.
+    /// Its `baton://` URIs contradict each other.
     #[error("the certificate is nobody's in particular: {}", .0.join(", "))]
     Contradictory(Vec<String>),
 }
 
-/// Returns whose certificate this is, from its DER.
+/// Returns the identity in a DER certificate.
 pub fn identity_of(der: &[u8]) -> Result<Identity, IdentityError> {
     Facts::of(der)?.identity()
 }
 
 impl Identity {
-    /// Returns whether it may be the switch with this datapath id: one whose certificate is bound to none may be any.
+    /// Returns whether it may use this datapath id. A switch certificate without datapath ids may use any.
     pub fn may_be(&self, dpid: Dpid) -> bool {
         let Self::Switch { dpids, .. } = self else { return false };
         dpids.is_empty() || dpids.contains(&dpid)
@@ -90,7 +89,7 @@ impl Identity {
         }
     }
 
-    /// Returns the URIs by which a certificate says this.
+    /// Returns the URIs that encode this identity.
     pub fn uris(&self) -> Vec<String> {
         let words = match self {
             Self::Node(id) => vec![format!("node/{id}")],
@@ -122,9 +121,9 @@ impl fmt::Display for Identity {
 }
 
 impl Facts {
-    /// Returns whose certificate it is.
+    /// Returns the owner of the certificate.
     ///
-    /// One without our URIs, as `ovs-pki` makes it, is a switch's that is bound to no datapath id.
+    /// A certificate without `baton://` URIs, as from `ovs-pki`, identifies a switch with any datapath id.
     pub fn identity(&self) -> Result<Identity, IdentityError> {
         let ours: Vec<&String> = self.uris.iter().filter(|uri| uri.starts_with(SCHEME)).collect();
         let Some(first) = ours.first() else {
@@ -160,7 +159,7 @@ impl Facts {
             }
         };
         let identity = identity.ok_or_else(|| IdentityError::Unknown((*first).clone()))?;
-        // Whatever else is written there, in another spelling or of another kind, is not passed over.
+        // Reject URIs of an unknown kind, and those that are not in canonical form.
         match ours.iter().find(|uri| !identity.uris().contains(uri)) {
             None => Ok(identity),
             Some(unknown) => Err(IdentityError::Unknown((*unknown).clone())),
@@ -172,7 +171,7 @@ impl Role {
     /// Every role, the least first.
     pub const ALL: [Self; 3] = [Self::Viewer, Self::Operator, Self::Admin];
 
-    /// Returns what it is called.
+    /// Returns its name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Viewer => "viewer",
@@ -225,7 +224,7 @@ fn dpid(text: &str) -> Option<Dpid> {
 
 const SCHEME: &str = "baton://";
 const KINDS: [&str; 6] = ["node", "switch", "dpid", "person", "role", "tenant"];
-/// A label of a host name has no more (RFC 1035 §2.3.4), a common name one more (RFC 5280, ub-common-name).
+/// Limit of a host name label (RFC 1035 §2.3.4); a common name allows 64 (RFC 5280, ub-common-name).
 const MAX_NAME_LEN: usize = 63;
 
 #[cfg(test)]
@@ -255,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_switch_may_be_what_its_certificate_is_bound_to_or_any_if_it_is_to_none() {
+    fn a_switch_is_limited_to_the_datapath_ids_in_its_certificate() {
         let bound = |dpids| Identity::Switch { name: "s1".to_owned(), dpids };
         assert!(bound(vec![]).may_be(Dpid(7)));
         assert!(bound(vec![Dpid(6), Dpid(7)]).may_be(Dpid(7)));
@@ -293,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_unknown_or_contradictory_is_nobody() {
+    fn unknown_or_contradictory_uris_are_rejected() {
         for uris in [
             &["baton://node/1", "baton://node/2"][..],
             &["baton://node/1", "baton://person/ann", "baton://role/admin"],

@@ -1,7 +1,6 @@
 //! The contents of a certificate, and the names of the files in a certificate folder.
 //!
-//! [`pki`](crate::issuer), which issues certificates, and [`tls`](crate::tls), which verifies them, use this
-//! module. It only parses: nothing here checks a signature.
+//! This module only parses; [`tls`](crate::tls) verifies signatures.
 
 mod facts;
 pub mod files;

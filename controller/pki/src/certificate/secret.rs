@@ -1,4 +1,4 @@
-//! Private keys on disk: read only if no stranger on this machine can read them.
+//! Reads private keys, and refuses those that are world-readable.
 //!
 //! | who can read the file | what happens |
 //! |---|---|
@@ -18,10 +18,10 @@ use std::path::Path;
 /// Why a private key was not read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecretError {
-    /// The system does not let us.
+    /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] io::Error),
-    /// The system lets everybody.
+    /// All users have access to the file.
     #[error("is a private key that everybody on this machine can use (mode {0:04o})")]
     Exposed(u32),
 }
@@ -44,7 +44,7 @@ pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, SecretError> {
 }
 
 /// What to do about a key that is exposed.
-pub(crate) const HIDE: &str = "keep it to its owner (chmod 600) or to a group (chmod 640); if strangers have an account here, \
+pub(crate) const EXPOSED_HINT: &str = "keep it to its owner (chmod 600) or to a group (chmod 640); if others have an account here, \
                                replace it: baton pki rotate FOLDER";
 const GROUP: u32 = 0o070;
 const OTHERS: u32 = 0o007;

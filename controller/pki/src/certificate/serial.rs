@@ -15,7 +15,7 @@ pub struct Serial(Vec<u8>);
 pub struct SerialError;
 
 impl Serial {
-    /// Returns the number that DER writes so.
+    /// Returns the serial number with these big-endian bytes.
     pub fn of(bytes: &[u8]) -> Self {
         let zeros = bytes.iter().take_while(|byte| **byte == 0).count();
         Self(bytes[zeros..].to_vec())

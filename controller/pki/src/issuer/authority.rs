@@ -1,4 +1,4 @@
-//! The three authorities: who signs, and who is trusted beside it.
+//! The three certificate authorities (CAs): their signing keys and trusted certificates.
 
 use super::Validity;
 use super::error::PkiError;
@@ -16,14 +16,14 @@ use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
-/// For whom an authority vouches. What one has signed counts for nothing where another is asked for.
+/// A certificate authority. Its certificates are invalid where another one is required.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, clap::ValueEnum)]
 pub enum Authority {
-    /// Controller nodes, towards everybody.
+    /// Signs the certificates of nodes.
     Node,
-    /// Switches, towards nodes.
+    /// Signs the certificates of switches.
     Switch,
-    /// People, towards nodes.
+    /// Signs the certificates of people.
     Admin,
 }
 
@@ -31,7 +31,7 @@ impl Authority {
     /// All of them.
     pub const ALL: [Self; 3] = [Self::Node, Self::Switch, Self::Admin];
 
-    /// Returns what it is called.
+    /// Returns its name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Node => "node",
@@ -40,7 +40,7 @@ impl Authority {
         }
     }
 
-    /// Returns whose certificate it is, if it is an authority's of our make.
+    /// Returns the authority, if this is one of Baton's CA certificates.
     pub fn of(facts: &Facts) -> Option<Self> {
         let name = facts.common_name.as_deref().filter(|_| facts.is_authority)?;
         Self::ALL.into_iter().find(|it| name.starts_with(&it.prefix()))
@@ -51,10 +51,10 @@ impl Authority {
         name.starts_with(&format!("CN={}", self.prefix()))
     }
 
-    /// Makes a certificate that signs itself.
+    /// Creates a self-signed CA certificate.
     ///
-    /// Its name is no other's: by its name a revocation list, and a certificate after a roll-over, say who signed.
-    pub(super) fn found(self, validity: Validity) -> Result<Pair, PkiError> {
+    /// Its name is unique, because certificates and revocation lists identify their issuer by name, also after a roll-over.
+    pub(super) fn create(self, validity: Validity) -> Result<Pair, PkiError> {
         let key = KeyPair::generate()?;
         let digest = digest::digest(&digest::SHA256, &key.subject_public_key_info());
         let id: String = digest.as_ref().iter().take(4).map(|byte| format!("{byte:02x}")).collect();
@@ -71,7 +71,7 @@ impl Authority {
 
     fn usages(self) -> Vec<ExtendedKeyUsagePurpose> {
         match self {
-            // A node is dialled, and dials other nodes.
+            // A node is both a server and a client.
             Self::Node => {
                 vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth]
             }
@@ -100,16 +100,16 @@ impl Pair {
     }
 }
 
-/// One authority as a folder has it.
+/// The key and the certificates of one CA.
 pub(super) struct Bundle {
     authority: Authority,
-    /// Those that are trusted, in PEM; the first signs.
+    /// Trusted certificates, in PEM; the first one signs.
     certificates: Vec<(Facts, String)>,
     issuer: Issuer<'static, KeyPair>,
 }
 
 impl Bundle {
-    /// Reads an authority. Of its certificates the one signs that belongs to its key, wherever it stands.
+    /// Reads a CA. The certificate that matches the key signs, at any position in the file.
     pub(super) fn read(
         authority: Authority,
         (path, text): (&Path, &str),
@@ -150,15 +150,15 @@ impl Bundle {
         self.certificates.iter().map(|(_, pem)| pem.as_str()).collect()
     }
 
-    /// Returns the certificates that a roll-over has left behind.
-    pub(super) fn left_behind(&self) -> Vec<&Facts> {
+    /// Returns the old certificates of an unfinished roll-over.
+    pub(super) fn superseded(&self) -> Vec<&Facts> {
         let others = self.certificates.iter().skip(1).map(|(facts, _)| facts);
         others.filter(|facts| Authority::of(facts) == Some(self.authority)).collect()
     }
 
-    /// Returns what is trusted without them. What is not of our make was put there by somebody, and stays.
+    /// Returns the bundle without the old certificates. External CAs, which an operator added, stay.
     pub(super) fn finished(&self) -> String {
-        let left = self.left_behind();
+        let left = self.superseded();
         let stay = self.certificates.iter().filter(|(facts, _)| !left.contains(&facts));
         stay.map(|(_, pem)| pem.as_str()).collect()
     }

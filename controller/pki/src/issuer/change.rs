@@ -1,9 +1,8 @@
-//! What a verb writes: all of it is made in memory, and nothing on the disk differs until it is written.
+//! Changes to certificate folders: prepared in memory, then written.
 //!
-//! A folder appears, or changes places with the one that it replaces, in one step. So a key and a certificate
-//! that do not belong together are never in one folder, not even after a crash. What can still happen is that a
-//! reader opens one file before the step and another after it: it finds a pair that does not match, and reads
-//! again (as [`Material::load`](crate::tls::Material::load) does).
+//! A folder is created or replaced atomically, so its key and certificate always match, even after a crash. A reader can still
+//! open one file before the exchange and another after it. It then finds a mismatch and retries, as
+//! [`Material::load`](crate::tls::Material::load) does.
 
 use super::authority::Authority;
 use super::error::PkiError;
@@ -16,25 +15,25 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
-/// What is to be written.
+/// Pending writes.
 #[derive(Default)]
 pub struct Change {
-    /// The certificates among it.
+    /// The new certificates.
     pub certificates: Vec<(PathBuf, Facts)>,
-    /// Set if a certificate was replaced and could not be revoked: it counts until the roll-over of this authority ends.
+    /// Set if a replaced certificate could not be revoked: it stays valid until the roll-over of this CA ends.
     pub still_counts: Option<Authority>,
     parts: Vec<Part>,
 }
 
-/// What is done as a whole or not at all.
+/// One atomic step.
 enum Part {
-    /// A folder that is not there yet.
+    /// Creates a folder.
     Make(PathBuf, Vec<Content>),
-    /// A folder that takes the place of another.
+    /// Replaces a folder.
     Exchange(PathBuf, Vec<Content>),
-    /// A file, there already or not.
+    /// Creates or replaces a file.
     Replace(PathBuf, Content),
-    /// A file that is to be there no more.
+    /// Removes a file.
     Remove(PathBuf),
 }
 
@@ -98,7 +97,7 @@ impl Change {
     }
 }
 
-/// Names the paths: what is written has keys in it.
+/// Prints only the paths, because the contents include keys.
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Change").field(&self.paths()).finish()
@@ -110,48 +109,48 @@ fn make(folder: &Path, files: &[Content]) -> Result<(), PkiError> {
         return Err(PkiError::Exists(folder.to_owned()));
     }
     let failed = |error: io::Error| PkiError::unwritten(folder, error);
-    let beside = build(folder, files).map_err(failed)?;
-    fs::rename(&beside, folder).and_then(|()| sync_parent(folder)).map_err(failed)
+    let temporary = build(folder, files).map_err(failed)?;
+    fs::rename(&temporary, folder).and_then(|()| sync_parent(folder)).map_err(failed)
 }
 
 fn exchange(folder: &Path, files: &[Content]) -> Result<(), PkiError> {
     let failed = |error: io::Error| PkiError::unwritten(folder, error);
-    let beside = build(folder, files).map_err(failed)?;
-    take_after(&beside, folder).map_err(failed)?;
-    platform::exchange(&beside, folder).map_err(failed)?;
-    give_back_folders(&beside, folder)
+    let temporary = build(folder, files).map_err(failed)?;
+    copy_folder_access(&temporary, folder).map_err(failed)?;
+    platform::exchange(&temporary, folder).map_err(failed)?;
+    move_subfolders(&temporary, folder)
         .and_then(|()| sync_parent(folder))
-        .and_then(|()| fs::remove_dir_all(&beside))
+        .and_then(|()| fs::remove_dir_all(&temporary))
         .map_err(failed)
 }
 
-/// Has a new folder and its files belong to whom the old ones belong, with the same permissions.
-fn take_after(new: &Path, old: &Path) -> io::Result<()> {
+/// Copies owners and permissions from the old folder and its files to the new ones.
+fn copy_folder_access(new: &Path, old: &Path) -> io::Result<()> {
     let folder = fs::metadata(old)?;
     for file in fs::read_dir(new)? {
         let file = file?;
         match fs::metadata(old.join(file.file_name())) {
             Ok(before) => {
-                be_like(&file.path(), &before)?;
+                copy_access(&file.path(), &before)?;
                 if file.file_name() == KEY {
-                    // Nobody else than before, but for those who should never have been able to.
+                    // Keep the access of owner and group, and remove that of all others.
                     let mode = before.mode() & 0o770;
                     fs::set_permissions(file.path(), Permissions::from_mode(mode))?;
                 }
             }
-            Err(_) => belong_to_owner_of(&file.path(), &folder)?,
+            Err(_) => copy_owner(&file.path(), &folder)?,
         }
     }
-    be_like(new, &folder)
+    copy_access(new, &folder)
 }
 
-fn be_like(path: &Path, before: &Metadata) -> io::Result<()> {
-    belong_to_owner_of(path, before)?;
+fn copy_access(path: &Path, before: &Metadata) -> io::Result<()> {
+    copy_owner(path, before)?;
     fs::set_permissions(path, before.permissions())
 }
 
-/// Gives a file away, which only root can; to whom it belongs already, nothing is done.
-fn belong_to_owner_of(path: &Path, another: &Metadata) -> io::Result<()> {
+/// Changes the owner of a file if it differs, which only root can do.
+fn copy_owner(path: &Path, another: &Metadata) -> io::Result<()> {
     let (now, wanted) = (fs::metadata(path)?, (another.uid(), another.gid()));
     if (now.uid(), now.gid()) == wanted {
         return Ok(());
@@ -159,8 +158,8 @@ fn belong_to_owner_of(path: &Path, another: &Metadata) -> io::Result<()> {
     chown(path, Some(wanted.0), Some(wanted.1))
 }
 
-/// Moves folders that somebody has made within the old one to the new one.
-fn give_back_folders(old: &Path, new: &Path) -> io::Result<()> {
+/// Moves the user's subfolders to the new folder.
+fn move_subfolders(old: &Path, new: &Path) -> io::Result<()> {
     for entry in fs::read_dir(old)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
@@ -172,33 +171,34 @@ fn give_back_folders(old: &Path, new: &Path) -> io::Result<()> {
 
 fn replace(folder: &Path, file: &Content) -> Result<(), PkiError> {
     let path = folder.join(&file.name);
-    let beside = beside(&path);
-    let like_before = || match fs::metadata(&path) {
-        Ok(before) => be_like(&beside, &before),
-        Err(_) => fs::metadata(folder).and_then(|folder| belong_to_owner_of(&beside, &folder)),
+    let temporary = temporary(&path);
+    let keep_access = || match fs::metadata(&path) {
+        Ok(before) => copy_access(&temporary, &before),
+        Err(_) => fs::metadata(folder).and_then(|folder| copy_owner(&temporary, &folder)),
     };
-    let written = remove(&beside)
-        .and_then(|()| write(&beside, file))
-        .and_then(|()| like_before())
-        .and_then(|()| fs::rename(&beside, &path))
+    let written = remove(&temporary)
+        .and_then(|()| write(&temporary, file))
+        .and_then(|()| keep_access())
+        .and_then(|()| fs::rename(&temporary, &path))
         .and_then(|()| sync_parent(&path));
     written.map_err(|error| PkiError::unwritten(&path, error))
 }
 
 /// Makes a folder beside the wanted one, with all of its files.
 fn build(folder: &Path, files: &[Content]) -> io::Result<PathBuf> {
-    let beside = beside(folder);
-    remove(&beside)?;
-    DirBuilder::new().recursive(true).mode(0o700).create(&beside)?;
-    files.iter().try_for_each(|file| write(&beside.join(&file.name), file))?;
-    // What root makes among the files of somebody is theirs.
+    let temporary = temporary(folder);
+    remove(&temporary)?;
+    DirBuilder::new().recursive(true).mode(0o700).create(&temporary)?;
+    files.iter().try_for_each(|file| write(&temporary.join(&file.name), file))?;
+    // Files that root creates in a user's folder belong to that user.
     if let Some(parent) = folder.parent().filter(|_| geteuid().is_root()) {
         let parent = fs::metadata(parent)?;
-        let mut all = files.iter().map(|file| beside.join(&file.name)).chain([beside.clone()]);
-        all.try_for_each(|path| belong_to_owner_of(&path, &parent))?;
+        let mut all =
+            files.iter().map(|file| temporary.join(&file.name)).chain([temporary.clone()]);
+        all.try_for_each(|path| copy_owner(&path, &parent))?;
     }
-    File::open(&beside)?.sync_all()?;
-    Ok(beside)
+    File::open(&temporary)?.sync_all()?;
+    Ok(temporary)
 }
 
 fn write(path: &Path, content: &Content) -> io::Result<()> {
@@ -217,7 +217,7 @@ fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn temporary(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     path.with_file_name(format!(".{name}.new"))
 }

@@ -1,4 +1,4 @@
-//! Why nothing was made.
+//! Errors of the issuer.
 
 use super::authority::Authority;
 use crate::certificate::{IdentityError, Serial};
@@ -6,13 +6,13 @@ use crate::utc::moment;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why a folder of certificates is as it was.
+/// Why an operation on a certificate folder failed.
 #[derive(Debug, thiserror::Error)]
 pub enum PkiError {
-    /// What would be made is there.
+    /// The path exists already.
     #[error("{} exists already", .0.display())]
     Exists(PathBuf),
-    /// What is asked for is not there.
+    /// The path does not exist.
     #[error("there is no {}", .0.display())]
     Missing(PathBuf),
     /// A file cannot be read.
@@ -31,7 +31,7 @@ pub enum PkiError {
         /// Why.
         error: io::Error,
     },
-    /// A file is not what it should be.
+    /// The contents of a file are invalid.
     #[error("{}: {why}", .path.display())]
     Damaged {
         /// The file.
@@ -39,12 +39,12 @@ pub enum PkiError {
         /// Why.
         why: String,
     },
-    /// A certificate would count longer than that of who signs it.
-    #[error("it would outlive the {authority} CA, which ends on {}", moment(*.not_after_ms))]
+    /// A certificate would expire after its CA.
+    #[error("it would outlive the {authority} CA, which expires on {}", moment(*.not_after_ms))]
     Outlives {
-        /// Who signs.
+        /// The CA.
         authority: Authority,
-        /// Until when, in milliseconds since 1970.
+        /// Expiry time, in milliseconds since 1970.
         not_after_ms: u64,
     },
     /// A roll-over is under way.
@@ -53,18 +53,18 @@ pub enum PkiError {
     /// No roll-over is under way.
     #[error("no roll-over of the {0} CA is under way")]
     NothingToFinish(Authority),
-    /// What the old authority signed is still in use.
-    #[error("the old {authority} CA has signed what is in use: {}", .folders.join(", "))]
+    /// Certificates of the old CA are still in use.
+    #[error("the old {authority} CA signed certificates that are still in use: {}", .folders.join(", "))]
     InUse {
-        /// Whose roll-over it is.
+        /// The CA.
         authority: Authority,
-        /// Whose certificates are of the old one.
+        /// Folders with a certificate of the old CA.
         folders: Vec<String>,
     },
-    /// A certificate that is on the list.
+    /// The certificate is revoked already.
     #[error("{0} is revoked already")]
     Revoked(Serial),
-    /// The certificate has just taken the place of another, which is on the list.
+    /// The certificate has just replaced another one, which is revoked.
     #[error(
         "{folder} has a new certificate since {}, and the one before it is revoked already",
         moment(*.at_ms)
@@ -72,30 +72,30 @@ pub enum PkiError {
     Rotated {
         /// The folder.
         folder: String,
-        /// Who has signed the new one.
+        /// The CA.
         authority: Authority,
-        /// The number of the new one.
+        /// Serial number of the new certificate.
         serial: Serial,
-        /// Since when, in milliseconds since 1970.
+        /// Time of the rotation, in milliseconds since 1970.
         at_ms: u64,
     },
     /// A private key that everybody on the machine can use.
     #[error("{}: {}", .0.display(), .1)]
     Exposed(PathBuf, String),
-    /// A certificate of another signer than the one whose key is here.
+    /// The key of the certificate's issuer is not in the folder.
     #[error("{serial} is signed by {issuer:?}, whose key is not in {}", .ca.display())]
     Foreign {
         /// The number of the certificate.
         serial: Serial,
-        /// Who has signed it.
+        /// The CA.
         issuer: String,
         /// Where the keys are.
         ca: PathBuf,
     },
-    /// A list that was made cannot be read again.
+    /// A new revocation list cannot be parsed.
     #[error("a revocation list could not be made: {0}")]
     Unparsed(String),
-    /// What was made names nobody.
+    /// The certificate has no valid identity.
     #[error(transparent)]
     Nobody(IdentityError),
     /// A certificate could not be made.

@@ -17,7 +17,7 @@ impl Lock {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self(None)),
             Err(error) => return Err(PkiError::read(dir, error)),
         };
-        // Some network file systems lock no folders: there, as ever, it is for people to take turns.
+        // Some network file systems cannot lock folders. There, users must avoid concurrent changes themselves.
         Ok(Self(folder.lock().is_ok().then_some(folder)))
     }
 }

@@ -49,20 +49,20 @@ use rustls::pki_types::pem::PemObject;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// From when to when a certificate counts, in milliseconds since 1970.
+/// Validity period of a certificate, in milliseconds since 1970.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Validity {
-    /// From when.
+    /// Start.
     pub not_before_ms: u64,
-    /// Until when.
+    /// End.
     pub not_after_ms: u64,
 }
 
 impl Validity {
-    /// Returns `days` from now on, and a little before it: clocks differ.
+    /// Returns a period of `days` from now, backdated a little for clock skew.
     pub fn days(days: u32) -> Self {
         let now_ms = unix_ms();
-        let not_before_ms = now_ms.saturating_sub(CLOCKS_DIFFER_MS);
+        let not_before_ms = now_ms.saturating_sub(CLOCK_SKEW_MS);
         Self { not_before_ms, not_after_ms: now_ms + u64::from(days) * DAY_MS }
     }
 }
@@ -83,7 +83,7 @@ impl Pki {
         let mut change = Change::default();
         let mut files = Vec::new();
         for authority in Authority::ALL {
-            let Pair { facts, certificate, key } = authority.found(validity)?;
+            let Pair { facts, certificate, key } = authority.create(validity)?;
             let (crt_name, key_name) = names(authority);
             change.certificates.push((ca.join(&crt_name), facts));
             files.push(Content::public(&crt_name, certificate));
@@ -99,7 +99,7 @@ impl Pki {
         if ca.is_dir() { Ok(Self { dir: dir.to_owned() }) } else { Err(PkiError::Missing(ca)) }
     }
 
-    /// Makes a key and a certificate for somebody who has none.
+    /// Issues a key and a certificate for a new subject.
     pub fn issue(&self, subject: &Subject, validity: Validity) -> Result<Change, PkiError> {
         let folder = self.dir.join(subject.folder());
         if fs::symlink_metadata(&folder).is_ok() {
@@ -112,17 +112,16 @@ impl Pki {
         Ok(change)
     }
 
-    /// Keeps others from changing the folder `dir` until the returned lock is dropped; waits for those who do now.
+    /// Locks the folder `dir` until the result is dropped; waits if it is locked.
     ///
-    /// What a change is made of is read before it is written: without the lock, one of two at once is lost.
+    /// A change reads before it writes, so without the lock one of two concurrent changes is lost.
     pub fn lock(dir: &Path) -> Result<Lock, PkiError> {
         Lock::take(dir)
     }
 
-    /// Makes a new key and a new certificate for somebody, with the names of the old one, which is revoked. Other files
-    /// of the folder stay.
+    /// Issues a new key and certificate with the same names, and revokes the old certificate. Other files stay.
     ///
-    /// An old one that was signed by an authority whose key is gone cannot be revoked: [`Change::still_counts`].
+    /// The old certificate cannot be revoked if the key of its CA is gone: see [`Change::still_counts`].
     pub fn rotate(&self, folder: &str, validity: Validity) -> Result<Change, PkiError> {
         let folder = self.dir.join(folder);
         let (old, subject) = (first(&folder.join(CERTIFICATE))?, subject_of(&folder)?);
@@ -145,33 +144,33 @@ impl Pki {
             }
             lists => lists?,
         };
-        // Revoked before it is replaced: after a crash on the way, the next rotation ends what this one began.
+        // Revoke before replacing: after a crash in between, the next rotation completes this one.
         self.put_list(authority, &lists, &mut change);
         change.exchange(folder, files);
-        self.spread_list(authority, &lists, &mut change)?;
+        self.distribute_list(authority, &lists, &mut change)?;
         Ok(change)
     }
 
     /// Begins a roll-over: a new certificate signs, and the old one is still trusted.
     pub fn roll_over(&self, authority: Authority, validity: Validity) -> Result<Change, PkiError> {
         let old = self.bundle(authority)?;
-        if !old.left_behind().is_empty() {
+        if !old.superseded().is_empty() {
             return Err(PkiError::UnderWay(authority));
         }
-        let Pair { facts, certificate, key } = authority.found(validity)?;
+        let Pair { facts, certificate, key } = authority.create(validity)?;
         let (ca, (crt_name, key_name)) = (self.dir.join(CA_DIR), names(authority));
         let mut change = Change::default();
         change.certificates.push((ca.join(crt_name), facts));
         self.trust(authority, &(certificate + &old.pem()), &mut change)?;
-        // Trusted before it signs: a crash on the way leaves the old one signing.
+        // Write the key last: after a crash before that, the old CA still signs.
         change.replace(&ca, Content::secret(&key_name, key));
         Ok(change)
     }
 
-    /// Ends a roll-over: the old certificate is trusted no more.
+    /// Ends a roll-over: the old certificate is no longer trusted.
     pub fn finish(&self, authority: Authority) -> Result<Change, PkiError> {
         let bundle = self.bundle(authority)?;
-        let old: Vec<&str> = bundle.left_behind().iter().map(|it| it.subject.as_str()).collect();
+        let old: Vec<&str> = bundle.superseded().iter().map(|it| it.subject.as_str()).collect();
         if old.is_empty() {
             return Err(PkiError::NothingToFinish(authority));
         }
@@ -188,7 +187,7 @@ impl Pki {
         self.trust(authority, &bundle.finished(), &mut change)?;
         let mut lists = self.lists(authority)?;
         if !lists.is_empty() {
-            // Nobody trusts the old one, so that nobody would know who has signed its list.
+            // The list of the old CA can no longer be verified.
             lists.retain(|list| list.issuer == bundle.signer().subject);
             self.put_lists(authority, &lists, &mut change)?;
         }
@@ -197,8 +196,8 @@ impl Pki {
 
     /// Revokes the certificate of a folder.
     ///
-    /// Refused for a day after a rotation: whoever asks then may mean the old certificate, which is revoked already, and
-    /// would lock the owner of the new one out.
+    /// This is refused for a day after a rotation. The user may mean the old certificate, which is revoked already, and would
+    /// lock out the owner of the new one.
     pub fn revoke(&self, folder: &str) -> Result<Change, PkiError> {
         let facts = first(&self.dir.join(folder).join(CERTIFICATE))?;
         let authority = subject_of(&self.dir.join(folder))?.authority();
@@ -217,7 +216,7 @@ impl Pki {
         Ok(change)
     }
 
-    /// Revokes the certificate with a number among those of an authority.
+    /// Revokes a certificate by its CA and serial number.
     pub fn revoke_serial(&self, authority: Authority, serial: Serial) -> Result<Change, PkiError> {
         let lists = self.with_serial_revoked(authority, serial, Revocation::at(unix_ms()))?;
         let mut change = Change::default();
@@ -225,7 +224,7 @@ impl Pki {
         Ok(change)
     }
 
-    /// Returns the lists of an authority with a certificate of its own on them.
+    /// Returns the revocation lists of a CA with this certificate added.
     fn with_revoked(
         &self,
         authority: Authority,
@@ -252,17 +251,17 @@ impl Pki {
         Ok(lists)
     }
 
-    /// Returns the lists that somebody new is to know, if there are any.
+    /// Returns the revocation lists that a new subject needs, if there are any.
     fn revoked_for(&self, subject: &Subject) -> Result<Option<Content>, PkiError> {
         let mut lists = Vec::new();
-        for authority in Authority::ALL.into_iter().filter(|it| subject.hears_of(*it)) {
+        for authority in Authority::ALL.into_iter().filter(|it| subject.needs_crl_of(*it)) {
             lists.extend(self.lists(authority)?);
         }
         let text = List::text(List::newest(&lists));
         Ok((!text.is_empty()).then(|| Content::public(CRL, text)))
     }
 
-    /// Returns the lists of an authority, wherever they are: beside its key, or where somebody has put them by hand.
+    /// Returns the revocation lists of a CA from all folders, including those that were copied by hand.
     fn lists(&self, authority: Authority) -> Result<Vec<List>, PkiError> {
         let mut lists = List::read_all(&self.dir.join(CA_DIR).join(list_name(authority)))?;
         for folder in self.folders()? {
@@ -272,7 +271,7 @@ impl Pki {
         Ok(lists)
     }
 
-    /// Writes the lists of an authority wherever they count, the newest of each signer; those of others stay.
+    /// Writes the newest list of each signer of a CA wherever it is needed. Lists of other CAs stay.
     fn put_lists(
         &self,
         authority: Authority,
@@ -280,7 +279,7 @@ impl Pki {
         change: &mut Change,
     ) -> Result<(), PkiError> {
         self.put_list(authority, lists, change);
-        self.spread_list(authority, lists, change)
+        self.distribute_list(authority, lists, change)
     }
 
     /// Writes them beside the keys of the authorities.
@@ -289,8 +288,8 @@ impl Pki {
         change.replace_or_remove(&self.dir.join(CA_DIR), &list_name(authority), text);
     }
 
-    /// Writes them into the folders of all who are to know them.
-    fn spread_list(
+    /// Writes them into the folder of every subject that needs them.
+    fn distribute_list(
         &self,
         authority: Authority,
         lists: &[List],
@@ -298,7 +297,7 @@ impl Pki {
     ) -> Result<(), PkiError> {
         let own = List::newest(lists);
         for folder in self.folders()? {
-            if subject_of(&folder)?.hears_of(authority) {
+            if subject_of(&folder)?.needs_crl_of(authority) {
                 let there = List::read_all(&folder.join(CRL))?;
                 let others = there.iter().filter(|list| !authority.signs(&list.issuer));
                 let text = List::text(others.chain(own.iter().copied()));
@@ -308,7 +307,7 @@ impl Pki {
         Ok(())
     }
 
-    /// Returns the files with the certificates of the authorities, and with everybody's own.
+    /// Returns the certificate files of all CAs and subjects.
     fn files_of_all(&self) -> Result<Vec<PathBuf>, PkiError> {
         let authorities = Authority::ALL.map(|it| self.dir.join(CA_DIR).join(names(it).0));
         let own = self.folders()?.into_iter().map(|folder| folder.join(CERTIFICATE));
@@ -370,7 +369,7 @@ impl Pki {
     }
 }
 
-/// Returns what certificates say: those of one file, of somebody's folder, or of everybody.
+/// Reads the certificates of one file, one subject's folder, or all folders.
 pub fn show(path: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
     let files = match Pki::open(path) {
         Ok(pki) => pki.files_of_all()?,
@@ -386,7 +385,7 @@ pub fn show(path: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
     Ok(each.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-/// Returns what the certificates of a file say.
+/// Reads the certificates of a file.
 fn certificates(file: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
     let text = read(file)?;
     let each = CertificateDer::pem_slice_iter(&text).map(|der| {
@@ -435,4 +434,4 @@ fn list_name(authority: Authority) -> String {
 }
 
 const CA_DIR: &str = "ca";
-const CLOCKS_DIFFER_MS: u64 = 300_000;
+const CLOCK_SKEW_MS: u64 = 300_000;

@@ -1,16 +1,16 @@
-//! Revocation lists: what an authority takes back before its time is over.
+//! Writes certificate revocation lists (CRLs).
 //!
 //! ```text
 //! DIR/ca/{node,switch,admin}.crl      what each authority has revoked: the one list that grows
 //! DIR/node-*/crl.pem                  the lists of all three; of a person's folder that of the nodes
 //! ```
 //!
-//! A list names its authority, and the one that follows takes over all that it held: nothing that was revoked ever counts
-//! again, whoever made the list before. While an authority is rolled over there may be two, of the old one and of the new.
+//! Each new list includes all entries of the previous one, even if another tool wrote that, so a revocation is permanent.
+//! During a roll-over the old and the new CA can each have a list.
 
 use super::authority::Bundle;
 use super::error::PkiError;
-use super::{CLOCKS_DIFFER_MS, read_text};
+use super::{CLOCK_SKEW_MS, read_text};
 use crate::certificate::Serial;
 use crate::utc::unix_ms;
 use rcgen::{
@@ -25,7 +25,7 @@ use std::path::Path;
 use std::time::Duration;
 use x509_parser::prelude::{CertificateRevocationList, FromDer, ReasonCode};
 
-/// A list, as a file has it.
+/// A parsed revocation list.
 #[derive(Clone, Debug)]
 pub(super) struct List {
     /// Distinguished name of the authority.
@@ -49,10 +49,10 @@ impl Revocation {
         Self { at_ms, superseded: false }
     }
 
-    /// Returns the revocation of a certificate whose successor counts from `not_before_ms` on: it is made in the same second,
-    /// by which the two can be found again.
+    /// Returns the revocation of a certificate whose successor is valid from `not_before_ms`. Its time is the second in which
+    /// the successor was issued, which links the two.
     pub(super) fn superseded_by(not_before_ms: u64) -> Self {
-        let at_ms = (not_before_ms + CLOCKS_DIFFER_MS) / 1_000 * 1_000;
+        let at_ms = (not_before_ms + CLOCK_SKEW_MS) / 1_000 * 1_000;
         Self { at_ms, superseded: true }
     }
 }
@@ -91,7 +91,7 @@ impl List {
         newest.into_values().collect()
     }
 
-    /// Returns what a file holds that has these lists.
+    /// Returns the lists as one PEM text.
     pub(super) fn text<'a>(lists: impl IntoIterator<Item = &'a Self>) -> String {
         lists.into_iter().map(|list| list.pem.as_str()).collect()
     }
@@ -116,7 +116,7 @@ impl List {
 }
 
 impl Bundle {
-    /// Returns the list that follows `known`, with one more on it.
+    /// Returns the successor of `known`, with one more entry.
     pub(super) fn revoke(
         &self,
         known: &[List],
@@ -141,7 +141,7 @@ impl Bundle {
         };
         let list = CertificateRevocationListParams {
             this_update: at(now_ms),
-            // A list that nobody renews shall stop nobody: it counts as long as the authority.
+            // The list is valid as long as its CA, so it needs no renewal.
             next_update: at(self.signer().not_after_ms.max(now_ms + 1)),
             crl_number: SerialNumber::from(number),
             issuing_distribution_point: None,

@@ -1,10 +1,10 @@
-//! For whom a certificate is: what it says, and with which files it comes.
+//! The subject of a certificate, and the files in its folder.
 
 use super::authority::Authority;
 use crate::certificate::files::{ADMIN_CA, CA, NODE_CA, SWITCH_CA};
 use crate::certificate::{Facts, Identity, IdentityError};
 
-/// Somebody who gets a certificate.
+/// The owner of a certificate.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Subject {
     identity: Identity,
@@ -22,12 +22,12 @@ impl Subject {
         Self { identity, hosts }
     }
 
-    /// Returns whose certificate it is.
+    /// Returns the owner of the certificate.
     pub fn of(facts: &Facts) -> Result<Self, IdentityError> {
         Ok(Self::new(facts.identity()?, facts.hosts.clone()))
     }
 
-    /// Returns who it is.
+    /// Returns its identity.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
@@ -48,7 +48,7 @@ impl Subject {
         self.hosts.clone()
     }
 
-    /// Returns who vouches for it.
+    /// Returns the CA that signs its certificate.
     pub(super) fn authority(&self) -> Authority {
         match self.identity {
             Identity::Node(_) => Authority::Node,
@@ -57,8 +57,8 @@ impl Subject {
         }
     }
 
-    /// Returns whether it is to know what an authority has revoked. What a switch does with a list is its own affair.
-    pub(super) fn hears_of(&self, authority: Authority) -> bool {
+    /// Returns whether its folder gets the revocation list of a CA. Switches manage their own.
+    pub(super) fn needs_crl_of(&self, authority: Authority) -> bool {
         match self.identity {
             Identity::Switch { .. } => false,
             Identity::Node(_) | Identity::Person { .. } => {
@@ -67,7 +67,7 @@ impl Subject {
         }
     }
 
-    /// Returns whom it trusts, and in which file.
+    /// Returns the CAs that it trusts, each with its file name.
     pub(super) fn trusts(&self) -> &'static [(Authority, &'static str)] {
         match self.identity {
             Identity::Node(_) => &[

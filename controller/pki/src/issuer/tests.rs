@@ -36,7 +36,7 @@ fn facts(pki: &Pki, file: &str) -> Facts {
     first(&pki.dir.join(file)).unwrap()
 }
 
-/// Runs OpenSSL, which judges what we make as Open vSwitch will.
+/// Runs OpenSSL, which verifies certificates as Open vSwitch does.
 fn openssl(dir: &Path, arguments: &str) -> (bool, String) {
     let output = Command::new("openssl").args(arguments.split(' ')).current_dir(dir).output();
     let output = output.expect("the openssl program judges the certificates: install it");
@@ -102,7 +102,8 @@ fn certificates_say_who_their_owners_are() {
 }
 
 #[test]
-fn openssl_takes_what_is_made_for_what_it_is() {
+#[ignore = "test-all: needs openssl"]
+fn openssl_accepts_each_certificate_only_for_its_purpose() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     issue(&pki, &switch("s1"));
@@ -119,15 +120,15 @@ fn openssl_takes_what_is_made_for_what_it_is() {
     ] {
         let verify =
             format!("verify -x509_strict -CAfile ca/{ca}.crt -purpose {purpose} {folder}/cert.pem");
-        let (taken, said) = openssl(dir.path(), &verify);
-        assert_eq!(taken, fits, "{verify}: {said}");
+        let (taken, output) = openssl(dir.path(), &verify);
+        assert_eq!(taken, fits, "{verify}: {output}");
     }
-    let (_, said) = openssl(dir.path(), "x509 -in ca/node.crt -noout -text");
+    let (_, output) = openssl(dir.path(), "x509 -in ca/node.crt -noout -text");
     for words in ["CA:TRUE, pathlen:0", "Certificate Sign, CRL Sign", "prime256v1"] {
-        assert!(said.contains(words), "{words}: {said}");
+        assert!(output.contains(words), "{words}: {output}");
     }
-    let (_, said) = openssl(dir.path(), "x509 -in node-1/cert.pem -noout -fingerprint -sha256");
-    assert!(said.trim().ends_with(&facts(&pki, "node-1/cert.pem").sha256), "{said}");
+    let (_, output) = openssl(dir.path(), "x509 -in node-1/cert.pem -noout -fingerprint -sha256");
+    assert!(output.trim().ends_with(&facts(&pki, "node-1/cert.pem").sha256), "{output}");
 }
 
 #[test]
@@ -139,7 +140,7 @@ fn nothing_that_is_there_is_overwritten() {
     assert!(matches!(again, Err(PkiError::Exists(path)) if path.ends_with("ca")));
     let again = pki.issue(&node(1), Validity::days(1));
     assert!(matches!(again, Err(PkiError::Exists(path)) if path.ends_with("node-1")));
-    // Not even if it has come in between.
+    // This includes a folder that appears between preparing and writing.
     let (change, twin) =
         (pki.issue(&node(2), Validity::days(1)), pki.issue(&node(2), Validity::days(1)));
     change.unwrap().write().unwrap();
@@ -182,7 +183,7 @@ fn a_rotation_changes_key_and_certificate_and_nothing_else() {
     own("node-1/key.pem", 0o640);
     let old = ["cert.pem", "key.pem"].map(|file| text(&pki, &format!("node-1/{file}")));
     let (modes_before, facts_before) = (modes(dir.path()), facts(&pki, "node-1/cert.pem"));
-    // What a crash has left is in nobody's way.
+    // Leftovers of a crash do no harm.
     fs::create_dir(dir.path().join(".node-1.new")).unwrap();
     fs::write(dir.path().join(".node-1.new/key.pem"), "half").unwrap();
     pki.rotate("node-1", Validity::days(100)).unwrap().write().unwrap();
@@ -196,7 +197,7 @@ fn a_rotation_changes_key_and_certificate_and_nothing_else() {
     let mut modes = modes(dir.path());
     modes.retain(|(name, _)| !name.contains(".crl") && !name.ends_with("crl.pem"));
     assert_eq!(modes, modes_before);
-    // A key that everybody could read is a key for its owner from now on.
+    // The new key is not world-readable, even if the old one was.
     own("node-1/key.pem", 0o644);
     pki.rotate("node-1", Validity::days(100)).unwrap().write().unwrap();
     let mode = fs::metadata(dir.path().join("node-1/key.pem")).unwrap().permissions().mode();
@@ -206,7 +207,7 @@ fn a_rotation_changes_key_and_certificate_and_nothing_else() {
 }
 
 #[test]
-fn what_was_rotated_long_ago_is_revoked_by_the_name_of_its_folder() {
+fn an_old_rotation_does_not_block_revocation() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     issue(&pki, &person("ann", Role::Viewer));
@@ -219,11 +220,9 @@ fn what_was_rotated_long_ago_is_revoked_by_the_name_of_its_folder() {
 }
 
 #[test]
-fn files_of_somebody_stay_theirs_when_root_changes_them() {
-    if !rustix::process::geteuid().is_root() {
-        assert!(std::env::var_os("CI").is_none(), "only root can give files away");
-        return eprintln!("SKIPPED: only root can give files away");
-    }
+#[ignore = "test-all: needs root"]
+fn root_preserves_file_ownership() {
+    assert!(rustix::process::geteuid().is_root(), "only root can change the owner of a file");
     let (dir, pki) = pki();
     let owner = |name: &str| {
         let status = fs::metadata(dir.path().join(name)).unwrap();
@@ -242,7 +241,7 @@ fn files_of_somebody_stay_theirs_when_root_changes_them() {
         assert_eq!(owner(name), (1_234, 5_678), "{name}");
     }
     assert_eq!(owner("node-1/node-ca.pem"), (0, 0), "as it was");
-    // What is new among the files of somebody is theirs, too.
+    // New files in a user's folder belong to that user too.
     give("", 1_234, 5_678);
     issue(&pki, &node(2));
     assert_eq!([owner("node-2"), owner("node-2/key.pem")], [(1_234, 5_678); 2]);
@@ -259,6 +258,7 @@ fn a_key_of_an_authority_that_everybody_can_read_signs_nothing() {
 }
 
 #[test]
+#[ignore = "test-all: needs openssl"]
 fn an_authority_is_rolled_over_with_overlap() {
     let (dir, pki) = pki();
     let year = Validity::days(365);
@@ -279,7 +279,7 @@ fn an_authority_is_rolled_over_with_overlap() {
         assert_eq!(text(&pki, file), both, "{file}");
     }
     assert_ne!(text(&pki, "node-1/switch-ca.pem"), both);
-    // Both the old certificate and a new one are taken by whoever has the new bundle.
+    // The new bundle accepts both old and new certificates.
     issue(&pki, &node(2));
     assert!(verifies("switch-s1/ca.pem", "node-1") && verifies("switch-s1/ca.pem", "node-2"));
     fs::write(dir.path().join("old.crt"), &old).unwrap();
@@ -314,13 +314,14 @@ fn a_roll_over_that_stopped_half_way_can_be_ended() {
 }
 
 #[test]
+#[ignore = "test-all: needs openssl"]
 fn a_foreign_authority_is_trusted_beside_ours_for_ever() {
     let (dir, pki) = pki();
-    let (made, said) = openssl(
+    let (made, output) = openssl(
         dir.path(),
         "req -x509 -newkey rsa:2048 -nodes -keyout foreign.key -out foreign.crt -subj /CN=switchca",
     );
-    assert!(made, "{said}");
+    assert!(made, "{output}");
     let foreign = text(&pki, "foreign.crt");
     // With the words that `ovs-pki` puts before it.
     let crt = dir.path().join("ca/switch.crt");
@@ -335,7 +336,7 @@ fn a_foreign_authority_is_trusted_beside_ours_for_ever() {
 }
 
 #[test]
-fn what_is_damaged_is_named() {
+fn errors_name_the_damaged_file() {
     let (dir, pki) = pki();
     let crt = dir.path().join("ca/node.crt");
     fs::copy(dir.path().join("ca/switch.crt"), &crt).unwrap();
@@ -352,19 +353,20 @@ fn what_is_damaged_is_named() {
 }
 
 #[test]
-fn no_key_is_told() {
+fn debug_output_has_no_keys() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     let change = pki.rotate("node-1", Validity::days(1)).unwrap();
-    let told = format!("{change:?} {pki:?} {:?}", show(dir.path()).unwrap());
-    assert!(told.starts_with("Change([\"") && told.contains("/node-1\""), "{told}");
+    let printed = format!("{change:?} {pki:?} {:?}", show(dir.path()).unwrap());
+    assert!(printed.starts_with("Change([\"") && printed.contains("/node-1\""), "{printed}");
     let key = text(&pki, "node-1/key.pem");
-    assert!(!told.contains("PRIVATE") && !told.contains(key.lines().nth(1).unwrap()));
+    assert!(!printed.contains("PRIVATE") && !printed.contains(key.lines().nth(1).unwrap()));
     assert_eq!(show(&dir.path().join("node-1/key.pem")).unwrap(), []);
 }
 
 #[test]
-fn what_is_revoked_is_on_the_list_of_its_authority_in_every_folder_that_asks() {
+#[ignore = "test-all: needs openssl"]
+fn revocations_reach_every_folder_that_needs_them() {
     let (dir, pki) = pki();
     for subject in [node(1), switch("s1"), person("ann", Role::Viewer), person("bob", Role::Admin)]
     {
@@ -386,7 +388,7 @@ fn what_is_revoked_is_on_the_list_of_its_authority_in_every_folder_that_asks() {
     let error = pki.revoke("person-ann").unwrap_err();
     assert!(matches!(&error, PkiError::Revoked(serial) if *serial == ann.serial), "{error}");
 
-    // A rotation revokes what it replaces; whoever asks for that afterwards does not lock the owner of the new one out.
+    // A rotation revokes the old certificate. A revocation right after it must not hit the new one.
     pki.rotate("person-bob", Validity::days(9)).unwrap().write().unwrap();
     let revoked = |serials: &[&Serial]| {
         let mut serials: Vec<String> = serials.iter().map(ToString::to_string).collect();
@@ -401,7 +403,7 @@ fn what_is_revoked_is_on_the_list_of_its_authority_in_every_folder_that_asks() {
     pki.revoke_serial(Authority::Admin, new.clone()).unwrap().write().unwrap();
     revoked(&[&ann.serial, &bob.serial, &new]);
 
-    // Beside it the list of another authority; and who comes later knows them too.
+    // Lists of two CAs share the file, and new folders get both.
     pki.revoke("node-1").unwrap().write().unwrap();
     assert_eq!(lists("node-1/crl.pem").len(), 2);
     assert_eq!(lists("person-bob/crl.pem"), [(one.issuer, vec![one.serial.to_string()])]);
@@ -409,15 +411,12 @@ fn what_is_revoked_is_on_the_list_of_its_authority_in_every_folder_that_asks() {
     issue(&pki, &node(2));
     assert_eq!(lists("node-2/crl.pem").len(), 2);
 
-    let list = dir.path().join("ca/admin.crl");
-    let (list, ca) = (list.to_str().unwrap(), dir.path().join("ca/admin.crt"));
-    let judged = ["crl", "-noout", "-in", list, "-CAfile", ca.to_str().unwrap()];
-    let judged = Command::new("openssl").args(judged).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&judged.stderr), "verify OK\n");
+    let verified = openssl(dir.path(), "crl -noout -in ca/admin.crl -CAfile ca/admin.crt");
+    assert_eq!(verified.1, "verify OK\n");
 }
 
 #[test]
-fn a_list_that_somebody_made_by_hand_is_taken_over() {
+fn an_external_revocation_list_is_merged() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     issue(&pki, &person("ann", Role::Viewer));
@@ -433,7 +432,7 @@ fn a_list_that_somebody_made_by_hand_is_taken_over() {
 }
 
 #[test]
-fn a_roll_over_leaves_no_list_behind_that_nobody_has_signed() {
+fn a_finished_roll_over_removes_the_old_revocation_list() {
     let (dir, pki) = pki();
     issue(&pki, &node(1));
     issue(&pki, &person("ann", Role::Viewer));

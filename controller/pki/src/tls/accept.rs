@@ -1,4 +1,4 @@
-//! How a connection is let in.
+//! The server side of the TLS handshake.
 
 use super::{Demand, Identity, IdentityError, Secured, explain, identity_of};
 use crate::port::Port;
@@ -7,36 +7,38 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// Why a connection was not let in.
+/// Why a connection was refused.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Refused {
-    /// It broke, or nothing came.
+    /// The connection failed, or the client sent nothing.
     #[error("no TLS handshake: {0}")]
     Silent(String),
-    /// The two could not agree, or the certificate is one that does not count here.
+    /// The negotiation failed, or the certificate is invalid on this port.
     #[error("the TLS handshake failed: {0}")]
     Handshake(String),
-    /// The certificate names nobody.
+    /// The certificate has no valid identity.
     #[error(transparent)]
     Nobody(#[from] IdentityError),
-    /// The certificate is somebody's for whom the port is not.
+    /// The identity is of the wrong kind for this port.
     #[error("{0} has no business here")]
     Stranger(Identity),
 }
 
-/// Lets somebody in who shows a certificate for `port`, and returns whose it is; for how long it may take is for the caller
-/// to say. The connection ends once the certificate is withdrawn.
+/// Accepts a client with a certificate for `port`, and returns its identity. The caller sets the timeout. The connection ends
+/// when the certificate is revoked or its CA is no longer trusted.
 pub async fn accept(
     stream: TcpStream,
     demand: impl Into<Demand>,
     port: Port,
 ) -> Result<(Secured<TlsStream<TcpStream>>, Identity), Refused> {
-    let Demand { config, news } = demand.into();
+    let Demand { config, reloads } = demand.into();
     let stream = TlsAcceptor::from(config).accept(stream).await.map_err(|e| failed(&e))?;
     let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
     let shown = shown.ok_or_else(|| Refused::Handshake("no certificate was shown".to_owned()))?;
     match identity_of(shown)? {
-        identity if is_for(port, &identity) => Ok((Secured::guest(stream, port, news), identity)),
+        identity if is_for(port, &identity) => {
+            Ok((Secured::accepted(stream, port, reloads), identity))
+        }
         identity => Err(Refused::Stranger(identity)),
     }
 }
@@ -48,7 +50,7 @@ fn failed(error: &io::Error) -> Refused {
     }
 }
 
-/// Returns whether somebody belongs to a port. Its authority should have signed nobody else.
+/// Returns whether the identity is of the port's kind. The port's CA should have signed no other kind.
 fn is_for(port: Port, identity: &Identity) -> bool {
     match port {
         Port::Peer => matches!(identity, Identity::Node(_)),

@@ -2,7 +2,7 @@
 
 use super::config::client;
 use super::error::{MaterialError, Problem};
-use super::material::{Own, again};
+use super::material::{Credentials, retry_read};
 use super::revocation::Revoked;
 use super::trusted::Trusted;
 use super::verifier::NodeVerifier;
@@ -15,20 +15,20 @@ use std::sync::Arc;
 
 /// A person's folder, read and checked.
 pub struct ClientMaterial {
-    /// Who asks: a person.
+    /// Identity of the user.
     pub person: Identity,
-    /// How a node's admin port is dialled. Any node of the cluster will do, under whatever name it is reached.
+    /// Client settings for an admin port. They accept any node of the cluster, under any host name.
     pub config: Arc<ClientConfig>,
 }
 
 impl ClientMaterial {
     /// Reads a person's folder.
     pub fn load(dir: &Path) -> Result<Self, MaterialError> {
-        again(|| Self::read(dir))
+        retry_read(|| Self::read(dir))
     }
 
     fn read(dir: &Path) -> Result<Self, MaterialError> {
-        let Own { identity: person, key, .. } = Own::read(dir)?;
+        let Credentials { identity: person, key, .. } = Credentials::read(dir)?;
         if !matches!(person, Identity::Person { .. }) {
             let expected = "a person".to_owned();
             return Err(Problem::Another { found: person, expected }.at(&dir.join(CERTIFICATE)));
@@ -40,7 +40,7 @@ impl ClientMaterial {
     }
 }
 
-/// Says whose it is, and nothing of the key.
+/// Omits the private key.
 impl fmt::Debug for ClientMaterial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ClientMaterial").field("person", &self.person).finish_non_exhaustive()

@@ -1,7 +1,7 @@
-//! What the handshakes of each port demand.
+//! The rustls settings of each port.
 //!
-//! No session is ever resumed: a resumed one skips the look at the certificate, and so would outlive its end, its
-//! revocation and the authority that signed it. Connections live long here, and a full handshake takes a millisecond.
+//! Sessions are never resumed: resumption skips verification, so it would ignore expiry, revocation and the removal of a CA.
+//! Connections are long-lived, and a full handshake takes a millisecond.
 
 use super::provider;
 use super::verifier::NodeVerifier;
@@ -13,7 +13,7 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
 use std::sync::Arc;
 
-/// Returns how switches are let in. Old ones speak TLS 1.2.
+/// Returns the settings of the OpenFlow port. Old switches use TLS 1.2.
 pub(super) fn switches(
     own: Arc<CertifiedKey>,
     clients: Arc<dyn ClientCertVerifier>,
@@ -21,25 +21,25 @@ pub(super) fn switches(
     server(own, clients, &[&TLS13, &TLS12])
 }
 
-/// Returns how other nodes are let in, which speak gRPC.
+/// Returns the settings of the peer port, which serves gRPC.
 pub(super) fn peers(own: Arc<CertifiedKey>, clients: Arc<dyn ClientCertVerifier>) -> ServerConfig {
     let mut config = server(own, clients, &[&TLS13]);
     config.alpn_protocols = vec![H2.to_vec()];
     config
 }
 
-/// Returns how people and their programs are let in: they speak gRPC, or REST in any HTTP.
+/// Returns the settings of the admin port, which serves gRPC, and REST over HTTP/1.1 or 2.
 pub(super) fn admin(own: Arc<CertifiedKey>, clients: Arc<dyn ClientCertVerifier>) -> ServerConfig {
     let mut config = peers(own, clients);
     config.alpn_protocols.push(HTTP1.to_vec());
     config
 }
 
-/// Returns how a node is dialled, by another one or by a person.
+/// Returns the settings with which a node or a person connects to a node.
 pub(super) fn client(own: Arc<CertifiedKey>, verifier: NodeVerifier) -> ClientConfig {
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
-        .expect(SPEAKS)
+        .expect(HAS_CIPHER_SUITES)
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
@@ -55,7 +55,7 @@ fn server(
 ) -> ServerConfig {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(versions)
-        .expect(SPEAKS)
+        .expect(HAS_CIPHER_SUITES)
         .with_client_cert_verifier(clients)
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -63,8 +63,7 @@ fn server(
     config
 }
 
-const SPEAKS: &str = "the provider has cipher suites of TLS 1.2 and 1.3";
-/// HTTP/2, as gRPC demands it (RFC 9113 §3.1).
-/// HTTP/2, as both sides agree on it when they shake hands.
+const HAS_CIPHER_SUITES: &str = "the provider has cipher suites of TLS 1.2 and 1.3";
+/// ALPN name of HTTP/2, which gRPC requires (RFC 9113 §3.1).
 pub const H2: &[u8] = b"h2";
 const HTTP1: &[u8] = b"http/1.1";

@@ -1,12 +1,12 @@
 //! What is wrong with a folder of certificates.
 
 use crate::certificate::files::CERTIFICATE;
-use crate::certificate::secret::HIDE;
+use crate::certificate::secret::EXPOSED_HINT;
 use crate::certificate::{Identity, IdentityError};
 use crate::utc::moment;
 use std::path::{Path, PathBuf};
 
-/// A file that a node or a person cannot use: `tls/cert.pem: ended on …; make a new one: …`.
+/// A file that a node or a person cannot use: `tls/cert.pem: expired on …; make a new one: …`.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{}: {problem}; {}", .path.display(), .problem.next())]
 pub struct MaterialError {
@@ -19,13 +19,13 @@ pub struct MaterialError {
 /// What is wrong with a file.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Problem {
-    /// It is not there, or not for this process.
+    /// It is missing, or this process may not read it.
     #[error("cannot be read: {0}")]
     Unreadable(String),
     /// It is a private key, and everybody on the machine can use it.
     #[error("{0}")]
     Exposed(String),
-    /// It is not what it should be.
+    /// The contents of a file are invalid.
     #[error("holds no {what} that can be used: {why}")]
     Damaged {
         /// What it should hold.
@@ -36,39 +36,39 @@ pub enum Problem {
     /// The key is another certificate's.
     #[error("is not the key of {CERTIFICATE}")]
     Mismatch,
-    /// The certificate counts no more.
-    #[error("ended on {}", moment(*.not_after_ms))]
+    /// The certificate has expired.
+    #[error("expired on {}", moment(*.not_after_ms))]
     Ended {
-        /// Whose it is.
+        /// The actual identity.
         whose: Identity,
-        /// Until when it counted, in milliseconds since 1970.
+        /// Expiry time, in milliseconds since 1970.
         not_after_ms: u64,
     },
-    /// The certificate does not count yet.
-    #[error("counts only from {} on", moment(*.not_before_ms))]
+    /// The certificate is not valid yet.
+    #[error("is not valid before {}", moment(*.not_before_ms))]
     NotYet {
-        /// From when it counts, in milliseconds since 1970.
+        /// Start of its validity, in milliseconds since 1970.
         not_before_ms: u64,
     },
-    /// The certificate names nobody.
+    /// The certificate has no valid identity.
     #[error("{0}")]
     Nobody(#[from] IdentityError),
-    /// The certificate is somebody else's.
+    /// The certificate has the wrong identity.
     #[error("is the certificate of {found}, not of {expected}")]
     Another {
-        /// Whose it is.
+        /// The actual identity.
         found: Identity,
-        /// Whose it should be.
+        /// The expected identity.
         expected: String,
     },
-    /// The node itself would not take its certificate.
+    /// The node would refuse its own certificate.
     #[error("the nodes of the cluster would refuse it: {0}")]
     Refused(String),
     /// A revocation list that none of the folder's authorities has signed.
     #[error("holds a list of {0:?}, which has the signature of no CA in this folder")]
     Strange(String),
-    /// More than one list of the same authority, of which only one would count.
-    #[error("holds two lists of {0:?}, and only one would count")]
+    /// One CA has several revocation lists, and only one would be used.
+    #[error("holds two lists of {0:?}, and only one would be used")]
     Twice(String),
 }
 
@@ -79,7 +79,7 @@ impl Problem {
             Self::Unreadable(_) | Self::Damaged { .. } | Self::Mismatch | Self::Nobody(_) => {
                 "copy the whole folder again, as `baton pki` made it".to_owned()
             }
-            Self::Exposed(_) => HIDE.to_owned(),
+            Self::Exposed(_) => EXPOSED_HINT.to_owned(),
             Self::Ended { whose, .. } => {
                 format!("make a new one: baton pki rotate {}", whose.folder())
             }

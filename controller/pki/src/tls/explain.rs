@@ -1,13 +1,13 @@
-//! What a failed handshake means to whoever has to put it right.
+//! Explains failed handshakes to operators.
 
 use super::verifier::WrongServer;
 use rustls::{AlertDescription as Alert, CertificateError, Error};
 use std::io;
 
-/// Says what a failed handshake means, if that is what `error` or one of its causes is.
+/// Explains the failed handshake in `error` or its causes, if there is one.
 ///
-/// In TLS 1.3 a client has finished before its certificate is looked at: it learns of a refusal when it reads for the
-/// first time, as an error of the transport.
+/// In TLS 1.3 a client finishes before the server verifies its certificate. It sees a refusal as a transport error on its first
+/// read.
 pub fn explain(error: &(dyn std::error::Error + 'static)) -> Option<String> {
     handshake(error).map(meaning)
 }
@@ -39,7 +39,7 @@ pub(super) fn meaning(error: &Error) -> String {
     }
 }
 
-/// What the other side says of our certificate.
+/// Explains why the peer refused our certificate.
 fn alerted(alert: Alert) -> String {
     let why = match alert {
         Alert::CertificateRequired => "it wants a certificate, and was shown none",
@@ -59,7 +59,7 @@ fn alerted(alert: Alert) -> String {
     format!("the other side refuses us: {why}")
 }
 
-/// What we say of the certificate of the other side.
+/// Explains why we refused the peer's certificate.
 fn refused(error: &CertificateError) -> String {
     let why = match error {
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has ended",

@@ -1,4 +1,4 @@
-//! What a folder of certificates holds, read and checked before any of it is used.
+//! Loads a certificate folder, and checks all of it before use.
 
 use super::error::{MaterialError, Problem};
 use super::explain::meaning;
@@ -22,13 +22,13 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::sync::Arc;
 
-/// A node's folder: who it is, and whom it believes.
+/// A node's folder: its identity and its trusted CAs.
 pub struct Material {
     /// The node.
     pub node: NodeId,
-    /// Until when its certificate counts, in milliseconds since 1970.
+    /// Expiry time of its certificate, in milliseconds since 1970.
     pub not_after_ms: u64,
-    /// What its certificate says, and those of the authorities that it trusts.
+    /// Its own certificate and those of the trusted CAs.
     pub(super) certificates: Vec<Facts>,
     pub(super) own: Arc<CertifiedKey>,
     pub(super) switches: Arc<dyn ClientCertVerifier>,
@@ -38,13 +38,13 @@ pub struct Material {
 }
 
 impl Material {
-    /// Reads a node's folder, and checks that others would take its certificate.
+    /// Reads a node's folder, and checks that other nodes would accept its certificate.
     pub fn load(dir: &Path) -> Result<Self, MaterialError> {
-        again(|| Self::read(dir))
+        retry_read(|| Self::read(dir))
     }
 
     fn read(dir: &Path) -> Result<Self, MaterialError> {
-        let own = Own::read(dir)?;
+        let own = Credentials::read(dir)?;
         let node = match own.identity {
             Identity::Node(node) => node,
             found => {
@@ -69,12 +69,12 @@ impl Material {
             nodes: revoked.servers(&nodes)?,
         };
         let refused = |error: rustls::Error| Problem::Refused(meaning(&error));
-        material.is_taken().map_err(|error| refused(error).at(&dir.join(CERTIFICATE)))?;
+        material.verify_self().map_err(|error| refused(error).at(&dir.join(CERTIFICATE)))?;
         Ok(material)
     }
 
-    /// Checks whether this node would take itself for the node that it is, whoever dials.
-    fn is_taken(&self) -> Result<(), rustls::Error> {
+    /// Verifies the node's own certificate, as a client's and as a server's.
+    fn verify_self(&self) -> Result<(), rustls::Error> {
         let (own, rest) =
             self.own.cert.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
         let now = UnixTime::now();
@@ -85,21 +85,21 @@ impl Material {
     }
 }
 
-/// Says whose it is, and nothing of the key.
+/// Omits the private key.
 impl fmt::Debug for Material {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Material").field("node", &self.node).finish_non_exhaustive()
     }
 }
 
-/// Somebody's own key and certificate.
-pub(super) struct Own {
+/// The key and certificate of a folder's owner.
+pub(super) struct Credentials {
     pub(super) identity: Identity,
     pub(super) not_after_ms: u64,
     pub(super) key: Arc<CertifiedKey>,
 }
 
-impl Own {
+impl Credentials {
     pub(super) fn read(dir: &Path) -> Result<Self, MaterialError> {
         let (path, key_path) = (dir.join(CERTIFICATE), dir.join(KEY));
         let chain = certificates(&path)?;
@@ -130,10 +130,12 @@ fn unread(error: &SecretError) -> Problem {
     }
 }
 
-/// Reads until what was read fits together: whoever reads while a folder changes places has a half of each.
-pub(super) fn again<T>(read: impl Fn() -> Result<T, MaterialError>) -> Result<T, MaterialError> {
+/// Retries a failed read: while a folder is replaced, a reader can get files of both versions.
+pub(super) fn retry_read<T>(
+    read: impl Fn() -> Result<T, MaterialError>,
+) -> Result<T, MaterialError> {
     (1..READS).find_map(|_| read().ok()).map_or_else(read, Ok)
 }
 
-/// A folder changes places in an instant, and a new key takes milliseconds to make.
+/// A few attempts are enough: the exchange is atomic, and creating the next key takes milliseconds.
 const READS: usize = 5;

@@ -17,7 +17,7 @@ mod error;
 mod explain;
 mod material;
 mod revocation;
-mod standing;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod trusted;
@@ -30,7 +30,7 @@ pub use config::H2;
 pub use error::{MaterialError, Problem};
 pub use explain::{explain, handshake};
 pub use material::Material;
-pub use standing::{Call, Demand, Secured};
+pub use stream::{Call, Demand, Secured};
 pub use verifier::WrongServer;
 
 use crate::certificate::Facts;
@@ -50,10 +50,9 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use verifier::NodeVerifier;
 
-/// The TLS of a node: a handle that all of it shares.
+/// A shared handle to the TLS settings of a node.
 ///
-/// Whoever accepts or dials asks for the configuration each time, and so has the newest; sessions keep the one that
-/// they began with.
+/// Each new connection takes the current settings, and keeps them.
 #[derive(Clone)]
 pub struct Tls(Arc<Shared>);
 
@@ -72,8 +71,8 @@ struct InUse {
     admin: Arc<ServerConfig>,
     own: Arc<CertifiedKey>,
     nodes: Arc<WebPkiServerVerifier>,
-    /// Who takes whoever comes, by the port: that of switches, of nodes, of people.
-    guests: [Arc<dyn ClientCertVerifier>; 3],
+    /// Client verifiers of the OpenFlow, peer and admin ports.
+    client_verifiers: [Arc<dyn ClientCertVerifier>; 3],
 }
 
 impl Tls {
@@ -83,8 +82,8 @@ impl Tls {
         Ok(Self(Arc::new(Shared { dir: dir.to_owned(), node, in_use })))
     }
 
-    /// Reads the folder again, for handshakes from now on; live sessions go on but for those whose certificate is
-    /// [withdrawn](Secured). Something that cannot be used changes nothing.
+    /// Reloads the folder for new handshakes. Live connections continue unless their certificate is [no longer
+    /// trusted](Secured). An invalid folder changes nothing.
     pub fn reload(&self) -> Result<(), MaterialError> {
         let Shared { dir, node, in_use } = &*self.0;
         let read = InUse::load(dir, *node).inspect_err(|error| {
@@ -97,53 +96,53 @@ impl Tls {
         Ok(())
     }
 
-    /// Returns what a port demands of whoever connects; `None` for that of HTTP, which nobody is asked at.
+    /// Returns the server settings of a port; `None` for the HTTP port, which has no TLS.
     pub fn demand(&self, port: Port) -> Option<Demand> {
-        // What is read anew from here on is news, so that none is missed.
-        let news = self.0.in_use.subscribe();
+        // Subscribe first, so that no reload is missed.
+        let reloads = self.0.in_use.subscribe();
         let config = match port {
             Port::Openflow => self.switches(),
             Port::Peer => self.peers_server(),
             Port::Admin => self.admin_server(),
             Port::Http => return None,
         };
-        Some(Demand { config, news: Some(news) })
+        Some(Demand { config, reloads: Some(reloads) })
     }
 
-    /// Returns how the node `server` is called, as [`Self::peers_client`].
+    /// Returns [`Self::peers_client`] with a subscription to reloads.
     pub fn call(&self, server: Option<NodeId>) -> Call {
-        let news = self.0.in_use.subscribe();
-        Call { config: self.peers_client(server), news: Some(news) }
+        let reloads = self.0.in_use.subscribe();
+        Call { config: self.peers_client(server), reloads: Some(reloads) }
     }
 
-    /// Returns how switches are let in.
+    /// Returns the settings of the OpenFlow port.
     pub fn switches(&self) -> Arc<ServerConfig> {
         self.in_use().switches.clone()
     }
 
-    /// Returns how other nodes are let in.
+    /// Returns the settings of the peer port, which serves gRPC.
     pub fn peers_server(&self) -> Arc<ServerConfig> {
         self.in_use().peers.clone()
     }
 
-    /// Returns how the node `server` is dialled; `None` if its number is not known yet, as when joining.
+    /// Returns the settings for connecting to node `server`, which is `None` if its id is unknown, as when joining.
     pub fn peers_client(&self, server: Option<NodeId>) -> Arc<ClientConfig> {
         let in_use = self.in_use();
         let verifier = NodeVerifier { chain: in_use.nodes.clone(), expected: server };
         Arc::new(config::client(in_use.own.clone(), verifier))
     }
 
-    /// Returns how people are let in.
+    /// Returns the settings of the admin port, which serves gRPC, and REST over HTTP/1.1 or 2.
     pub fn admin_server(&self) -> Arc<ServerConfig> {
         self.in_use().admin.clone()
     }
 
-    /// Returns what the certificates in use say, those of the authorities that are trusted included.
+    /// Returns the node's certificate and those of the trusted CAs.
     pub fn certificates(&self) -> Vec<Facts> {
         self.in_use().certificates.clone()
     }
 
-    /// Returns until when the certificate in use counts, in milliseconds since 1970.
+    /// Returns when the node's certificate expires, in milliseconds since 1970.
     pub fn not_after_ms(&self) -> u64 {
         self.in_use().not_after_ms
     }
@@ -153,7 +152,7 @@ impl Tls {
     }
 }
 
-/// Says whose it is, and nothing of the key.
+/// Omits the private key.
 impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Shared { dir, node, .. } = &*self.0;
@@ -178,7 +177,7 @@ impl InUse {
             return Err(Problem::Another { found, expected }.at(&dir.join(CERTIFICATE)));
         }
         Ok(Self {
-            guests: [Arc::clone(&switches), Arc::clone(&peers), Arc::clone(&people)],
+            client_verifiers: [Arc::clone(&switches), Arc::clone(&peers), Arc::clone(&people)],
             not_after_ms,
             certificates,
             switches: Arc::new(config::switches(own.clone(), switches)),
@@ -189,9 +188,9 @@ impl InUse {
         })
     }
 
-    /// Returns who takes whoever comes to a port; `None` for that of HTTP, where nobody is asked.
-    fn guests(&self, port: Port) -> Option<&dyn ClientCertVerifier> {
-        let [switches, peers, people] = &self.guests;
+    /// Returns the client verifier of a port; `None` for the HTTP port.
+    fn client_verifiers(&self, port: Port) -> Option<&dyn ClientCertVerifier> {
+        let [switches, peers, people] = &self.client_verifiers;
         match port {
             Port::Openflow => Some(&**switches),
             Port::Peer => Some(&**peers),
@@ -200,13 +199,13 @@ impl InUse {
         }
     }
 
-    /// Returns who takes the certificate of any node.
+    /// Returns a verifier that accepts any node of the cluster.
     fn any_node(&self) -> NodeVerifier {
         NodeVerifier { chain: self.nodes.clone(), expected: None }
     }
 }
 
-/// The one provider of cryptography, always named: the default of a process is somebody else's choice.
+/// Returns the cryptography provider. It is always explicit, because other code can set the process's default.
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }

@@ -1,7 +1,7 @@
-//! Revocation lists: certificates that count no more, before their time is over.
+//! Reads certificate revocation lists (CRLs).
 //!
-//! A list beyond its next update still counts: what is revoked stays revoked, and a list that nobody renews shall
-//! not stop a cluster. An authority without a list has revoked nothing.
+//! A list still applies after its next update time: revocations are permanent, and a missed renewal must not stop a cluster. A
+//! CA without a list has revoked nothing.
 
 use super::error::{MaterialError, Problem};
 use super::provider;
@@ -41,14 +41,14 @@ impl Revoked {
             issuers.push(issuer);
             lists.push(list);
         }
-        // A file without a list is a slip: whoever revokes nothing has no such file.
+        // An empty file is a mistake: without revocations the file does not exist.
         if lists.is_empty() {
             return Err(damaged(LIST, &"there is none").at(&path));
         }
         Ok(Self { path, lists })
     }
 
-    /// Returns what takes the clients of an authority, and nobody without a certificate.
+    /// Returns a verifier that requires a client certificate of this CA.
     pub(super) fn clients(
         &self,
         authority: &Trusted,
@@ -60,7 +60,7 @@ impl Revoked {
             .map_err(|error| damaged(LIST, &error).at(&self.path))
     }
 
-    /// Returns what takes the servers of an authority.
+    /// Returns a verifier for server certificates of this CA.
     pub(super) fn servers(
         &self,
         authority: &Trusted,

@@ -1,4 +1,4 @@
-//! Handshakes in memory, between whoever dials and each port of a node.
+//! In-memory handshakes between clients and each port of a node.
 
 use super::*;
 use crate::certificate::files::{ADMIN_CA, CA, KEY, NODE_CA, SWITCH_CA};
@@ -17,6 +17,7 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{HandshakeKind, SupportedProtocolVersion};
 use std::fs;
 use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio_rustls::server::TlsStream as ServerStream;
@@ -46,7 +47,7 @@ impl Cluster {
         Tls::load(&self.path("node-1"), NodeId(1)).unwrap()
     }
 
-    /// Returns how somebody dials who has a folder, however bad it is.
+    /// Returns the client settings of a folder, even an invalid one.
     fn client(&self, folder: &str) -> ClientConfig {
         let trusts = if folder.starts_with("node-") { NODE_CA } else { CA };
         let trusted = trusted::Trusted::read(&self.path(folder).join(trusts)).unwrap();
@@ -54,7 +55,7 @@ impl Cluster {
         config::client(self.own(folder), NodeVerifier { chain: chain.unwrap(), expected: None })
     }
 
-    /// Returns how somebody dials who speaks one version of TLS.
+    /// Returns client settings with one TLS version.
     fn plain_client(
         &self,
         folder: &str,
@@ -68,7 +69,7 @@ impl Cluster {
             .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(self.own(folder))))
     }
 
-    /// Returns what takes any node of this cluster.
+    /// Returns a verifier that accepts any node of the cluster.
     fn verifier(&self) -> Arc<NodeVerifier> {
         let chain = Material::load(&self.path("node-1")).unwrap().nodes;
         Arc::new(NodeVerifier { chain, expected: None })
@@ -99,7 +100,7 @@ impl Cluster {
         });
         let list = CertificateRevocationListParams {
             this_update: date_time_ymd(2026, 1, 1),
-            // Long ago: it counts all the same.
+            // In the past: the list still applies.
             next_update: date_time_ymd(2026, 1, 2),
             crl_number: SerialNumber::from(1),
             issuing_distribution_point: None,
@@ -112,8 +113,8 @@ impl Cluster {
 
 type Ends = (io::Result<ServerStream<DuplexStream>>, io::Result<ClientStream<DuplexStream>>);
 
-/// Shakes hands, and sends a byte from the server to the client: only then does the client know.
-async fn meet(server: Arc<ServerConfig>, client: impl Into<Arc<ClientConfig>>) -> Ends {
+/// Runs the handshake and sends the client a byte, because a client sees a refusal only when it reads.
+async fn connect_pair(server: Arc<ServerConfig>, client: impl Into<Arc<ClientConfig>>) -> Ends {
     let (a, b) = duplex(65_536);
     let accept = async {
         let mut stream = TlsAcceptor::from(server).accept(a).await?;
@@ -131,27 +132,27 @@ async fn meet(server: Arc<ServerConfig>, client: impl Into<Arc<ClientConfig>>) -
     tokio::join!(accept, connect)
 }
 
-/// Returns who was let in, or what each side says of it.
-async fn let_in(
+/// Returns the accepted identity, or the errors of both sides.
+async fn authenticate(
     server: Arc<ServerConfig>,
     client: impl Into<Arc<ClientConfig>>,
 ) -> Result<Identity, [String; 2]> {
-    match meet(server, client).await {
+    match connect_pair(server, client).await {
         (Ok(server), Ok(_)) => {
             Ok(identity_of(&server.get_ref().1.peer_certificates().unwrap()[0]).unwrap())
         }
-        (server, client) => Err([said(server.map(drop)), said(client.map(drop))]),
+        (server, client) => Err([explained(server.map(drop)), explained(client.map(drop))]),
     }
 }
 
-fn said(end: io::Result<()>) -> String {
+fn explained(end: io::Result<()>) -> String {
     end.map_or_else(
         |error| explain(&error).unwrap_or(error.to_string()),
         |()| "all is well".to_owned(),
     )
 }
 
-const STRANGER: &str = "the certificate is signed by nobody whom we trust here";
+const UNTRUSTED: &str = "the certificate is signed by nobody whom we trust here";
 const UNKNOWN: &str = "the other side refuses us: it does not know who signed our certificate: this port is for \
                        others, or the CA was rolled over";
 
@@ -163,20 +164,20 @@ async fn each_certificate_opens_its_own_port_and_no_other() {
     let folders = ["switch-s1", "node-2", "person-ann"];
     for (at, port) in ports.iter().enumerate() {
         for (of, folder) in folders.iter().enumerate() {
-            let met = let_in(port.clone(), cluster.client(folder)).await;
-            match (at == of, met) {
+            let result = authenticate(port.clone(), cluster.client(folder)).await;
+            match (at == of, result) {
                 (true, Ok(identity)) => {
                     assert_eq!(crate::issuer::Subject::new(identity, vec![]).folder(), *folder);
                 }
-                (false, Err(said)) => assert_eq!(said, [STRANGER, UNKNOWN]),
-                (_, met) => panic!("{folder} at port {at}: {met:?}"),
+                (false, Err(output)) => assert_eq!(output, [UNTRUSTED, UNKNOWN]),
+                (_, result) => panic!("{folder} at port {at}: {result:?}"),
             }
         }
     }
 }
 
 #[tokio::test]
-async fn what_has_ended_or_not_begun_opens_no_port() {
+async fn certificates_outside_their_validity_are_refused() {
     let cluster = Cluster::new();
     let tls = cluster.tls();
     let now_ms = unix_ms();
@@ -194,15 +195,17 @@ async fn what_has_ended_or_not_begun_opens_no_port() {
         (tls.peers_server(), "node-"),
         (tls.admin_server(), "person-s"),
     ] {
-        let met = let_in(port.clone(), cluster.client(&format!("{kind}3"))).await.unwrap_err();
-        assert!(met[0] == ended[0] && met[1].ends_with(ended[1]), "{kind}: {met:?}");
-        let met = let_in(port.clone(), cluster.client(&format!("{kind}4"))).await.unwrap_err();
-        assert!(met[0] == "the certificate does not count yet", "{kind}: {met:?}");
+        let result =
+            authenticate(port.clone(), cluster.client(&format!("{kind}3"))).await.unwrap_err();
+        assert!(result[0] == ended[0] && result[1].ends_with(ended[1]), "{kind}: {result:?}");
+        let result =
+            authenticate(port.clone(), cluster.client(&format!("{kind}4"))).await.unwrap_err();
+        assert!(result[0] == "the certificate does not count yet", "{kind}: {result:?}");
     }
 }
 
 #[tokio::test]
-async fn no_port_is_open_to_strangers() {
+async fn every_port_refuses_untrusted_clients() {
     let (cluster, other) = (Cluster::new(), Cluster::new());
     let tls = cluster.tls();
     for (port, folder) in [
@@ -215,18 +218,19 @@ async fn no_port_is_open_to_strangers() {
             .unwrap()
             .dangerous()
             .with_custom_certificate_verifier(cluster.verifier());
-        let met = let_in(port.clone(), client.clone().with_no_client_auth()).await.unwrap_err();
-        assert_eq!(met[0], "the other side shows no certificate", "{folder}");
-        assert!(met[1].ends_with("it wants a certificate, and was shown none"), "{met:?}");
+        let result =
+            authenticate(port.clone(), client.clone().with_no_client_auth()).await.unwrap_err();
+        assert_eq!(result[0], "the other side shows no certificate", "{folder}");
+        assert!(result[1].ends_with("it wants a certificate, and was shown none"), "{result:?}");
 
-        // A home-made one, and one of another cluster.
+        // A self-signed certificate, and one of another cluster.
         let (own, key) = self_signed(["baton://person/eve", "baton://role/admin"]);
         let eve = client.with_client_auth_cert(vec![own], key).unwrap();
-        let mut stranger = other.client(folder);
-        stranger.dangerous().set_certificate_verifier(cluster.verifier());
-        for client in [eve, stranger] {
-            let met = let_in(port.clone(), client).await.unwrap_err();
-            assert_eq!(met, [STRANGER, UNKNOWN], "{folder}");
+        let mut foreign = other.client(folder);
+        foreign.dangerous().set_certificate_verifier(cluster.verifier());
+        for client in [eve, foreign] {
+            let result = authenticate(port.clone(), client).await.unwrap_err();
+            assert_eq!(result, [UNTRUSTED, UNKNOWN], "{folder}");
         }
     }
 }
@@ -240,41 +244,45 @@ fn self_signed(uris: [&str; 2]) -> (CertificateDer<'static>, PrivateKeyDer<'stat
 }
 
 #[tokio::test]
-async fn the_node_that_was_dialled_answers_or_nobody() {
+async fn a_client_accepts_only_the_expected_node() {
     let cluster = Cluster::new();
     let (one, two) = (cluster.tls(), Tls::load(&cluster.path("node-2"), NodeId(2)).unwrap());
     let dialled = |node| one.peers_client(node);
     assert_eq!(
-        let_in(two.peers_server(), dialled(Some(NodeId(2)))).await,
+        authenticate(two.peers_server(), dialled(Some(NodeId(2)))).await,
         Ok(Identity::Node(NodeId(1)))
     );
-    assert_eq!(let_in(two.peers_server(), dialled(None)).await, Ok(Identity::Node(NodeId(1))));
-    let met = let_in(two.peers_server(), dialled(Some(NodeId(3)))).await.unwrap_err();
-    assert_eq!(met[1], "node 2 answers, not node 3");
+    assert_eq!(
+        authenticate(two.peers_server(), dialled(None)).await,
+        Ok(Identity::Node(NodeId(1)))
+    );
+    let result = authenticate(two.peers_server(), dialled(Some(NodeId(3)))).await.unwrap_err();
+    assert_eq!(result[1], "node 2 answers, not node 3");
     let ann = ClientMaterial::load(&cluster.path("person-ann")).unwrap();
-    let met = let_in(two.admin_server(), ann.config).await;
-    assert_eq!(met.as_ref(), Ok(&ann.person));
+    let result = authenticate(two.admin_server(), ann.config).await;
+    assert_eq!(result.as_ref(), Ok(&ann.person));
 }
 
 #[tokio::test]
-async fn nobody_but_a_node_is_taken_for_a_server() {
+async fn only_a_node_is_accepted_as_a_server() {
     let cluster = Cluster::new();
     let other = Cluster::new();
     let tls = cluster.tls();
     for (own, why) in [
         (cluster.own("switch-s1"), "the certificate is not for this use"),
         (cluster.own("person-ann"), "the certificate is not for this use"),
-        (other.own("node-2"), STRANGER),
+        (other.own("node-2"), UNTRUSTED),
     ] {
-        // It lets everybody in, and hopes to be taken.
-        let trap = ServerConfig::builder_with_provider(provider())
+        // An impostor that accepts every client.
+        let impostor = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
         for expected in [None, Some(NodeId(2))] {
-            let (_, client) = meet(Arc::new(trap.clone()), tls.peers_client(expected)).await;
-            assert_eq!(said(client.map(drop)), why);
+            let (_, client) =
+                connect_pair(Arc::new(impostor.clone()), tls.peers_client(expected)).await;
+            assert_eq!(explained(client.map(drop)), why);
         }
     }
 }
@@ -284,12 +292,12 @@ async fn switches_may_speak_tls_1_2_and_others_may_not() {
     let cluster = Cluster::new();
     let tls = cluster.tls();
     let old = |folder: &str| cluster.plain_client(folder, &TLS12);
-    assert!(let_in(tls.switches(), old("switch-s1")).await.is_ok());
-    let met = let_in(tls.switches(), old("person-ann")).await.unwrap_err();
-    assert_eq!(met[0], STRANGER);
+    assert!(authenticate(tls.switches(), old("switch-s1")).await.is_ok());
+    let result = authenticate(tls.switches(), old("person-ann")).await.unwrap_err();
+    assert_eq!(result[0], UNTRUSTED);
     for (port, folder) in [(tls.peers_server(), "node-2"), (tls.admin_server(), "person-ann")] {
-        let met = let_in(port, old(folder)).await.unwrap_err();
-        assert!(met[1].contains("no version of TLS that we speak"), "{met:?}");
+        let result = authenticate(port, old(folder)).await.unwrap_err();
+        assert!(result[1].contains("no version of TLS that we speak"), "{result:?}");
     }
 }
 
@@ -308,7 +316,7 @@ async fn no_session_is_resumed() {
         client.resumption = Resumption::in_memory_sessions(8);
         let client = Arc::new(client);
         for _ in 0..3 {
-            let (server, _) = meet(port.clone(), client.clone()).await;
+            let (server, _) = connect_pair(port.clone(), client.clone()).await;
             let kind = server.unwrap().get_ref().1.handshake_kind();
             assert_eq!(kind, Some(HandshakeKind::Full), "{folder}");
         }
@@ -316,7 +324,7 @@ async fn no_session_is_resumed() {
 }
 
 #[tokio::test]
-async fn grpc_is_agreed_upon_and_openflow_needs_no_word() {
+async fn grpc_uses_alpn_and_openflow_does_not() {
     let cluster = Cluster::new();
     let tls = cluster.tls();
     for (port, folder, expected) in [
@@ -324,7 +332,7 @@ async fn grpc_is_agreed_upon_and_openflow_needs_no_word() {
         (tls.admin_server(), "person-ann", Some(b"h2")),
         (tls.switches(), "switch-s1", None),
     ] {
-        let (server, client) = meet(port, cluster.client(folder)).await;
+        let (server, client) = connect_pair(port, cluster.client(folder)).await;
         let (server, client) = (server.unwrap(), client.unwrap());
         assert_eq!(server.get_ref().1.alpn_protocol(), expected);
         assert_eq!(client.get_ref().1.alpn_protocol(), expected);
@@ -341,7 +349,7 @@ async fn the_revoked_are_refused_everywhere_and_others_are_not() {
     let ports = || [tls.switches(), tls.peers_server(), tls.admin_server()];
     let bad = ["switch-s1", "node-2", "person-ann"];
     for (port, folder) in ports().into_iter().zip(bad) {
-        assert!(let_in(port, cluster.client(folder)).await.is_ok());
+        assert!(authenticate(port, cluster.client(folder)).await.is_ok());
     }
     let authorities = [Authority::Switch, Authority::Node, Authority::Admin];
     let lists: Vec<String> =
@@ -349,26 +357,26 @@ async fn the_revoked_are_refused_everywhere_and_others_are_not() {
     fs::write(cluster.path("node-1/crl.pem"), lists.concat()).unwrap();
     tls.reload().unwrap();
     for (port, folder) in ports().into_iter().zip(bad) {
-        let met = let_in(port, cluster.client(folder)).await.unwrap_err();
+        let result = authenticate(port, cluster.client(folder)).await.unwrap_err();
         let expected =
             ["the certificate is revoked", "the other side refuses us: our certificate is revoked"];
-        assert_eq!(met, expected, "{folder}");
+        assert_eq!(result, expected, "{folder}");
     }
     for (port, folder) in ports().into_iter().zip(["switch-s2", "node-3", "person-bob"]) {
-        assert!(let_in(port, cluster.client(folder)).await.is_ok(), "{folder}");
+        assert!(authenticate(port, cluster.client(folder)).await.is_ok(), "{folder}");
     }
     // Node 2 is not dialled either.
-    let (_, client) = meet(two.peers_server(), tls.peers_client(Some(NodeId(2)))).await;
-    assert_eq!(said(client.map(drop)), "the certificate is revoked");
+    let (_, client) = connect_pair(two.peers_server(), tls.peers_client(Some(NodeId(2)))).await;
+    assert_eq!(explained(client.map(drop)), "the certificate is revoked");
     // A list of one authority alone says nothing of the others.
     fs::write(cluster.path("node-1/crl.pem"), &lists[0]).unwrap();
     tls.reload().unwrap();
-    assert!(let_in(tls.peers_server(), cluster.client("node-2")).await.is_ok());
-    assert!(let_in(tls.switches(), cluster.client("switch-s1")).await.is_err());
+    assert!(authenticate(tls.peers_server(), cluster.client("node-2")).await.is_ok());
+    assert!(authenticate(tls.switches(), cluster.client("switch-s1")).await.is_err());
 }
 
 /// Sends a byte each way.
-async fn talk(server: &mut ServerStream<DuplexStream>, client: &mut ClientStream<DuplexStream>) {
+async fn ping(server: &mut ServerStream<DuplexStream>, client: &mut ClientStream<DuplexStream>) {
     for _ in 0..2 {
         client.write_all(b"?").await.unwrap();
         client.flush().await.unwrap();
@@ -388,22 +396,22 @@ async fn a_reload_is_for_new_sessions_and_live_ones_go_on() {
     let cluster = Cluster::new();
     let tls = cluster.tls();
     let clone = tls.clone();
-    let (server, client) = meet(tls.switches(), cluster.client("switch-s1")).await;
+    let (server, client) = connect_pair(tls.switches(), cluster.client("switch-s1")).await;
     let (mut server, mut client) = (server.unwrap(), client.unwrap());
     let old = shown(&client);
 
     cluster.pki.rotate("node-1", Validity::days(1)).unwrap().write().unwrap();
     let list = cluster.revoke(Authority::Switch, &["switch-s1"]);
     fs::write(cluster.path("node-1/crl.pem"), list).unwrap();
-    let (_, unaware) = meet(tls.switches(), cluster.client("switch-s1")).await;
+    let (_, unaware) = connect_pair(tls.switches(), cluster.client("switch-s1")).await;
     assert_eq!(shown(&unaware.unwrap()), old);
     tls.reload().unwrap();
-    talk(&mut server, &mut client).await;
+    ping(&mut server, &mut client).await;
     issue(&cluster.pki, &switch("s2"));
-    let (_, next) = meet(clone.switches(), cluster.client("switch-s2")).await;
+    let (_, next) = connect_pair(clone.switches(), cluster.client("switch-s2")).await;
     assert_ne!(shown(&next.unwrap()), old);
-    assert!(let_in(tls.switches(), cluster.client("switch-s1")).await.is_err());
-    talk(&mut server, &mut client).await;
+    assert!(authenticate(tls.switches(), cluster.client("switch-s1")).await.is_err());
+    ping(&mut server, &mut client).await;
     assert!(tls.not_after_ms() < unix_ms() + 2 * 86_400_000);
 }
 
@@ -411,7 +419,7 @@ async fn a_reload_is_for_new_sessions_and_live_ones_go_on() {
 async fn a_bad_reload_changes_nothing_and_says_why() {
     let cluster = Cluster::new();
     let tls = cluster.tls();
-    let (_, client) = meet(tls.switches(), cluster.client("switch-s1")).await;
+    let (_, client) = connect_pair(tls.switches(), cluster.client("switch-s1")).await;
     let before = shown(&client.unwrap());
     fs::copy(cluster.path("node-2/key.pem"), cluster.path("node-1/key.pem")).unwrap();
     let error = tls.reload().unwrap_err();
@@ -420,7 +428,7 @@ async fn a_bad_reload_changes_nothing_and_says_why() {
         cluster.path("node-1/key.pem").display()
     );
     assert_eq!(error.to_string(), expected);
-    let (_, client) = meet(tls.switches(), cluster.client("switch-s1")).await;
+    let (_, client) = connect_pair(tls.switches(), cluster.client("switch-s1")).await;
     assert_eq!(shown(&client.unwrap()), before);
     // Good material, but another node's.
     fs::copy(cluster.path("node-2/cert.pem"), cluster.path("node-1/cert.pem")).unwrap();
@@ -436,52 +444,54 @@ async fn an_authority_is_rolled_over_while_the_cluster_runs() {
     let cluster = Cluster::new();
     let (one, two) = (cluster.tls(), Tls::load(&cluster.path("node-2"), NodeId(2)).unwrap());
     let year = Validity::days(365);
-    let all_meet = async |when: &str| {
+    let all_connect = async |when: &str| {
         for (a, b) in [(&one, &two), (&two, &one)] {
             let dialled = Some(b.0.node);
-            assert!(let_in(b.peers_server(), a.peers_client(dialled)).await.is_ok(), "{when}");
+            assert!(
+                authenticate(b.peers_server(), a.peers_client(dialled)).await.is_ok(),
+                "{when}"
+            );
         }
-        assert!(let_in(one.switches(), cluster.client("switch-s1")).await.is_ok(), "{when}");
+        assert!(authenticate(one.switches(), cluster.client("switch-s1")).await.is_ok(), "{when}");
     };
     cluster.pki.roll_over(Authority::Node, Validity::days(3_650)).unwrap().write().unwrap();
     one.reload().unwrap();
-    all_meet("one has the new CA").await;
+    all_connect("one has the new CA").await;
     two.reload().unwrap();
     for (tls, folder) in [(&one, "node-1"), (&two, "node-2")] {
         cluster.pki.rotate(folder, year).unwrap().write().unwrap();
         tls.reload().unwrap();
-        all_meet(folder).await;
+        all_connect(folder).await;
     }
     cluster.pki.finish(Authority::Node).unwrap().write().unwrap();
     one.reload().unwrap();
-    all_meet("one has forgotten the old CA").await;
+    all_connect("one has forgotten the old CA").await;
     two.reload().unwrap();
-    all_meet("both have").await;
+    all_connect("both have").await;
 }
 
 #[test]
-fn a_folder_that_changes_places_is_read_as_one_or_the_other() {
+fn a_folder_is_read_consistently_during_rotation() {
     let cluster = Cluster::new();
     let folder = cluster.path("node-1");
-    let rotating = std::thread::spawn({
-        let pki = cluster.pki.clone();
-        move || {
-            for _ in 0..50 {
-                pki.rotate("node-1", Validity::days(1)).unwrap().write().unwrap();
+    let loads = AtomicUsize::new(0);
+    std::thread::scope(|scope| {
+        let rotating = scope.spawn(|| {
+            // On busy cores the reader needs more rotations to overlap with them.
+            for _ in (0..5_000).take_while(|&n| n < 50 || loads.load(Relaxed) <= 10) {
+                cluster.pki.rotate("node-1", Validity::days(1)).unwrap().write().unwrap();
             }
+        });
+        while !rotating.is_finished() {
+            Material::load(&folder).unwrap();
+            loads.fetch_add(1, Relaxed);
         }
     });
-    let mut loaded = 0;
-    while !rotating.is_finished() {
-        Material::load(&folder).unwrap();
-        loaded += 1;
-    }
-    rotating.join().unwrap();
-    assert!(loaded > 10, "{loaded}");
+    assert!(loads.into_inner() > 10);
 }
 
 #[test]
-fn what_is_wrong_with_a_folder_is_told() {
+fn errors_name_the_problem_of_a_folder() {
     let cluster = Cluster::new();
     let other = Cluster::new();
     let now_ms = unix_ms();
@@ -489,12 +499,12 @@ fn what_is_wrong_with_a_folder_is_told() {
     for (id, validity) in [(3, at(1_000, 2_000)), (4, at(now_ms + 1_000_000, now_ms + 2_000_000))] {
         cluster.pki.issue(&node(id), validity).unwrap().write().unwrap();
     }
-    let told = |folder: &str| Material::load(&cluster.path(folder)).unwrap_err().to_string();
+    let printed = |folder: &str| Material::load(&cluster.path(folder)).unwrap_err().to_string();
     let again = "; copy the whole folder again, as `baton pki` made it";
     for (folder, expected) in [
         (
             "node-3",
-            "/node-3/cert.pem: ended on 1970-01-01T00:00:02.000Z; make a new one: baton pki rotate node-3",
+            "/node-3/cert.pem: expired on 1970-01-01T00:00:02.000Z; make a new one: baton pki rotate node-3",
         ),
         ("node-4", "; is the clock of this machine right?"),
         (
@@ -508,7 +518,7 @@ fn what_is_wrong_with_a_folder_is_told() {
             ),
         ),
     ] {
-        assert!(told(folder).ends_with(expected), "{}", told(folder));
+        assert!(printed(folder).ends_with(expected), "{}", printed(folder));
     }
     let error = ClientMaterial::load(&cluster.path("node-1")).unwrap_err().to_string();
     assert!(
@@ -548,7 +558,7 @@ fn what_is_wrong_with_a_folder_is_told() {
         let path = cluster.path("node-1").join(file);
         let good = fs::read(&path).ok();
         fs::write(&path, content).unwrap();
-        assert!(told("node-1").contains(expected), "{file}: {}", told("node-1"));
+        assert!(printed("node-1").contains(expected), "{file}: {}", printed("node-1"));
         match good {
             Some(good) => fs::write(&path, good).unwrap(),
             None => fs::remove_file(&path).unwrap(),
@@ -558,14 +568,14 @@ fn what_is_wrong_with_a_folder_is_told() {
 }
 
 #[test]
-fn no_key_is_told() {
+fn debug_output_has_no_keys() {
     let cluster = Cluster::new();
     let (tls, material) = (cluster.tls(), Material::load(&cluster.path("node-1")).unwrap());
     let ann = ClientMaterial::load(&cluster.path("person-ann")).unwrap();
-    let mut told = format!("{tls:?} {material:?} {ann:?} {:?}", tls.switches());
-    told += &format!("{:?} {:?}", tls.peers_client(None), ann.config);
+    let mut printed = format!("{tls:?} {material:?} {ann:?} {:?}", tls.switches());
+    printed += &format!("{:?} {:?}", tls.peers_client(None), ann.config);
     fs::copy(cluster.path("node-2/key.pem"), cluster.path("node-1/key.pem")).unwrap();
-    told += &format!("{:?}", tls.reload());
+    printed += &format!("{:?}", tls.reload());
     for folder in ["node-1", "node-2", "person-ann"] {
         let key = fs::read_to_string(cluster.path(folder).join(KEY)).unwrap();
         let der = PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap();
@@ -573,14 +583,14 @@ fn no_key_is_told() {
         let secret = &der.secret_der()[36..68];
         let hex: String = secret.iter().map(|byte| format!("{byte:02x}")).collect();
         for form in [&key.lines().nth(1).unwrap().to_owned(), &hex, &format!("{secret:?}")] {
-            assert!(!told.to_lowercase().contains(&form.to_lowercase()), "{folder}: {form}");
+            assert!(!printed.to_lowercase().contains(&form.to_lowercase()), "{folder}: {form}");
         }
     }
-    assert!(told.contains("Tls {") && !told.contains("PRIVATE"));
+    assert!(printed.contains("Tls {") && !printed.contains("PRIVATE"));
 }
 
 #[test]
-fn a_role_that_there_is_not_is_nobodys() {
+fn an_unknown_role_is_rejected() {
     let (own, _) = self_signed(["baton://person/eve", "baton://role/root"]);
     assert!(matches!(identity_of(&own), Err(IdentityError::Unknown(_))));
     assert!(matches!(identity_of(b"nonsense"), Err(IdentityError::Unreadable(_))));

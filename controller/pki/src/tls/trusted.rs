@@ -1,4 +1,4 @@
-//! Whom a folder trusts: the authorities in it, less what they have revoked.
+//! The CA certificates that a folder trusts.
 
 use super::error::{MaterialError, Problem};
 use rustls::RootCertStore;

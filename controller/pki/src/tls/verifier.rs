@@ -1,7 +1,7 @@
-//! How a node is recognised by whoever dials it: by its number, not by its address.
+//! Verifies a server by its node id instead of its address.
 //!
-//! The authority of the nodes vouches for nothing but nodes, so a certificate of its own with the right number is
-//! that node, wherever it was reached. Host names would add nothing, and stand in the way of forwarded ports.
+//! The node CA signs only nodes, so the id in a certificate identifies the node at any address. Checking host names would add
+//! nothing, and would break forwarded ports.
 
 use crate::certificate::{Facts, Identity};
 use migration::NodeId;
@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
 use std::sync::Arc;
 
-/// Takes a certificate of the node that was dialled, or of any node.
+/// Accepts the certificate of the expected node, or of any node.
 #[derive(Debug)]
 pub(super) struct NodeVerifier {
     /// Checks all but the identity: signatures, time, purpose, revocation.
@@ -26,7 +26,7 @@ pub(super) struct NodeVerifier {
 pub struct WrongServer {
     /// The node that was dialled; `None` if any would have done.
     pub expected: Option<NodeId>,
-    /// Who answers.
+    /// The actual identity.
     pub found: String,
 }
 
@@ -40,7 +40,7 @@ impl ServerCertVerifier for NodeVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let facts = Facts::of(end_entity).map_err(|_| CertificateError::BadEncoding)?;
-        // The chain's verifier insists on a name: with the certificate's own it says nothing about names.
+        // The chain's verifier requires a name. Passing the certificate's own name disables that check.
         let own = facts.hosts.iter().find_map(|host| ServerName::try_from(host.as_str()).ok());
         let own = own.ok_or(CertificateError::NotValidForName)?;
         self.chain.verify_server_cert(end_entity, intermediates, &own, ocsp_response, now)?;

@@ -35,8 +35,8 @@ use std::path::Path;
 /// A file, read and checked.
 #[derive(Debug, PartialEq)]
 pub(super) struct File {
-    pub(super) switches: BTreeMap<Dpid, Wanted>,
-    /// By name; nothing if the file does not speak of connections.
+    pub(super) switches: BTreeMap<Dpid, Desired>,
+    /// By name; `None` if the file has no such section.
     pub(super) connections: Option<BTreeMap<String, Pair>>,
     pub(super) placement: Option<Placement>,
 }
@@ -44,7 +44,7 @@ pub(super) struct File {
 /// The file, as it is written.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct RawFile {
     #[serde(default)]
     switches: BTreeMap<String, Option<Objects>>,
     /// For every switch of the file, after its own.
@@ -54,7 +54,7 @@ struct Written {
     placement: Option<Placement>,
 }
 
-/// What may pass, as a match: the first rule that fits a packet decides.
+/// An access rule. The first rule that matches a packet decides.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Rule {
@@ -97,11 +97,11 @@ named_or_not!(Flow: flow, Group: group, Meter: meter);
 /// Texts by kind and name.
 pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
 
-/// What a file wants of one switch.
+/// The desired state of one switch.
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Wanted {
+pub(super) struct Desired {
     texts: Texts,
-    /// Matches, and whether what they take may pass.
+    /// Matches, and whether each allows its packets.
     rules: Vec<(String, bool)>,
 }
 
@@ -121,30 +121,32 @@ pub(super) fn read(file: &Path) -> Result<File, Failure> {
     text.and_then(|text| parse(&text)).map_err(wrong)
 }
 
-impl Wanted {
+impl Desired {
     /// Returns all texts, rules as flows of table 0; Baton's own flows are in `table`.
     pub(super) fn texts(&self, table: u32) -> Result<Texts, String> {
         let mut texts = self.texts.clone();
         if self.rules.is_empty() {
             return Ok(texts);
         }
-        if table == 0 && self.rules.iter().any(|(_, passes)| *passes) {
-            let why = "rules: what is allowed goes on to Baton's own flows, which need a table of their own; next: set \
+        if table == 0 && self.rules.iter().any(|(_, allows)| *allows) {
+            let why = "rules: allowed packets continue to Baton's own flows, which need a table of their own; next: set \
                        `table = 1` in the section [openflow] of every node, and restart them one by one";
             return Err(why.to_owned());
         }
-        let goes_on = format!("goto_table:{table}");
+        let goto = format!("goto_table:{table}");
         let rules = self.rules.iter().zip((0..FIRST_RULE).rev());
-        let rules = rules.map(|((fields, passes), priority)| {
-            let does = if *passes { &goes_on } else { "drop" };
-            format!("priority={priority},{fields},actions={does}")
+        let rules = rules.map(|((fields, allows), priority)| {
+            let action = if *allows { &goto } else { "drop" };
+            format!("priority={priority},{fields},actions={action}")
         });
-        let rest = (table > 0).then(|| format!("priority=0,actions={goes_on}"));
+        let rest = (table > 0).then(|| format!("priority=0,actions={goto}"));
         for text in rules.chain(rest) {
             let spec = Spec::read(ObjectKind::Flow, &text).map_err(|error| error.to_string())?;
             let name = spec.usual_name();
             if texts.insert((ObjectKind::Flow, name.clone()), spec.text()).is_some() {
-                return Err(format!("rules: flow {name:?} is in the place of a rule"));
+                return Err(format!(
+                    "rules: flow {name:?} has the same match and priority as a rule"
+                ));
             }
         }
         Ok(texts)
@@ -153,12 +155,12 @@ impl Wanted {
 
 /// The priority above that of the first rule.
 const FIRST_RULE: u16 = 60_000;
-/// Rules of one switch; below them is room for flows that rules come before.
+/// Maximum rules per switch, which leaves lower priorities free for other flows.
 const MAX_RULES: usize = 20_000;
 
-/// Returns the match of a rule, and whether what it takes may pass.
+/// Returns the match of a rule, and whether it allows its packets.
 fn rule(rule: Rule) -> Result<(String, bool), String> {
-    let (text, passes) = match rule {
+    let (text, allows) = match rule {
         Rule { allow: Some(text), deny: None } => (text, true),
         Rule { allow: None, deny: Some(text) } => (text, false),
         _ => return Err("rules: expected either allow or deny, each with a match".to_owned()),
@@ -166,13 +168,13 @@ fn rule(rule: Rule) -> Result<(String, bool), String> {
     let fields = ofctl::parse_match(&text, &()).map_err(|error| {
         format!("rules: {text:?}: {error}; expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23")
     })?;
-    Ok((ofctl::fields(&fields).to_string(), passes))
+    Ok((ofctl::fields(&fields).to_string(), allows))
 }
 
 pub(super) fn parse(text: &str) -> Result<File, String> {
     // JSON is YAML too.
     let text = &config::text::tidy(text);
-    let written: Written = serde_norway::from_str(text).map_err(|error| error.to_string())?;
+    let written: RawFile = serde_norway::from_str(text).map_err(|error| error.to_string())?;
     if written.switches.is_empty()
         && written.connections.is_none()
         && written.placement.is_none()
@@ -184,10 +186,10 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
     if written.switches.is_empty() && !for_all.is_empty() {
         return Err("rules: they apply to the switches of the file, and it names none".to_owned());
     }
-    let mut wanted = BTreeMap::<Dpid, Wanted>::new();
+    let mut wanted = BTreeMap::<Dpid, Desired>::new();
     for (switch, objects) in written.switches {
         let dpid = config::switch(&switch).ok_or_else(|| {
-            format!("switches: {switch:?} is no switch; expected s1, or a datapath id")
+            format!("switches: {switch:?} is not a switch; expected s1, or a datapath id")
         })?;
         let Objects { flows, groups, meters, ports, rules } = objects.unwrap_or_default();
         let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.parts()));
@@ -199,7 +201,7 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         all.rules.extend(for_all.iter().cloned());
         if all.rules.len() > MAX_RULES {
             return Err(format!(
-                "switch {switch}: {} rules; {MAX_RULES} are the most",
+                "switch {switch}: {} rules; the maximum is {MAX_RULES}",
                 all.rules.len()
             ));
         }
@@ -208,7 +210,7 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
                 .map_err(|error| format!("switch {switch}: {kind} {text:?}: {error}"))?;
             let name = if name.is_empty() { spec.usual_name() } else { name };
             if all.texts.insert((kind, name.clone()), spec.text()).is_some() {
-                return Err(format!("switch {switch}: {kind} {name:?} stands there twice"));
+                return Err(format!("switch {switch}: {kind} {name:?} is listed twice"));
             }
         }
     }
@@ -227,7 +229,7 @@ fn connections(written: Vec<ConnectionChange>) -> Result<BTreeMap<String, Pair>,
         let pair =
             pair.ok_or("connections: each needs its hosts, like hosts: [10.0.0.1, 10.0.0.2]")?;
         if all.insert(name.clone(), pair).is_some() {
-            return Err(format!("connections: {name} stands there twice"));
+            return Err(format!("connections: {name} is listed twice"));
         }
     }
     Ok(all)

@@ -3,7 +3,7 @@
 use super::*;
 use baton_proto::admin::Declared;
 
-fn parse(text: &str) -> Result<BTreeMap<Dpid, Wanted>, String> {
+fn parse(text: &str) -> Result<BTreeMap<Dpid, Desired>, String> {
     file::parse(text).map(|file| file.switches)
 }
 
@@ -37,7 +37,7 @@ fn yaml_and_json_declare_the_same() {
 fn errors_name_the_place_and_what_is_wrong() {
     for (text, part) in [
         ("switches: {s1: {flow: []}}", "unknown field `flow`"),
-        ("switches: {x1: {flows: []}}", "\"x1\" is no switch"),
+        ("switches: {x1: {flows: []}}", "\"x1\" is not a switch"),
         ("switches: {s1: {flows: ['tcp,tp_dts=1,actions=drop']}}", "did you mean tp_dst?"),
         ("switches: {s1: {flows: ['tcp,actions=drop', 'tcp,actions=flood']}}", "twice"),
         ("connections: [{hosts: [10.0.0.1]}]", "two different hosts"),
@@ -52,7 +52,7 @@ fn errors_name_the_place_and_what_is_wrong() {
 }
 
 #[test]
-fn only_what_differs_is_changed_and_only_prune_takes_anything_back() {
+fn only_differences_are_applied_and_only_prune_deletes() {
     let wanted = parse(FILE).unwrap().remove(&Dpid(1)).unwrap().texts(0).unwrap();
     let object = |kind: &str, name: &str, spec: &str| Declared {
         kind: kind.to_owned(),
@@ -77,7 +77,7 @@ fn only_what_differs_is_changed_and_only_prune_takes_anything_back() {
 }
 
 #[test]
-fn rules_become_flows_in_their_order_and_the_rest_goes_on() {
+fn rules_become_ordered_flows_with_a_default_goto() {
     let file = "
 switches: { s1: { rules: [{ deny: 'in_port=7' }] }, s2: }
 rules:

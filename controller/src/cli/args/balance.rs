@@ -13,23 +13,23 @@ pub(in crate::cli) enum BalanceVerb {
     #[command(after_help = "Examples:
   baton balance plan
   baton balance plan --over 1m --moves 5")]
-    Plan(BalanceHow),
+    Plan(BalanceOptions),
     /// Make a plan and carry it out, one switch after the other
     #[command(after_help = "Examples:
   baton balance run --moves 5")]
-    Run(BalanceHow),
-    /// Make the plan of a recorded moment again, without a cluster
+    Run(BalanceOptions),
+    /// Compute the plan from recorded input, without a cluster
     #[command(after_help = "Examples:
   baton balance plan --record moment.json
   baton balance replay moment.json")]
     Replay {
-        /// What --record has written; change it to see what would happen otherwise
+        /// File written by --record; edit it to try other scenarios
         file: PathBuf,
     },
-    /// Have the cluster balance itself from now on, whichever node leads
+    /// Turn on automatic balancing; it continues when the leader changes
     ///
-    /// Every ten seconds the leader looks at the load of the last minute. It moves a switch only where that gains enough, and leaves
-    /// switches alone that somebody has moved within a day.
+    /// Every ten seconds the leader checks the load of the last minute. It moves a switch only if the gain is large enough, and
+    /// skips switches that a user has moved within a day.
     #[command(after_help = "Examples:
   baton balance on
   baton balance on --moves 3 --quiet 08:00-18:00 --reason 'a quiet week'")]
@@ -46,15 +46,15 @@ pub(in crate::cli) enum BalanceVerb {
         /// Times of the day, in UTC, at which nothing moves
         #[arg(long, value_name = "HH:MM-HH:MM,…", value_delimiter = ',', value_parser = hours)]
         quiet: Vec<QuietHours>,
-        /// Why, for the audit trail
+        /// Reason, recorded in the audit trail
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
     },
-    /// Have the cluster move no more switches by itself
+    /// Turn off automatic balancing
     #[command(after_help = "Examples:
   baton balance off --reason maintenance")]
     Off {
-        /// Why, for the audit trail
+        /// Reason, recorded in the audit trail
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
     },
@@ -65,14 +65,14 @@ pub(in crate::cli) enum BalanceVerb {
 }
 
 #[derive(Args, Clone, Debug)]
-pub(in crate::cli) struct BalanceHow {
+pub(in crate::cli) struct BalanceOptions {
     /// Time over which packet-ins are counted
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
     pub(in crate::cli) over: Duration,
     /// Moves at most [default: as the balancer, or 15]
     #[arg(long, value_name = "COUNT")]
     pub(in crate::cli) moves: Option<usize>,
-    /// Write all that the plan is made from into this file
+    /// Write the input of the plan to this file
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) record: Option<PathBuf>,
 }

@@ -1,6 +1,6 @@
 //! Options of `baton connect` and `baton connection`.
 
-use super::{DeclareHow, View};
+use super::{ChangeOptions, View};
 use clap::{Args, Subcommand};
 use network::HostName;
 
@@ -19,7 +19,7 @@ pub(in crate::cli) struct Connect {
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(in crate::cli) name: String,
     #[command(flatten)]
-    pub(in crate::cli) how: DeclareHow,
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -32,7 +32,7 @@ pub(in crate::cli) enum ConnectionVerb {
         #[command(flatten)]
         view: View,
     },
-    /// Take connections back, and remove their flows
+    /// Delete connections and their flows
     #[command(visible_alias = "del")]
     #[command(after_help = "Examples:
   baton connection delete 10.0.0.1-10.0.0.2")]
@@ -41,6 +41,6 @@ pub(in crate::cli) enum ConnectionVerb {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
         #[command(flatten)]
-        how: DeclareHow,
+        options: ChangeOptions,
     },
 }

@@ -9,7 +9,7 @@ pub(in crate::cli) enum ContextVerb {
     #[command(after_help = "Examples:
   baton context list")]
     List,
-    /// Ask this cluster from now on, if a command names no other
+    /// Use this cluster by default
     #[command(after_help = "Examples:
   baton context use lab")]
     Use {

@@ -42,7 +42,7 @@ pub(in crate::cli) struct ForeignFlows {
     #[arg(long)]
     pub(in crate::cli) all: bool,
     #[command(flatten)]
-    pub(in crate::cli) how: DeclareHow,
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -57,14 +57,14 @@ pub(in crate::cli) enum ObjectVerb {
   baton port add s1 port=1,tag=10
   baton port add s1 port=24,trunks=10,20")]
     Add(ObjectAdd),
-    /// Take declarations back: the owner of the switch removes what they have installed
+    /// Delete declarations: the owner of the switch removes the installed objects
     #[command(visible_alias = "del")]
     #[command(after_help = "Examples:
   baton flow delete s1 left
   baton flow delete s1 priority=100,tcp,tp_dst=23
   baton group delete s1 1")]
     Delete(ObjectDelete),
-    /// Show one declaration, and what has become of it at the switch
+    /// Show one declaration and its state at the switch
     #[command(after_help = "Examples:
   baton flow show s1 priority=100,tcp,tp_dst=23
   baton group show s1 1")]
@@ -77,7 +77,7 @@ pub(in crate::cli) enum ObjectVerb {
         #[command(flatten)]
         view: View,
     },
-    /// List what is declared, and what has become of it at the switches
+    /// List declarations and their states at the switches
     #[command(after_help = "Examples:
   baton flow list
   baton flow list s1 -o wide
@@ -96,16 +96,16 @@ pub(in crate::cli) struct ObjectAdd {
     /// Name of its bridge, like s1, or datapath id in hexadecimal
     #[arg(value_parser = switch)]
     pub(in crate::cli) dpid: Switch,
-    /// What is to be there, as `ovs-ofctl` writes it; a port as `ovs-vsctl` sets it
+    /// The object in `ovs-ofctl` syntax, or a port in `ovs-vsctl` syntax
     pub(in crate::cli) spec: String,
-    /// Name, in place of what tells it from others: a flow's table, priority and match, or a number
+    /// Name [default: a flow's table, priority and match, or the object's number]
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(in crate::cli) name: String,
-    /// Also replace what another program has in its place: a flow with the same match and priority, or the same number
+    /// Replace another program's flow with the same match and priority, or its object with the same number
     #[arg(long)]
     pub(in crate::cli) adopt: bool,
     #[command(flatten)]
-    pub(in crate::cli) how: DeclareHow,
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Args, Debug)]
@@ -117,11 +117,11 @@ pub(in crate::cli) struct ObjectDelete {
     #[arg(required = true, value_name = "NAME")]
     pub(in crate::cli) names: Vec<String>,
     #[command(flatten)]
-    pub(in crate::cli) how: DeclareHow,
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Args, Clone, Debug)]
-pub(in crate::cli) struct DeclareHow {
+pub(in crate::cli) struct ChangeOptions {
     /// Reason, recorded in the audit trail
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(in crate::cli) reason: String,
@@ -135,11 +135,11 @@ pub(in crate::cli) struct Apply {
     /// File in YAML or JSON, or - for standard input
     #[arg(long, short, value_name = "FILE")]
     pub(in crate::cli) file: PathBuf,
-    /// Also take back what is declared for the switches of the file and is not in it; connections too, if it has that section
+    /// Also delete declarations of the file's switches that are not in it; connections too, if it has that section
     #[arg(long)]
     pub(in crate::cli) prune: bool,
     #[command(flatten)]
-    pub(in crate::cli) how: DeclareHow,
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 impl ObjectVerb {

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 #[derive(Clone, Copy, Debug, Subcommand)]
 #[command(defer = true)]
 pub(in crate::cli) enum HostVerb {
-    /// List the hosts that switches have heard, with their places and addresses
+    /// List the learned hosts, with their locations and addresses
     #[command(after_help = "Examples:
   baton host list
   baton host list -o json")]

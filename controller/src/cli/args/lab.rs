@@ -11,7 +11,7 @@ pub(in crate::cli) struct Lab {
     /// Virtual switches, in a ring, with two hosts each
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=1_000))]
     pub(in crate::cli) switches: u16,
-    /// How often a second a host broadcasts a question for another one
+    /// ARP requests per second
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(in crate::cli) rate: u32,
     /// Port where node 1 listens for switches; its other ports follow, and those of node 2 are 10 higher

@@ -35,20 +35,20 @@ pub(in crate::cli) struct Migrate {
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PARALLEL)))]
     pub(in crate::cli) parallel: u32,
     #[command(flatten)]
-    pub(in crate::cli) how: MigrateHow,
+    pub(in crate::cli) options: MigrateOptions,
 }
 
 impl Migrate {
     /// Returns whether the switches move as one operation.
     pub(in crate::cli) fn is_group(&self) -> bool {
         let belong_together = self.atomic || self.tenant.is_some() || self.subtree.is_some();
-        self.undo.is_some() || belong_together && self.how.to.is_some()
+        self.undo.is_some() || belong_together && self.options.to.is_some()
     }
 }
 
 // Where a switch goes, and how.
 #[derive(Args, Clone, Debug)]
-pub(in crate::cli) struct MigrateHow {
+pub(in crate::cli) struct MigrateOptions {
     /// Node that receives the switch
     #[arg(long, value_name = "NODE", value_parser = node)]
     #[arg(required_unless_present_any = ["candidates", "auto", "undo"])]

@@ -1,7 +1,7 @@
 //! Subcommands of `baton node`.
 
-use super::View;
 use super::values::node;
+use super::{ChangeOptions, View};
 use clap::{Args, Subcommand};
 use migration::NodeId;
 use migration::ownership::MAX_PARALLEL;
@@ -31,12 +31,8 @@ pub(in crate::cli) enum NodeVerb {
         /// Node id
         #[arg(value_parser = node)]
         node: NodeId,
-        /// Reason, recorded in the audit trail
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: String,
-        /// Only check whether the command would succeed
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
     },
     /// Allow a node to receive switches again; cancels its drain
     #[command(after_help = "Examples:
@@ -45,12 +41,8 @@ pub(in crate::cli) enum NodeVerb {
         /// Node id
         #[arg(value_parser = node)]
         node: NodeId,
-        /// Reason, recorded in the audit trail
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: String,
-        /// Only check whether the command would succeed
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
     },
     /// Move all switches of a node to other nodes while they are served; the node stays cordoned
     #[command(after_help = "Examples:
@@ -58,7 +50,7 @@ pub(in crate::cli) enum NodeVerb {
   baton node drain 2 --reason 'new disk' --timeout 2m
   baton node drain 2 --parallel 1 --no-wait")]
     Drain(NodeDrain),
-    /// Have a node log more or less, until it restarts or reads its configuration again
+    /// Change the log level of a node, until it restarts or reloads its configuration
     #[command(after_help = "Examples:
   baton node log-level 2 debug
   baton node log-level 2 info,consensus=trace --reason 'elections'")]
@@ -68,12 +60,8 @@ pub(in crate::cli) enum NodeVerb {
         node: NodeId,
         /// error, warn, info, debug, trace or off; or module=level, separated by commas
         level: String,
-        /// Reason, recorded in the audit trail
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: String,
-        /// Only check whether the command would succeed
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
     },
     /// Add a running, empty node to the cluster
     #[command(after_help = "Examples:

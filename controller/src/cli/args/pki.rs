@@ -77,10 +77,10 @@ impl PkiVerb {
             Self::Init { dir, .. } | Self::Show { path: dir } => dir,
             Self::Rotate(PkiRotate { dir, .. }) | Self::Revoke(PkiRevoke { dir, .. }) => dir,
             Self::Issue(
-                PkiIssue::Node { how, .. }
-                | PkiIssue::Switch { how, .. }
-                | PkiIssue::Person { how, .. },
-            ) => &how.dir,
+                PkiIssue::Node { options, .. }
+                | PkiIssue::Switch { options, .. }
+                | PkiIssue::Person { options, .. },
+            ) => &options.dir,
         }
     }
 }
@@ -99,7 +99,7 @@ pub(in crate::cli) enum PkiIssue {
         #[arg(long, value_name = "NAME_OR_IP", required = true, value_parser = host)]
         host: Vec<String>,
         #[command(flatten)]
-        how: PkiHow,
+        options: IssueOptions,
     },
     /// For a switch: prints the `ovs-vsctl set-ssl` command that installs the files
     #[command(after_help = "Examples:
@@ -113,7 +113,7 @@ pub(in crate::cli) enum PkiIssue {
         #[arg(long, value_parser = dpid)]
         dpid: Vec<Dpid>,
         #[command(flatten)]
-        how: PkiHow,
+        options: IssueOptions,
     },
     /// For a person who uses this command line
     #[command(after_help = "Examples:
@@ -130,12 +130,12 @@ pub(in crate::cli) enum PkiIssue {
         #[arg(long, value_parser = tenant)]
         tenant: Option<String>,
         #[command(flatten)]
-        how: PkiHow,
+        options: IssueOptions,
     },
 }
 
 #[derive(Args, Clone, Debug)]
-pub(in crate::cli) struct PkiHow {
+pub(in crate::cli) struct IssueOptions {
     /// Folder of the certificate authorities
     #[arg(long, value_name = "DIR", env = "BATON_PKI", default_value = "pki")]
     #[arg(hide_env_values = true)]

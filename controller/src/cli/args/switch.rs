@@ -1,7 +1,7 @@
 //! Subcommands of `baton switch`.
 
-use super::View;
 use super::values::{Switch, node, switch};
+use super::{ChangeOptions, View};
 use clap::{Args, Subcommand};
 use migration::NodeId;
 
@@ -40,7 +40,7 @@ pub(in crate::cli) enum SwitchVerb {
         #[command(flatten)]
         view: View,
     },
-    /// Show what a switch has and has counted: flows, ports, tables, groups, meters or queues
+    /// Show the flows, ports, tables, groups, meters or queues of a switch, with counters
     #[command(after_help = "Examples:
   baton switch dump s1
   baton switch dump s1 ports -o json")]
@@ -78,12 +78,8 @@ pub(in crate::cli) enum SwitchVerb {
         /// Name of its bridge, like s1, or datapath id in hexadecimal
         #[arg(value_parser = switch)]
         dpid: Switch,
-        /// Reason, recorded in the audit trail
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: String,
-        /// Only check whether the command would succeed
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
     },
 }
 
@@ -108,12 +104,8 @@ pub(in crate::cli) struct SwitchForget {
     /// Name of its bridge, like s1, or datapath id in hexadecimal
     #[arg(value_parser = switch)]
     pub(in crate::cli) dpid: Switch,
-    /// Reason, recorded in the audit trail
-    #[arg(long, default_value = "")]
-    pub(in crate::cli) reason: String,
-    /// Only check whether the command would succeed
-    #[arg(long)]
-    pub(in crate::cli) dry_run: bool,
+    #[command(flatten)]
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Args, Clone, Debug)]
@@ -124,12 +116,8 @@ pub(in crate::cli) struct SwitchLabel {
     /// `tenant=NAME` assigns the switch, `tenant-` removes the assignment
     #[arg(value_name = "tenant=NAME|tenant-", value_parser = tenant)]
     pub(in crate::cli) tenant: String,
-    /// Reason, recorded in the audit trail
-    #[arg(long, value_name = "TEXT", default_value = "")]
-    pub(in crate::cli) reason: String,
-    /// Only check whether the command would succeed
-    #[arg(long)]
-    pub(in crate::cli) dry_run: bool,
+    #[command(flatten)]
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Args, Clone, Debug)]
@@ -140,12 +128,8 @@ pub(in crate::cli) struct SwitchPin {
     /// Name of the switch in its certificate
     #[arg(long, value_name = "NAME")]
     pub(in crate::cli) certificate: String,
-    /// Reason, recorded in the audit trail
-    #[arg(long, value_name = "TEXT", default_value = "")]
-    pub(in crate::cli) reason: String,
-    /// Only check whether the command would succeed
-    #[arg(long)]
-    pub(in crate::cli) dry_run: bool,
+    #[command(flatten)]
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 fn tenant(text: &str) -> Result<String, &'static str> {

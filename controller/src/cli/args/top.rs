@@ -7,10 +7,10 @@ use std::time::Duration;
 
 #[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct Top {
-    /// Time between two looks, over which rates are averaged
+    /// Refresh interval, over which rates are averaged
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = duration)]
     pub(in crate::cli) every: Duration,
-    /// End after so many looks
-    #[arg(long, short = 'n', value_name = "LOOKS")]
+    /// Exit after this number of samples
+    #[arg(long, short = 'n', value_name = "SAMPLES")]
     pub(in crate::cli) count: Option<NonZeroU64>,
 }

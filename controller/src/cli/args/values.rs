@@ -12,7 +12,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::cli) struct Switch {
     pub(in crate::cli) dpid: Dpid,
-    /// The switch that was meant if the number is decimal, which it is not.
+    /// The switch that the number would name in decimal; it is read as hexadecimal.
     pub(in crate::cli) in_decimal: Option<Dpid>,
 }
 
@@ -41,7 +41,7 @@ pub(super) fn dpid(text: &str) -> Result<Dpid, &'static str> {
 
 /// Returns the address of an admin port, whose number may be left out.
 pub(in crate::cli) fn admin(text: &str) -> Result<String, &'static str> {
-    // A comma too many does no harm.
+    // Tolerate an extra comma.
     if text.is_empty() {
         return Ok(String::new());
     }
@@ -76,7 +76,7 @@ pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
     time.ok_or("expected 1ms to 10m, like 500ms, 5s or 1m")
 }
 
-/// Reads a time that nobody waits for, and that may be long.
+/// Parses a duration without an upper limit.
 pub(super) fn span(text: &str) -> Result<Duration, &'static str> {
     let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
     let ms = units.into_iter().find_map(|(unit, ms)| {

@@ -5,13 +5,13 @@ use What::{Committed, Got, Opened, Proposed, Released, Sent};
 const S: u64 = 1;
 const T: u64 = 2;
 /// No other party.
-const NOBODY: u64 = 0;
+const NO_PEER: u64 = 0;
 
 /// What one party saw or did: when, what, and with whom.
 type Seen = (u64, What, u64);
 
 fn marks(node: u64, seen: &[Seen]) -> Vec<Mark> {
-    let peer = |peer| Some(NodeId(peer)).filter(|_| peer != NOBODY);
+    let peer = |peer| Some(NodeId(peer)).filter(|_| peer != NO_PEER);
     let mark = |&(at, what, with)| Mark {
         at_us: 1_000_000 + at,
         node: NodeId(node),
@@ -42,29 +42,29 @@ fn assert_chart(drawn: &str, expected: &[&str]) {
 #[test]
 fn erc_reads_like_its_specification() {
     let source = [
-        (0, Opened, NOBODY),
+        (0, Opened, NO_PEER),
         (3, Sent(M::Start), T),
         (455, Got(M::MarkerIn), T),
         (456, Sent(M::LocalState), T),
-        (457, Sent(M::BarrierRequest), NOBODY),
-        (458, Proposed, NOBODY),
-        (700, Got(M::BarrierReply), NOBODY),
-        (1_900, Committed, NOBODY),
+        (457, Sent(M::BarrierRequest), NO_PEER),
+        (458, Proposed, NO_PEER),
+        (700, Got(M::BarrierReply), NO_PEER),
+        (1_900, Committed, NO_PEER),
         (1_901, Sent(M::EndMigration), T),
-        (2_400, Got(M::RoleStatus), NOBODY),
+        (2_400, Got(M::RoleStatus), NO_PEER),
     ];
     let target = [
         (212, Got(M::Start), S),
-        (230, Sent(M::RoleEqual), NOBODY),
+        (230, Sent(M::RoleEqual), NO_PEER),
         (231, Sent(M::MarkerOut), T),
-        (400, Got(M::RoleReply), NOBODY),
+        (400, Got(M::RoleReply), NO_PEER),
         (460, Got(M::MarkerIn), T),
         (610, Got(M::LocalState), S),
         (2_000, Got(M::EndMigration), S),
-        (2_010, Sent(M::RoleMaster), NOBODY),
-        (2_300, Got(M::RoleReply), NOBODY),
-        (2_301, Released, NOBODY),
-        (2_302, Proposed, NOBODY),
+        (2_010, Sent(M::RoleMaster), NO_PEER),
+        (2_300, Got(M::RoleReply), NO_PEER),
+        (2_301, Released, NO_PEER),
+        (2_302, Proposed, NO_PEER),
     ];
     assert_chart(&drawn(&parties(T, &[T]), &source, &target), &[
         "      us  node 1                     switch                      node 2  us",
@@ -91,7 +91,7 @@ fn erc_reads_like_its_specification() {
 
 #[rustfmt::skip]
 #[test]
-fn those_that_lost_a_race_are_told_of_where_they_were_asked() {
+fn losing_candidates_appear_at_their_invitation() {
     let source = [
         (0, Sent(M::Start), 4),
         (1, Sent(M::Start), T),
@@ -99,7 +99,7 @@ fn those_that_lost_a_race_are_told_of_where_they_were_asked() {
         (1, Sent(M::Start), 5),
         (300, Got(M::Refuse), 5),
         (455, Got(M::MarkerIn), T),
-        (456, Proposed, NOBODY),
+        (456, Proposed, NO_PEER),
         (1_900, Got(M::MarkerIn), 4),
         (1_950, Got(M::Ready), 4),
     ];
@@ -126,10 +126,10 @@ fn elasticon_answers_by_a_message_and_plants_a_flow() {
     let source = [
         (0, Sent(M::Start), T),
         (300, Got(M::Ready), T),
-        (301, Sent(M::FlowAdd), NOBODY),
-        (302, Sent(M::BarrierRequest), NOBODY),
-        (400, Got(M::BarrierReply), NOBODY),
-        (401, Sent(M::FlowDelete), NOBODY),
+        (301, Sent(M::FlowAdd), NO_PEER),
+        (302, Sent(M::BarrierRequest), NO_PEER),
+        (400, Got(M::BarrierReply), NO_PEER),
+        (401, Sent(M::FlowDelete), NO_PEER),
         (500, Got(M::MarkerIn), T),
     ];
     let target = [(90, Got(M::Start), S), (250, Sent(M::Ready), S), (510, Got(M::MarkerIn), T)];
@@ -150,21 +150,21 @@ fn elasticon_answers_by_a_message_and_plants_a_flow() {
 #[test]
 fn direct_commits_before_it_starts_and_ends_with_the_rest() {
     let source = [
-        (0, Opened, NOBODY),
-        (0, Proposed, NOBODY),
-        (900, Committed, NOBODY),
+        (0, Opened, NO_PEER),
+        (0, Proposed, NO_PEER),
+        (900, Committed, NO_PEER),
         (900, Sent(M::Start), T),
-        (1_300, Got(M::RoleStatus), NOBODY),
-        (1_301, Sent(M::BarrierRequest), NOBODY),
-        (1_500, Got(M::BarrierReply), NOBODY),
+        (1_300, Got(M::RoleStatus), NO_PEER),
+        (1_301, Sent(M::BarrierRequest), NO_PEER),
+        (1_500, Got(M::BarrierReply), NO_PEER),
         (1_501, Sent(M::Rest), T),
     ];
     let target = [
         (1_000, Got(M::Start), S),
-        (1_001, Sent(M::RoleMaster), NOBODY),
-        (1_250, Got(M::RoleReply), NOBODY),
+        (1_001, Sent(M::RoleMaster), NO_PEER),
+        (1_250, Got(M::RoleReply), NO_PEER),
         (1_600, Got(M::Rest), S),
-        (1_601, Released, NOBODY),
+        (1_601, Released, NO_PEER),
     ];
     assert_chart(&drawn(&parties(T, &[T]), &source, &target), &[
         "      us  node 1                     switch                      node 2  us",
@@ -186,15 +186,15 @@ fn direct_commits_before_it_starts_and_ends_with_the_rest() {
 #[test]
 fn a_hand_over_that_its_target_starts_needs_no_invitation() {
     let source = [
-        (0, Opened, NOBODY),
+        (0, Opened, NO_PEER),
         (455, Got(M::MarkerIn), T),
         (456, Sent(M::LocalState), T),
         (800, Got(M::Taken), T),
-        (801, Sent(M::RoleSlave), NOBODY),
+        (801, Sent(M::RoleSlave), NO_PEER),
     ];
     let target = [
-        (100, Opened, NOBODY),
-        (101, Sent(M::RoleEqual), NOBODY),
+        (100, Opened, NO_PEER),
+        (101, Sent(M::RoleEqual), NO_PEER),
         (102, Sent(M::MarkerOut), T),
         (600, Got(M::LocalState), S),
         (601, Sent(M::Taken), S),
@@ -215,28 +215,28 @@ fn a_hand_over_that_its_target_starts_needs_no_invitation() {
 
 #[rustfmt::skip]
 #[test]
-fn an_heir_collects_what_the_source_keeps() {
+fn a_successor_collects_the_sources_state() {
     let source = [
         (0, Sent(M::Start), T),
         (1, Sent(M::Start), 3),
         (455, Got(M::MarkerIn), T),
         (456, Sent(M::LocalState), T),
-        (457, Proposed, NOBODY),
-        (900, Committed, NOBODY),
+        (457, Proposed, NO_PEER),
+        (900, Committed, NO_PEER),
         (901, Sent(M::EndMigration), T),
         (2_000, Got(M::Collect), 3),
         (2_100, Sent(M::Rest), 3),
     ];
-    let heir = [
-        (1_500, Committed, NOBODY),
-        (1_501, Sent(M::RoleMaster), NOBODY),
-        (1_700, Got(M::RoleReply), NOBODY),
+    let successor = [
+        (1_500, Committed, NO_PEER),
+        (1_501, Sent(M::RoleMaster), NO_PEER),
+        (1_700, Got(M::RoleReply), NO_PEER),
         (1_701, Sent(M::Collect), S),
         (2_200, Got(M::Rest), S),
-        (2_201, Released, NOBODY),
+        (2_201, Released, NO_PEER),
     ];
     let parties = parties(3, &[T, 3]);
-    assert_chart(&drawn(&parties, &source, &heir), &[
+    assert_chart(&drawn(&parties, &source, &successor), &[
         "      us  node 1                     switch                      node 3  us",
         "       0  * node 2 asked too: answered after 455 us                   |",
         "       1  |------------------------- start -------------------------->|",
@@ -257,15 +257,15 @@ fn an_heir_collects_what_the_source_keeps() {
 
 #[rustfmt::skip]
 #[test]
-fn a_source_that_has_it_back_shows_whom_it_had_chosen() {
+fn a_source_that_regains_the_switch_shows_its_chosen_target() {
     let source = [
         (0, Sent(M::Start), T),
         (455, Got(M::MarkerIn), 3),
         (456, Sent(M::LocalState), 3),
-        (457, Proposed, NOBODY),
-        (900, Committed, NOBODY),
-        (2_000, Released, NOBODY),
-        (2_001, Proposed, NOBODY),
+        (457, Proposed, NO_PEER),
+        (900, Committed, NO_PEER),
+        (2_000, Released, NO_PEER),
+        (2_001, Proposed, NO_PEER),
     ];
     assert_chart(&drawn(&parties(S, &[T, 3]), &source, &[]), &[
         "      us  node 1                     switch                      node 3  us",
@@ -281,10 +281,10 @@ fn a_source_that_has_it_back_shows_whom_it_had_chosen() {
 
 #[rustfmt::skip]
 #[test]
-fn a_lost_half_and_a_stranger_are_shown_too() {
+fn unmatched_messages_and_third_parties_are_shown() {
     let marks = [
         marks(T, &[(0, Got(M::EndMigration), S), (9, Sent(M::Refuse), S)]),
-        marks(3, &[(5, Sent(M::RoleMaster), NOBODY)]),
+        marks(3, &[(5, Sent(M::RoleMaster), NO_PEER)]),
     ].concat();
     assert_chart(&draw(&parties(T, &[T]), &marks), &[
         "      us  node 1                     switch                      node 2  us",
@@ -297,8 +297,8 @@ fn a_lost_half_and_a_stranger_are_shown_too() {
 #[test]
 fn every_message_fits_its_arrow() {
     for message in Message::ALL {
-        assert_eq!(arrow(message.name(), SEGMENT, Ahead::Left).len(), SEGMENT, "{message:?}");
+        assert_eq!(arrow(message.name(), SEGMENT, Direction::Left).len(), SEGMENT, "{message:?}");
     }
     let marker = format!("{} of node 1000000000", Message::MarkerIn.name());
-    assert_eq!(arrow(&marker, SEGMENT, Ahead::Right).len(), SEGMENT);
+    assert_eq!(arrow(&marker, SEGMENT, Direction::Right).len(), SEGMENT);
 }

@@ -19,7 +19,7 @@ pub(super) struct Contexts {
     pub(super) contexts: BTreeMap<String, Context>,
 }
 
-/// How a cluster is asked.
+/// Connection settings of a cluster.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Context {
@@ -96,14 +96,14 @@ impl Contexts {
         let failed = |why: String| Failure::new(Exit::Failed, "the contexts were not changed", why);
         let path = path().ok_or_else(|| failed("this user has no home directory".to_owned()))?;
         let text = toml::to_string(self).map_err(|error| failed(error.to_string()))?;
-        let beside = path.with_extension(format!("toml.{}", std::process::id()));
+        let temporary = path.with_extension(format!("toml.{}", std::process::id()));
         let written = || {
             fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))?;
-            fs::write(&beside, HEAD.to_owned() + &text)?;
-            fs::rename(&beside, &path)
+            fs::write(&temporary, HEAD.to_owned() + &text)?;
+            fs::rename(&temporary, &path)
         };
         written().map_err(|error| {
-            let _ = fs::remove_file(&beside);
+            let _ = fs::remove_file(&temporary);
             failed(format!("{}: {error}", path.display()))
         })
     }
@@ -131,18 +131,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line() {
+    fn an_error_names_its_line() {
         let good = "current = \"a\"\n[contexts.a]\nadmin = [\"127.0.0.1\"]\ntls = \"b\"\n";
         let context = &Contexts::parse(good).unwrap().contexts["a"];
         assert_eq!(context.admin[0].to_string(), "127.0.0.1:6655");
-        for (right, wrong, told) in [
+        for (right, wrong, expected) in [
             ("127.0.0.1", "a b", "line 3: expected HOST:PORT, like 127.0.0.1:6655, not \"a b\""),
             ("tls", "tsl", "line 4: unknown field `tsl`, expected `admin` or `tls`"),
             ("[\"127.0.0.1\"]", "7", "line 3: invalid type: integer `7`, expected a sequence"),
             ("\"b\"", "\"b", "line 4: "),
         ] {
             let error = Contexts::parse(&good.replace(right, wrong)).unwrap_err();
-            assert!(error.starts_with(told), "{error}");
+            assert!(error.starts_with(expected), "{error}");
         }
     }
 }

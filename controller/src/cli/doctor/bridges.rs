@@ -167,9 +167,9 @@ mod tests {
         let node = |host| Node { openflow: format!("10.0.0.{host}:6653"), ..Node::default() };
         let new = Switch { dpid: "05".to_owned(), connected: vec![1], ..Switch::default() };
         let findings = bridges.check(&[node(1), node(2)], &[new], false);
-        let told: Vec<&str> =
+        let subjects: Vec<&str> =
             findings.iter().map(|it| it.what.split(" of this machine ").next().unwrap()).collect();
-        assert_eq!(told, ["bridge alone", "bridge lost", "bridge open"]);
+        assert_eq!(subjects, ["bridge alone", "bridge lost", "bridge open"]);
         let next = "ovs-vsctl set-controller alone tcp:10.0.0.1:6653 tcp:10.0.0.2:6653";
         assert_eq!(findings[0].next, next);
         assert_eq!(findings[2].next, "ovs-vsctl set-fail-mode open secure");

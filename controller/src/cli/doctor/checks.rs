@@ -22,7 +22,7 @@ impl Finding {
     }
 }
 
-/// What a node says when it is asked at the address that the cluster names.
+/// The reply of a node at its advertised address.
 pub(super) struct Answer {
     pub(super) node: u64,
     pub(super) address: String,
@@ -34,7 +34,7 @@ pub(super) struct Answer {
 pub(super) struct Skew(pub(super) i64);
 
 impl Skew {
-    /// Compares a time with the moments between which it was read; 0 for a node that does not tell its time.
+    /// Compares a node's time with the times of request and reply; 0 if the node reports none.
     pub(super) fn of(at_ms: u64, sent_ms: u64, received_ms: u64) -> Self {
         let ahead = at_ms.saturating_sub(received_ms);
         let behind = if at_ms == 0 { 0 } else { sent_ms.saturating_sub(at_ms) };
@@ -49,7 +49,8 @@ impl Skew {
 
 /// Returns all findings, the worst first.
 pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> {
-    let is_alarm = |problem: &String| status.alarms.iter().any(|alarm| *problem == told(alarm));
+    let is_alarm =
+        |problem: &String| status.alarms.iter().any(|alarm| *problem == alarm_text(alarm));
     let problems = status.problems.iter().filter(|problem| !is_alarm(problem));
     let mut findings: Vec<Finding> = problems.map(|problem| explain(problem, status)).collect();
     for Answer { node, address, answer } in answers {
@@ -61,7 +62,7 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
                 ),
             )),
             Ok((seen, _)) => {
-                // Of the rest its view may be older.
+                // Its view of other problems may be out of date.
                 let own = |problem: &&String| {
                     problem.starts_with(&format!("node {node} is "))
                         || problem.starts_with(&format!("node {node} knows "))
@@ -139,18 +140,18 @@ fn unreached(node: u64, address: &str, failure: &Failure) -> Finding {
     Finding::new(format!("node {node} is up, and cannot be reached from here: {why}"), next)
 }
 
-fn told(alarm: &Alarm) -> String {
+fn alarm_text(alarm: &Alarm) -> String {
     format!("{}: {}", alarm.subject, alarm.text)
 }
 
 fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
-    // That a node is down is told already.
+    // A node that is down is reported already.
     let is_down = move |alarm: &Alarm| {
         let mut down = status.nodes.iter().filter(|node| node.state == "down");
         alarm.kind == "no-log" && down.any(|node| alarm.subject == format!("node {}", node.id))
     };
     status.alarms.iter().filter(move |alarm| !is_down(alarm)).map(|alarm| {
-        let text = told(alarm);
+        let text = alarm_text(alarm);
         // These texts end with what to do.
         let parts = match alarm.kind.as_str() {
             "certificate-ends" | "miss-flow-refused" => text.rsplit_once(": "),
@@ -165,7 +166,7 @@ fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
 
 fn disks(answers: &[Answer]) -> impl Iterator<Item = Finding> {
     seen(answers).filter_map(|(node, status, _)| {
-        let free = status.disk_free_bytes.filter(|free| *free < LITTLE_BYTES)?;
+        let free = status.disk_free_bytes.filter(|free| *free < LOW_DISK_BYTES)?;
         let what = format!("the disk of node {node} is nearly full: {} MiB are free", free >> 20);
         Some(Finding::new(what, "free space there, before the node stops serving switches"))
     })
@@ -213,7 +214,7 @@ fn seen(answers: &[Answer]) -> impl Iterator<Item = (u64, &StatusReply, Skew)> {
 
 const MAX_SKEW_MS: i64 = 1_000;
 /// A node stops serving at 32 MiB.
-const LITTLE_BYTES: u64 = 512 << 20;
+const LOW_DISK_BYTES: u64 = 512 << 20;
 
 #[cfg(test)]
 mod tests {
@@ -242,7 +243,7 @@ mod tests {
     const MUCH: u64 = 1 << 40;
 
     #[test]
-    fn a_clock_is_off_only_if_the_way_there_does_not_explain_it() {
+    fn clock_skew_excludes_the_round_trip() {
         for (at, expected) in [(0, 0), (9_000, 0), (4_000, -1_000), (12_500, 2_500), (5_000, 0)] {
             assert_eq!(Skew::of(at, 5_000, 10_000), Skew(expected), "{at}");
         }
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alarm_is_told_once_with_its_own_advice() {
+    fn an_alarm_is_reported_once_with_its_own_advice() {
         let alarm = |kind: &str, subject: &str, text: &str| Alarm {
             kind: kind.to_owned(),
             subject: subject.to_owned(),
@@ -289,7 +290,7 @@ mod tests {
             ),
             alarm("no-log", "node 2", "gets no log: refused; start it"),
         ];
-        let problems = alarms.iter().map(told).collect();
+        let problems = alarms.iter().map(alarm_text).collect();
         let status = StatusReply { alarms, problems, ..StatusReply::default() };
         let expected = [
             Finding::new("certificate node-1: it ends on Monday", "baton pki rotate node-1"),
@@ -299,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_refuses_or_hides_is_told_with_the_reason() {
+    fn a_refusing_or_unreachable_node_is_reported_with_the_reason() {
         let failed = |exit| Answer {
             node: 2,
             address: "b:1".to_owned(),

@@ -1,8 +1,8 @@
-//! Which switches a command line means.
+//! Selects the switches that the arguments name.
 
 use crate::cli::args::{Common, Migrate, Switch, View};
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::{not_read, request};
+use crate::cli::{read_failure, request};
 use baton_proto::admin::{self as proto, ListLinksRequest, ListSwitchesRequest};
 use baton_proto::client::Client;
 use network::{Link, Topology};
@@ -26,7 +26,8 @@ pub(super) async fn chosen(
     }
     let what = "no switch was moved";
     let wanted = ListSwitchesRequest { owner: args.from.map(|node| node.0), linearizable: true };
-    let failed = |status| not_read(what, View { stale: true }, &status).hint("nothing has changed");
+    let failed =
+        |status| read_failure(what, View { stale: true }, &status).hint("nothing has changed");
     let reply = client.list_switches(request(common, wanted)).await.map_err(failed)?.into_inner();
     let is_wanted = |tenant: &str| args.tenant.as_ref().is_none_or(|wanted| wanted == tenant);
     let found = reply.switches.iter().filter(|switch| is_wanted(&switch.tenant));
@@ -38,13 +39,13 @@ pub(super) async fn chosen(
         switches.retain(|switch| behind.contains(&switch.dpid));
         if switches.is_empty() && args.from.is_none() && args.tenant.is_none() {
             return Err(Failure::new(Exit::NotFound, what, format!("no switch {root}"))
-                .hint("see what there is: baton switch list"));
+                .hint("list them: baton switch list"));
         }
     }
     match (&args.tenant, args.from) {
         (Some(tenant), None) if switches.is_empty() => {
             Err(Failure::new(Exit::NotFound, what, format!("tenant {tenant} has none"))
-                .hint("see whose switches there are: baton switch list"))
+                .hint("see the tenants: baton switch list"))
         }
         _ => Ok(switches),
     }

@@ -1,7 +1,7 @@
-//! Moves several switches: each as one alone is moved, a few at a time, with one table at the end.
+//! Moves several switches independently, a few at a time, and prints one table at the end.
 
-use super::{Answer, Course, judge};
-use crate::cli::args::{Common, Migrate, MigrateHow, Switch};
+use super::{Answer, Tracker, check_outcome};
+use crate::cli::args::{Common, Migrate, MigrateOptions, Switch};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::migration;
 use crate::cli::out::{self, Format, duration_us, or_dash};
@@ -19,22 +19,23 @@ pub(super) async fn migrate(
     args: &Migrate,
     switches: Vec<Switch>,
 ) -> Result<(), Failure> {
-    let mut progress = Progress { how: &args.how, total: switches.len(), ended: Vec::new() };
+    let mut progress =
+        Progress { options: &args.options, total: switches.len(), ended: Vec::new() };
     let mut running = JoinSet::new();
     let interrupted = until_interrupted();
-    for (place, switch) in switches.into_iter().enumerate() {
+    for (index, switch) in switches.into_iter().enumerate() {
         while running.len() >= args.parallel as usize {
             progress.note(running.join_next().await);
         }
         if interrupted.load(Ordering::Relaxed) {
             let why = "the command was interrupted before its turn";
             let failure = Failure::new(Exit::Failed, format!("switch {switch} was not moved"), why);
-            progress.add(Ended::unopened(place, switch, failure.hint("nothing has changed")));
+            progress.add(Ended::unopened(index, switch, failure.hint("nothing has changed")));
             continue;
         }
         // The next one is opened once this one is, so that `--auto` counts what is on its way.
-        match begin(place, client.clone(), common, &args.how, switch).await {
-            Begun::Runs(course) => drop(running.spawn(end(place, course))),
+        match begin(index, client.clone(), common, &args.options, switch).await {
+            Begun::Runs(tracker) => drop(running.spawn(end(index, tracker))),
             Begun::Ended(ended) => progress.add(*ended),
         }
     }
@@ -57,44 +58,44 @@ fn until_interrupted() -> Arc<AtomicBool> {
 }
 
 enum Begun {
-    Runs(Box<Course>),
+    Runs(Box<Tracker>),
     Ended(Box<Ended>),
 }
 
 /// Opens a migration.
 async fn begin(
-    place: usize,
+    index: usize,
     client: Client,
     common: &Common,
-    how: &MigrateHow,
+    options: &MigrateOptions,
     switch: Switch,
 ) -> Begun {
     let opened = async {
-        let mut course = Course::open(client, common, how, switch).await?;
-        let record = course.next().await?;
-        Ok::<_, Failure>((course, record))
+        let mut tracker = Tracker::open(client, common, options, switch).await?;
+        let record = tracker.next().await?;
+        Ok::<_, Failure>((tracker, record))
     };
     match opened.await {
-        Ok((course, record)) if course.is_enough(&record) => {
-            Begun::Ended(Box::new(Ended::of(place, &course, record)))
+        Ok((tracker, record)) if tracker.is_last(&record) => {
+            Begun::Ended(Box::new(Ended::of(index, &tracker, record)))
         }
-        Ok((course, _)) => Begun::Runs(Box::new(course)),
-        Err(failure) => Begun::Ended(Box::new(Ended::unopened(place, switch, failure))),
+        Ok((tracker, _)) => Begun::Runs(Box::new(tracker)),
+        Err(failure) => Begun::Ended(Box::new(Ended::unopened(index, switch, failure))),
     }
 }
 
 /// Follows an open migration to its end.
-async fn end(place: usize, mut course: Box<Course>) -> Ended {
+async fn end(index: usize, mut tracker: Box<Tracker>) -> Ended {
     loop {
-        match course.next().await {
-            Ok(record) if course.is_enough(&record) => return Ended::of(place, &course, record),
+        match tracker.next().await {
+            Ok(record) if tracker.is_last(&record) => return Ended::of(index, &tracker, record),
             Ok(_) => {}
             Err(failure) => {
-                let record = course.last.take().unwrap_or_default();
+                let record = tracker.last.take().unwrap_or_default();
                 return Ended {
-                    place,
+                    index,
                     record,
-                    waited: course.asked.elapsed(),
+                    waited: tracker.asked.elapsed(),
                     failure: Some(failure),
                 };
             }
@@ -102,27 +103,27 @@ async fn end(place: usize, mut course: Box<Course>) -> Ended {
     }
 }
 
-/// What became of one switch.
+/// The result for one switch.
 struct Ended {
     /// Its place in the command.
-    place: usize,
+    index: usize,
     record: Migration,
     waited: Duration,
     failure: Option<Failure>,
 }
 
 impl Ended {
-    fn of(place: usize, course: &Course, record: Migration) -> Self {
-        let failure = judge(&course.how, course.switch, &record).err();
-        Self { place, record, waited: course.asked.elapsed(), failure }
+    fn of(index: usize, tracker: &Tracker, record: Migration) -> Self {
+        let failure = check_outcome(&tracker.options, tracker.switch, &record).err();
+        Self { index, record, waited: tracker.asked.elapsed(), failure }
     }
 
-    fn unopened(place: usize, switch: Switch, failure: Failure) -> Self {
+    fn unopened(index: usize, switch: Switch, failure: Failure) -> Self {
         // A node that goes away may have opened it all the same.
         let is_known = !matches!(failure.exit, Exit::Unhealthy | Exit::StillRunning);
         let state = if is_known { "refused" } else { "unknown" }.to_owned();
         let record = Migration { dpid: switch.dpid.to_string(), state, ..Migration::default() };
-        Self { place, record, waited: Duration::ZERO, failure: Some(failure) }
+        Self { index, record, waited: Duration::ZERO, failure: Some(failure) }
     }
 
     fn describe(&self) -> String {
@@ -141,7 +142,7 @@ impl Ended {
 
 /// What has ended so far.
 struct Progress<'a> {
-    how: &'a MigrateHow,
+    options: &'a MigrateOptions,
     total: usize,
     ended: Vec<Ended>,
 }
@@ -156,13 +157,13 @@ impl Progress<'_> {
     }
 
     fn add(&mut self, ended: Ended) {
-        out::say(format!("{} of {}: {}", self.ended.len() + 1, self.total, ended.describe()));
+        out::notice(format!("{} of {}: {}", self.ended.len() + 1, self.total, ended.describe()));
         self.ended.push(ended);
     }
 
     /// Prints the result, and returns a failure unless all switches moved as requested.
     fn conclude(mut self, common: &Common) -> Result<(), Failure> {
-        self.ended.sort_by_key(|ended| ended.place);
+        self.ended.sort_by_key(|ended| ended.index);
         let rows: Vec<Row<'_>> = self.ended.iter().map(Row::of).collect();
         match common.output {
             Format::Json => {
@@ -174,7 +175,7 @@ impl Progress<'_> {
         let failed: Vec<Failure> = failed.collect();
         let Some(first) = failed.first() else { return Ok(()) };
         let exit = if failed.len() < self.total { Exit::Partly } else { first.exit };
-        let done = if self.how.dry_run { "could move" } else { "moved" };
+        let done = if self.options.dry_run { "could move" } else { "moved" };
         let what = format!("{} of {} switches {done}", self.total - failed.len(), self.total);
         let why = format!("{}: {}", first.what, first.why);
         Err(Failure { exit, what, why, hints: first.hints.clone() })
@@ -197,7 +198,7 @@ impl<'a> Row<'a> {
 }
 
 fn table(rows: &[Row<'_>], format: Format) -> String {
-    let short = |row: &Row<'_>| {
+    let cells = |row: &Row<'_>| {
         let record = row.answer.record;
         [
             record.dpid.clone(),
@@ -206,19 +207,12 @@ fn table(rows: &[Row<'_>], format: Format) -> String {
             record.state.clone(),
             or_dash(record.phases.map(|phases| duration_us(phases.total_us))),
             or_dash(record.window_us.map(duration_us)),
+            or_dash(Some(record.id).filter(|id| *id > 0)),
+            or_dash(row.error),
             out::bridge_of(&record.dpid),
         ]
     };
-    if format != Format::Wide {
-        let header = ["SWITCH", "FROM", "TO", "STATE", "TOOK", "WINDOW", "NAME"];
-        return out::table(header, rows.iter().map(short));
-    }
     let header =
-        ["SWITCH", "FROM", "TO", "STATE", "TOOK", "WINDOW", "MIGRATION", "PROBLEM", "NAME"];
-    let wide = |row: &Row<'_>| {
-        let [dpid, from, to, state, took, window, name] = short(row);
-        let id = or_dash(Some(row.answer.record.id).filter(|id| *id > 0));
-        [dpid, from, to, state, took, window, id, or_dash(row.error), name]
-    };
-    out::table(header, rows.iter().map(wide))
+        ["SWITCH", "FROM", "TO", "STATE", "TOOK", "WINDOW", "+MIGRATION", "+PROBLEM", "NAME"];
+    out::table_for(format, header, rows.iter().map(cells))
 }

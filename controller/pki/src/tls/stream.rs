@@ -1,13 +1,13 @@
-//! Connections that end once the other side's certificate counts no more.
+//! TLS streams that fail once the peer's certificate is no longer trusted.
 //!
 //! ```text
-//!  SIGHUP ──> Tls::reload ──> every live connection looks at the certificate that was shown to it, once more
-//!                                 revoked, or signed by nobody who is trusted now ──> its next read fails, and says so
-//!                                 anything else                                    ──> it goes on
+//!  SIGHUP ──> Tls::reload ──> every live connection verifies its peer's certificate again
+//!                                 revoked, or its CA is no longer trusted ──> the next read fails with the reason
+//!                                 anything else                           ──> the connection continues
 //! ```
 //!
-//! A certificate that has merely ended meanwhile goes on: it did count when it was shown. What was read anew decides, so that
-//! nobody is looked at while nothing changes; and only a connection that waits to read looks, which each does in the end.
+//! Expiry alone does not end a connection, because the certificate was valid at the handshake. The check runs only after a
+//! reload, and only when a read would block, which happens on every connection eventually.
 
 use super::InUse;
 use super::explain::meaning;
@@ -30,81 +30,82 @@ use tokio_rustls::{client, server};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::WatchStream;
 
-/// What a port demands of whoever connects, as of now.
+/// The current TLS settings of a port.
 #[derive(Clone)]
 pub struct Demand {
     pub(super) config: Arc<ServerConfig>,
-    pub(super) news: Option<News>,
+    pub(super) reloads: Option<Reloads>,
 }
 
-/// How a node is dialled, as of now.
+/// The current TLS settings for connecting to a node.
 #[derive(Clone)]
 pub struct Call {
+    /// Settings of the handshake.
     pub config: Arc<ClientConfig>,
-    pub(super) news: Option<News>,
+    pub(super) reloads: Option<Reloads>,
 }
 
-/// What a node reads of its certificates, each time that it does.
-pub(super) type News = watch::Receiver<Arc<InUse>>;
+/// Delivers the new settings after each reload.
+pub(super) type Reloads = watch::Receiver<Arc<InUse>>;
 
-/// A connection in TLS whose reads fail once the certificate that was shown is withdrawn.
+/// A TLS stream whose reads fail once the peer's certificate is revoked or its CA is no longer trusted.
 pub struct Secured<S> {
     stream: S,
-    standing: Option<Standing>,
+    peer: Option<PeerCertificate>,
 }
 
-/// The certificate that the other side has shown, and what may change about it.
-struct Standing {
-    shown: Vec<CertificateDer<'static>>,
-    /// Until when it counts by itself.
+/// The peer's certificate, which is verified again after each reload.
+struct PeerCertificate {
+    chain: Vec<CertificateDer<'static>>,
+    /// Expiry time.
     not_after: UnixTime,
-    part: Part,
-    news: WatchStream<Arc<InUse>>,
-    /// Why it counts no more.
+    part: Side,
+    reloads: WatchStream<Arc<InUse>>,
+    /// Why it is no longer trusted.
     withdrawn: Option<String>,
 }
 
-/// What the other side is to this one.
+/// The peer's side of the connection.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Part {
-    /// It came to a port of this node.
-    Guest(Port),
-    /// It is a node that this one has dialled.
+enum Side {
+    /// It connected to a port of this node.
+    Client(Port),
+    /// It is a node that this one connected to.
     Node,
 }
 
 impl From<Arc<ServerConfig>> for Demand {
-    /// Returns a demand that never changes.
+    /// Returns settings that ignore reloads.
     fn from(config: Arc<ServerConfig>) -> Self {
-        Self { config, news: None }
+        Self { config, reloads: None }
     }
 }
 
 impl From<Arc<ClientConfig>> for Call {
-    /// Returns a call whose connections are not looked at again.
+    /// Returns settings that ignore reloads.
     fn from(config: Arc<ClientConfig>) -> Self {
-        Self { config, news: None }
+        Self { config, reloads: None }
     }
 }
 
 impl Secured<server::TlsStream<TcpStream>> {
-    /// Returns the connection of a guest at `port`.
-    pub(super) fn guest(
+    /// Wraps a connection that was accepted on `port`.
+    pub(super) fn accepted(
         stream: server::TlsStream<TcpStream>,
         port: Port,
-        news: Option<News>,
+        reloads: Option<Reloads>,
     ) -> Self {
-        let shown = stream.get_ref().1.peer_certificates();
-        let standing = Standing::new(shown, Part::Guest(port), news);
-        Self { stream, standing }
+        let chain = stream.get_ref().1.peer_certificates();
+        let peer = PeerCertificate::new(chain, Side::Client(port), reloads);
+        Self { stream, peer }
     }
 
-    /// Returns whether both sides agreed on a protocol when they shook hands (ALPN).
+    /// Returns whether the handshake negotiated this protocol (ALPN).
     pub fn agreed_on(&self, protocol: &[u8]) -> bool {
         self.stream.get_ref().1.alpn_protocol() == Some(protocol)
     }
 
-    /// Returns the connection below.
+    /// Returns the underlying TCP stream.
     pub fn tcp(&mut self) -> &mut TcpStream {
         self.stream.get_mut().0
     }
@@ -113,25 +114,29 @@ impl Secured<server::TlsStream<TcpStream>> {
 impl Secured<client::TlsStream<TcpStream>> {
     /// Returns a connection to a node that was dialled.
     pub fn dialled(stream: client::TlsStream<TcpStream>, call: Call) -> Self {
-        let shown = stream.get_ref().1.peer_certificates();
-        let standing = Standing::new(shown, Part::Node, call.news);
-        Self { stream, standing }
+        let chain = stream.get_ref().1.peer_certificates();
+        let peer = PeerCertificate::new(chain, Side::Node, call.reloads);
+        Self { stream, peer }
     }
 }
 
-impl Standing {
-    fn new(shown: Option<&[CertificateDer<'_>]>, part: Part, news: Option<News>) -> Option<Self> {
-        let (news, shown) = (WatchStream::from_changes(news?), shown?);
-        let until = Duration::from_millis(Facts::of(shown.first()?).ok()?.not_after_ms);
+impl PeerCertificate {
+    fn new(
+        chain: Option<&[CertificateDer<'_>]>,
+        part: Side,
+        reloads: Option<Reloads>,
+    ) -> Option<Self> {
+        let (reloads, chain) = (WatchStream::from_changes(reloads?), chain?);
+        let until = Duration::from_millis(Facts::of(chain.first()?).ok()?.not_after_ms);
         let not_after = UnixTime::since_unix_epoch(until);
-        let shown = shown.iter().map(|it| it.clone().into_owned()).collect();
-        Some(Self { shown, not_after, part, news, withdrawn: None })
+        let chain = chain.iter().map(|it| it.clone().into_owned()).collect();
+        Some(Self { chain, not_after, part, reloads, withdrawn: None })
     }
 
-    /// Returns why the certificate counts no more, as soon as it does not.
+    /// Returns the reason as soon as the certificate is no longer trusted.
     fn poll_withdrawn(&mut self, cx: &mut Context<'_>) -> Poll<&str> {
         while self.withdrawn.is_none()
-            && let Poll::Ready(Some(in_use)) = Pin::new(&mut self.news).poll_next(cx)
+            && let Poll::Ready(Some(in_use)) = Pin::new(&mut self.reloads).poll_next(cx)
         {
             if let Err(why) = self.check(&in_use) {
                 self.withdraw(&meaning(&why));
@@ -141,22 +146,22 @@ impl Standing {
     }
 
     fn withdraw(&mut self, why: &str) {
-        let whose = self.shown.first().and_then(|own| identity_of(own).ok());
+        let whose = self.chain.first().and_then(|own| identity_of(own).ok());
         let whose = whose.as_ref().map(tracing::field::display);
         tracing::warn!(target: log_target::TLS_STREAM, whose, part = ?self.part, why, "ended a live connection: its certificate was withdrawn");
         self.withdrawn = Some(format!("the certificate was withdrawn: {why}"));
     }
 
     fn check(&self, in_use: &InUse) -> Result<(), rustls::Error> {
-        let Some((own, rest)) = self.shown.split_first() else { return Ok(()) };
+        let Some((own, rest)) = self.chain.split_first() else { return Ok(()) };
         let at = UnixTime::now().min(self.not_after);
         let anywhere = ServerName::from(IpAddr::from(Ipv4Addr::UNSPECIFIED));
         match self.part {
-            Part::Guest(port) => {
-                let Some(guests) = in_use.guests(port) else { return Ok(()) };
-                guests.verify_client_cert(own, rest, at).map(drop)
+            Side::Client(port) => {
+                let Some(client_verifiers) = in_use.client_verifiers(port) else { return Ok(()) };
+                client_verifiers.verify_client_cert(own, rest, at).map(drop)
             }
-            Part::Node => {
+            Side::Node => {
                 in_use.any_node().verify_server_cert(own, rest, &anywhere, &[], at).map(drop)
             }
         }
@@ -170,9 +175,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for Secured<S> {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
-        // Looking takes a lock that all connections share; whoever has bytes to read does not get there.
-        if let (Poll::Pending, Some(standing)) = (&read, &mut self.standing)
-            && let Poll::Ready(why) = standing.poll_withdrawn(cx)
+        // The check takes a lock that all connections share, so a read that has data skips it.
+        if let (Poll::Pending, Some(peer)) = (&read, &mut self.peer)
+            && let Poll::Ready(why) = peer.poll_withdrawn(cx)
         {
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, why)));
         }
