@@ -2,8 +2,6 @@
 
 mod audit;
 mod balance;
-mod completion;
-mod config;
 mod connection;
 mod context;
 mod declared;
@@ -16,18 +14,12 @@ mod node;
 mod pki;
 mod run;
 mod snapshot;
-mod support;
 mod switch;
-mod top;
-mod upgrade;
 mod values;
 mod wait;
-mod web;
 
 pub(super) use audit::{AuditList, AuditVerb};
 pub(super) use balance::{BalanceOptions, BalanceVerb};
-pub(super) use completion::Shell;
-pub(super) use config::ConfigVerb;
 pub(super) use connection::{Connect, ConnectionVerb};
 pub(super) use context::ContextVerb;
 pub(super) use declared::{
@@ -41,19 +33,16 @@ pub(super) use node::{NodeAdd, NodeDrain, NodeRemove, NodeVerb};
 pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 pub(super) use run::Run;
 pub(super) use snapshot::{Restore, SnapshotVerb};
-pub(super) use support::SupportBundle;
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
-pub(super) use top::Top;
-pub(super) use upgrade::UpgradeVerb;
 pub(super) use values::ADMIN_PORT;
 pub(super) use values::{Switch, admin};
 pub(super) use wait::{Condition, Wait};
-pub(super) use web::Web;
 
 use super::out::Format;
 use clap::builder::ValueParser;
-use clap::{Arg, ArgMatches, Args, Command, CommandFactory, Parser, Subcommand};
+use clap::{Arg, ArgMatches, Args, Command, CommandFactory, Parser, Subcommand, ValueEnum};
 use std::ffi::OsStr;
+use std::num::NonZeroU64;
 use std::path::PathBuf;
 use std::time::Duration;
 use values::{duration, path};
@@ -402,6 +391,65 @@ impl Verb {
             _ => Vec::new(),
         }
     }
+}
+
+/// Shell that completes commands.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Shell {
+    Bash,
+    Zsh,
+    Fish,
+}
+
+#[derive(Debug, Subcommand)]
+#[command(defer = true)]
+pub(super) enum ConfigVerb {
+    /// Check a file together with the environment, and print the result; exits with 2 if it is invalid
+    #[command(after_help = "Examples:
+  baton config check node.toml
+  BATON_NODE__ID=2 baton config check node.toml -o json")]
+    Check {
+        /// Configuration file
+        file: PathBuf,
+    },
+    /// Print a configuration file that documents every key and its default
+    Example,
+}
+
+#[derive(Args, Clone, Debug)]
+pub(super) struct SupportBundle {
+    /// File to write; by default its name has the time in it, like baton-support-20261121T112000Z.tar
+    pub(super) file: Option<PathBuf>,
+    /// Also include this node configuration, as `baton config check` prints it
+    #[arg(long, short, value_name = "FILE")]
+    pub(super) config: Option<PathBuf>,
+}
+
+#[derive(Args, Clone, Debug)]
+pub(super) struct Top {
+    /// Refresh interval, over which rates are averaged
+    #[arg(long, value_name = "TIME", default_value = "1s", value_parser = duration)]
+    pub(super) every: Duration,
+    /// Exit after this number of samples
+    #[arg(long, short = 'n', value_name = "SAMPLES")]
+    pub(super) count: Option<NonZeroU64>,
+}
+
+#[derive(Debug, Subcommand)]
+#[command(defer = true)]
+pub(super) enum UpgradeVerb {
+    /// Check which node can be stopped and upgraded now; exits with 4 and the reasons if none can
+    #[command(after_help = "Examples:
+  baton upgrade check
+  baton upgrade check -o json")]
+    Check,
+}
+
+#[derive(Args, Clone, Copy, Debug)]
+pub(super) struct Web {
+    /// Port on this machine that shows the page; 0 for any free one
+    #[arg(long, default_value_t = 6657)]
+    pub(super) port: u16,
 }
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);

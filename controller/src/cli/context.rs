@@ -58,7 +58,7 @@ pub(super) fn apply(common: Common, explicit: Explicit) -> Result<Common, Failur
         admin: if explicit.admin {
             common.admin
         } else {
-            admin.into_iter().map(Into::into).collect()
+            admin.into_iter().map(|it| it.0).collect()
         },
         tls: if explicit.tls { common.tls } else { tls },
         ..common
@@ -116,7 +116,7 @@ pub(super) fn execute(
 fn context_of(common: &Common, explicit: Explicit) -> Result<Context, Failure> {
     let wrong = |why: String| Failure::new(Exit::Usage, "no context was added", why);
     let admin = common.admin.iter().filter(|address| !address.is_empty());
-    let admin: Vec<_> = admin.cloned().map(file::Address::from_checked).collect();
+    let admin: Vec<_> = admin.cloned().map(file::Address).collect();
     if !explicit.admin || admin.is_empty() {
         return Err(wrong("it needs the nodes' admin ports".to_owned())
             .hint("name them: --admin HOST:PORT[,HOST:PORT…]"));

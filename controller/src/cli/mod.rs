@@ -49,7 +49,7 @@ pub use args::Cli;
 pub use exit::{Exit, Failure};
 
 use crate::decode::decode_lines;
-use ::migration::ownership::ObjectKind;
+use ::migration::ownership::ObjectKind::{Group, Meter, Port};
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
 use baton_proto::client;
@@ -77,6 +77,14 @@ pub fn main() -> ExitCode {
 
 fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<(), Failure> {
     let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
+    let switches = verb.switches();
+    let client = async {
+        let mut client = connect(&common).await?;
+        for switch in switches {
+            switch::warn_of_decimal(&mut client, &common, switch).await;
+        }
+        Ok::<_, Failure>(client)
+    };
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
         Verb::Run(args) => run::run(args),
@@ -92,60 +100,41 @@ fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<()
         Verb::Ready { http } => block_on(ready::ready(&common, &http)),
         Verb::Completion { shell } => completion::print(shell),
         Verb::Manual { dir } => manual::write(&dir),
-        Verb::Web(args) => block_on(web::web(common, args)),
+        Verb::Web(args) => block_on(web::web(common.clone(), args)),
         Verb::Balance(BalanceVerb::Replay { file }) => balance::replay(&common, &file),
         Verb::Doctor => block_on(doctor::doctor(&common)),
         Verb::SupportBundle(args) => block_on(support::save(&common, &args)),
-        verb => block_on(ask(common, verb)),
+        Verb::Status { watch: false } => with(client, |it| status::status(it, &common)),
+        Verb::Status { watch: true } => with(client, |it| status::watch(it, &common)),
+        Verb::Top(args) => with(client, |it| top::top(it, &common, &args)),
+        Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
+        Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
+        Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),
+        Verb::Link(LinkVerb::List) => with(client, |it| hosts::links(it, &common)),
+        Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
+        Verb::Why(args) => with(client, |it| why::why(it, &common, args)),
+        Verb::Apply(args) => with(client, |it| apply::apply(it, &common, args)),
+        Verb::Connect(args) => with(client, |it| connection::connect(it, &common, args)),
+        Verb::Connection(verb) => with(client, |it| connection::execute(it, &common, verb)),
+        Verb::Flow(verb) => with(client, |it| foreign::execute(it, &common, verb)),
+        Verb::Group(verb) => with(client, |it| declared::execute(it, &common, Group, verb)),
+        Verb::Meter(verb) => with(client, |it| declared::execute(it, &common, Meter, verb)),
+        Verb::Port(verb) => with(client, |it| declared::execute(it, &common, Port, verb)),
+        Verb::Migrate(args) => with(client, |it| migrate::migrate(it, &common, &args)),
+        Verb::Migration(verb) => with(client, |it| migration::execute(it, &common, verb)),
+        Verb::Balance(verb) => with(client, |it| balance::execute(it, &common, verb)),
+        Verb::Placement => with(client, |it| placement::show(it, &common)),
+        Verb::Upgrade(verb) => with(client, |it| upgrade::execute(it, &common, verb)),
+        Verb::Audit(verb) => with(client, |it| audit::execute(it, &common, verb)),
     }
 }
 
-/// Runs a command that needs a connection to the cluster.
-async fn ask(common: Common, verb: Verb) -> Result<(), Failure> {
-    let mut client = connect(&common).await?;
-    for switch in verb.switches() {
-        switch::warn_of_decimal(&mut client, &common, switch).await;
-    }
-    match verb {
-        Verb::Status { watch: false } => status::status(client, &common).await,
-        Verb::Status { watch: true } => status::watch(client, &common).await,
-        Verb::Top(args) => top::top(client, &common, &args).await,
-        Verb::Node(verb) => node::execute(client, &common, verb).await,
-        Verb::Switch(verb) => switch::execute(client, &common, verb).await,
-        Verb::Host(HostVerb::List) => hosts::hosts(client, &common).await,
-        Verb::Link(LinkVerb::List) => hosts::links(client, &common).await,
-        Verb::Path(args) => hosts::path(client, &common, args).await,
-        Verb::Why(args) => why::why(client, &common, args).await,
-        Verb::Apply(args) => apply::apply(client, &common, args).await,
-        Verb::Connect(args) => connection::connect(client, &common, args).await,
-        Verb::Connection(verb) => connection::execute(client, &common, verb).await,
-        Verb::Flow(verb) => foreign::execute(client, &common, verb).await,
-        Verb::Group(verb) => declared::execute(client, &common, ObjectKind::Group, verb).await,
-        Verb::Meter(verb) => declared::execute(client, &common, ObjectKind::Meter, verb).await,
-        Verb::Port(verb) => declared::execute(client, &common, ObjectKind::Port, verb).await,
-        Verb::Migrate(args) => migrate::migrate(client, &common, &args).await,
-        Verb::Migration(verb) => migration::execute(client, &common, verb).await,
-        Verb::Balance(verb) => balance::execute(client, &common, verb).await,
-        Verb::Placement => placement::show(client, &common).await,
-        Verb::Upgrade(verb) => upgrade::execute(client, &common, verb).await,
-        Verb::Audit(verb) => audit::execute(client, &common, verb).await,
-        Verb::Run(_)
-        | Verb::Decode
-        | Verb::Lab(_)
-        | Verb::Mininet
-        | Verb::Completion { .. }
-        | Verb::Manual { .. }
-        | Verb::Config(_)
-        | Verb::Context(_)
-        | Verb::Snapshot(_)
-        | Verb::Pki(_)
-        | Verb::Events { .. }
-        | Verb::Ready { .. }
-        | Verb::Wait(_)
-        | Verb::Web(_)
-        | Verb::Doctor
-        | Verb::SupportBundle(_) => unreachable!("`execute` handles them"),
-    }
+/// Connects to the cluster, and runs a command with the client.
+fn with<F: Future<Output = Result<(), Failure>>>(
+    client: impl Future<Output = Result<Client, Failure>>,
+    command: impl FnOnce(Client) -> F,
+) -> Result<(), Failure> {
+    block_on(async { command(client.await?).await })
 }
 
 async fn connect(common: &Common) -> Result<Client, Failure> {

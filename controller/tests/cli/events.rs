@@ -27,11 +27,8 @@ impl Streaming {
         let mut line = String::new();
         while !line.contains(part) {
             line.clear();
-            assert_ne!(
-                self.lines.read_line(&mut line).unwrap(),
-                0,
-                "it has ended without {part:?}"
-            );
+            let read = tokio::task::block_in_place(|| self.lines.read_line(&mut line).unwrap());
+            assert_ne!(read, 0, "it has ended without {part:?}");
         }
         line
     }
@@ -52,25 +49,23 @@ fn revision(line: &str) -> u64 {
 async fn events_go_on_at_another_node_and_after_any_revision() {
     let mut cluster = Cluster::start().await;
     let mut events = Streaming::start(&cluster, &["events", "--since", "0"]);
-    tokio::task::block_in_place(|| {
-        events.line_with("switch 000000000000000a (s10) is owned by node 1")
-    });
+    events.line_with("switch 000000000000000a (s10) is owned by node 1");
     let migrating = cluster.open_migration(&["migrate", "a", "--to", "2"]);
     cluster.hand_over(MigrationId(1), NodeId(2)).await;
     migrating.await.unwrap();
     let moved = "(s10) is owned by node 2, after node 1";
-    let line = tokio::task::block_in_place(|| events.line_with(moved));
+    let line = events.line_with(moved);
     assert!(line.starts_with("2026-11-21T11:20:00.000Z"), "{line}");
 
     // The first node's port closes; the other one answers as the same cluster.
     drop(cluster.ports[0].1.take());
     cluster.propose(Op::Cordon { node: NodeId(3), reason: String::new() }).await;
-    let cordoned = tokio::task::block_in_place(|| events.line_with("node 3 is cordoned"));
+    let cordoned = events.line_with("node 3 is cordoned");
     drop(events);
 
     let since = revision(&line).to_string();
     let mut later = Streaming::start(&cluster, &["events", "--since", &since, "-o", "json"]);
-    let next = tokio::task::block_in_place(|| later.line_with("\"cordoned\":true"));
+    let next = later.line_with("\"cordoned\":true");
     let next: serde_json::Value = serde_json::from_str(&next).unwrap();
     assert_eq!(next["revision"], revision(&cordoned));
     assert_eq!(next["nodes"][0]["id"], 3);
@@ -98,8 +93,8 @@ async fn waiting_ends_when_the_condition_holds_or_the_time_is_over() {
 async fn the_status_is_shown_again_when_something_changes() {
     let cluster = Cluster::start().await;
     let mut status = Streaming::start(&cluster, &["status", "--watch", "-o", "json"]);
-    tokio::task::block_in_place(|| status.line_with("\"switches\":1,"));
+    status.line_with("\"switches\":1,");
     let up = vec![(Dpid(7), GenerationId::UNDEFINED).into()];
     cluster.propose(Op::Connected { node: NodeId(1), boot: 1, up, down: vec![] }).await;
-    tokio::task::block_in_place(|| status.line_with("\"switches\":2,"));
+    status.line_with("\"switches\":2,");
 }

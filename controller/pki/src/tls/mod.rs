@@ -39,10 +39,8 @@ use crate::log_target;
 use crate::port::Port;
 use crate::utc::moment;
 use migration::NodeId;
-use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::server::danger::ClientCertVerifier;
-use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, ServerConfig};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -64,15 +62,10 @@ struct Shared {
 
 /// Configurations made of one reading of the folder.
 struct InUse {
-    not_after_ms: u64,
-    certificates: Vec<Facts>,
+    material: Material,
     switches: Arc<ServerConfig>,
     peers: Arc<ServerConfig>,
     admin: Arc<ServerConfig>,
-    own: Arc<CertifiedKey>,
-    nodes: Arc<WebPkiServerVerifier>,
-    /// Client verifiers of the OpenFlow, peer and admin ports.
-    client_verifiers: [Arc<dyn ClientCertVerifier>; 3],
 }
 
 impl Tls {
@@ -90,7 +83,7 @@ impl Tls {
             let until = moment(self.not_after_ms());
             tracing::warn!(target: log_target::TLS, %error, %until, "the certificates were not changed: the old ones stay in use");
         })?;
-        let until = moment(read.not_after_ms);
+        let until = moment(read.material.not_after_ms);
         in_use.send_replace(Arc::new(read));
         tracing::info!(target: log_target::TLS, dir = %dir.display(), %until, "new certificates are in use for new connections");
         Ok(())
@@ -128,8 +121,8 @@ impl Tls {
     /// Returns the settings for connecting to node `server`, which is `None` if its id is unknown, as when joining.
     pub fn peers_client(&self, server: Option<NodeId>) -> Arc<ClientConfig> {
         let in_use = self.in_use();
-        let verifier = NodeVerifier { chain: in_use.nodes.clone(), expected: server };
-        Arc::new(config::client(in_use.own.clone(), verifier))
+        let verifier = NodeVerifier { chain: in_use.material.nodes.clone(), expected: server };
+        Arc::new(config::client(in_use.material.own.clone(), verifier))
     }
 
     /// Returns the settings of the admin port, which serves gRPC, and REST over HTTP/1.1 or 2.
@@ -139,12 +132,12 @@ impl Tls {
 
     /// Returns the node's certificate and those of the trusted CAs.
     pub fn certificates(&self) -> Vec<Facts> {
-        self.in_use().certificates.clone()
+        self.in_use().material.certificates.clone()
     }
 
     /// Returns when the node's certificate expires, in milliseconds since 1970.
     pub fn not_after_ms(&self) -> u64 {
-        self.in_use().not_after_ms
+        self.in_use().material.not_after_ms
     }
 
     fn in_use(&self) -> Arc<InUse> {
@@ -162,35 +155,22 @@ impl fmt::Debug for Tls {
 
 impl InUse {
     fn load(dir: &Path, node: NodeId) -> Result<Self, MaterialError> {
-        let Material {
-            node: found,
-            not_after_ms,
-            certificates,
-            own,
-            switches,
-            peers,
-            people,
-            nodes,
-        } = Material::load(dir)?;
-        if found != node {
-            let (found, expected) = (Identity::Node(found), format!("node {node}"));
+        let material = Material::load(dir)?;
+        if material.node != node {
+            let (found, expected) = (Identity::Node(material.node), format!("node {node}"));
             return Err(Problem::Another { found, expected }.at(&dir.join(CERTIFICATE)));
         }
         Ok(Self {
-            client_verifiers: [Arc::clone(&switches), Arc::clone(&peers), Arc::clone(&people)],
-            not_after_ms,
-            certificates,
-            switches: Arc::new(config::switches(own.clone(), switches)),
-            peers: Arc::new(config::peers(own.clone(), peers)),
-            admin: Arc::new(config::admin(own.clone(), people)),
-            own,
-            nodes,
+            switches: Arc::new(config::switches(material.own.clone(), material.switches.clone())),
+            peers: Arc::new(config::peers(material.own.clone(), material.peers.clone())),
+            admin: Arc::new(config::admin(material.own.clone(), material.people.clone())),
+            material,
         })
     }
 
     /// Returns the client verifier of a port; `None` for the HTTP port.
-    fn client_verifiers(&self, port: Port) -> Option<&dyn ClientCertVerifier> {
-        let [switches, peers, people] = &self.client_verifiers;
+    fn client_verifier(&self, port: Port) -> Option<&dyn ClientCertVerifier> {
+        let Material { switches, peers, people, .. } = &self.material;
         match port {
             Port::Openflow => Some(&**switches),
             Port::Peer => Some(&**peers),
@@ -201,7 +181,7 @@ impl InUse {
 
     /// Returns a verifier that accepts any node of the cluster.
     fn any_node(&self) -> NodeVerifier {
-        NodeVerifier { chain: self.nodes.clone(), expected: None }
+        NodeVerifier { chain: self.material.nodes.clone(), expected: None }
     }
 }
 

@@ -158,8 +158,8 @@ impl PeerCertificate {
         let anywhere = ServerName::from(IpAddr::from(Ipv4Addr::UNSPECIFIED));
         match self.part {
             Side::Client(port) => {
-                let Some(client_verifiers) = in_use.client_verifiers(port) else { return Ok(()) };
-                client_verifiers.verify_client_cert(own, rest, at).map(drop)
+                let Some(client_verifier) = in_use.client_verifier(port) else { return Ok(()) };
+                client_verifier.verify_client_cert(own, rest, at).map(drop)
             }
             Side::Node => {
                 in_use.any_node().verify_server_cert(own, rest, &anywhere, &[], at).map(drop)

@@ -33,13 +33,7 @@ pub(super) struct Context {
 /// `HOST:PORT`.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(try_from = "String")]
-pub(super) struct Address(String);
-
-impl Address {
-    pub(super) fn from_checked(address: String) -> Self {
-        Self(address)
-    }
-}
+pub(super) struct Address(pub(super) String);
 
 impl TryFrom<String> for Address {
     type Error = String;
@@ -50,12 +44,6 @@ impl TryFrom<String> for Address {
             Ok(_) => Err("expected HOST:PORT, like 127.0.0.1:6655".to_owned()),
             Err(why) => Err(format!("{why}, not {text:?}")),
         }
-    }
-}
-
-impl From<Address> for String {
-    fn from(Address(address): Address) -> Self {
-        address
     }
 }
 
