@@ -252,5 +252,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Fail
     let runtime = runtime.map_err(|error| {
         Failure::new(Exit::Failed, "the program could not start", error.to_string())
     })?;
+    // With `dyn`, the scheduler is compiled once instead of once for each command.
+    let work: std::pin::Pin<Box<dyn Future<Output = Result<T, Failure>> + '_>> = Box::pin(work);
     runtime.block_on(work)
 }
