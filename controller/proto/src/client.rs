@@ -23,12 +23,12 @@ pub type Client = AdminClient<Channel>;
 #[error("{}", .tried.iter().map(|(address, why)| format!("{address}: {why}")).collect::<Vec<_>>().join("; "))]
 pub struct Unreachable {
     /// Every address, and why it failed.
-    pub tried: Vec<(String, Trouble)>,
+    pub tried: Vec<(String, ConnectError)>,
 }
 
 /// Why a connection to a node failed.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Trouble {
+pub enum ConnectError {
     /// The node rejects our certificate.
     #[error("{0}")]
     Refused(String),
@@ -68,31 +68,34 @@ pub async fn reach(
             Ok(Ok((channel, false))) => fallback = fallback.or(Some(channel)),
             Ok(Err(error)) => tried.push((address.clone(), error)),
             Err(_) => {
-                tried.push((address.clone(), Trouble::Silent("no answer in time".to_owned())))
+                tried.push((address.clone(), ConnectError::Silent("no answer in time".to_owned())))
             }
         }
     }
     fallback.ok_or(Unreachable { tried })
 }
 
-async fn probe(address: &str, tls: Option<Arc<ClientConfig>>) -> Result<(Channel, bool), Trouble> {
+async fn probe(
+    address: &str,
+    tls: Option<Arc<ClientConfig>>,
+) -> Result<(Channel, bool), ConnectError> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(|_| Trouble::Silent("not a HOST:PORT".to_owned()))?
+        .map_err(|_| ConnectError::Silent("not a HOST:PORT".to_owned()))?
         .http2_keep_alive_interval(KEEP_ALIVE)
         .keep_alive_timeout(KEEP_ALIVE);
     let in_plain_text = tls.is_none();
     let channel = connector::connect(&endpoint, move || tls.clone()).await;
-    let channel = channel.map_err(|error| Trouble::of(&error))?;
+    let channel = channel.map_err(|error| ConnectError::of(&error))?;
     let request = StatusRequest { brief: true, ..StatusRequest::default() };
     let status = match client(channel.clone()).status(request).await {
         Ok(status) => status.into_inner(),
-        Err(_) if in_plain_text && speaks_tls(address).await => return Err(Trouble::WantsTls),
+        Err(_) if in_plain_text && speaks_tls(address).await => return Err(ConnectError::WantsTls),
         Err(status) if status.code() == Code::PermissionDenied => {
-            return Err(Trouble::Refused(status.message().to_owned()));
+            return Err(ConnectError::Refused(status.message().to_owned()));
         }
         Err(status) => {
             let why = format!("no Baton admin port: {}", status.message());
-            return Err(Trouble::Silent(why));
+            return Err(ConnectError::Silent(why));
         }
     };
     let has_quorum = status.quorum && status.leader.is_some();
@@ -103,7 +106,7 @@ fn client(channel: Channel) -> Client {
     AdminClient::new(channel).max_decoding_message_size(MAX_REPLY)
 }
 
-impl Trouble {
+impl ConnectError {
     fn of(error: &(dyn Error + 'static)) -> Self {
         match tls::handshake(error) {
             Some(rustls::Error::AlertReceived(_)) => Self::Refused(connector::why(error)),

@@ -1,6 +1,6 @@
 //! Outgoing connections, with or without TLS.
 
-use baton_pki::tls::{Call, Secured, explain};
+use baton_pki::tls::{ClientSettings, Secured, explain};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use std::io;
@@ -14,7 +14,7 @@ use tonic::codegen::{BoxFuture, Service};
 use tonic::transport::{Channel, Endpoint, Error};
 
 /// Connects to an endpoint, and reconnects after failures. `tls` is called each time; `None` means plain text.
-pub async fn connect<C: Into<Call>>(
+pub async fn connect<C: Into<ClientSettings>>(
     endpoint: &Endpoint,
     tls: impl Fn() -> Option<C> + Send + 'static,
 ) -> Result<Channel, Error> {
@@ -22,7 +22,7 @@ pub async fn connect<C: Into<Call>>(
 }
 
 /// Like [`connect`], but connects on first use.
-pub fn connect_lazy<C: Into<Call>>(
+pub fn connect_lazy<C: Into<ClientSettings>>(
     endpoint: &Endpoint,
     tls: impl Fn() -> Option<C> + Send + 'static,
 ) -> Channel {
@@ -47,7 +47,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
 
 struct Connector<F>(F);
 
-impl<C: Into<Call>, F: Fn() -> Option<C>> Service<Uri> for Connector<F> {
+impl<C: Into<ClientSettings>, F: Fn() -> Option<C>> Service<Uri> for Connector<F> {
     type Response = TokioIo<Box<dyn Wire>>;
     type Error = io::Error;
     type Future = BoxFuture<Self::Response, io::Error>;
@@ -63,7 +63,7 @@ impl<C: Into<Call>, F: Fn() -> Option<C>> Service<Uri> for Connector<F> {
 }
 
 /// Opens a TCP connection, with a TLS handshake if there is a `call`.
-pub async fn reach(uri: &Uri, call: Option<Call>) -> io::Result<Box<dyn Wire>> {
+pub async fn reach(uri: &Uri, call: Option<ClientSettings>) -> io::Result<Box<dyn Wire>> {
     let host_port = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
     let stream = TcpStream::connect(host_port).await?;
     stream.set_nodelay(true)?;

@@ -23,7 +23,7 @@ use baton_node::health::Health;
 use baton_node::metrics::{Format, Metrics};
 use baton_node::registry::own_loads;
 use baton_node::tasks::expiry;
-use baton_node::transport::listener::{Bounds, Door, Guest, Refused, Summons};
+use baton_node::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
@@ -65,7 +65,7 @@ pub async fn serve_waiting(
 /// Accepts connections forever. None is authenticated, so the oldest is closed at the limit.
 async fn accept(listener: TcpListener, router: Router, metrics: Metrics, bounds: Bounds) {
     let service = TowerToHyperService::new(router);
-    let port = Door::new(Port::Http, bounds, metrics, None);
+    let port = Listener::new(Port::Http, bounds, metrics, None);
     port.open(listener, move |stream, connection, eviction| {
         serve_connection(stream, connection, eviction, service.clone())
     })
@@ -74,8 +74,8 @@ async fn accept(listener: TcpListener, router: Router, metrics: Metrics, bounds:
 
 async fn serve_connection(
     stream: TcpStream,
-    connection: Guest,
-    mut eviction: Summons,
+    connection: Connection,
+    mut eviction: Eviction,
     service: TowerToHyperService<Router>,
 ) {
     let mut server = auto::Builder::new(TokioExecutor::new()).http1_only();
@@ -167,7 +167,7 @@ fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
 }
 
 /// The maximum number and age of connections.
-const BOUNDS: Bounds = Bounds { visitors: 256, patience: Duration::from_secs(60), places: 0 };
+const BOUNDS: Bounds = Bounds { pending: 256, timeout: Duration::from_secs(60), capacity: 0 };
 /// Time to receive a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Their maximum size in bytes.
@@ -280,7 +280,7 @@ mod tests {
     async fn limited(pending: usize, timeout: Duration) -> (SocketAddr, Metrics) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, metrics) = (listener.local_addr().unwrap(), Metrics::new());
-        let bounds = Bounds { visitors: pending, patience: timeout, places: 0 };
+        let bounds = Bounds { pending, timeout, capacity: 0 };
         let router = Router::new().route("/livez", get_(|| async { "ok\n" }));
         tokio::spawn(accept(listener, router, metrics.clone(), bounds));
         (address, metrics)

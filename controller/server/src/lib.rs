@@ -21,7 +21,7 @@ mod traffic;
 
 pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
-pub use events::{EventBuffer, witnesses};
+pub use events::{EventBuffer, log_observer};
 pub use operations::read_connection;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};

@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 /// What the page may do where it is served.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Powers {
+pub struct Permissions {
     /// Whether it may change anything.
     pub controls: bool,
     /// The user's name, if known.
@@ -38,7 +38,7 @@ pub struct Powers {
 }
 
 /// Returns the page's files.
-pub fn files(permissions: Powers) -> Router {
+pub fn files(permissions: Permissions) -> Router {
     let permissions = serde_json::to_string(&permissions).unwrap_or_default();
     let content = [(header::CONTENT_TYPE, "application/json")];
     let mut router = Router::new()
@@ -62,7 +62,7 @@ pub(super) fn read_only(node: Node) -> Router {
     }
     let audit = node.audit.clone();
     let rest = rest::router(Rest { service: Arc::new(Service(Operations::new(node))), audit });
-    files(Powers::default()).nest("/ui", rest.layer(from_fn(as_viewer)))
+    files(Permissions::default()).nest("/ui", rest.layer(from_fn(as_viewer)))
 }
 
 /// Answers GET only, with the rights of a viewer.

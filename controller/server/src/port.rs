@@ -10,8 +10,8 @@ use super::operations::Operations;
 use super::rest::{self, Rest};
 use super::{Node, grpc as service};
 use baton_node::config::Port;
-use baton_node::transport::grpc::{self, Guarded};
-use baton_node::transport::listener::{Bounds, Door};
+use baton_node::transport::grpc::{self, Accepted};
+use baton_node::transport::listener::{Bounds, Listener};
 use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
@@ -30,8 +30,8 @@ pub async fn serve(
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
     let security = node.security.clone();
-    let bounds = Bounds::with_places(MAX_CONNECTIONS);
-    let port = Door::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
+    let bounds = Bounds::with_capacity(MAX_CONNECTIONS);
+    let port = Listener::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
     let incoming = grpc::incoming(port, listener, move || security.people(), &node.doors);
     let audit = node.audit.clone();
     let service = Arc::new(service::Service(Operations::new(node)));
@@ -40,7 +40,7 @@ pub async fn serve(
     let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
 
     let (stopping, _) = watch::channel(());
-    let run = |connections: mpsc::Receiver<Guarded>, accepts_http1: bool| {
+    let run = |connections: mpsc::Receiver<Accepted>, accepts_http1: bool| {
         let mut stopped = stopping.subscribe();
         grpc::server(MAX_STREAMS)
             .timeout(REQUEST_TIMEOUT)
@@ -71,9 +71,9 @@ pub async fn serve(
 
 /// Passes each connection to the server for its protocol.
 async fn dispatch(
-    mut incoming: impl Stream<Item = Result<Guarded, Infallible>> + Unpin,
-    http2: mpsc::Sender<Guarded>,
-    any: mpsc::Sender<Guarded>,
+    mut incoming: impl Stream<Item = Result<Accepted, Infallible>> + Unpin,
+    http2: mpsc::Sender<Accepted>,
+    any: mpsc::Sender<Accepted>,
 ) {
     while let Some(Ok(connection)) = incoming.next().await {
         let server = if connection.agreed_on_http2() { &http2 } else { &any };

@@ -6,7 +6,7 @@ mod rest;
 mod secured;
 
 use super::*;
-use baton_node::registry::Card;
+use baton_node::registry::SharedState;
 use baton_proto::admin as proto;
 use baton_proto::client::{Client, connect};
 use consensus::Config;
@@ -16,9 +16,8 @@ use migration::report::{Mark, Message, Report, What};
 use migration::seat::{Face, Guarantees};
 use openflow::{Dpid, GenerationId, Role, Version};
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::atomic::AtomicU64;
-use std::time::{Duration, Instant};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -52,7 +51,7 @@ impl Bench {
 
     async fn with_members(members: BTreeMap<NodeId, String>) -> Self {
         let dir = TempDir::new().unwrap();
-        let (observer, feed, chronicle) = witnesses();
+        let (observer, feed, chronicle) = log_observer();
         // Without a majority, tests wait for this timeout.
         let request = if members.len() > 1 { Duration::from_millis(1_500) } else { TIMEOUT };
         let mut config = Config::new(SOURCE, dir.path().to_owned(), members);
@@ -392,27 +391,20 @@ async fn a_watch_sends_running_migrations_and_then_changes() {
 #[tokio::test]
 async fn a_switch_shows_the_seat_of_every_connected_node() {
     let bench = Bench::with_switch().await;
-    let card = Card {
-        guest: None,
-        usage: Default::default(),
-        peer_addr: "127.0.0.1:9".to_owned(),
-        version: Version::V1_3,
-        since: Instant::now(),
-        packet_ins: AtomicU64::new(11),
-        shed: AtomicU64::new(3),
-        ceiling: baton_node::registry::SharedCeiling::default(),
-        fenced: AtomicU64::new(2),
-        face: Mutex::new(Face {
-            role: Role::Master,
-            generation: GenerationId(1),
-            gate: Mode::Process,
-            n_ports: 4,
-            probed: false,
-            guarantees: Guarantees { roles: true, generations: false, role_status: true },
-        }),
-        identity: Mutex::default(),
+    let status = Face {
+        role: Role::Master,
+        generation: GenerationId(1),
+        gate: Mode::Process,
+        n_ports: 4,
+        probed: false,
+        guarantees: Guarantees { roles: true, generations: false, role_status: true },
     };
-    let _registration = bench.node.registry.register(DPID, Arc::new(card)).unwrap();
+    let peer = "127.0.0.1:9".parse().unwrap();
+    let shared = SharedState::new(peer, Version::V1_3, status, Default::default(), false);
+    for (counter, value) in [(&shared.packet_ins, 11), (&shared.shed, 3), (&shared.fenced, 2)] {
+        counter.store(value, Ordering::Relaxed);
+    }
+    let _registration = bench.node.registry.register(DPID, shared).unwrap();
     let mut client = bench.client().await;
     let request = proto::ShowSwitchRequest { dpid: DPID.to_string(), linearizable: true };
     let shown = client.show_switch(request).await.unwrap().into_inner();

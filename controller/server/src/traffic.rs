@@ -2,7 +2,7 @@
 
 use super::Node;
 use baton_node::metrics::Counts;
-use baton_node::registry::{Registry, ask_own};
+use baton_node::registry::{Registry, query_switch};
 use openflow::{Dpid, MultipartReplyBody, MultipartRequestBody, PortNo};
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +23,8 @@ pub(super) async fn counts(node: &Node) -> Vec<(Dpid, Counts)> {
 }
 
 async fn query(registry: Arc<Registry>, dpid: Dpid) -> Option<(Dpid, Counts)> {
-    let ports = ask_own(&registry, dpid, MultipartRequestBody::PortStats(PortNo::ANY));
-    let tables = ask_own(&registry, dpid, MultipartRequestBody::Table);
+    let ports = query_switch(&registry, dpid, MultipartRequestBody::PortStats(PortNo::ANY));
+    let tables = query_switch(&registry, dpid, MultipartRequestBody::Table);
     let (ports, tables) = tokio::join!(ports, tables);
     let mut counts = Counts::default();
     // Refused requests are left out.

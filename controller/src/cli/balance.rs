@@ -134,7 +134,7 @@ async fn plan(
         Failure::new(Exit::Failed, "no plan was made", error.to_string())
             .hint("use the release that the nodes run")
     })?;
-    let mut input = balancing::weighed(outlook, &meter);
+    let mut input = balancing::with_loads(outlook, &meter);
     input.settings.budget = options.moves.unwrap_or(input.settings.budget);
     if let Some(file) = &options.record {
         let write = || std::fs::write(file, serde_json::to_string_pretty(&input)? + "\n");

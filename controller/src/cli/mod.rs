@@ -53,7 +53,7 @@ use ::migration::ownership::ObjectKind::{Group, Meter, Port};
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
 use baton_proto::client;
-use baton_proto::client::{Client, Trouble, Unreachable};
+use baton_proto::client::{Client, ConnectError, Unreachable};
 use clap::FromArgMatches;
 use out::Format;
 use rustls::ClientConfig;
@@ -168,15 +168,16 @@ fn person(common: &Common) -> Result<Option<ClientMaterial>, Failure> {
 }
 
 fn unreachable(error: &Unreachable) -> Failure {
-    let met = |wanted: fn(&Trouble) -> bool| error.tried.iter().any(|(_, trouble)| wanted(trouble));
-    let (exit, hint) = if met(|it| matches!(it, Trouble::Refused(_))) {
+    let met =
+        |wanted: fn(&ConnectError) -> bool| error.tried.iter().any(|(_, trouble)| wanted(trouble));
+    let (exit, hint) = if met(|it| matches!(it, ConnectError::Refused(_))) {
         (
             Exit::NotAuthorised,
             "use a certificate folder of this cluster (--tls DIR or BATON_TLS), made by: baton pki issue person NAME --role viewer|operator|admin",
         )
-    } else if met(|it| *it == Trouble::WantsTls) {
+    } else if met(|it| *it == ConnectError::WantsTls) {
         (Exit::NotAuthorised, "use your certificate folder: --tls DIR or BATON_TLS")
-    } else if met(|it| *it == Trouble::Plain) {
+    } else if met(|it| *it == ConnectError::Plain) {
         (
             Exit::Unhealthy,
             "nothing was sent in plain text; to connect without TLS, leave out --tls, BATON_TLS and the context",

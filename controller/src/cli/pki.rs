@@ -5,7 +5,7 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Format, list, moment};
 use baton_node::tasks::expiry::WARN_DAYS;
 use baton_pki::certificate::files::SWITCH_FILES;
-use baton_pki::certificate::{Facts, Identity};
+use baton_pki::certificate::{CertificateInfo, Identity};
 use baton_pki::issuer::{self, Authority, Change, Lock, Pki, PkiError, Subject, Validity};
 use baton_pki::utc::unix_ms;
 use serde::Serialize;
@@ -226,14 +226,14 @@ fn next(error: &PkiError) -> Option<String> {
 }
 
 /// Returns the warning for a certificate that expires soon.
-pub(super) fn warning((path, facts): &(PathBuf, Facts)) -> Option<String> {
-    let days = facts.days_left(unix_ms());
+pub(super) fn warning((path, info): &(PathBuf, CertificateInfo)) -> Option<String> {
+    let days = info.days_left(unix_ms());
     let when = match days {
         WARN_DAYS.. => return None,
         0.. => format!("ends in {days} days"),
         _ => "has ended".to_owned(),
     };
-    let next = match (Authority::of(facts), Subject::of(facts)) {
+    let next = match (Authority::of(info), Subject::of(info)) {
         (Some(authority), _) => format!("baton pki rotate ca {authority}"),
         (None, Ok(subject)) => format!("baton pki rotate {}", subject.folder()),
         (None, Err(_)) => "replace it".to_owned(),
@@ -299,9 +299,9 @@ struct Entry {
 }
 
 impl Entry {
-    fn of((path, facts): &(PathBuf, Facts)) -> Self {
-        let (kind, node, role, dpids) = match facts.identity() {
-            _ if facts.is_authority => ("authority", None, None, vec![]),
+    fn of((path, info): &(PathBuf, CertificateInfo)) -> Self {
+        let (kind, node, role, dpids) = match info.identity() {
+            _ if info.is_authority => ("authority", None, None, vec![]),
             Ok(Identity::Node(id)) => ("node", Some(id.0), None, vec![]),
             Ok(Identity::Switch { dpids, .. }) => ("switch", None, None, dpids),
             Ok(Identity::Person { role, .. }) => ("person", None, Some(role.name()), vec![]),
@@ -310,17 +310,17 @@ impl Entry {
         Self {
             file: path.clone(),
             kind,
-            subject: facts.subject.clone(),
+            subject: info.subject.clone(),
             node,
             role,
             dpids: dpids.iter().map(ToString::to_string).collect(),
-            names: [&facts.hosts[..], &facts.uris[..]].concat(),
-            issuer: facts.issuer.clone(),
-            serial: facts.serial.to_string(),
-            not_before_ms: facts.not_before_ms,
-            not_after_ms: facts.not_after_ms,
-            days_left: facts.days_left(unix_ms()),
-            sha256: facts.sha256.clone(),
+            names: [&info.hosts[..], &info.uris[..]].concat(),
+            issuer: info.issuer.clone(),
+            serial: info.serial.to_string(),
+            not_before_ms: info.not_before_ms,
+            not_after_ms: info.not_after_ms,
+            days_left: info.days_left(unix_ms()),
+            sha256: info.sha256.clone(),
         }
     }
 

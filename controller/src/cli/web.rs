@@ -15,7 +15,7 @@ use axum::http::header::{self, HeaderName};
 use axum::response::Response;
 use axum::routing::any;
 use baton_pki::certificate::Identity;
-use baton_server::page::{Powers, files};
+use baton_server::page::{Permissions, files};
 use baton_server::{is_same_origin, problem};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -39,9 +39,9 @@ pub(super) async fn web(common: Common, args: Web) -> Result<(), Failure> {
     let address = listener.local_addr().map_err(failed)?;
     let powers = match who {
         Some(Identity::Person { name, role, .. }) => {
-            Powers { controls: true, name: Some(name), role: Some(role.to_string()) }
+            Permissions { controls: true, name: Some(name), role: Some(role.to_string()) }
         }
-        _ => Powers { controls: true, name: Some(actor()), role: None },
+        _ => Permissions { controls: true, name: Some(actor()), role: None },
     };
     let proxy = Proxy { common, address, channel: Arc::new(Mutex::new(Some(channel))) };
     let router = files(powers)

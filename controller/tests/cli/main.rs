@@ -15,7 +15,7 @@ use baton_node::cluster::releases::Releases;
 use baton_node::config::FlowTables;
 use baton_node::metrics::Metrics;
 use baton_node::transport::security::Security;
-use baton_server::{Node, serve, witnesses};
+use baton_server::{Node, log_observer, serve};
 use consensus::{Config, Consensus};
 use migration::NodeId;
 use migration::ownership::{Addresses, Command as Entry, MigrationId, Op, Protocol};
@@ -291,7 +291,7 @@ impl Cluster {
         let dir = TempDir::new().unwrap();
         let members = BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
         let config = Config::new(NodeId(1), dir.path().to_owned(), members);
-        let (observer, feed, chronicle) = witnesses();
+        let (observer, feed, chronicle) = log_observer();
         let (consensus, _) = Consensus::start(config, Box::new(observer)).await.unwrap();
         let registry = Arc::default();
         let unsafe_protocols = false;

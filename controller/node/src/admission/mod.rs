@@ -41,7 +41,7 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 const IDLE_LOAD: f64 = 0.05;
 
 /// What ceilings are computed from.
-pub(crate) struct Keeper {
+pub(crate) struct Dependencies {
     pub(crate) consensus: Consensus,
     pub(crate) registry: Arc<Registry>,
     pub(crate) metrics: Metrics,
@@ -49,8 +49,8 @@ pub(crate) struct Keeper {
 }
 
 /// Gives every switch of this node its ceiling, for the life of the process; `sessions` is where sessions run.
-pub(crate) async fn keep(deps: Keeper, sessions: Handle) {
-    let Keeper { tenant_rate, registry, metrics, .. } = &deps;
+pub(crate) async fn run(deps: Dependencies, sessions: Handle) {
+    let Dependencies { tenant_rate, registry, metrics, .. } = &deps;
     let mut regulator = Regulator::new(*tenant_rate);
     let runtime = sessions.metrics();
     let (mut last, mut last_busy) = (Instant::now(), busy_time(&runtime));
@@ -83,7 +83,7 @@ fn busy_time(metrics: &RuntimeMetrics) -> Duration {
     (0..metrics.num_workers()).map(|worker| metrics.worker_total_busy_duration(worker)).sum()
 }
 
-fn samples(deps: &Keeper) -> Vec<Sample> {
+fn samples(deps: &Dependencies) -> Vec<Sample> {
     let seen = deps.registry.packet_ins();
     deps.consensus.read(|state| {
         let sample = |(dpid, received, shed)| Sample {

@@ -45,7 +45,7 @@ struct Inner {
 
 /// The client behind a request, as far as it is known.
 #[derive(Clone, Debug)]
-pub struct Who {
+pub struct Principal {
     /// The name in a certificate, or the one that was claimed; empty if there is none.
     pub actor: String,
     /// Where the connection came from.
@@ -56,14 +56,14 @@ pub struct Who {
     pub(crate) is_admin: bool,
 }
 
-impl Who {
+impl Principal {
     /// Returns an unauthenticated client.
     pub fn at(address: SocketAddr) -> Self {
         Self { actor: String::new(), address, certified: false, is_admin: false }
     }
 
     /// Returns the owner of a certificate.
-    pub(crate) fn holder(identity: &Identity, address: SocketAddr) -> Self {
+    pub(crate) fn authenticated(identity: &Identity, address: SocketAddr) -> Self {
         let actor = match identity {
             Identity::Person { name, .. } => name.clone(),
             Identity::Node(_) | Identity::Switch { .. } => identity.to_string(),
@@ -78,10 +78,11 @@ impl Who {
     }
 }
 
-impl From<&Caller> for Who {
+impl From<&Caller> for Principal {
     fn from(Caller { address, identity }: &Caller) -> Self {
-        let holder = identity.as_ref().map(|identity| Self::holder(identity, *address));
-        holder.unwrap_or_else(|| Self::at(*address))
+        let authenticated =
+            identity.as_ref().map(|identity| Self::authenticated(identity, *address));
+        authenticated.unwrap_or_else(|| Self::at(*address))
     }
 }
 
@@ -99,53 +100,53 @@ impl Audit {
     /// Records that `action` on `object` was refused, and why. Similar refusals are merged.
     pub(crate) fn refused(
         &self,
-        who: &Who,
+        who: &Principal,
         action: &str,
         object: impl Into<String>,
         why: impl Display,
     ) {
-        self.refused_because(who, action, object, "", why);
+        self.refused_with_reason(who, action, object, "", why);
     }
 
     /// Records a refusal together with the `reason` that the client gave.
-    pub fn refused_because(
+    pub fn refused_with_reason(
         &self,
-        who: &Who,
+        who: &Principal,
         action: &str,
         object: impl Into<String>,
         reason: &str,
         why: impl Display,
     ) {
         let record = self.record(who, action, object.into(), Verdict::Refused(why.to_string()));
-        self.gather(who, Deed { reason: reason.to_owned(), ..record });
+        self.merge(who, Deed { reason: reason.to_owned(), ..record });
     }
 
-    /// Takes one entry from the client's quota, and returns whether one was left. Changes beyond it go to [`Self::gather`].
-    pub fn may_add(&self, who: &Who) -> bool {
+    /// Takes one entry from the client's quota, and returns whether one was left. Changes beyond it go to [`Self::merge`].
+    pub fn take_quota(&self, who: &Principal) -> bool {
         let name = if who.certified { &*who.actor } else { "" };
         let mut quotas = self.0.quotas.lock().unwrap_or_else(PoisonError::into_inner);
         who.is_admin || quotas.take(name, Instant::now())
     }
 
     /// Queues a record, merged with similar ones.
-    pub fn gather(&self, who: &Who, record: Deed) {
+    pub fn merge(&self, who: &Principal, record: Deed) {
         let (host, record) = (who.address.ip(), record.bounded());
         let merged = self.queue(|queue| queue.merge(host, record, Instant::now()));
         self.count("merged", merged.into());
     }
 
     /// Queues a record without merging it.
-    pub fn tell(&self, record: Deed) {
+    pub fn append(&self, record: Deed) {
         let lost = self.queue(|queue| queue.enqueue(record.bounded()));
         self.count("dropped", lost);
     }
 
     /// Records a refused connection, unless the client sent nothing.
-    pub(crate) fn turned_away(&self, address: SocketAddr, port: Port, why: &Refused) {
+    pub(crate) fn connection_refused(&self, address: SocketAddr, port: Port, why: &Refused) {
         let who = match why {
             Refused::Silent(_) => return,
-            Refused::Handshake(_) | Refused::Nobody(_) => Who::at(address),
-            Refused::Stranger(identity) => Who::holder(identity, address),
+            Refused::Handshake(_) | Refused::Nobody(_) => Principal::at(address),
+            Refused::Stranger(identity) => Principal::authenticated(identity, address),
         };
         self.refused(&who, "connect", format!("port {port}"), why);
     }
@@ -153,7 +154,7 @@ impl Audit {
     /// Records an action that needed no log command.
     pub fn done(
         &self,
-        who: &Who,
+        who: &Principal,
         action: &str,
         object: impl Into<String>,
         reason: &str,
@@ -161,10 +162,10 @@ impl Audit {
     ) {
         let record = self.record(who, action, object.into(), Verdict::Done(outcome.into()));
         let record = Deed { reason: reason.to_owned(), ..record };
-        if self.may_add(who) { self.tell(record) } else { self.gather(who, record) }
+        if self.take_quota(who) { self.append(record) } else { self.merge(who, record) }
     }
 
-    fn record(&self, who: &Who, action: &str, object: String, outcome: Verdict) -> Deed {
+    fn record(&self, who: &Principal, action: &str, object: String, outcome: Verdict) -> Deed {
         Deed {
             at_ms: unix_ms(),
             actor: who.actor.clone(),
@@ -287,11 +288,11 @@ mod tests {
         Audit::new(NodeId(1), Metrics::new())
     }
 
-    fn host(number: u8) -> Who {
-        Who::at(SocketAddr::from(([10, 0, 0, number], 4_711)))
+    fn host(number: u8) -> Principal {
+        Principal::at(SocketAddr::from(([10, 0, 0, number], 4_711)))
     }
 
-    fn refused(audit: &Audit, who: &Who) {
+    fn refused(audit: &Audit, who: &Principal) {
         audit.refused(who, "connect", "port peer", "no certificate was shown");
     }
 
@@ -348,7 +349,7 @@ mod tests {
         for second in 0..600 {
             for third in 0..4_u8 {
                 for last in 0..250 {
-                    refused(&audit, &Who::at(SocketAddr::from(([10, 0, third, last], 1))));
+                    refused(&audit, &Principal::at(SocketAddr::from(([10, 0, third, last], 1))));
                 }
             }
             let recorded = take(&audit, start + Duration::from_secs(second + 1));
@@ -377,7 +378,7 @@ mod tests {
     #[test]
     fn a_full_queue_keeps_the_newest_records_in_order() {
         let audit = audit();
-        let admin = Who { is_admin: true, ..host(1) };
+        let admin = Principal { is_admin: true, ..host(1) };
         let done = |number: usize| audit.done(&admin, "node add", number.to_string(), "", "");
         (0..MAX_WAITING).for_each(done);
         let taken = take(&audit, Instant::now());
@@ -403,15 +404,15 @@ mod tests {
     fn only_a_certificate_certifies_a_name() {
         let address = SocketAddr::from(([10, 0, 0, 1], 1));
         let node = Caller { address, identity: Some(Identity::Node(NodeId(2))) };
-        let who = Who::from(&node);
+        let who = Principal::from(&node);
         assert_eq!((who.actor.as_str(), who.certified), ("node 2", true));
-        let who = Who::from(&Caller { address, identity: None });
+        let who = Principal::from(&Caller { address, identity: None });
         assert_eq!((who.actor.as_str(), who.certified), ("", false));
     }
 
-    fn ann(role: Role) -> Who {
+    fn ann(role: Role) -> Principal {
         let name = "ann".to_owned();
-        Who::holder(&Identity::Person { name, role, tenant: None }, host(1).address)
+        Principal::authenticated(&Identity::Person { name, role, tenant: None }, host(1).address)
     }
 
     #[test]
@@ -419,7 +420,7 @@ mod tests {
         let (audit, operator) = (audit(), ann(Role::Operator));
         let mut entries = 0;
         for number in 0..4_100 {
-            if audit.may_add(&operator) {
+            if audit.take_quota(&operator) {
                 entries += 1;
             } else {
                 let record = audit.record(
@@ -428,7 +429,7 @@ mod tests {
                     "node 1".to_owned(),
                     Verdict::Done(String::new()),
                 );
-                audit.gather(&operator, Deed { reason: number.to_string(), ..record });
+                audit.merge(&operator, Deed { reason: number.to_string(), ..record });
             }
         }
         assert!(entries < 300, "{entries} entries");
@@ -439,17 +440,17 @@ mod tests {
             (recorded.object.as_str(), recorded.times),
             ("node 1, and others", 4_100 - entries)
         );
-        assert!((0..4_100).all(|_| audit.may_add(&ann(Role::Admin))), "admins have no quota");
-        assert!(audit.may_add(&host(2)), "each client has its own quota");
+        assert!((0..4_100).all(|_| audit.take_quota(&ann(Role::Admin))), "admins have no quota");
+        assert!(audit.take_quota(&host(2)), "each client has its own quota");
     }
 
     #[test]
     fn changes_and_anonymous_floods_cannot_hide_a_refusal() {
         let (audit, viewer) = (audit(), ann(Role::Viewer));
-        while audit.may_add(&viewer) {}
+        while audit.take_quota(&viewer) {}
         for third in 0..255 {
             for last in 0..9 {
-                refused(&audit, &Who::at(SocketAddr::from(([10, 0, third, last], 1))));
+                refused(&audit, &Principal::at(SocketAddr::from(([10, 0, third, last], 1))));
             }
         }
         audit.refused(&viewer, "node remove", "node 2", "ann is a viewer");

@@ -30,7 +30,7 @@ pub struct Restored {
 
 impl Restored {
     /// Writes it durably to `dir`.
-    pub fn leave(&self, dir: &Path) -> io::Result<()> {
+    pub fn write(&self, dir: &Path) -> io::Result<()> {
         let mut options = OpenOptions::new();
         let mut file = options.write(true).create_new(true).mode(0o600).open(dir.join(NAME))?;
         file.write_all(&serde_json::to_vec(self)?)?;

@@ -37,7 +37,7 @@ pub(crate) async fn run(member: Member, registry: Arc<Registry>, alarms: Alarms,
             let plan = Plan::balance(&Input {
                 now_ms: unix_ms(),
                 unfinished,
-                ..super::weighed(input, &meter)
+                ..super::with_loads(input, &meter)
             });
             unfinished = plan.unfinished;
             report(&alarms, &plan.oversized);

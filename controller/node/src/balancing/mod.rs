@@ -24,7 +24,7 @@ pub fn count(meter: &mut Meter, reply: &ListLoadsReply, now_ms: u64) {
 }
 
 /// Returns `input` with the loads that `meter` has measured.
-pub fn weighed(mut input: Input, meter: &Meter) -> Input {
+pub fn with_loads(mut input: Input, meter: &Meter) -> Input {
     for (&dpid, switch) in &mut input.switches {
         switch.load = meter.load(dpid);
     }

@@ -94,7 +94,7 @@ impl Log {
     }
 
     /// Proposes `op` without waiting for the result.
-    pub(crate) fn propose_aside(&self, op: Op) {
+    pub(crate) fn propose_in_background(&self, op: Op) {
         let log = self.clone();
         self.runtime.spawn(async move {
             match log.propose(op).await {

@@ -1,7 +1,6 @@
 //! This node as a member of the cluster: the replicated log, membership, and messages between nodes.
 
 pub(crate) mod address_change;
-pub mod asker;
 pub(crate) mod bootstrap;
 pub mod feed;
 mod hosts;
@@ -9,7 +8,8 @@ pub mod joining;
 pub(crate) mod keys;
 pub(crate) mod log;
 pub(crate) mod member;
+pub mod membership;
 pub(crate) mod peers;
+pub mod proposal;
 pub mod query;
 pub mod releases;
-pub mod roster;

@@ -3,18 +3,18 @@
 //! Messages to an unreachable node are dropped and counted: hand-overs have timeouts, and queued messages would be stale. A node
 //! that reconnects receives all hosts again.
 
-use crate::audit::{Audit, Who};
+use crate::audit::{Audit, Principal};
 use crate::cluster::address_change;
-use crate::cluster::asker::Asker;
 use crate::cluster::bootstrap;
 use crate::cluster::hosts::{decode, encode};
 use crate::cluster::keys::{ANNOUNCE_INTERVAL, Discovery};
+use crate::cluster::membership::{self, Membership};
+use crate::cluster::proposal::Requester;
 use crate::cluster::releases::{Release, Releases, Stream};
-use crate::cluster::roster::{self, Standing};
 use crate::log_target;
 use crate::metrics::Metrics;
 use crate::registry::{
-    self, HostNews, Letter, Registry, Strain, own_loads, own_session, own_states,
+    self, Command, HostEvent, NodeLoad, Registry, own_loads, own_session, own_states,
 };
 use crate::transport::grpc::Caller;
 use crate::transport::security::Security;
@@ -140,7 +140,7 @@ impl Peers {
     }
 
     /// Sends this node's load to all nodes.
-    pub(crate) fn broadcast_load(&self, strain: Strain) {
+    pub(crate) fn broadcast_load(&self, strain: NodeLoad) {
         self.registry.busy.note(self.me, strain);
         let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
         for to in self.recipients() {
@@ -186,7 +186,13 @@ impl Peers {
         link.clone()
     }
 
-    fn refuse_impostor(&self, who: Option<&Who>, action: &'static str, object: String, why: &str) {
+    fn refuse_impostor(
+        &self,
+        who: Option<&Principal>,
+        action: &'static str,
+        object: String,
+        why: &str,
+    ) {
         self.metrics.impostor_refused();
         if let Some(who) = who {
             self.audit.refused(who, action, object, why);
@@ -197,14 +203,14 @@ impl Peers {
     fn receive(
         &self,
         caller: Option<NodeId>,
-        who: Option<&Who>,
+        who: Option<&Principal>,
         stream: &Stream,
         envelope: &Envelope,
     ) {
         if let Some(Busy { node, tenths, stall_ms }) = envelope.busy {
             let is_member = self.consensus.read(|state| state.nodes().contains_key(&NodeId(node)));
             if is_member && !self.is_impostor(caller, who, NodeId(node), || "its load".to_owned()) {
-                self.registry.busy.note(NodeId(node), Strain { tenths, stall_ms });
+                self.registry.busy.note(NodeId(node), NodeLoad { tenths, stall_ms });
             }
             return;
         }
@@ -215,14 +221,19 @@ impl Peers {
             Some(_) => {}
             None if !envelope.hosts.is_empty() => {
                 let records = envelope.hosts.iter().filter_map(decode).map(Arc::new);
-                self.registry.hosts.tell(HostNews::Told(records.collect()));
+                self.registry.hosts.notify(HostEvent::Remote(records.collect()));
             }
             None => self.receive_message(caller, who, &envelope.payload),
         }
     }
 
     /// Stores a key; returns false if the sender is an impostor.
-    fn receive_key(&self, caller: Option<NodeId>, who: Option<&Who>, key: &DiscoveryKey) -> bool {
+    fn receive_key(
+        &self,
+        caller: Option<NodeId>,
+        who: Option<&Principal>,
+        key: &DiscoveryKey,
+    ) -> bool {
         let object = || "a key for discovery frames".to_owned();
         if self.is_impostor(caller, who, NodeId(key.node), object) {
             return false;
@@ -237,7 +248,7 @@ impl Peers {
     fn is_impostor(
         &self,
         caller: Option<NodeId>,
-        who: Option<&Who>,
+        who: Option<&Principal>,
         from: NodeId,
         object: impl FnOnce() -> String,
     ) -> bool {
@@ -248,7 +259,7 @@ impl Peers {
         true
     }
 
-    fn receive_message(&self, caller: Option<NodeId>, who: Option<&Who>, bytes: &[u8]) {
+    fn receive_message(&self, caller: Option<NodeId>, who: Option<&Principal>, bytes: &[u8]) {
         let message = match HandOver::decode(bytes) {
             Ok(message) => message,
             Err(error) => {
@@ -261,11 +272,11 @@ impl Peers {
             return;
         }
         if let Body::Unplugged(stations) = &message.body {
-            return self.registry.unplugged.tell(stations);
+            return self.registry.unplugged.notify(stations);
         }
         let (from, dpid, migration) = (message.from, message.dpid, message.migration);
-        if let Err(Letter::HandOver(HandOver { body: Body::Start { .. }, .. })) =
-            self.registry.post(dpid, Letter::HandOver(message))
+        if let Err(Command::HandOver(HandOver { body: Body::Start { .. }, .. })) =
+            self.registry.post(dpid, Command::HandOver(message))
         {
             let body = Body::Refuse(format!("node {} has no session with {dpid}", self.me));
             self.send(from, HandOver { dpid, migration, from: self.me, body });
@@ -398,7 +409,7 @@ impl Peer for Inbound {
         request: Request<Streaming<Envelope>>,
     ) -> Result<Response<Self::HandOverStream>, Status> {
         let caller = node_of(&request);
-        let who = request.extensions().get::<Caller>().map(Who::from);
+        let who = request.extensions().get::<Caller>().map(Principal::from);
         let mut envelopes = request.into_inner();
         let (alive, acks) = mpsc::channel(1);
         let peers = Arc::clone(&self.0);
@@ -414,7 +425,7 @@ impl Peer for Inbound {
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
         let caller = node_of(&request);
-        let who = request.extensions().get::<Caller>().map(Who::from);
+        let who = request.extensions().get::<Caller>().map(Principal::from);
         let request = request.into_inner();
         let JoinRequest { node, address, replaces, remembers, release, .. } = request.clone();
         if node == 0 || address.len() > MAX_ADDRESS || !crate::config::is_host_port(&address) {
@@ -454,10 +465,10 @@ impl Peer for Inbound {
             dry_run: !remembers,
         };
         let origin = who.as_ref().map(|who| who.origin(self.0.me));
-        let asker = Asker { actor: format!("node {node}"), origin, ..Asker::default() };
-        let before = Standing::of(&self.0.consensus, newcomer.node, &address);
-        let admitted = roster::add(&self.0.consensus, newcomer, asker).await?;
-        let outcome = before.news(admitted).filter(|_| remembers);
+        let requester = Requester { actor: format!("node {node}"), origin, ..Requester::default() };
+        let before = Membership::of(&self.0.consensus, newcomer.node, &address);
+        let admitted = membership::add(&self.0.consensus, newcomer, requester).await?;
+        let outcome = before.audit_text(admitted).filter(|_| remembers);
         if let (Some(who), Some(outcome)) = (who, outcome) {
             let object = format!("node {node} at {address}");
             self.0.audit.done(&who, "node join", object, "", outcome);
@@ -491,7 +502,7 @@ impl Peer for Inbound {
     ) -> Result<Response<SwitchAnswer>, Status> {
         let SwitchQuestion { dpid, question } = request.into_inner();
         let dpid = dpid_of(&dpid)?;
-        self.offload(|registry| async move { registry::answer(&registry, dpid, question).await })
+        self.offload(|registry| async move { registry::run_query(&registry, dpid, question).await })
             .await
     }
 

@@ -9,4 +9,4 @@ mod watch;
 
 pub(crate) use link::{Link, LinkEvent};
 pub(crate) use versions::Versions;
-pub(crate) use watch::keep;
+pub(crate) use watch::run;

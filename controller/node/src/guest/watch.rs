@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// Updates both for the life of the process. Only a node with a guest runs it.
-pub(crate) async fn keep(
+pub(crate) async fn run(
     node: NodeId,
     address: SocketAddr,
     registry: Arc<Registry>,

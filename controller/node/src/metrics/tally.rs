@@ -45,7 +45,7 @@ impl Tally {
     /// Flushes the counts of an answered batch; returns how long its packet-ins took.
     ///
     /// Answers are written together, so all have the latency of the last.
-    pub(crate) fn hand_in(&mut self, metrics: &Metrics, now: Instant) -> Duration {
+    pub(crate) fn flush(&mut self, metrics: &Metrics, now: Instant) -> Duration {
         // Move frequent types to the front, to shorten the linear search.
         for later in 1..self.messages.len() {
             if self.messages[later].pending > self.messages[later - 1].pending {

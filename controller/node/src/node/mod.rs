@@ -7,7 +7,6 @@ mod service;
 mod shutdown;
 
 use crate::admission;
-use crate::admission::Keeper;
 use crate::alarms::{self, Alarms};
 use crate::audit::{self, Audit};
 use crate::balancing;
@@ -28,14 +27,14 @@ use crate::log_target;
 use crate::logging;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
-use crate::session::{self, Needs, Places};
+use crate::session::{self, MigrationSlots};
 use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
 use crate::tasks::load::{self, Load};
 use crate::tasks::presence::{self, Reporter};
 use crate::tasks::{drain, expiry, groups, hosts, reach, routes, topology};
 use crate::transport::grpc;
-use crate::transport::listener::{self, Bounds, Door};
+use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
@@ -151,7 +150,7 @@ async fn serve(
     let (observer, feed) = observer(Arc::clone(&registry), metrics.clone(), Arc::clone(&api));
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
-        vouch: grpc::vouch(metrics.clone(), audit.clone()),
+        vouch: grpc::authenticator(metrics.clone(), audit.clone()),
         ..consensus_config(&config)
     };
     let starting = threads.log.spawn(Consensus::start(raft_config, observer));
@@ -204,8 +203,8 @@ async fn serve(
         config.timing.balance,
     ));
     let mut servers = JoinSet::new();
-    let bounds = Bounds::with_places(MAX_PEER_CONNECTIONS);
-    let peer_listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
+    let bounds = Bounds::with_capacity(MAX_PEER_CONNECTIONS);
+    let peer_listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
     let certificates = security.clone();
     let others = grpc::incoming(peer_listener, peer, move || certificates.peers(), &threads.doors);
     let peer_server = grpc::server(MAX_PEER_STREAMS)
@@ -238,17 +237,17 @@ async fn serve(
     tokio::spawn(groups::run(log.clone()));
     tokio::spawn(balancing::enforce_rules(log.clone()));
     tokio::spawn(load::run(Arc::clone(&load), Arc::clone(&peers)));
-    let regulator = Keeper {
+    let regulator = admission::Dependencies {
         consensus: consensus.clone(),
         registry: Arc::clone(&registry),
         metrics: metrics.clone(),
         tenant_rate,
     };
-    tokio::spawn(admission::keep(regulator, threads.sessions.clone()));
+    tokio::spawn(admission::run(regulator, threads.sessions.clone()));
     tokio::spawn(alarms::run(log.clone(), alarms.clone()));
     if let Some(address) = config.guest.address {
         let registry = Arc::clone(&registry);
-        tokio::spawn(guest::keep(id, address, registry, metrics.clone(), alarms.clone()));
+        tokio::spawn(guest::run(id, address, registry, metrics.clone(), alarms.clone()));
     }
     tokio::spawn(expiry::run(security.clone(), alarms.clone()));
     tokio::spawn(releases::run(log.clone(), releases));
@@ -260,7 +259,7 @@ async fn serve(
         consensus.clone(),
     ));
     let (may_serve, serves) = oneshot::channel::<()>();
-    let dependencies = Needs {
+    let dependencies = session::Dependencies {
         config: config.clone(),
         security,
         clock,
@@ -272,7 +271,7 @@ async fn serve(
         alarms,
         links,
         discovery,
-        places: Places::new(config.limits.inbound_migrations),
+        slots: MigrationSlots::new(config.limits.inbound_migrations),
         guest_versions: Versions::default(),
         load,
         topology,

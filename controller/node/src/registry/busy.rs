@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 /// The load of each node, and when it was reported.
 #[derive(Debug, Default)]
-pub struct Busy(Mutex<BTreeMap<NodeId, (Strain, Instant)>>);
+pub struct Busy(Mutex<BTreeMap<NodeId, (NodeLoad, Instant)>>);
 
 /// What keeps a node from answering at once.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Strain {
+pub(crate) struct NodeLoad {
     /// Tenths of a processor that it spends on packet-ins.
     pub(crate) tenths: u32,
     /// Length of its recurring stalls; 0 if it runs steadily.
@@ -22,7 +22,7 @@ pub(crate) struct Strain {
 const REPORT_TTL: Duration = Duration::from_secs(3);
 
 impl Busy {
-    pub(crate) fn note(&self, node: NodeId, load: Strain) {
+    pub(crate) fn note(&self, node: NodeId, load: NodeLoad) {
         let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         reports.insert(node, (load, Instant::now()));
     }
@@ -41,7 +41,7 @@ impl Busy {
         candidates.retain(|node| stall_ms(node) <= least_ms.saturating_mul(2));
     }
 
-    fn now(&self, figure: fn(Strain) -> u32) -> BTreeMap<NodeId, u32> {
+    fn now(&self, figure: fn(NodeLoad) -> u32) -> BTreeMap<NodeId, u32> {
         let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         reports.retain(|_, (_, at)| at.elapsed() < REPORT_TTL);
         reports.iter().map(|(&node, &(load, _))| (node, figure(load))).collect()
@@ -56,7 +56,7 @@ mod tests {
     fn a_node_that_stalls_is_a_candidate_only_if_none_is_much_steadier() {
         let busy = Busy::default();
         for (node, stall_ms) in [(2, 15), (3, 30), (4, 31)] {
-            busy.note(NodeId(node), Strain { tenths: 0, stall_ms });
+            busy.note(NodeId(node), NodeLoad { tenths: 0, stall_ms });
         }
         let steady = |nodes: &[u64]| {
             let mut nodes = nodes.iter().copied().map(NodeId).collect();

@@ -1,6 +1,6 @@
 //! How the node's guest serves each switch, as the rest of the node sees it.
 
-use super::{Card, Registry};
+use super::{Registry, SharedState};
 use crate::clock::millis;
 use baton_proto::admin::Guest;
 use guest::{Count, State};
@@ -51,7 +51,7 @@ impl Registry {
     }
 }
 
-impl Card {
+impl SharedState {
     pub(crate) fn set_guest(&self, view: &GuestView) {
         if let Some(shown) = &self.guest {
             shown.lock().unwrap_or_else(PoisonError::into_inner).clone_from(view);

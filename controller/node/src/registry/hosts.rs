@@ -17,19 +17,19 @@ use tokio::sync::{mpsc, watch};
 #[derive(Debug)]
 pub struct Hosts {
     directory: watch::Sender<Arc<Directory>>,
-    sender: mpsc::Sender<HostNews>,
-    unread: Mutex<Option<mpsc::Receiver<HostNews>>>,
+    sender: mpsc::Sender<HostEvent>,
+    unread: Mutex<Option<mpsc::Receiver<HostEvent>>>,
 }
 
 /// An update to the directory.
 #[derive(Debug)]
-pub(crate) enum HostNews {
+pub(crate) enum HostEvent {
     /// A host sent a packet at a switch of this node.
     Seen(Dpid, Sighting),
     /// These hosts have left the switch.
     Left(Dpid, Vec<Station>),
     /// Another node sent these records.
-    Told(Vec<Arc<HostRecord>>),
+    Remote(Vec<Arc<HostRecord>>),
 }
 
 /// Capacity of the queue. A dropped event is repeated when the host sends a packet a minute later.
@@ -44,14 +44,14 @@ impl Default for Hosts {
 
 impl Hosts {
     /// Queues an update.
-    pub(crate) fn tell(&self, event: HostNews) {
+    pub(crate) fn notify(&self, event: HostEvent) {
         if self.sender.try_send(event).is_err() {
             tracing::debug!(target: log_target::HOSTS, "dropped a host event: the queue is full");
         }
     }
 
     /// Returns the receiver of updates, once.
-    pub(crate) fn unread(&self) -> Option<mpsc::Receiver<HostNews>> {
+    pub(crate) fn take_receiver(&self) -> Option<mpsc::Receiver<HostEvent>> {
         self.unread.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 

@@ -1,13 +1,13 @@
 //! Messages from the rest of the node to a session's task.
 
-use super::Letter;
+use super::Command;
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 #[derive(Debug)]
 pub(crate) enum Mail {
-    Letter(Letter),
+    Command(Command),
     /// The log has changed for the switch.
     Nudge,
 }
@@ -20,7 +20,7 @@ pub(crate) struct Mailbox(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    commands: VecDeque<Letter>,
+    commands: VecDeque<Command>,
     nudged: bool,
     task: Option<Waker>,
 }
@@ -29,7 +29,7 @@ const MAX_COMMANDS: usize = 1_024;
 
 impl Mailbox {
     /// Queues a command; returns it if the mailbox is full.
-    pub(crate) fn post(&self, command: Letter) -> Result<(), Letter> {
+    pub(crate) fn post(&self, command: Command) -> Result<(), Command> {
         let mut inner = self.lock();
         if inner.commands.len() == MAX_COMMANDS {
             return Err(command);
@@ -50,7 +50,7 @@ impl Mailbox {
     pub(crate) fn poll(&self, cx: &mut Context<'_>) -> Poll<Mail> {
         let mut inner = self.lock();
         if let Some(command) = inner.commands.pop_front() {
-            return Poll::Ready(Mail::Letter(command));
+            return Poll::Ready(Mail::Command(command));
         }
         if std::mem::take(&mut inner.nudged) {
             return Poll::Ready(Mail::Nudge);
@@ -98,11 +98,11 @@ mod tests {
         assert!(mailbox.poll(&mut cx).is_pending());
         mailbox.nudge();
         mailbox.nudge();
-        mailbox.post(Letter::Probe).unwrap();
-        mailbox.post(Letter::Stranger).unwrap();
+        mailbox.post(Command::Probe).unwrap();
+        mailbox.post(Command::DpidConflict).unwrap();
         assert_eq!(woken.0.load(Ordering::Relaxed), 4);
-        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Letter(Letter::Probe))));
-        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Letter(Letter::Stranger))));
+        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Command(Command::Probe))));
+        assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Command(Command::DpidConflict))));
         assert!(matches!(mailbox.poll(&mut cx), Poll::Ready(Mail::Nudge)));
         assert!(mailbox.poll(&mut cx).is_pending());
     }
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn a_full_mailbox_returns_the_command() {
         let mailbox = Mailbox::default();
-        assert!((0..MAX_COMMANDS).all(|_| mailbox.post(Letter::Probe).is_ok()));
-        assert!(mailbox.post(Letter::Stranger).is_err());
+        assert!((0..MAX_COMMANDS).all(|_| mailbox.post(Command::Probe).is_ok()));
+        assert!(mailbox.post(Command::DpidConflict).is_err());
     }
 }

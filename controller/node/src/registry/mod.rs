@@ -10,14 +10,14 @@ mod report;
 mod unplugged;
 mod usage;
 
-pub(crate) use busy::Strain;
+pub(crate) use busy::NodeLoad;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use guest::GuestView;
-pub(crate) use hosts::HostNews;
+pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
 pub(crate) use mailbox::{Mail, Mailbox};
 pub(crate) use query::{Query, QueryResult, Removal};
-pub use query::{answer, ask_own, deletions, parts, question, remove};
+pub use query::{decode_reply, encode_deletions, encode_query, query_switch, remove, run_query};
 pub use report::{describe_state, own_loads, own_session, own_states};
 use unplugged::Unplugged;
 pub(crate) use usage::Smoother;
@@ -88,7 +88,7 @@ pub struct SessionView {
 
 /// A command to a session's task.
 #[derive(Debug)]
-pub(crate) enum Letter {
+pub(crate) enum Command {
     /// Handle a message from another party of a hand-over.
     HandOver(HandOver),
     /// A second connection claims the same switch: see whether this one is still alive.
@@ -100,12 +100,12 @@ pub(crate) enum Letter {
     /// Delete flows.
     Remove(Removal),
     /// Close: other nodes have sessions with a different switch that has the same datapath id.
-    Stranger,
+    DpidConflict,
 }
 
 /// The state that a session's task shares with the rest of the node.
 #[derive(Debug)]
-pub struct Card {
+pub struct SharedState {
     pub(crate) peer_addr: String,
     pub(crate) version: Version,
     pub(crate) since: Instant,
@@ -118,7 +118,7 @@ pub struct Card {
     pub(crate) ceiling: SharedCeiling,
     /// Messages that the fence kept from the switch.
     pub fenced: AtomicU64,
-    pub(crate) face: Mutex<Face>,
+    pub(crate) status: Mutex<Face>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
     pub(crate) guest: Option<Mutex<GuestView>>,
@@ -127,7 +127,7 @@ pub struct Card {
 #[derive(Clone, Debug)]
 struct Session {
     mailbox: Arc<Mailbox>,
-    shared: Arc<Card>,
+    shared: Arc<SharedState>,
 }
 
 /// A session's entry in the registry; dropping it removes the session.
@@ -151,8 +151,9 @@ impl Registry {
 
     /// Returns how many packet-ins each switch has sent, and how many of them were shed.
     pub(crate) fn packet_ins(&self) -> Vec<(Dpid, u64, u64)> {
-        let counts =
-            |shared: &Card| [&shared.packet_ins, &shared.shed].map(|it| it.load(Ordering::Relaxed));
+        let counts = |shared: &SharedState| {
+            [&shared.packet_ins, &shared.shed].map(|it| it.load(Ordering::Relaxed))
+        };
         let sessions = self.lock();
         let all = sessions.iter().map(|(&dpid, session)| (dpid, counts(&session.shared)));
         all.map(|(dpid, [packet_ins, shed])| (dpid, packet_ins, shed)).collect()
@@ -180,7 +181,11 @@ impl Registry {
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
-    pub fn register(self: &Arc<Self>, dpid: Dpid, shared: Arc<Card>) -> Option<Registration> {
+    pub fn register(
+        self: &Arc<Self>,
+        dpid: Dpid,
+        shared: Arc<SharedState>,
+    ) -> Option<Registration> {
         let mailbox = Arc::new(Mailbox::default());
         let mut sessions = self.lock();
         if sessions.contains_key(&dpid) {
@@ -193,7 +198,7 @@ impl Registry {
     }
 
     /// Sends `command` to the session with `dpid`; returns it if there is no session or the mailbox is full.
-    pub(crate) fn post(&self, dpid: Dpid, command: Letter) -> Result<(), Letter> {
+    pub(crate) fn post(&self, dpid: Dpid, command: Command) -> Result<(), Command> {
         let session = self.lock().get(&dpid).cloned();
         match session {
             Some(session) => session.mailbox.post(command),
@@ -241,12 +246,12 @@ impl Drop for Registration {
     }
 }
 
-impl Card {
+impl SharedState {
     /// Returns the state of a session that begins now.
     pub fn new(
         peer: SocketAddr,
         version: Version,
-        face: Face,
+        status: Face,
         identity: Identity,
         has_guest: bool,
     ) -> Arc<Self> {
@@ -259,14 +264,14 @@ impl Card {
             usage: Mutex::default(),
             ceiling: SharedCeiling::default(),
             fenced: AtomicU64::new(0),
-            face: Mutex::new(face),
+            status: Mutex::new(status),
             identity: Mutex::new(identity),
             guest: has_guest.then(Mutex::default),
         })
     }
 
     pub(crate) fn status(&self) -> Face {
-        *self.face.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn usage(&self) -> MutexGuard<'_, Smoother> {
@@ -274,8 +279,8 @@ impl Card {
     }
 
     /// Replaces the status, and returns the previous one.
-    pub(crate) fn set_status(&self, face: Face) -> Face {
-        std::mem::replace(&mut self.face.lock().unwrap_or_else(PoisonError::into_inner), face)
+    pub(crate) fn set_status(&self, status: Face) -> Face {
+        std::mem::replace(&mut self.status.lock().unwrap_or_else(PoisonError::into_inner), status)
     }
 
     /// Records a port that the switch has reported.
@@ -290,22 +295,22 @@ impl Card {
     }
 
     fn view(&self, dpid: Dpid) -> SessionView {
-        let face = self.status();
+        let status = self.status();
         SessionView {
             dpid,
             peer_addr: self.peer_addr.clone(),
             version: self.version,
-            role: face.role,
-            generation: face.generation,
-            gate: face.gate,
+            role: status.role,
+            generation: status.generation,
+            gate: status.gate,
             connected_for: self.since.elapsed(),
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
             shed: self.shed.load(Ordering::Relaxed),
             usage: self.usage().rates(),
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
-            n_ports: face.n_ports,
-            guarantees: face.guarantees,
+            n_ports: status.n_ports,
+            guarantees: status.guarantees,
             guest: self.guest(),
         }
     }

@@ -1,6 +1,6 @@
 //! Multipart requests and flow deletions over this node's sessions, and their encoding between nodes.
 
-use super::{Letter, Registry};
+use super::{Command, Registry};
 use baton_proto::peer::SwitchAnswer;
 use bytes::Bytes;
 use openflow::{
@@ -30,21 +30,21 @@ pub(crate) struct Removal {
 pub(crate) type QueryResult = Result<Vec<MultipartReplyBody>, String>;
 
 /// Sends a multipart request over this node's session, and returns the reply's parts.
-pub async fn ask_own(
+pub async fn query_switch(
     registry: &Registry,
     dpid: Dpid,
     body: MultipartRequestBody,
 ) -> Result<Vec<MultipartReplyBody>, Status> {
     let (reply_to, receiver) = oneshot::channel();
     let none = || Status::unavailable("no session with the switch");
-    registry.post(dpid, Letter::Query(Box::new(Query { body, reply_to }))).map_err(|_| none())?;
+    registry.post(dpid, Command::Query(Box::new(Query { body, reply_to }))).map_err(|_| none())?;
     let answer = timeout(REPLY_TIMEOUT, receiver).await;
     let answer = answer.map_err(|_| Status::deadline_exceeded("the switch does not answer"))?;
     answer.map_err(|_| none())?.map_err(Status::failed_precondition)
 }
 
 /// Encodes strict deletions of these flows for another node.
-pub fn deletions(flows: &[FlowStats]) -> Vec<Vec<u8>> {
+pub fn encode_deletions(flows: &[FlowStats]) -> Vec<Vec<u8>> {
     let deletion = |flow: &FlowStats| {
         let place = FlowMod::delete_strict().with_table(flow.table_id).with_priority(flow.priority);
         place.with_match(flow.fields.clone()).with_cookie_filter(flow.cookie, u64::MAX)
@@ -62,18 +62,18 @@ pub async fn remove(registry: &Registry, dpid: Dpid, flows: Vec<Vec<u8>>) -> Res
     let (reply_to, receiver) = oneshot::channel();
     let no_owner =
         || Status::unavailable(format!("the owner of switch {dpid} is changing; next: try again"));
-    registry.post(dpid, Letter::Remove(Removal { flows, reply_to })).map_err(|_| no_owner())?;
+    registry.post(dpid, Command::Remove(Removal { flows, reply_to })).map_err(|_| no_owner())?;
     let is_sent = timeout(REPLY_TIMEOUT, receiver).await;
     if matches!(is_sent, Ok(Ok(true))) { Ok(()) } else { Err(no_owner()) }
 }
 
 /// Encodes a multipart request for another node.
-pub fn question(body: MultipartRequestBody) -> Vec<u8> {
+pub fn encode_query(body: MultipartRequestBody) -> Vec<u8> {
     bytes(Message::MultipartRequest(MultipartRequest::new(body)))
 }
 
 /// Runs an encoded multipart request, and encodes the reply.
-pub async fn answer(
+pub async fn run_query(
     registry: &Registry,
     dpid: Dpid,
     question: Vec<u8>,
@@ -81,7 +81,7 @@ pub async fn answer(
     let invalid = || Status::invalid_argument("expected a multipart request");
     let frame = Frame::decode(&Bytes::from(question)).map_err(|_| invalid())?;
     let Message::MultipartRequest(request) = frame.message else { return Err(invalid()) };
-    let parts = ask_own(registry, dpid, request.body).await?.into_iter();
+    let parts = query_switch(registry, dpid, request.body).await?.into_iter();
     let reply = |body| MultipartReply { flags: MultipartFlags::empty(), body };
     Ok(SwitchAnswer {
         parts: parts.map(|body| bytes(Message::MultipartReply(reply(body)))).collect(),
@@ -89,7 +89,7 @@ pub async fn answer(
 }
 
 /// Decodes the reply from another node.
-pub fn parts(answer: SwitchAnswer) -> Result<Vec<MultipartReplyBody>, Status> {
+pub fn decode_reply(answer: SwitchAnswer) -> Result<Vec<MultipartReplyBody>, Status> {
     let part = |bytes| match Frame::decode(&Bytes::from(bytes)).map(|frame| frame.message) {
         Ok(Message::MultipartReply(reply)) => Ok(reply.body),
         Ok(_) | Err(_) => Err(Status::internal("cannot decode the reply")),

@@ -1,7 +1,7 @@
 //! This node's sessions as API messages.
 
 use super::guest::sum;
-use super::{Letter, Registry, SessionView};
+use super::{Command, Registry, SessionView};
 use crate::clock::millis;
 use baton_proto::admin::{Guest, Load, Session};
 use baton_proto::peer::{DeclaredState, DeclaredStates, Loads};
@@ -26,7 +26,7 @@ pub fn own_session(node: NodeId, registry: &Registry, dpid: Dpid) -> Result<Sess
 pub async fn own_states(registry: &Registry, dpid: Dpid) -> Result<DeclaredStates, Status> {
     let (reply_to, receiver) = oneshot::channel();
     let busy = || Status::unavailable("the session with the switch does not answer");
-    registry.post(dpid, Letter::Declared(reply_to)).map_err(|_| busy())?;
+    registry.post(dpid, Command::Declared(reply_to)).map_err(|_| busy())?;
     let states =
         timeout(REPLY_TIMEOUT, receiver).await.ok().and_then(Result::ok).ok_or_else(busy)?;
     let state = |status: declared::Status| {

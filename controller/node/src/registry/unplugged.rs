@@ -22,7 +22,7 @@ const MAX_KEPT: usize = 1_024;
 
 impl Unplugged {
     /// Notifies every session of the hosts that were behind one port.
-    pub(crate) fn tell(&self, stations: &[Station]) {
+    pub(crate) fn notify(&self, stations: &[Station]) {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if last.len() == MAX_KEPT {
             last.pop_front();
@@ -68,9 +68,9 @@ mod tests {
     fn each_session_reads_each_event_once() {
         let unplugged = Unplugged::default();
         let mut early = unplugged.count();
-        unplugged.tell(&[station(1)]);
+        unplugged.notify(&[station(1)]);
         let mut late = unplugged.count();
-        unplugged.tell(&[station(2), station(3)]);
+        unplugged.notify(&[station(2), station(3)]);
         let (one, two): (&[_], &[_]) = (&[station(1)], &[station(2), station(3)]);
         assert_eq!(
             unplugged.since(&mut early).iter().map(|it| &it[..]).collect::<Vec<_>>(),
@@ -84,7 +84,7 @@ mod tests {
     fn the_history_is_bounded() {
         let unplugged = Unplugged::default();
         let mut cursor = 0;
-        (0..MAX_KEPT + 5).for_each(|_| unplugged.tell(&[station(1)]));
+        (0..MAX_KEPT + 5).for_each(|_| unplugged.notify(&[station(1)]));
         assert_eq!(unplugged.since(&mut cursor).len(), MAX_KEPT);
         assert_eq!(cursor, MAX_KEPT as u64 + 5);
     }

@@ -1,10 +1,10 @@
 //! Forged frames and excess floods from a switch: all are counted, and reported at a limited rate.
 
-use super::dependencies::Needs;
-use crate::audit::Who;
+use super::dependencies::Dependencies;
+use crate::audit::Principal;
 use crate::log_target;
 use crate::metrics::Metrics;
-use crate::registry::Card;
+use crate::registry::SharedState;
 use migration::seat::Forger;
 use network::{DropReason, Stats};
 use openflow::Dpid;
@@ -40,7 +40,13 @@ impl Anomalies {
     }
 
     /// Counts what is new here and in `stats`, and raises an alarm if one is due.
-    pub(super) fn report(&mut self, dpid: Dpid, shared: &Card, stats: Stats, node: &Needs) {
+    pub(super) fn report(
+        &mut self,
+        dpid: Dpid,
+        shared: &SharedState,
+        stats: Stats,
+        node: &Dependencies,
+    ) {
         self.count(dpid, stats, &node.metrics);
         let Some(Forgeries { links, markers }) = self.alarm(Instant::now()) else { return };
         tracing::warn!(target: log_target::SUSPICIONS, %dpid, links, markers, "refused forged discovery frames or hand-over markers");
@@ -49,7 +55,7 @@ impl Anomalies {
         for (action, frames) in [("forge a link", links), ("forge a marker", markers)] {
             if frames > 0 {
                 let why = format!("{frames} frames that came through the switch and prove nothing");
-                node.audit.refused(&Who::at(address), action, format!("switch {dpid}"), why);
+                node.audit.refused(&Principal::at(address), action, format!("switch {dpid}"), why);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! What sessions need of their node.
 
-use super::slots::Places;
+use super::slots::MigrationSlots;
 use crate::alarms::Alarms;
 use crate::audit::Audit;
 use crate::clock::Clock;
@@ -18,7 +18,7 @@ use network::Topology;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-pub(crate) struct Needs {
+pub(crate) struct Dependencies {
     pub(crate) config: Config,
     pub(crate) security: Security,
     pub(crate) clock: Clock,
@@ -30,7 +30,7 @@ pub(crate) struct Needs {
     pub(crate) alarms: Alarms,
     pub(crate) links: Arc<Links>,
     pub(crate) discovery: Arc<Discovery>,
-    pub(crate) places: Places,
+    pub(crate) slots: MigrationSlots,
     pub(crate) guest_versions: Versions,
     pub(crate) load: Arc<Load>,
     /// The links between switches, as the log has them.

@@ -2,10 +2,10 @@
 
 use super::anomalies::Anomalies;
 use super::declared::Reader;
-use super::dependencies::Needs;
+use super::dependencies::Dependencies;
 use super::task::Io;
 use super::timers;
-use crate::registry::{Card, Ceiling, HostNews};
+use crate::registry::{Ceiling, HostEvent, SharedState};
 use crate::tasks::links::Kind;
 use migration::NodeId;
 use migration::ownership::{Op, Ownership};
@@ -22,7 +22,7 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 pub(super) struct DriverState {
     pub(super) dpid: Dpid,
     /// What the rest of the node sees of the switch.
-    pub(super) shared: Arc<Card>,
+    pub(super) shared: Arc<SharedState>,
     pub(super) anomalies: Anomalies,
     /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
@@ -40,7 +40,7 @@ pub(super) struct Driver<'a> {
 }
 
 impl DriverState {
-    pub(super) fn new(dpid: Dpid, shared: Arc<Card>, node: &Needs) -> Self {
+    pub(super) fn new(dpid: Dpid, shared: Arc<SharedState>, node: &Dependencies) -> Self {
         let unplugged = node.registry.unplugged.count();
         let (anomalies, declared) = (Anomalies::default(), Reader::default());
         let directory = node.registry.hosts.watch();
@@ -48,7 +48,7 @@ impl DriverState {
     }
 
     /// Counts forged frames and excess floods, and raises an alarm if one is due.
-    pub(super) fn report_anomalies(&mut self, stats: Stats, node: &Needs) {
+    pub(super) fn report_anomalies(&mut self, stats: Stats, node: &Dependencies) {
         self.anomalies.report(self.dpid, &self.shared, stats, node);
     }
 }
@@ -145,11 +145,11 @@ impl Outside for Driver<'_> {
     }
 
     fn propose(&mut self, op: Op) {
-        self.io.node.log.propose_aside(op);
+        self.io.node.log.propose_in_background(op);
     }
 
     fn take_place(&mut self) -> Result<(), String> {
-        self.state.slot = Some(self.io.node.places.take()?);
+        self.state.slot = Some(self.io.node.slots.take()?);
         Ok(())
     }
 
@@ -170,24 +170,24 @@ impl Outside for Driver<'_> {
             Finding::PathLost(path) => links.lost(Kind::Path, path),
             Finding::Unplugged(stations) => {
                 self.broadcast_unplugged(&stations);
-                hosts.tell(HostNews::Left(self.state.dpid, stations));
+                hosts.notify(HostEvent::Left(self.state.dpid, stations));
             }
-            Finding::HostSeen(seen) => hosts.tell(HostNews::Seen(self.state.dpid, seen)),
+            Finding::HostSeen(seen) => hosts.notify(HostEvent::Seen(self.state.dpid, seen)),
             Finding::HostsSilent(stations) => {
-                hosts.tell(HostNews::Left(self.state.dpid, stations));
+                hosts.notify(HostEvent::Left(self.state.dpid, stations));
             }
             Finding::Thefts(flaps) => self.report_mac_flaps(&flaps),
             Finding::Loops(loops) => self.report_loops(&loops),
         }
     }
 
-    fn show(&mut self, face: &Face) {
-        let before = self.state.shared.set_status(*face);
-        if before.guarantees != face.guarantees {
-            self.log_guarantees(before.guarantees, face.guarantees);
+    fn show(&mut self, status: &Face) {
+        let before = self.state.shared.set_status(*status);
+        if before.guarantees != status.guarantees {
+            self.log_guarantees(before.guarantees, status.guarantees);
         }
         // The log keeps these two.
-        if (before.generation, before.probed) != (face.generation, face.probed) {
+        if (before.generation, before.probed) != (status.generation, status.probed) {
             self.io.node.registry.touch(self.state.dpid);
         }
     }

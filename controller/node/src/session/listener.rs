@@ -1,19 +1,19 @@
 //! Accepts connections from switches.
 
-use super::dependencies::Needs;
+use super::dependencies::Dependencies;
 use super::task;
 use crate::config::Port;
-use crate::transport::listener::{Bounds, Door, Guest, Summons};
+use crate::transport::listener::{Bounds, Connection, Eviction, Listener};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 
 /// Accepts switches on the current runtime for the life of the process, and spawns their sessions on `sessions`.
-pub(crate) async fn listen(socket: TcpListener, node: Arc<Needs>, sessions: Handle) {
-    let bounds = Bounds::with_places(node.config.limits.sessions);
+pub(crate) async fn listen(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) {
+    let bounds = Bounds::with_capacity(node.config.limits.sessions);
     let listener =
-        Door::new(Port::Openflow, bounds, node.metrics.clone(), Some(node.audit.clone()));
+        Listener::new(Port::Openflow, bounds, node.metrics.clone(), Some(node.audit.clone()));
     let handle = move |stream, connection, eviction| {
         handle(stream, connection, eviction, Arc::clone(&node), sessions.clone())
     };
@@ -22,9 +22,9 @@ pub(crate) async fn listen(socket: TcpListener, node: Arc<Needs>, sessions: Hand
 
 async fn handle(
     stream: TcpStream,
-    connection: Guest,
-    mut eviction: Summons,
-    node: Arc<Needs>,
+    connection: Connection,
+    mut eviction: Eviction,
+    node: Arc<Dependencies>,
     sessions: Handle,
 ) {
     let tls = node.security.switches();

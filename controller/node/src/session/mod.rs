@@ -26,6 +26,6 @@ mod switch;
 mod task;
 mod timers;
 
-pub(crate) use dependencies::Needs;
+pub(crate) use dependencies::Dependencies;
 pub(crate) use listener::listen;
-pub(crate) use slots::Places;
+pub(crate) use slots::MigrationSlots;

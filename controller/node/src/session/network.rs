@@ -14,7 +14,7 @@ impl Driver<'_> {
     /// Makes every switch forget the hosts behind a port that went down. If a message is lost, the addresses age out.
     pub(super) fn broadcast_unplugged(&self, stations: &[Station]) {
         let (io, dpid) = (&*self.io, self.state.dpid);
-        io.node.registry.unplugged.tell(stations);
+        io.node.registry.unplugged.notify(stations);
         let others: Vec<_> = io.node.log.consensus.read(|state| {
             let all_read_it = state.level() >= Level::SECOND;
             let others =

@@ -5,12 +5,12 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The node's slots for inbound migrations.
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct MigrationSlots {
     free: Arc<Semaphore>,
     limit: usize,
 }
 
-impl Places {
+impl MigrationSlots {
     pub(crate) fn new(limit: usize) -> Self {
         Self { free: Arc::new(Semaphore::new(limit)), limit }
     }
@@ -28,10 +28,10 @@ mod tests {
 
     #[test]
     fn a_released_slot_can_be_taken_again() {
-        let places = Places::new(1);
-        let slot = places.take().expect("there is one");
-        assert!(places.take().is_err());
+        let slots = MigrationSlots::new(1);
+        let slot = slots.take().expect("there is one");
+        assert!(slots.take().is_err());
         drop(slot);
-        assert!(places.take().is_ok());
+        assert!(slots.take().is_ok());
     }
 }

@@ -6,7 +6,7 @@ use super::guest_session::GuestSession;
 use super::queries::Queries;
 use super::task::Io;
 use crate::guest::Link;
-use crate::registry::{Card, Ceiling, Query, Smoother, Usage};
+use crate::registry::{Ceiling, Query, SharedState, Smoother, Usage};
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::Forwarding;
@@ -29,7 +29,7 @@ pub(crate) struct Switch {
 
 impl Switch {
     /// Takes over a connection once its switch is known.
-    pub(crate) fn new(io: &mut Io, info: SwitchInfo, shared: Arc<Card>) -> Self {
+    pub(crate) fn new(io: &mut Io, info: SwitchInfo, shared: Arc<SharedState>) -> Self {
         let config = &io.node.config;
         let guest = config.guest.address.map(|address| Box::new(GuestSession::new(address)));
         let settings = Settings {

@@ -3,19 +3,19 @@
 mod guest_link;
 mod sorting;
 
-use super::dependencies::Needs;
+use super::dependencies::Dependencies;
 use super::flusher::Flusher;
 use super::guest_session::GuestSession;
 use super::outbox::{HIGH_WATER, Outbox};
 use super::switch::Switch;
 use super::timers::{Timer, Timers};
 use crate::admission::Queue;
-use crate::audit::Who;
+use crate::audit::Principal;
 use crate::guest::LinkEvent;
 use crate::log_target;
 use crate::metrics::Tally;
-use crate::registry::{Card, Letter, Mail, Registration, Removal};
-use crate::transport::listener::{Guest, Refused, Summons, Transport};
+use crate::registry::{Command, Mail, Registration, Removal, SharedState};
+use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls;
 use bytes::{Bytes, BytesMut};
 use migration::ownership::Identity;
@@ -35,9 +35,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 /// Serves one connection on the current runtime until it ends.
 pub(crate) async fn run(
     mut transport: Transport,
-    connection: Guest,
-    eviction: Summons,
-    node: Arc<Needs>,
+    connection: Connection,
+    eviction: Eviction,
+    node: Arc<Dependencies>,
 ) {
     if let Err(error) = transport.reregister() {
         return tracing::warn!(target: log_target::SESSION, peer = %connection.address(), %error, "cannot move a connection to its runtime");
@@ -53,10 +53,10 @@ pub(crate) async fn run(
 /// Runs OpenFlow until either side closes; `holder` is the identity in the client's certificate.
 async fn run_session<S>(
     stream: S,
-    connection: Guest,
-    eviction: Summons,
+    connection: Connection,
+    eviction: Eviction,
     holder: Option<tls::Identity>,
-    node: Arc<Needs>,
+    node: Arc<Dependencies>,
 ) where
     S: AsyncRead + AsyncWrite + Unpin,
 {
@@ -76,7 +76,7 @@ async fn run_session<S>(
     match end {
         End::Refused(why) => session.connection.refuse(&why),
         // `Session::refuse` has reported these.
-        End::Duplicate(_) | End::Stranger(_) | End::WrongDpid(..) | End::Pinned { .. } => {}
+        End::Duplicate(_) | End::DpidConflict(_) | End::WrongDpid(..) | End::Pinned { .. } => {}
         End::Channel(
             CloseReason::Incompatible { .. }
             | CloseReason::Rejected { code: ErrorCode::HELLO_INCOMPATIBLE, .. },
@@ -113,7 +113,7 @@ enum End {
     #[error(
         "other nodes have sessions with another switch {0}: none of its ports has the address that they know"
     )]
-    Stranger(Dpid),
+    DpidConflict(Dpid),
     #[error("the certificate of {0} is bound to other datapath ids than {1}")]
     WrongDpid(tls::Identity, Dpid),
     #[error("datapath id {dpid} is pinned to the certificate of switch {pinned}")]
@@ -138,7 +138,7 @@ pub(crate) struct Io {
     pub(crate) uptime: Duration,
     /// The same moment on the clock of leases.
     pub(crate) lease_now: consensus::Moment,
-    pub(crate) node: Arc<Needs>,
+    pub(crate) node: Arc<Dependencies>,
 }
 
 impl Io {
@@ -168,7 +168,7 @@ impl Io {
 }
 
 struct Session {
-    connection: Guest,
+    connection: Connection,
     /// The identity in the client's certificate.
     holder: Option<tls::Identity>,
     io: Io,
@@ -200,10 +200,10 @@ const CHANNEL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Session {
     fn new(
-        connection: Guest,
+        connection: Connection,
         holder: Option<tls::Identity>,
         offered: Vec<Version>,
-        node: Arc<Needs>,
+        node: Arc<Dependencies>,
     ) -> Self {
         let channel = Channel::new(&offered);
         let queue = Queue::new(&node.config.admission);
@@ -246,7 +246,7 @@ impl Session {
             if end.is_none() {
                 end = self.fire_timers(now).err();
             }
-            self.io.node.load.add(self.io.tally.hand_in(&self.io.node.metrics, now.into_std()));
+            self.io.node.load.add(self.io.tally.flush(&self.io.node.metrics, now.into_std()));
             let is_ready = self.io.out.waiting() < HIGH_WATER && self.is_ready(now.into_std());
             let is_batching = is_ready && self.io.out.waiting() < WRITE_BATCH && end.is_none();
             // Output is written at once, unless the switch reads slowly or a batch is being filled.
@@ -310,7 +310,7 @@ impl Session {
             guest_was_last = matches!(wakeup, Wakeup::Guest(_));
             let result = match wakeup {
                 Wakeup::Guest(event) => self.handle_guest(event),
-                Wakeup::Mail(Mail::Letter(command)) => self.handle_command(command),
+                Wakeup::Mail(Mail::Command(command)) => self.handle_command(command),
                 Wakeup::Mail(Mail::Nudge) => self.follow_log(),
                 Wakeup::Read(Ok(0)) => Err(End::Closed),
                 Wakeup::Read(Ok(n)) => {
@@ -358,25 +358,25 @@ impl Session {
         Ok(())
     }
 
-    fn handle_command(&mut self, command: Letter) -> Result<(), End> {
+    fn handle_command(&mut self, command: Command) -> Result<(), End> {
         match command {
-            Letter::Probe => self.drive(Event::Timeout(openflow::channel::Timer::Idle)),
-            Letter::Declared(reply_to) => {
+            Command::Probe => self.drive(Event::Timeout(openflow::channel::Timer::Idle)),
+            Command::Declared(reply_to) => {
                 let states = self.switch.as_ref().map(Switch::declared_states);
                 // The requester may be gone.
                 let _ = reply_to.send(states.unwrap_or_default());
                 Ok(())
             }
-            Letter::Query(query) => self.with_switch(|switch, io| switch.query(io, *query)),
-            Letter::Remove(Removal { flows, reply_to }) => self.with_switch(|switch, io| {
+            Command::Query(query) => self.with_switch(|switch, io| switch.query(io, *query)),
+            Command::Remove(Removal { flows, reply_to }) => self.with_switch(|switch, io| {
                 // The requester may be gone.
                 let _ = reply_to.send(switch.delete_flows(io, &flows));
             }),
-            Letter::Stranger => {
+            Command::DpidConflict => {
                 let Some(dpid) = self.switch.as_ref().map(Switch::dpid) else { return Ok(()) };
-                self.refuse(dpid, "stranger", End::Stranger(dpid))
+                self.refuse(dpid, "stranger", End::DpidConflict(dpid))
             }
-            Letter::HandOver(message) => {
+            Command::HandOver(message) => {
                 self.with_switch(|switch, io| switch.handle_peer(io, message))
             }
         }
@@ -454,7 +454,8 @@ impl Session {
         let holder =
             if let End::WrongDpid(holder, _) = &end { Some(holder) } else { self.holder.as_ref() };
         let peer = self.connection.address();
-        let who = holder.map_or_else(|| Who::at(peer), |it| Who::holder(it, peer));
+        let who =
+            holder.map_or_else(|| Principal::at(peer), |it| Principal::authenticated(it, peer));
         if let Some(others) = self.connection.may_log(reason) {
             tracing::error!(target: log_target::SESSION, %dpid, %peer, name = who.actor, why = %end, others, "refused a switch");
         }
@@ -491,11 +492,11 @@ impl Session {
         self.connection.admit().map_err(End::Refused)?;
         let (peer, identity) = (self.connection.address(), Identity::of(&info.ports));
         let has_guest = self.io.node.registry.has_guest();
-        let shared = Card::new(peer, info.version, Face::of(&info), identity, has_guest);
+        let shared = SharedState::new(peer, info.version, Face::of(&info), identity, has_guest);
         self.io.out.set_version(info.version);
         let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&shared)) else {
             // Probes the existing session. The switch can reconnect once that is gone.
-            let _ = self.io.node.registry.post(dpid, Letter::Probe);
+            let _ = self.io.node.registry.post(dpid, Command::Probe);
             return self.refuse(dpid, "duplicate", End::Duplicate(dpid));
         };
         let holder = self.holder.as_ref().map(tracing::field::display);

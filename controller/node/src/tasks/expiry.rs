@@ -3,7 +3,7 @@
 use crate::alarms::Alarms;
 use crate::clock::{moment, next_round, unix_ms};
 use crate::transport::security::Security;
-use baton_pki::certificate::Facts;
+use baton_pki::certificate::CertificateInfo;
 use baton_pki::issuer::{Authority, Subject};
 use migration::ownership::{AlarmKind, Subject as About};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,40 +28,40 @@ pub(crate) async fn run(security: Security, alarms: Alarms) {
 }
 
 /// Returns the seconds that are left of each certificate, by its name.
-pub fn left(certificates: &[Facts]) -> impl Iterator<Item = (String, i64)> {
+pub fn left(certificates: &[CertificateInfo]) -> impl Iterator<Item = (String, i64)> {
     let now_ms = unix_ms().cast_signed();
-    let left = move |facts: &Facts| (facts.not_after_ms.cast_signed() - now_ms) / 1_000;
-    newest(certificates).into_iter().map(move |(name, facts)| (name, left(facts)))
+    let left = move |info: &CertificateInfo| (info.not_after_ms.cast_signed() - now_ms) / 1_000;
+    newest(certificates).into_iter().map(move |(name, info)| (name, left(info)))
 }
 
 /// Returns the newest certificate of each name. After a CA rollover, the older ones are meant to expire.
-fn newest(certificates: &[Facts]) -> BTreeMap<String, &Facts> {
-    let mut last = BTreeMap::<String, &Facts>::new();
-    for facts in certificates {
-        let name = match Authority::of(facts) {
+fn newest(certificates: &[CertificateInfo]) -> BTreeMap<String, &CertificateInfo> {
+    let mut last = BTreeMap::<String, &CertificateInfo>::new();
+    for info in certificates {
+        let name = match Authority::of(info) {
             Some(authority) => format!("{authority} CA"),
-            None => facts.common_name.clone().unwrap_or_else(|| facts.subject.clone()),
+            None => info.common_name.clone().unwrap_or_else(|| info.subject.clone()),
         };
-        let known = last.entry(name).or_insert(facts);
-        if facts.not_after_ms > known.not_after_ms {
-            *known = facts;
+        let known = last.entry(name).or_insert(info);
+        if info.not_after_ms > known.not_after_ms {
+            *known = info;
         }
     }
     last
 }
 
 /// Returns the alarm text for each certificate that expires soon, by name.
-fn expiring(certificates: &[Facts], now_ms: u64) -> BTreeMap<String, String> {
-    let text = |(name, facts): (String, &Facts)| {
-        let days = facts.days_left(now_ms);
-        let next = match (Authority::of(facts), Subject::of(facts)) {
+fn expiring(certificates: &[CertificateInfo], now_ms: u64) -> BTreeMap<String, String> {
+    let text = |(name, info): (String, &CertificateInfo)| {
+        let days = info.days_left(now_ms);
+        let next = match (Authority::of(info), Subject::of(info)) {
             (Some(authority), _) => format!("baton pki rotate ca {authority}"),
-            (None, Ok(subject)) if !facts.is_authority => {
+            (None, Ok(subject)) if !info.is_authority => {
                 format!("baton pki rotate {}", subject.folder())
             }
             (None, _) => "replace it".to_owned(),
         };
-        let until = moment(facts.not_after_ms);
+        let until = moment(info.not_after_ms);
         (days < WARN_DAYS).then(|| (name, format!("it ends on {until}: {next}")))
     };
     newest(certificates).into_iter().filter_map(text).collect()
@@ -82,9 +82,9 @@ mod tests {
     fn an_expiry_alarm_names_the_rotate_command() {
         let (dir, pki) = pki();
         issue(&pki, &node(1));
-        let all = || -> Vec<Facts> {
+        let all = || -> Vec<CertificateInfo> {
             let shown = show(&dir.path().join("node-1")).expect("a folder");
-            shown.into_iter().map(|(_, facts)| facts).collect()
+            shown.into_iter().map(|(_, info)| info).collect()
         };
         let now_ms = unix_ms();
         assert_eq!(expiring(&all(), now_ms), BTreeMap::new());

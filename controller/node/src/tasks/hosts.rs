@@ -2,7 +2,7 @@
 
 use crate::clock::Clock;
 use crate::cluster::peers::Peers;
-use crate::registry::{HostNews, Registry};
+use crate::registry::{HostEvent, Registry};
 use network::{Directory, HostRecord, Merged, Station};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const WAKE_EVERY: Duration = Duration::from_millis(100);
 
 /// Keeps the directory until the node stops.
 pub(crate) async fn run(registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock) {
-    let Some(mut unread) = registry.hosts.unread() else { return };
+    let Some(mut unread) = registry.hosts.take_receiver() else { return };
     let mut directory = Directory::new(RandomState::new().hash_one(0));
     let (mut updates, mut expiry) = (Vec::new(), tokio::time::interval(EXPIRE_EVERY));
     loop {
@@ -40,7 +40,7 @@ pub(crate) async fn run(registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock
         }
         registry.hosts.publish(&directory);
         if !batch.displaced.is_empty() {
-            registry.unplugged.tell(&batch.displaced);
+            registry.unplugged.notify(&batch.displaced);
         }
         peers.broadcast_hosts(batch.outgoing);
     }
@@ -56,19 +56,19 @@ pub(crate) async fn wake_sessions(registry: Arc<Registry>) {
 }
 
 impl Batch {
-    fn apply(&mut self, directory: &mut Directory, update: HostNews, clock: Clock) {
+    fn apply(&mut self, directory: &mut Directory, update: HostEvent, clock: Clock) {
         let (now, now_s) = (clock.elapsed(), clock.unix_ms() / 1_000);
         match update {
-            HostNews::Seen(dpid, seen) => {
+            HostEvent::Seen(dpid, seen) => {
                 let (merged, record) = directory.observe(dpid, &seen, now_s, now);
                 self.note(merged, seen.station);
                 self.outgoing.extend(record);
             }
-            HostNews::Left(dpid, stations) => {
+            HostEvent::Left(dpid, stations) => {
                 let left = stations.into_iter();
                 self.outgoing.extend(left.filter_map(|it| directory.depart(dpid, it, now_s)));
             }
-            HostNews::Told(records) => {
+            HostEvent::Remote(records) => {
                 for record in records {
                     self.note(directory.merge(&record, now), record.station);
                 }
@@ -99,13 +99,13 @@ mod tests {
             batch.apply(directory, updates, Clock::start());
             (batch.outgoing, batch.displaced)
         };
-        let (outgoing, displaced) = apply(&mut ours, HostNews::Seen(Dpid(1), seen));
+        let (outgoing, displaced) = apply(&mut ours, HostEvent::Seen(Dpid(1), seen));
         assert_eq!((outgoing.len(), displaced), (1, vec![]));
-        assert_eq!(apply(&mut theirs, HostNews::Told(outgoing)), (vec![], vec![]));
-        let (outgoing, displaced) = apply(&mut theirs, HostNews::Seen(Dpid(2), seen));
+        assert_eq!(apply(&mut theirs, HostEvent::Remote(outgoing)), (vec![], vec![]));
+        let (outgoing, displaced) = apply(&mut theirs, HostEvent::Seen(Dpid(2), seen));
         assert_eq!((outgoing.len(), displaced), (1, vec![station]));
-        assert_eq!(apply(&mut ours, HostNews::Told(outgoing)), (vec![], vec![station]));
-        assert_eq!(apply(&mut ours, HostNews::Left(Dpid(1), vec![station])).0, []);
-        assert_eq!(apply(&mut theirs, HostNews::Left(Dpid(2), vec![station])).0.len(), 1);
+        assert_eq!(apply(&mut ours, HostEvent::Remote(outgoing)), (vec![], vec![station]));
+        assert_eq!(apply(&mut ours, HostEvent::Left(Dpid(1), vec![station])).0, []);
+        assert_eq!(apply(&mut theirs, HostEvent::Left(Dpid(2), vec![station])).0.len(), 1);
     }
 }

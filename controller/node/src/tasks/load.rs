@@ -2,7 +2,7 @@
 
 use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
-use crate::registry::Strain;
+use crate::registry::NodeLoad;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -65,8 +65,8 @@ pub(crate) async fn run(load: Arc<Load>, peers: Arc<Peers>) {
         let now = Instant::now();
         load.sample(now - last);
         last = now;
-        let strain = Strain { tenths: load.permille() / 100, stall_ms: stalls.note(now - due) };
-        if strain != Strain::default() {
+        let strain = NodeLoad { tenths: load.permille() / 100, stall_ms: stalls.note(now - due) };
+        if strain != NodeLoad::default() {
             peers.broadcast_load(strain);
         }
     }

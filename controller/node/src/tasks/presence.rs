@@ -9,7 +9,7 @@ use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::peers::Peers;
 use crate::log_target;
-use crate::registry::{Letter, Registry};
+use crate::registry::{Command, Registry};
 use consensus::News;
 use migration::NodeId;
 use migration::ownership::{Addresses, Done, Op, Refusal, Reply, Sighting};
@@ -186,7 +186,7 @@ async fn announce(reporter: &Reporter, dirty: &mut DirtySwitches) {
     match log.propose(Op::Connected { node: log.id, boot, up, down }).await {
         Ok(Reply { result: Ok(Done::Strangers(dpids)), .. }) => {
             for dpid in dpids {
-                let _ = registry.post(dpid, Letter::Stranger);
+                let _ = registry.post(dpid, Command::DpidConflict);
             }
         }
         Ok(Reply { result: Err(Refusal::Full), .. }) => {

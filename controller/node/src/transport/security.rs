@@ -2,8 +2,8 @@
 
 use crate::config::{self, Config, Port};
 use crate::log_target;
-use baton_pki::certificate::Facts;
-use baton_pki::tls::{Call, Demand, MaterialError, Tls};
+use baton_pki::certificate::CertificateInfo;
+use baton_pki::tls::{ClientSettings, MaterialError, ServerSettings, Tls};
 use migration::NodeId;
 
 /// The TLS settings of a node's ports; cheap to clone.
@@ -28,27 +28,27 @@ impl Security {
     }
 
     /// Returns the TLS settings of the OpenFlow port. Here and below, `None` means plain text.
-    pub fn switches(&self) -> Option<Demand> {
+    pub fn switches(&self) -> Option<ServerSettings> {
         self.demand(Port::Openflow)
     }
 
     /// Returns the TLS settings of the peer port.
-    pub fn peers(&self) -> Option<Demand> {
+    pub fn peers(&self) -> Option<ServerSettings> {
         self.demand(Port::Peer)
     }
 
     /// Returns the TLS settings of the admin port.
-    pub fn people(&self) -> Option<Demand> {
+    pub fn people(&self) -> Option<ServerSettings> {
         self.demand(Port::Admin)
     }
 
     /// Returns the TLS settings for dialling another node, whose id may be unknown.
-    pub fn dial(&self, node: Option<NodeId>) -> Option<Call> {
+    pub fn dial(&self, node: Option<NodeId>) -> Option<ClientSettings> {
         self.of(Port::Peer).map(|tls| tls.call(node))
     }
 
     /// Describes the certificates in use, including those of trusted CAs.
-    pub fn certificates(&self) -> Vec<Facts> {
+    pub fn certificates(&self) -> Vec<CertificateInfo> {
         self.tls.as_ref().map(Tls::certificates).unwrap_or_default()
     }
 
@@ -57,7 +57,7 @@ impl Security {
         self.tls.as_ref().map_or(Ok(()), Tls::reload)
     }
 
-    fn demand(&self, port: Port) -> Option<Demand> {
+    fn demand(&self, port: Port) -> Option<ServerSettings> {
         self.of(port)?.demand(port)
     }
 

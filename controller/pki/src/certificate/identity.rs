@@ -10,7 +10,7 @@
 //!
 //! Each port trusts one CA. The switch CA could sign `baton://node/1`, but no node would accept that certificate.
 
-use super::facts::Facts;
+use super::info::CertificateInfo;
 use migration::NodeId;
 use migration::ownership::is_tenant;
 use openflow::Dpid;
@@ -70,7 +70,7 @@ pub enum IdentityError {
 
 /// Returns the identity in a DER certificate.
 pub fn identity_of(der: &[u8]) -> Result<Identity, IdentityError> {
-    Facts::of(der)?.identity()
+    CertificateInfo::of(der)?.identity()
 }
 
 impl Identity {
@@ -120,7 +120,7 @@ impl fmt::Display for Identity {
     }
 }
 
-impl Facts {
+impl CertificateInfo {
     /// Returns the owner of the certificate.
     ///
     /// A certificate without `baton://` URIs, as from `ovs-pki`, identifies a switch with any datapath id.
@@ -234,11 +234,11 @@ mod tests {
 
     fn read(uris: &[&str]) -> Result<Identity, IdentityError> {
         let uris = uris.iter().map(|&uri| uri.to_owned()).collect();
-        facts(uris, Some("CN of it")).identity()
+        info(uris, Some("CN of it")).identity()
     }
 
-    fn facts(uris: Vec<String>, common_name: Option<&str>) -> Facts {
-        Facts {
+    fn info(uris: Vec<String>, common_name: Option<&str>) -> CertificateInfo {
+        CertificateInfo {
             subject: String::new(),
             issuer: String::new(),
             serial: Serial::of(&[1]),
@@ -276,19 +276,19 @@ mod tests {
             Identity::Switch { name: name(), dpids: vec![] },
         ];
         for identity in others.into_iter().chain(people) {
-            assert_eq!(facts(identity.uris(), None).identity(), Ok(identity));
+            assert_eq!(info(identity.uris(), None).identity(), Ok(identity));
         }
     }
 
     #[test]
     fn a_foreign_certificate_is_a_switch_by_its_common_name() {
         let foreign =
-            |name: &str| facts(vec!["https://example.org".to_owned()], Some(name)).identity();
+            |name: &str| info(vec!["https://example.org".to_owned()], Some(name)).identity();
         let switch = |name: &str| Ok(Identity::Switch { name: name.to_owned(), dpids: vec![] });
         assert_eq!(foreign("sc id:4f0"), switch("sc id:4f0"));
         assert_eq!(foreign("a\nb"), switch("a?b"));
         assert_eq!(foreign(""), Err(IdentityError::Nameless));
-        assert_eq!(facts(vec![], None).identity(), Err(IdentityError::Nameless));
+        assert_eq!(info(vec![], None).identity(), Err(IdentityError::Nameless));
     }
 
     #[test]

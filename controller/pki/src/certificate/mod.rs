@@ -2,12 +2,13 @@
 //!
 //! This module only parses; [`tls`](crate::tls) verifies signatures.
 
-mod facts;
 pub mod files;
 mod identity;
+mod info;
 pub(crate) mod secret;
 mod serial;
 
-pub use facts::Facts;
+pub use crate::compat::certificate::*;
 pub use identity::{Identity, IdentityError, Role, RoleError, identity_of, name};
+pub use info::CertificateInfo;
 pub use serial::{Serial, SerialError};

@@ -3,7 +3,7 @@
 use super::Validity;
 use super::error::PkiError;
 use super::subject::Subject;
-use crate::certificate::Facts;
+use crate::certificate::CertificateInfo;
 use aws_lc_rs::digest;
 use rcgen::{
     BasicConstraints, Certificate, CertificateParams, DistinguishedName, DnType,
@@ -41,8 +41,8 @@ impl Authority {
     }
 
     /// Returns the authority, if this is one of Baton's CA certificates.
-    pub fn of(facts: &Facts) -> Option<Self> {
-        let name = facts.common_name.as_deref().filter(|_| facts.is_authority)?;
+    pub fn of(info: &CertificateInfo) -> Option<Self> {
+        let name = info.common_name.as_deref().filter(|_| info.is_authority)?;
         Self::ALL.into_iter().find(|it| name.starts_with(&it.prefix()))
     }
 
@@ -88,15 +88,15 @@ impl fmt::Display for Authority {
 
 /// A certificate and its private key, both in PEM.
 pub(super) struct Pair {
-    pub(super) facts: Facts,
+    pub(super) info: CertificateInfo,
     pub(super) certificate: String,
     pub(super) key: String,
 }
 
 impl Pair {
     fn of(certificate: &Certificate, key: &KeyPair) -> Result<Self, PkiError> {
-        let facts = Facts::of(certificate.der()).map_err(PkiError::Nobody)?;
-        Ok(Self { facts, certificate: certificate.pem(), key: key.serialize_pem() })
+        let info = CertificateInfo::of(certificate.der()).map_err(PkiError::Nobody)?;
+        Ok(Self { info, certificate: certificate.pem(), key: key.serialize_pem() })
     }
 }
 
@@ -104,7 +104,7 @@ impl Pair {
 pub(super) struct Bundle {
     authority: Authority,
     /// Trusted certificates, in PEM; the first one signs.
-    certificates: Vec<(Facts, String)>,
+    certificates: Vec<(CertificateInfo, String)>,
     issuer: Issuer<'static, KeyPair>,
 }
 
@@ -121,12 +121,12 @@ impl Bundle {
         let mut certificates = Vec::new();
         let mut issuer = None;
         for (der, pem) in blocks(text).map_err(|error| PkiError::damaged(path, error))? {
-            let facts = Facts::of(&der).map_err(|error| PkiError::damaged(path, error))?;
-            if facts.public_key == public {
-                certificates.insert(0, (facts, pem));
+            let info = CertificateInfo::of(&der).map_err(|error| PkiError::damaged(path, error))?;
+            if info.public_key == public {
+                certificates.insert(0, (info, pem));
                 issuer = Some(der);
             } else {
-                certificates.push((facts, pem));
+                certificates.push((info, pem));
             }
         }
         let issuer = issuer.ok_or_else(|| {
@@ -137,7 +137,7 @@ impl Bundle {
     }
 
     /// Returns the certificate that signs.
-    pub(super) fn signer(&self) -> &Facts {
+    pub(super) fn signer(&self) -> &CertificateInfo {
         &self.certificates[0].0
     }
 
@@ -151,15 +151,15 @@ impl Bundle {
     }
 
     /// Returns the old certificates of an unfinished roll-over.
-    pub(super) fn superseded(&self) -> Vec<&Facts> {
-        let others = self.certificates.iter().skip(1).map(|(facts, _)| facts);
-        others.filter(|facts| Authority::of(facts) == Some(self.authority)).collect()
+    pub(super) fn superseded(&self) -> Vec<&CertificateInfo> {
+        let others = self.certificates.iter().skip(1).map(|(info, _)| info);
+        others.filter(|info| Authority::of(info) == Some(self.authority)).collect()
     }
 
     /// Returns the bundle without the old certificates. External CAs, which an operator added, stay.
     pub(super) fn finished(&self) -> String {
         let left = self.superseded();
-        let stay = self.certificates.iter().filter(|(facts, _)| !left.contains(&facts));
+        let stay = self.certificates.iter().filter(|(info, _)| !left.contains(&info));
         stay.map(|(_, pem)| pem.as_str()).collect()
     }
 
@@ -197,7 +197,7 @@ fn params(common_name: &str, validity: Validity) -> CertificateParams {
 pub(super) fn trusted(path: &Path, text: &str) -> Result<String, PkiError> {
     let blocks = blocks(text).map_err(|error| PkiError::damaged(path, error))?;
     for (der, _) in &blocks {
-        Facts::of(der).map_err(|error| PkiError::damaged(path, error))?;
+        CertificateInfo::of(der).map_err(|error| PkiError::damaged(path, error))?;
     }
     Ok(blocks.into_iter().map(|(_, pem)| pem).collect())
 }

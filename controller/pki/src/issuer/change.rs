@@ -6,7 +6,7 @@
 
 use super::authority::Authority;
 use super::error::PkiError;
-use crate::certificate::Facts;
+use crate::certificate::CertificateInfo;
 use crate::certificate::files::KEY;
 use rustix::process::geteuid;
 use std::fmt;
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 #[derive(Default)]
 pub struct Change {
     /// The new certificates.
-    pub certificates: Vec<(PathBuf, Facts)>,
+    pub certificates: Vec<(PathBuf, CertificateInfo)>,
     /// Set if a replaced certificate could not be revoked: it stays valid until the roll-over of this CA ends.
     pub still_counts: Option<Authority>,
     parts: Vec<Part>,

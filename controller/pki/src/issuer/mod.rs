@@ -39,7 +39,7 @@ pub use subject::Subject;
 
 use crate::certificate::files::{CERTIFICATE, CRL, KEY};
 use crate::certificate::secret::{SecretError, read_secret};
-use crate::certificate::{Facts, Serial};
+use crate::certificate::{CertificateInfo, Serial};
 use crate::utc::{DAY_MS, unix_ms};
 use authority::{Bundle, Pair};
 use change::Content;
@@ -83,9 +83,9 @@ impl Pki {
         let mut change = Change::default();
         let mut files = Vec::new();
         for authority in Authority::ALL {
-            let Pair { facts, certificate, key } = authority.create(validity)?;
+            let Pair { info, certificate, key } = authority.create(validity)?;
             let (crt_name, key_name) = names(authority);
-            change.certificates.push((ca.join(&crt_name), facts));
+            change.certificates.push((ca.join(&crt_name), info));
             files.push(Content::public(&crt_name, certificate));
             files.push(Content::secret(&key_name, key));
         }
@@ -157,10 +157,10 @@ impl Pki {
         if !old.superseded().is_empty() {
             return Err(PkiError::UnderWay(authority));
         }
-        let Pair { facts, certificate, key } = authority.create(validity)?;
+        let Pair { info, certificate, key } = authority.create(validity)?;
         let (ca, (crt_name, key_name)) = (self.dir.join(CA_DIR), names(authority));
         let mut change = Change::default();
-        change.certificates.push((ca.join(crt_name), facts));
+        change.certificates.push((ca.join(crt_name), info));
         self.trust(authority, &(certificate + &old.pem()), &mut change)?;
         // Write the key last: after a crash before that, the old CA still signs.
         change.replace(&ca, Content::secret(&key_name, key));
@@ -199,18 +199,18 @@ impl Pki {
     /// This is refused for a day after a rotation. The user may mean the old certificate, which is revoked already, and would
     /// lock out the owner of the new one.
     pub fn revoke(&self, folder: &str) -> Result<Change, PkiError> {
-        let facts = first(&self.dir.join(folder).join(CERTIFICATE))?;
+        let info = first(&self.dir.join(folder).join(CERTIFICATE))?;
         let authority = subject_of(&self.dir.join(folder))?.authority();
-        let rotated = Revocation::superseded_by(facts.not_before_ms);
+        let rotated = Revocation::superseded_by(info.not_before_ms);
         if unix_ms() < rotated.at_ms + DAY_MS {
             let lists = self.lists(authority)?;
             if lists.iter().any(|list| list.revoked.values().any(|it| *it == rotated)) {
-                let (folder, serial) = (folder.to_owned(), facts.serial);
+                let (folder, serial) = (folder.to_owned(), info.serial);
                 return Err(PkiError::Rotated { folder, authority, serial, at_ms: rotated.at_ms });
             }
         }
         let revocation = Revocation::at(unix_ms());
-        let lists = self.with_revoked(authority, &facts, revocation)?;
+        let lists = self.with_revoked(authority, &info, revocation)?;
         let mut change = Change::default();
         self.put_lists(authority, &lists, &mut change)?;
         Ok(change)
@@ -228,14 +228,14 @@ impl Pki {
     fn with_revoked(
         &self,
         authority: Authority,
-        facts: &Facts,
+        info: &CertificateInfo,
         revocation: Revocation,
     ) -> Result<Vec<List>, PkiError> {
-        if facts.issuer != self.bundle(authority)?.signer().subject {
-            let (serial, issuer) = (facts.serial.clone(), facts.issuer.clone());
+        if info.issuer != self.bundle(authority)?.signer().subject {
+            let (serial, issuer) = (info.serial.clone(), info.issuer.clone());
             return Err(PkiError::Foreign { serial, issuer, ca: self.dir.join(CA_DIR) });
         }
-        self.with_serial_revoked(authority, facts.serial.clone(), revocation)
+        self.with_serial_revoked(authority, info.serial.clone(), revocation)
     }
 
     fn with_serial_revoked(
@@ -336,7 +336,7 @@ impl Pki {
         change: &mut Change,
     ) -> Result<Vec<Content>, PkiError> {
         let pair = self.bundle(subject.authority())?.sign(subject, validity)?;
-        change.certificates.push((folder.join(CERTIFICATE), pair.facts));
+        change.certificates.push((folder.join(CERTIFICATE), pair.info));
         let own = [Content::public(CERTIFICATE, pair.certificate), Content::secret(KEY, pair.key)];
         let trusted = subject.trusts().iter();
         let trusted = trusted.map(|(it, name)| Ok(Content::public(name, self.trusted(*it)?)));
@@ -370,7 +370,7 @@ impl Pki {
 }
 
 /// Reads the certificates of one file, one subject's folder, or all folders.
-pub fn show(path: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
+pub fn show(path: &Path) -> Result<Vec<(PathBuf, CertificateInfo)>, PkiError> {
     let files = match Pki::open(path) {
         Ok(pki) => pki.files_of_all()?,
         Err(_) if path.is_dir() => {
@@ -386,19 +386,19 @@ pub fn show(path: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
 }
 
 /// Reads the certificates of a file.
-fn certificates(file: &Path) -> Result<Vec<(PathBuf, Facts)>, PkiError> {
+fn certificates(file: &Path) -> Result<Vec<(PathBuf, CertificateInfo)>, PkiError> {
     let text = read(file)?;
     let each = CertificateDer::pem_slice_iter(&text).map(|der| {
         let der = der.map_err(|error| PkiError::damaged(file, error))?;
-        let facts = Facts::of(&der).map_err(|error| PkiError::damaged(file, error))?;
-        Ok((file.to_owned(), facts))
+        let info = CertificateInfo::of(&der).map_err(|error| PkiError::damaged(file, error))?;
+        Ok((file.to_owned(), info))
     });
     each.collect()
 }
 
-fn first(file: &Path) -> Result<Facts, PkiError> {
-    let mut facts = certificates(file)?.into_iter().map(|(_, facts)| facts);
-    facts.next().ok_or_else(|| PkiError::damaged(file, "no certificate in it"))
+fn first(file: &Path) -> Result<CertificateInfo, PkiError> {
+    let mut info = certificates(file)?.into_iter().map(|(_, info)| info);
+    info.next().ok_or_else(|| PkiError::damaged(file, "no certificate in it"))
 }
 
 fn subject_of(folder: &Path) -> Result<Subject, PkiError> {

@@ -2,7 +2,7 @@
 
 use super::authority::Authority;
 use crate::certificate::files::{ADMIN_CA, CA, NODE_CA, SWITCH_CA};
-use crate::certificate::{Facts, Identity, IdentityError};
+use crate::certificate::{CertificateInfo, Identity, IdentityError};
 
 /// The owner of a certificate.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -23,8 +23,8 @@ impl Subject {
     }
 
     /// Returns the owner of the certificate.
-    pub fn of(facts: &Facts) -> Result<Self, IdentityError> {
-        Ok(Self::new(facts.identity()?, facts.hosts.clone()))
+    pub fn of(info: &CertificateInfo) -> Result<Self, IdentityError> {
+        Ok(Self::new(info.identity()?, info.hosts.clone()))
     }
 
     /// Returns its identity.

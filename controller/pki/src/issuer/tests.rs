@@ -32,7 +32,7 @@ fn text(pki: &Pki, file: &str) -> String {
     read_text(&pki.dir.join(file)).unwrap()
 }
 
-fn facts(pki: &Pki, file: &str) -> Facts {
+fn info(pki: &Pki, file: &str) -> CertificateInfo {
     first(&pki.dir.join(file)).unwrap()
 }
 
@@ -90,14 +90,14 @@ fn certificates_say_who_their_owners_are() {
     let (_dir, pki) = pki();
     for subject in [node(1), switch("s1"), person("ann", Role::Admin)] {
         issue(&pki, &subject);
-        let facts = facts(&pki, &format!("{}/cert.pem", subject.folder()));
-        assert_eq!(Subject::of(&facts).as_ref(), Ok(&subject));
-        assert!(!facts.is_authority);
+        let info = info(&pki, &format!("{}/cert.pem", subject.folder()));
+        assert_eq!(Subject::of(&info).as_ref(), Ok(&subject));
+        assert!(!info.is_authority);
         let authority = subject.authority();
-        assert!(facts.issuer.starts_with(&format!("CN=baton {authority} CA ")), "{facts:?}");
-        assert!((363..=365).contains(&facts.days_left(unix_ms())));
+        assert!(info.issuer.starts_with(&format!("CN=baton {authority} CA ")), "{info:?}");
+        assert!((363..=365).contains(&info.days_left(unix_ms())));
     }
-    let hosts = facts(&pki, "switch-s1/cert.pem").hosts;
+    let hosts = info(&pki, "switch-s1/cert.pem").hosts;
     assert_eq!(hosts, ["s1"]);
 }
 
@@ -128,7 +128,7 @@ fn openssl_accepts_each_certificate_only_for_its_purpose() {
         assert!(output.contains(words), "{words}: {output}");
     }
     let (_, output) = openssl(dir.path(), "x509 -in node-1/cert.pem -noout -fingerprint -sha256");
-    assert!(output.trim().ends_with(&facts(&pki, "node-1/cert.pem").sha256), "{output}");
+    assert!(output.trim().ends_with(&info(&pki, "node-1/cert.pem").sha256), "{output}");
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn a_rotation_changes_key_and_certificate_and_nothing_else() {
     own("node-1", 0o750);
     own("node-1/key.pem", 0o640);
     let old = ["cert.pem", "key.pem"].map(|file| text(&pki, &format!("node-1/{file}")));
-    let (modes_before, facts_before) = (modes(dir.path()), facts(&pki, "node-1/cert.pem"));
+    let (modes_before, info_before) = (modes(dir.path()), info(&pki, "node-1/cert.pem"));
     // Leftovers of a crash do no harm.
     fs::create_dir(dir.path().join(".node-1.new")).unwrap();
     fs::write(dir.path().join(".node-1.new/key.pem"), "half").unwrap();
@@ -190,9 +190,9 @@ fn a_rotation_changes_key_and_certificate_and_nothing_else() {
 
     let new = ["cert.pem", "key.pem"].map(|file| text(&pki, &format!("node-1/{file}")));
     assert!(old[0] != new[0] && old[1] != new[1]);
-    let facts = facts(&pki, "node-1/cert.pem");
-    assert_eq!(Subject::of(&facts), Subject::of(&facts_before));
-    assert_ne!(facts.public_key, facts_before.public_key);
+    let info = info(&pki, "node-1/cert.pem");
+    assert_eq!(Subject::of(&info), Subject::of(&info_before));
+    assert_ne!(info.public_key, info_before.public_key);
     assert_eq!(text(&pki, "node-1/notes"), "of somebody");
     let mut modes = modes(dir.path());
     modes.retain(|(name, _)| !name.contains(".crl") && !name.ends_with("crl.pem"));
@@ -308,7 +308,7 @@ fn a_roll_over_that_stopped_half_way_can_be_ended() {
     // As if it had crashed before the new key, its last step.
     fs::write(pki.dir.join("ca/node.key"), key).unwrap();
     issue(&pki, &node(2));
-    assert_eq!(facts(&pki, "node-1/cert.pem").issuer, facts(&pki, "node-2/cert.pem").issuer);
+    assert_eq!(info(&pki, "node-1/cert.pem").issuer, info(&pki, "node-2/cert.pem").issuer);
     pki.finish(Authority::Node).unwrap().write().unwrap();
     assert_eq!(text(&pki, "ca/node.crt"), old);
 }
@@ -331,7 +331,7 @@ fn a_foreign_authority_is_trusted_beside_ours_for_ever() {
     pki.roll_over(Authority::Switch, Validity::days(1)).unwrap().write().unwrap();
     pki.finish(Authority::Switch).unwrap().write().unwrap();
     let trusted = certificates(&dir.path().join("node-1/switch-ca.pem")).unwrap();
-    let names: Vec<_> = trusted.iter().map(|(_, facts)| facts.subject.as_str()).collect();
+    let names: Vec<_> = trusted.iter().map(|(_, info)| info.subject.as_str()).collect();
     assert!(names.len() == 2 && names.contains(&"CN=switchca"), "{names:?}");
 }
 
@@ -377,7 +377,7 @@ fn revocations_reach_every_folder_that_needs_them() {
         let serials = |list: &List| list.revoked.keys().map(ToString::to_string).collect();
         lists.iter().map(|list| (list.issuer.clone(), serials(list))).collect()
     };
-    let entry = |folder: &str| facts(&pki, &format!("{folder}/cert.pem"));
+    let entry = |folder: &str| info(&pki, &format!("{folder}/cert.pem"));
     let (ann, bob, one) = (entry("person-ann"), entry("person-bob"), entry("node-1"));
 
     pki.revoke("person-ann").unwrap().write().unwrap();

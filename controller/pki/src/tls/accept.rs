@@ -1,6 +1,6 @@
 //! The server side of the TLS handshake.
 
-use super::{Demand, Identity, IdentityError, Secured, explain, identity_of};
+use super::{Identity, IdentityError, Secured, ServerSettings, explain, identity_of};
 use crate::port::Port;
 use std::io;
 use tokio::net::TcpStream;
@@ -28,10 +28,10 @@ pub enum Refused {
 /// when the certificate is revoked or its CA is no longer trusted.
 pub async fn accept(
     stream: TcpStream,
-    demand: impl Into<Demand>,
+    demand: impl Into<ServerSettings>,
     port: Port,
 ) -> Result<(Secured<TlsStream<TcpStream>>, Identity), Refused> {
-    let Demand { config, reloads } = demand.into();
+    let ServerSettings { config, reloads } = demand.into();
     let stream = TlsAcceptor::from(config).accept(stream).await.map_err(|e| failed(&e))?;
     let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
     let shown = shown.ok_or_else(|| Refused::Handshake("no certificate was shown".to_owned()))?;

@@ -8,7 +8,7 @@ use super::trusted::{Trusted, certificates, damaged};
 use super::verifier::NodeVerifier;
 use crate::certificate::files::{ADMIN_CA, CERTIFICATE, KEY, NODE_CA, SWITCH_CA};
 use crate::certificate::secret::{SecretError, read_secret};
-use crate::certificate::{Facts, Identity};
+use crate::certificate::{CertificateInfo, Identity};
 use crate::utc::unix_ms;
 use migration::NodeId;
 use rustls::client::WebPkiServerVerifier;
@@ -29,7 +29,7 @@ pub struct Material {
     /// Expiry time of its certificate, in milliseconds since 1970.
     pub not_after_ms: u64,
     /// Its own certificate and those of the trusted CAs.
-    pub(super) certificates: Vec<Facts>,
+    pub(super) certificates: Vec<CertificateInfo>,
     pub(super) own: Arc<CertifiedKey>,
     pub(super) switches: Arc<dyn ClientCertVerifier>,
     pub(super) peers: Arc<dyn ClientCertVerifier>,
@@ -60,7 +60,7 @@ impl Material {
         let certificates = own.key.cert.first().into_iter().chain(trusted);
         let material = Self {
             node,
-            certificates: certificates.filter_map(|der| Facts::of(der).ok()).collect(),
+            certificates: certificates.filter_map(|der| CertificateInfo::of(der).ok()).collect(),
             not_after_ms: own.not_after_ms,
             own: own.key,
             switches: revoked.clients(&switches)?,
@@ -108,11 +108,12 @@ impl Credentials {
             .map_err(|error| damaged("private key", &error).at(&key_path))?;
         let key = provider().key_provider.load_private_key(key);
         let key = key.map_err(|error| damaged("private key", &error).at(&key_path))?;
-        let facts = Facts::of(&chain[0]).map_err(|error| Problem::Nobody(error).at(&path))?;
+        let info =
+            CertificateInfo::of(&chain[0]).map_err(|error| Problem::Nobody(error).at(&path))?;
         let key = CertifiedKey::new(chain, key);
         key.keys_match().map_err(|_| Problem::Mismatch.at(&key_path))?;
-        let Facts { not_before_ms, not_after_ms, .. } = facts;
-        let identity = facts.identity().map_err(|error| Problem::Nobody(error).at(&path))?;
+        let CertificateInfo { not_before_ms, not_after_ms, .. } = info;
+        let identity = info.identity().map_err(|error| Problem::Nobody(error).at(&path))?;
         match unix_ms() {
             now_ms if now_ms > not_after_ms => {
                 Err(Problem::Ended { whose: identity, not_after_ms }.at(&path))

@@ -24,16 +24,17 @@ mod trusted;
 mod verifier;
 
 pub use crate::certificate::{Identity, IdentityError, Role, identity_of};
+pub use crate::compat::tls::*;
 pub use accept::{Refused, accept};
 pub use client::ClientMaterial;
 pub use config::H2;
 pub use error::{MaterialError, Problem};
 pub use explain::{explain, handshake};
 pub use material::Material;
-pub use stream::{Call, Demand, Secured};
+pub use stream::{ClientSettings, Secured, ServerSettings};
 pub use verifier::WrongServer;
 
-use crate::certificate::Facts;
+use crate::certificate::CertificateInfo;
 use crate::certificate::files::CERTIFICATE;
 use crate::log_target;
 use crate::port::Port;
@@ -90,7 +91,7 @@ impl Tls {
     }
 
     /// Returns the server settings of a port; `None` for the HTTP port, which has no TLS.
-    pub fn demand(&self, port: Port) -> Option<Demand> {
+    pub fn demand(&self, port: Port) -> Option<ServerSettings> {
         // Subscribe first, so that no reload is missed.
         let reloads = self.0.in_use.subscribe();
         let config = match port {
@@ -99,13 +100,13 @@ impl Tls {
             Port::Admin => self.admin_server(),
             Port::Http => return None,
         };
-        Some(Demand { config, reloads: Some(reloads) })
+        Some(ServerSettings { config, reloads: Some(reloads) })
     }
 
     /// Returns [`Self::peers_client`] with a subscription to reloads.
-    pub fn call(&self, server: Option<NodeId>) -> Call {
+    pub fn call(&self, server: Option<NodeId>) -> ClientSettings {
         let reloads = self.0.in_use.subscribe();
-        Call { config: self.peers_client(server), reloads: Some(reloads) }
+        ClientSettings { config: self.peers_client(server), reloads: Some(reloads) }
     }
 
     /// Returns the settings of the OpenFlow port.
@@ -131,7 +132,7 @@ impl Tls {
     }
 
     /// Returns the node's certificate and those of the trusted CAs.
-    pub fn certificates(&self) -> Vec<Facts> {
+    pub fn certificates(&self) -> Vec<CertificateInfo> {
         self.in_use().material.certificates.clone()
     }
 

@@ -11,7 +11,7 @@
 
 use super::InUse;
 use super::explain::meaning;
-use crate::certificate::{Facts, identity_of};
+use crate::certificate::{CertificateInfo, identity_of};
 use crate::log_target;
 use crate::port::Port;
 use rustls::client::danger::ServerCertVerifier;
@@ -32,14 +32,14 @@ use tokio_stream::wrappers::WatchStream;
 
 /// The current TLS settings of a port.
 #[derive(Clone)]
-pub struct Demand {
+pub struct ServerSettings {
     pub(super) config: Arc<ServerConfig>,
     pub(super) reloads: Option<Reloads>,
 }
 
 /// The current TLS settings for connecting to a node.
 #[derive(Clone)]
-pub struct Call {
+pub struct ClientSettings {
     /// Settings of the handshake.
     pub config: Arc<ClientConfig>,
     pub(super) reloads: Option<Reloads>,
@@ -74,14 +74,14 @@ enum Side {
     Node,
 }
 
-impl From<Arc<ServerConfig>> for Demand {
+impl From<Arc<ServerConfig>> for ServerSettings {
     /// Returns settings that ignore reloads.
     fn from(config: Arc<ServerConfig>) -> Self {
         Self { config, reloads: None }
     }
 }
 
-impl From<Arc<ClientConfig>> for Call {
+impl From<Arc<ClientConfig>> for ClientSettings {
     /// Returns settings that ignore reloads.
     fn from(config: Arc<ClientConfig>) -> Self {
         Self { config, reloads: None }
@@ -113,7 +113,7 @@ impl Secured<server::TlsStream<TcpStream>> {
 
 impl Secured<client::TlsStream<TcpStream>> {
     /// Returns a connection to a node that was dialled.
-    pub fn dialled(stream: client::TlsStream<TcpStream>, call: Call) -> Self {
+    pub fn dialled(stream: client::TlsStream<TcpStream>, call: ClientSettings) -> Self {
         let chain = stream.get_ref().1.peer_certificates();
         let peer = PeerCertificate::new(chain, Side::Node, call.reloads);
         Self { stream, peer }
@@ -127,7 +127,7 @@ impl PeerCertificate {
         reloads: Option<Reloads>,
     ) -> Option<Self> {
         let (reloads, chain) = (WatchStream::from_changes(reloads?), chain?);
-        let until = Duration::from_millis(Facts::of(chain.first()?).ok()?.not_after_ms);
+        let until = Duration::from_millis(CertificateInfo::of(chain.first()?).ok()?.not_after_ms);
         let not_after = UnixTime::since_unix_epoch(until);
         let chain = chain.iter().map(|it| it.clone().into_owned()).collect();
         Some(Self { chain, not_after, part, reloads, withdrawn: None })

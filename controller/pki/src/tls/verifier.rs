@@ -3,7 +3,7 @@
 //! The node CA signs only nodes, so the id in a certificate identifies the node at any address. Checking host names would add
 //! nothing, and would break forwarded ports.
 
-use crate::certificate::{Facts, Identity};
+use crate::certificate::{CertificateInfo, Identity};
 use migration::NodeId;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -39,12 +39,12 @@ impl ServerCertVerifier for NodeVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let facts = Facts::of(end_entity).map_err(|_| CertificateError::BadEncoding)?;
+        let info = CertificateInfo::of(end_entity).map_err(|_| CertificateError::BadEncoding)?;
         // The chain's verifier requires a name. Passing the certificate's own name disables that check.
-        let own = facts.hosts.iter().find_map(|host| ServerName::try_from(host.as_str()).ok());
+        let own = info.hosts.iter().find_map(|host| ServerName::try_from(host.as_str()).ok());
         let own = own.ok_or(CertificateError::NotValidForName)?;
         self.chain.verify_server_cert(end_entity, intermediates, &own, ocsp_response, now)?;
-        let found = match facts.identity() {
+        let found = match info.identity() {
             Ok(Identity::Node(id)) if self.expected.is_none_or(|it| it == id) => {
                 return Ok(ServerCertVerified::assertion());
             }

@@ -34,7 +34,8 @@ struct Inner {
 }
 
 /// Returns an observer of the log, and the two things that it fills: the feed for this node's tasks, and the buffer for clients.
-pub fn witnesses() -> (impl Fn(&Ownership, News, Revision) + Send + Sync, Feed, Arc<EventBuffer>) {
+pub fn log_observer() -> (impl Fn(&Ownership, News, Revision) + Send + Sync, Feed, Arc<EventBuffer>)
+{
     let ((publish, feed), buffer) = (feed::start(), Arc::<EventBuffer>::default());
     let clients = Arc::clone(&buffer);
     let observer = move |state: &Ownership, change: News, revision| {

@@ -5,7 +5,7 @@
 use crate::log_target;
 use crate::operations::{Summary, summarize};
 use crate::tenancy::TENANT_METHODS;
-use baton_node::audit::{Audit, Who};
+use baton_node::audit::{Audit, Principal};
 use baton_node::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Role};
 use baton_proto::MAX_REQUEST;
@@ -47,7 +47,7 @@ where
         match check(caller, method) {
             Ok(()) => Box::pin(self.service.call(request)),
             Err(status) => {
-                let (who, method) = (caller.map(Who::from), method.to_owned());
+                let (who, method) = (caller.map(Principal::from), method.to_owned());
                 let audit = self.audit.clone();
                 Box::pin(async move {
                     if let Some(who) = who {
@@ -90,17 +90,23 @@ pub(crate) fn permit(
     summary: impl FnOnce() -> Summary,
 ) -> Result<(), Status> {
     check(caller, method).inspect_err(|status| {
-        if let Some(who) = caller.map(Who::from) {
+        if let Some(who) = caller.map(Principal::from) {
             refuse(audit, &who, method, summary(), status);
         }
     })
 }
 
-fn refuse(audit: &Audit, who: &Who, method: &str, summary: Summary, status: &Status) {
+fn refuse(audit: &Audit, who: &Principal, method: &str, summary: Summary, status: &Status) {
     let Summary { object, reason, is_dry_run } = summary;
     let (_, action) = known(method);
     let dry_run = if is_dry_run { " --dry-run" } else { "" };
-    audit.refused_because(who, &format!("{action}{dry_run}"), object, &reason, status.message());
+    audit.refused_with_reason(
+        who,
+        &format!("{action}{dry_run}"),
+        object,
+        &reason,
+        status.message(),
+    );
 }
 
 fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {

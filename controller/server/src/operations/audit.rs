@@ -3,7 +3,7 @@
 use super::request::{Attributed, ChangeRequest};
 use super::{MAX_ACTOR, Operations, text};
 use crate::convert::audit_of;
-use baton_node::cluster::asker::{Asker, is_in_the_trail};
+use baton_node::cluster::proposal::{Requester, is_audited};
 use baton_proto::admin as proto;
 use migration::ownership::Ownership;
 use tonic::{Code, Status};
@@ -22,11 +22,14 @@ impl Operations {
     }
 
     /// Returns the caller, if its name and reason are safe to log.
-    pub(super) fn asker<T: ChangeRequest>(&self, call: &Attributed<T>) -> Result<Asker, Status> {
-        let asker = call.asker(self.node.id);
-        text("actor", &asker.actor, MAX_ACTOR)?;
-        text("reason", &asker.reason, MAX_REASON)?;
-        Ok(asker)
+    pub(super) fn requester<T: ChangeRequest>(
+        &self,
+        call: &Attributed<T>,
+    ) -> Result<Requester, Status> {
+        let requester = call.requester(self.node.id);
+        text("actor", &requester.actor, MAX_ACTOR)?;
+        text("reason", &requester.reason, MAX_REASON)?;
+        Ok(requester)
     }
 
     /// Runs an operation, and audits a refusal with the message that the caller receives.
@@ -39,11 +42,11 @@ impl Operations {
         let Attributed { who, request } = call;
         if let Err(status) = &outcome
             && is_refusal(status)
-            && !is_in_the_trail(status)
+            && !is_audited(status)
             && !request.is_dry_run()
         {
             let (object, reason) = (request.object(), request.reason());
-            self.node.audit.refused_because(who, T::ACTION, object, reason, status.message());
+            self.node.audit.refused_with_reason(who, T::ACTION, object, reason, status.message());
         }
         outcome
     }

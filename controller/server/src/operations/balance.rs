@@ -20,11 +20,11 @@ impl Operations {
         call: Attributed<proto::BalanceRequest>,
     ) -> Result<proto::BalanceReply, Status> {
         let run = async {
-            let asker = self.asker(&call)?;
+            let requester = self.requester(&call)?;
             let settings = Some(settings_of(&call.request)?).filter(|settings| settings.budget > 0);
             if !call.request.dry_run {
-                let reason = asker.reason.clone();
-                self.propose(asker, Op::Balance { settings, reason }).await?;
+                let reason = requester.reason.clone();
+                self.propose(requester, Op::Balance { settings, reason }).await?;
                 self.catch_up().await?;
             }
             let balancer = self.node.consensus.read(balancer_of);

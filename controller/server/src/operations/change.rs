@@ -4,23 +4,23 @@
 //! no field for the reason, it is proposed without an origin and audited afterwards.
 
 use super::Operations;
-use baton_node::audit::Who;
-use baton_node::cluster::asker::{self, Asker, unavailable};
+use baton_node::audit::Principal;
+use baton_node::cluster::proposal::{self, Requester, unavailable};
 use baton_pki::utc::unix_ms;
 use migration::ownership::{Command, Deed, Done, Op, Verdict};
 use tonic::Status;
 
 impl Operations {
     /// Proposes `op` in the caller's name, and audits it.
-    pub(super) async fn propose(&self, asker: Asker, op: Op) -> Result<Done, Status> {
-        let Asker { actor, reason, origin, who } = asker.clone();
+    pub(super) async fn propose(&self, requester: Requester, op: Op) -> Result<Done, Status> {
+        let Requester { actor, reason, origin, who } = requester.clone();
         let command = Command { actor, at_ms: unix_ms(), origin, op };
         let (Some(who), Some(record)) = (who, command.deed()) else {
-            return asker::propose(&self.node.consensus, asker, command.op).await;
+            return proposal::propose(&self.node.consensus, requester, command.op).await;
         };
-        let has_quota = self.node.audit.may_add(&who);
+        let has_quota = self.node.audit.take_quota(&who);
         if has_quota && record.reason == reason {
-            return asker::propose(&self.node.consensus, asker, command.op).await;
+            return proposal::propose(&self.node.consensus, requester, command.op).await;
         }
         let record = Deed { reason, ..record };
         let reply = self.node.consensus.propose(Command { origin: None, ..command }).await;
@@ -28,15 +28,15 @@ impl Operations {
             Ok(reply) => (&reply.result).into(),
             Err(error) if error.outcome_unknown() => Verdict::Done(error.to_string()),
             // The command was neither applied nor refused.
-            Err(_) => return reply.map_err(unavailable).and_then(asker::done),
+            Err(_) => return reply.map_err(unavailable).and_then(proposal::done),
         };
         self.record_change(&who, Deed { outcome, ..record }, has_quota);
-        reply.map_err(unavailable).and_then(asker::done)
+        reply.map_err(unavailable).and_then(proposal::done)
     }
 
-    fn record_change(&self, who: &Who, record: Deed, has_quota: bool) {
+    fn record_change(&self, who: &Principal, record: Deed, has_quota: bool) {
         if has_quota {
-            return self.node.audit.tell(record);
+            return self.node.audit.append(record);
         }
         let Deed { actor, origin, action, object, reason, outcome, .. } = &record;
         // The trail only counts these, so this node logs each one.
@@ -46,6 +46,6 @@ impl Operations {
             refused = outcome.is_refused(), outcome = outcome.text(),
             "gathered: they have filled their share of the trail"
         );
-        self.node.audit.gather(who, record);
+        self.node.audit.merge(who, record);
     }
 }

@@ -21,14 +21,14 @@ impl Operations {
         call: Attributed<proto::ConnectHostsRequest>,
     ) -> Result<proto::ConnectHostsReply, Status> {
         let run = async {
-            let asker = self.asker(&call)?;
+            let requester = self.requester(&call)?;
             let changes: Vec<_> =
                 call.request.changes.iter().map(read).collect::<Result<_, _>>()?;
             let names = changes.iter().map(|(name, _)| name.clone()).collect();
             self.lookup(|state| state.check_connect(&changes)).await?;
             if !call.request.dry_run && !changes.is_empty() {
-                let reason = asker.reason.clone();
-                self.propose(asker, Op::Connect { changes, reason }).await?;
+                let reason = requester.reason.clone();
+                self.propose(requester, Op::Connect { changes, reason }).await?;
             }
             Ok(proto::ConnectHostsReply { names })
         };

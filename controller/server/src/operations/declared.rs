@@ -4,7 +4,7 @@ use super::request::Attributed;
 use super::{Operations, parse};
 use crate::Node;
 use crate::convert::declared_of;
-use baton_node::cluster::asker::Asker;
+use baton_node::cluster::proposal::Requester;
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_node::registry::own_states;
 use baton_proto::admin as proto;
@@ -90,7 +90,7 @@ impl Operations {
         &self,
         call: &Attributed<proto::DeclareRequest>,
     ) -> Result<proto::DeclareReply, Status> {
-        let asker = self.asker(call)?;
+        let requester = self.requester(call)?;
         let proto::DeclareRequest { dpid, changes, mut expects, dry_run, .. } =
             call.request.clone();
         let dpid: Dpid = parse(&dpid)?;
@@ -116,7 +116,7 @@ impl Operations {
         let mut revision = checked.await?;
         if !dry_run {
             for batch in batches(changes)? {
-                revision = self.declare_batch(asker.clone(), dpid, expects, batch).await?;
+                revision = self.declare_batch(requester.clone(), dpid, expects, batch).await?;
                 expects = expects.map(|_| revision);
             }
         }
@@ -125,13 +125,13 @@ impl Operations {
 
     async fn declare_batch(
         &self,
-        asker: Asker,
+        requester: Requester,
         dpid: Dpid,
         expects: Option<u64>,
         changes: Vec<Declaration>,
     ) -> Result<u64, Status> {
-        let reason = asker.reason.clone();
-        match self.propose(asker, Op::Declare { dpid, expects, changes, reason }).await? {
+        let reason = requester.reason.clone();
+        match self.propose(requester, Op::Declare { dpid, expects, changes, reason }).await? {
             Done::Declared { revision } => Ok(revision),
             done => Err(Status::internal(format!("an unexpected answer: {done:?}"))),
         }

@@ -2,7 +2,7 @@
 
 use super::{Operations, parse};
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
-use baton_node::registry::{answer, parts, question};
+use baton_node::registry::{decode_reply, encode_query, run_query};
 use baton_proto::admin as proto;
 use baton_proto::peer::SwitchQuestion;
 use migration::ownership::Refusal;
@@ -54,15 +54,15 @@ impl Operations {
                 None => return no_session(),
             },
         };
-        let question = question(body);
-        let own = || answer(&self.node.registry, dpid, question.clone());
+        let question = encode_query(body);
+        let own = || run_query(&self.node.registry, dpid, question.clone());
         let others = question.clone();
         let ask = move |mut peer: Peer| {
             let (dpid, question) = (dpid.to_string(), others.clone());
             async move { peer.ask_switch(SwitchQuestion { dpid, question }).await }
         };
         let mut answers = ask_each(self.node.id, &self.node.security, vec![target], own, ask).await;
-        answers.pop().map_or_else(no_session, |(_, answer)| answer.and_then(parts))
+        answers.pop().map_or_else(no_session, |(_, answer)| answer.and_then(decode_reply))
     }
 }
 

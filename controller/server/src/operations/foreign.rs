@@ -4,7 +4,7 @@ use super::dump::{FOREIGN, whose};
 use super::request::Attributed;
 use super::{Operations, parse};
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
-use baton_node::registry::{deletions, remove};
+use baton_node::registry::{encode_deletions, remove};
 use baton_proto::admin as proto;
 use baton_proto::peer::{Ack, FlowRemoval};
 use migration::ownership::Refusal;
@@ -41,7 +41,7 @@ impl Operations {
         };
         let flows = request.names.iter().map(find).collect::<Result<Vec<_>, Status>>()?;
         if !request.dry_run && !flows.is_empty() {
-            self.delete(dpid, deletions(&flows)).await?;
+            self.delete(dpid, encode_deletions(&flows)).await?;
             let left = self.foreign_flows(dpid).await?;
             if let Some(name) = request.names.iter().find(|name| left.contains_key(*name)) {
                 let why = format!(

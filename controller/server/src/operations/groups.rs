@@ -37,10 +37,10 @@ impl Operations {
         &self,
         call: &Attributed<proto::MigrateGroupRequest>,
     ) -> Result<proto::GroupMigration, Status> {
-        let asker = self.asker(call)?;
-        let (order, reason) = (self.order_of(&call.request).await?, asker.reason.clone());
+        let requester = self.requester(call)?;
+        let (order, reason) = (self.order_of(&call.request).await?, requester.reason.clone());
         if call.request.dry_run {
-            let note = Note { actor: asker.actor, reason, at_ms: 0 };
+            let note = Note { actor: requester.actor, reason, at_ms: 0 };
             let plan = |state: &Ownership| {
                 Ok(record_of(state, GroupId(0), &state.check_group(order.clone(), note.clone())?))
             };
@@ -49,7 +49,7 @@ impl Operations {
                 ..self.lookup(plan).await?
             });
         }
-        match self.propose(asker, Op::BeginGroup { order, reason }).await? {
+        match self.propose(requester, Op::BeginGroup { order, reason }).await? {
             Done::Grouped(GroupId(id)) => {
                 self.show_group_migration(proto::ShowGroupMigrationRequest { id, wait: false })
                     .await

@@ -5,7 +5,7 @@ use super::request::Attributed;
 use super::seats::check_role_status;
 use super::{MAX_DEADLINE_MS, Operations, parse};
 use crate::convert::{Marks, record_of};
-use baton_node::cluster::asker::refused;
+use baton_node::cluster::proposal::refused;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
 use migration::NodeId;
@@ -80,7 +80,7 @@ impl Operations {
         call: Attributed<proto::CancelMigrationRequest>,
     ) -> Result<proto::Migration, Status> {
         let run = async {
-            let (id, asker) = (MigrationId(call.request.id), self.asker(&call)?);
+            let (id, requester) = (MigrationId(call.request.id), self.requester(&call)?);
             if call.request.dry_run {
                 self.catch_up().await?;
                 let state = self.lookup(|state| Ok(migration(state, id)?.state.clone())).await?;
@@ -89,8 +89,8 @@ impl Operations {
                     return Err(refused(&Refusal::WrongState { id, state }));
                 }
             } else {
-                let reason = AbortReason::Cancelled(asker.actor.clone());
-                self.propose(asker, Op::Abort { id, reason }).await?;
+                let reason = AbortReason::Cancelled(requester.actor.clone());
+                self.propose(requester, Op::Abort { id, reason }).await?;
                 self.catch_up().await?;
             }
             self.record(id).await
@@ -99,9 +99,9 @@ impl Operations {
     }
 
     async fn open(&self, call: &Attributed<proto::MigrateRequest>) -> Result<Migrations, Status> {
-        let asker = self.asker(call)?;
+        let requester = self.requester(call)?;
         let requested = self.resolve(&call.request).await?;
-        if let Some(record) = self.unchanged(&requested, &asker.actor).await? {
+        if let Some(record) = self.unchanged(&requested, &requester.actor).await? {
             return Ok(only(record));
         }
         self.check_guests(requested.dpid, &requested.candidates).await?;
@@ -115,9 +115,9 @@ impl Operations {
             self.lookup(keeps_rules).await?;
         }
         if call.request.dry_run {
-            return self.plan(requested, asker.actor).await;
+            return self.plan(requested, requester.actor).await;
         }
-        match self.propose(asker, Op::Open(requested)).await? {
+        match self.propose(requester, Op::Open(requested)).await? {
             Done::Opened(id) => {
                 self.await_applied(id).await?;
                 Ok(self.follow(Some(id)))

@@ -42,7 +42,7 @@ pub(super) use request::{Attributed, Summary, summarize};
 pub(super) use snapshot::Chunks;
 
 use super::Node;
-use baton_node::cluster::asker::{refused, unavailable};
+use baton_node::cluster::proposal::{refused, unavailable};
 use baton_node::health::Health;
 use migration::ownership::{Kind, Ownership, Refusal};
 use std::fmt::Display;

@@ -3,9 +3,9 @@
 use super::request::Attributed;
 use super::{MAX_ACTOR, MAX_DEADLINE_MS, Operations, text};
 use crate::convert::{cordon_of, drain_of, node_of};
-use baton_node::cluster::asker::Asker;
+use baton_node::cluster::membership::{self, Membership};
+use baton_node::cluster::proposal::Requester;
 use baton_node::cluster::releases::Release;
-use baton_node::cluster::roster::{self, Standing};
 use baton_node::config::{bridge, directives, is_host_port};
 use baton_node::health::Health;
 use baton_node::logging;
@@ -44,9 +44,9 @@ impl Operations {
         call: Attributed<proto::CordonNodeRequest>,
     ) -> Result<proto::ShowNodeReply, Status> {
         let run = async {
-            let (node, asker) = (NodeId(call.request.node), self.asker(&call)?);
-            let op = Op::Cordon { node, reason: asker.reason.clone() };
-            self.change(node, asker, op, call.request.dry_run).await
+            let (node, requester) = (NodeId(call.request.node), self.requester(&call)?);
+            let op = Op::Cordon { node, reason: requester.reason.clone() };
+            self.change(node, requester, op, call.request.dry_run).await
         };
         self.audited(&call, run).await
     }
@@ -57,8 +57,8 @@ impl Operations {
         call: Attributed<proto::UncordonNodeRequest>,
     ) -> Result<proto::ShowNodeReply, Status> {
         let run = async {
-            let (node, asker) = (NodeId(call.request.node), self.asker(&call)?);
-            self.change(node, asker, Op::Uncordon { node }, call.request.dry_run).await
+            let (node, requester) = (NodeId(call.request.node), self.requester(&call)?);
+            self.change(node, requester, Op::Uncordon { node }, call.request.dry_run).await
         };
         self.audited(&call, run).await
     }
@@ -77,12 +77,12 @@ impl Operations {
         call: Attributed<proto::AddNodeRequest>,
     ) -> Result<proto::AddNodeReply, Status> {
         let run = async {
-            let (asker, request) = (self.asker(&call)?, &call.request);
+            let (requester, request) = (self.requester(&call)?, &call.request);
             let address = text("address", &request.address, MAX_ACTOR)?;
             if request.node == 0 || !is_host_port(&address) {
                 return Err(Status::invalid_argument("expected a number from 1 and HOST:PORT"));
             }
-            roster::check_address(&address).await?;
+            membership::check_address(&address).await?;
             let newcomer = Newcomer {
                 node: NodeId(request.node),
                 address,
@@ -90,9 +90,9 @@ impl Operations {
                 remembers: None,
                 dry_run: request.dry_run,
             };
-            let before = Standing::of(&self.node.consensus, newcomer.node, &newcomer.address);
-            let admitted = roster::add(&self.node.consensus, newcomer, asker).await?;
-            if let Some(outcome) = before.news(admitted).filter(|_| !request.dry_run) {
+            let before = Membership::of(&self.node.consensus, newcomer.node, &newcomer.address);
+            let admitted = membership::add(&self.node.consensus, newcomer, requester).await?;
+            if let Some(outcome) = before.audit_text(admitted).filter(|_| !request.dry_run) {
                 self.audit_success(&call, outcome);
             }
             let behind = match admitted {
@@ -111,8 +111,8 @@ impl Operations {
     ) -> Result<proto::RemoveNodeReply, Status> {
         let run = async {
             let proto::RemoveNodeRequest { node, force_dead, dry_run, .. } = call.request;
-            let (node, asker) = (NodeId(node), self.asker(&call)?);
-            roster::remove(&self.node.consensus, node, force_dead, dry_run, asker).await?;
+            let (node, requester) = (NodeId(node), self.requester(&call)?);
+            membership::remove(&self.node.consensus, node, force_dead, dry_run, requester).await?;
             let members = self.node.consensus.status().members.into_iter();
             let voters = members.filter(|(id, member)| member.voter && *id != node);
             Ok(proto::RemoveNodeReply { voters: voters.map(|(id, _)| id.0).collect() })
@@ -138,7 +138,7 @@ impl Operations {
             let why = format!("this is node {}, not node {node}: ask that one", self.node.id);
             return Err(Status::failed_precondition(why));
         }
-        self.asker(call)?;
+        self.requester(call)?;
         let directives = directives(level).map_err(Status::invalid_argument)?;
         if !dry_run {
             logging::set(&directives);
@@ -204,14 +204,14 @@ impl Operations {
     async fn change(
         &self,
         node: NodeId,
-        asker: Asker,
+        requester: Requester,
         op: Op,
         dry_run: bool,
     ) -> Result<proto::ShowNodeReply, Status> {
         if dry_run {
             self.lookup(|state| known(state, node)).await?;
         } else {
-            self.propose(asker, op).await?;
+            self.propose(requester, op).await?;
             self.catch_up().await?;
         }
         self.node_reply(node).await
@@ -221,7 +221,7 @@ impl Operations {
         &self,
         call: &Attributed<proto::DrainNodeRequest>,
     ) -> Result<proto::DrainNodeReply, Status> {
-        let (node, asker) = (NodeId(call.request.node), self.asker(call)?);
+        let (node, requester) = (NodeId(call.request.node), self.requester(call)?);
         let proto::DrainNodeRequest { parallel, deadline_ms, dry_run, .. } = call.request;
         if !(1..=MAX_PARALLEL).contains(&parallel) || !(1..=MAX_DEADLINE_MS).contains(&deadline_ms)
         {
@@ -240,9 +240,9 @@ impl Operations {
         self.check_rules_without(node).await?;
         let mut drain = None;
         if !dry_run {
-            let order = DrainOrder { parallel, deadline_ms, reason: asker.reason.clone() };
+            let order = DrainOrder { parallel, deadline_ms, reason: requester.reason.clone() };
             let op = Op::Drain { node, order, leaves: None };
-            if let Done::Draining(id) = self.propose(asker, op).await? {
+            if let Done::Draining(id) = self.propose(requester, op).await? {
                 drain = Some(id.0);
             }
             self.catch_up().await?;

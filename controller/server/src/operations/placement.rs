@@ -70,7 +70,7 @@ impl Operations {
         &self,
         call: &Attributed<proto::SetPlacementRequest>,
     ) -> Result<proto::SetPlacementReply, Status> {
-        let asker = self.asker(call)?;
+        let requester = self.requester(call)?;
         let missing =
             || Status::invalid_argument("expected a placement; an empty one takes all rules back");
         let placement = call.request.placement.as_ref().ok_or_else(missing)?;
@@ -93,8 +93,8 @@ impl Operations {
         );
         let same = (describe(&constraints).len() - added.len()) as u64;
         if !call.request.dry_run && constraints != before {
-            let reason = asker.reason.clone();
-            self.propose(asker, Op::Constrain { constraints, reason }).await?;
+            let reason = requester.reason.clone();
+            self.propose(requester, Op::Constrain { constraints, reason }).await?;
         }
         Ok(proto::SetPlacementReply {
             added,

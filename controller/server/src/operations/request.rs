@@ -1,7 +1,7 @@
 //! Requests that change something: their caller, and their description in the audit trail.
 
-use baton_node::audit::Who;
-use baton_node::cluster::asker::Asker;
+use baton_node::audit::Principal;
+use baton_node::cluster::proposal::Requester;
 use baton_node::transport::grpc::Caller;
 use baton_proto::admin as proto;
 use migration::NodeId;
@@ -29,7 +29,7 @@ pub(crate) trait ChangeRequest {
 /// A request and its caller. The name comes from the certificate, or else from the request.
 #[derive(Clone, Debug)]
 pub(crate) struct Attributed<T> {
-    pub(crate) who: Who,
+    pub(crate) who: Principal,
     pub(crate) request: T,
 }
 
@@ -37,8 +37,8 @@ impl<T: ChangeRequest> Attributed<T> {
     pub(crate) fn of(request: tonic::Request<T>) -> Self {
         let caller = request.extensions().get::<Caller>();
         // The guard refuses requests without a caller.
-        let unknown = || Who::at(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
-        let mut who = caller.map_or_else(unknown, Who::from);
+        let unknown = || Principal::at(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+        let mut who = caller.map_or_else(unknown, Principal::from);
         let request = request.into_inner();
         if !who.certified {
             request.actor().clone_into(&mut who.actor);
@@ -47,8 +47,8 @@ impl<T: ChangeRequest> Attributed<T> {
     }
 
     /// Returns the caller and the reason, as received by `node`.
-    pub(crate) fn asker(&self, node: NodeId) -> Asker {
-        Asker::of(&self.who, node, self.request.reason())
+    pub(crate) fn requester(&self, node: NodeId) -> Requester {
+        Requester::of(&self.who, node, self.request.reason())
     }
 }
 
@@ -156,7 +156,8 @@ mod tests {
             let mut request = tonic::Request::new(message);
             let address = "10.0.0.9:4711".parse().expect("an address");
             request.extensions_mut().insert(Caller { address, identity });
-            let Asker { actor, reason, origin, .. } = Attributed::of(request).asker(NodeId(2));
+            let Requester { actor, reason, origin, .. } =
+                Attributed::of(request).requester(NodeId(2));
             let origin = origin.expect("somebody outside asks");
             assert_eq!((origin.node, origin.address.as_str()), (NodeId(2), "10.0.0.9:4711"));
             assert_eq!(reason, "new disk");

@@ -19,7 +19,7 @@ impl Operations {
         call: Attributed<SaveSnapshotRequest>,
     ) -> Result<Chunks, Status> {
         let sending = async {
-            self.asker(&call)?;
+            self.requester(&call)?;
             send(&self.node).await
         };
         let chunks = self.audited(&call, sending).await?;

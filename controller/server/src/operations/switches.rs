@@ -81,13 +81,13 @@ impl Operations {
         call: Attributed<proto::LabelSwitchRequest>,
     ) -> Result<proto::Switch, Status> {
         let run = async {
-            let asker = self.asker(&call)?;
+            let requester = self.requester(&call)?;
             let proto::LabelSwitchRequest { dpid, tenant, dry_run, .. } = &call.request;
             let dpid: Dpid = parse(dpid)?;
             if *dry_run {
                 self.lookup(|state| state.check_label(dpid, tenant)).await?;
             } else {
-                self.propose(asker, Op::Label { dpid, tenant: tenant.clone() }).await?;
+                self.propose(requester, Op::Label { dpid, tenant: tenant.clone() }).await?;
                 self.catch_up().await?;
             }
             let switch = |state: &Ownership| {
@@ -105,13 +105,13 @@ impl Operations {
         call: Attributed<proto::PinSwitchRequest>,
     ) -> Result<proto::PinSwitchReply, Status> {
         let run = async {
-            let asker = self.asker(&call)?;
+            let requester = self.requester(&call)?;
             let certificate = call.request.certificate.clone();
             let dpid: Dpid = parse(&call.request.dpid)?;
             if call.request.dry_run {
                 self.lookup(|state| state.check_pin(dpid, certificate.as_deref())).await?;
             } else {
-                self.propose(asker, Op::Pin { dpid, certificate: certificate.clone() }).await?;
+                self.propose(requester, Op::Pin { dpid, certificate: certificate.clone() }).await?;
             }
             Ok(proto::PinSwitchReply { dpid: dpid.to_string(), certificate })
         };
@@ -124,14 +124,14 @@ impl Operations {
         call: Attributed<proto::ForgetSwitchRequest>,
     ) -> Result<proto::ForgetSwitchReply, Status> {
         let run = async {
-            let asker = self.asker(&call)?;
+            let requester = self.requester(&call)?;
             let dpid: Dpid = parse(&call.request.dpid)?;
-            let op = Op::Forget { dpid, reason: asker.reason.clone() };
+            let op = Op::Forget { dpid, reason: requester.reason.clone() };
             if call.request.dry_run {
                 self.lookup(|state| state.check_level(&op).and_then(|()| state.check_forget(dpid)))
                     .await?;
             } else {
-                self.propose(asker, op).await?;
+                self.propose(requester, op).await?;
                 self.catch_up().await?;
             }
             Ok(proto::ForgetSwitchReply { dpid: dpid.to_string() })

@@ -7,7 +7,7 @@ use baton_pki::certificate::files::CA;
 use baton_pki::issuer::fixtures::{issue, node, person, pki};
 use baton_pki::tls::{ClientMaterial, Role};
 use baton_proto::admin as proto;
-use baton_proto::client::{Trouble, connect};
+use baton_proto::client::{ConnectError, connect};
 use rustls::ClientConfig;
 use std::fs;
 use std::path::Path;
@@ -79,12 +79,12 @@ async fn connection_errors_are_distinguished() {
     let ann = || Some(folder(dir.path(), Role::Admin));
     assert_eq!(attempt(&plain, None).await, Ok(()));
     assert_eq!(attempt(&secured, ann()).await, Ok(()));
-    assert_eq!(attempt(&secured, None).await, Err(Trouble::WantsTls));
-    assert_eq!(attempt(&plain, ann()).await, Err(Trouble::Plain));
+    assert_eq!(attempt(&secured, None).await, Err(ConnectError::WantsTls));
+    assert_eq!(attempt(&plain, ann()).await, Err(ConnectError::Plain));
 
     // Of another cluster, though it trusts the nodes of this one.
     let other = folders();
     fs::copy(dir.path().join("ca/node.crt"), other.path().join("person-admin").join(CA)).unwrap();
     let attempt = attempt(&secured, Some(folder(other.path(), Role::Admin))).await.unwrap_err();
-    assert!(matches!(attempt, Trouble::Refused(_)), "{attempt}");
+    assert!(matches!(attempt, ConnectError::Refused(_)), "{attempt}");
 }

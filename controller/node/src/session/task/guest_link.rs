@@ -2,14 +2,14 @@
 
 use super::{End, Session};
 use crate::guest::LinkEvent;
-use crate::session::dependencies::Needs;
+use crate::session::dependencies::Dependencies;
 use crate::session::outbox::HIGH_WATER;
 use crate::session::switch::Switch;
 use openflow::Version;
 use std::task::{Context, Poll};
 
 /// Returns the versions that a new switch is offered.
-pub(super) async fn offer(node: &Needs) -> Vec<Version> {
+pub(super) async fn offer(node: &Dependencies) -> Vec<Version> {
     if let Some(address) = node.config.guest.address {
         Box::pin(node.guest_versions.fetch(address)).await;
     }

@@ -1,6 +1,6 @@
 //! An accepted connection, and its client's identity.
 
-use crate::transport::listener::{Guest, Refused, Summons, Transport};
+use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls::{H2, Identity};
 use baton_proto::connector::Wire;
 use std::io;
@@ -11,11 +11,11 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
 /// An accepted connection.
-pub struct Guarded {
+pub struct Accepted {
     pub(super) wire: Box<dyn Wire>,
     /// The client.
     pub caller: Caller,
-    connection: Guest,
+    connection: Connection,
     is_http2: bool,
     /// Set until the connection is admitted.
     pending: Option<Pending>,
@@ -23,7 +23,7 @@ pub struct Guarded {
 
 /// A plain-text connection is pending until it has sent the HTTP/2 preface.
 struct Pending {
-    eviction: Summons,
+    eviction: Eviction,
     /// Bytes of the preface still to read. The server checks their content.
     missing: usize,
 }
@@ -37,8 +37,8 @@ pub struct Caller {
     pub identity: Option<Identity>,
 }
 
-impl Guarded {
-    pub(super) fn new(transport: Transport, connection: Guest, eviction: Summons) -> Self {
+impl Accepted {
+    pub(super) fn new(transport: Transport, connection: Connection, eviction: Eviction) -> Self {
         let (is_http2, wire, identity) = match transport {
             Transport::Plain(stream) => (false, Box::new(stream) as Box<dyn Wire>, None),
             Transport::Secured(stream, identity) => {
@@ -86,7 +86,7 @@ impl Guarded {
 /// The HTTP/2 client preface (RFC 9113 §3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-impl Connected for Guarded {
+impl Connected for Accepted {
     type ConnectInfo = Caller;
 
     fn connect_info(&self) -> Caller {
@@ -94,7 +94,7 @@ impl Connected for Guarded {
     }
 }
 
-impl AsyncRead for Guarded {
+impl AsyncRead for Accepted {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -107,7 +107,7 @@ impl AsyncRead for Guarded {
     }
 }
 
-impl AsyncWrite for Guarded {
+impl AsyncWrite for Accepted {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

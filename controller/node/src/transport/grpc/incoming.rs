@@ -1,9 +1,9 @@
 //! The stream of accepted connections that a gRPC server consumes.
 
-use super::accepted::Guarded;
+use super::accepted::Accepted;
 use crate::log_target;
-use crate::transport::listener::{Door, Guest, Summons, Transport};
-use baton_pki::tls::Demand;
+use crate::transport::listener::{Connection, Eviction, Listener, Transport};
+use baton_pki::tls::ServerSettings;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,13 +18,13 @@ use tokio_stream::{Stream, StreamExt};
 /// Handshakes run on `runtime`; connections then move to the consumer's runtime. `tls` is called for each connection, and returns
 /// `None` for plain text.
 pub fn incoming<F>(
-    listener: Arc<Door>,
+    listener: Arc<Listener>,
     socket: TcpListener,
     tls: F,
     runtime: &Handle,
-) -> impl Stream<Item = Result<Guarded, Infallible>> + Unpin + use<F>
+) -> impl Stream<Item = Result<Accepted, Infallible>> + Unpin + use<F>
 where
-    F: Fn() -> Option<Demand> + Send + Sync + 'static,
+    F: Fn() -> Option<ServerSettings> + Send + Sync + 'static,
 {
     let (server, connections) = mpsc::channel(1);
     runtime.spawn(async move {
@@ -43,13 +43,13 @@ where
 }
 
 /// A connection after its handshake.
-type Arrival = (Transport, Guest, Summons);
+type Arrival = (Transport, Connection, Eviction);
 
 async fn handle(
     stream: TcpStream,
-    connection: Guest,
-    mut eviction: Summons,
-    tls: Option<Demand>,
+    connection: Connection,
+    mut eviction: Eviction,
+    tls: Option<ServerSettings>,
     server: mpsc::Sender<Arrival>,
 ) {
     match connection.handshake(stream, &mut eviction, tls, FIRST_BYTE_TIMEOUT).await {
@@ -61,13 +61,13 @@ async fn handle(
 
 fn reregister(
     (mut transport, connection, eviction): Arrival,
-) -> Option<Result<Guarded, Infallible>> {
+) -> Option<Result<Accepted, Infallible>> {
     let address = connection.address();
     if let Err(error) = transport.reregister() {
         tracing::warn!(target: log_target::INCOMING, %address, %error, "cannot move a connection to its runtime");
         return None;
     }
-    Some(Ok(Guarded::new(transport, connection, eviction)))
+    Some(Ok(Accepted::new(transport, connection, eviction)))
 }
 
 /// HTTP/2 clients send first in plain text (RFC 9113 §3.4). After this time a silent connection goes to the server anyway.

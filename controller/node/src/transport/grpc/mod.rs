@@ -15,10 +15,10 @@ mod incoming;
 #[cfg(test)]
 mod tests;
 
-pub use accepted::{Caller, Guarded};
+pub use accepted::{Accepted, Caller};
 pub use incoming::incoming;
 
-use crate::audit::{Audit, Who};
+use crate::audit::{Audit, Principal};
 use crate::log_target;
 use crate::metrics::Metrics;
 use crate::transport::security::Security;
@@ -56,7 +56,7 @@ pub(crate) fn dial(security: &Security) -> consensus::Dial {
 }
 
 /// Returns the check of a Raft message's sender: with TLS, it must match the connection's certificate.
-pub(crate) fn vouch(metrics: Metrics, audit: Audit) -> consensus::Vouch {
+pub(crate) fn authenticator(metrics: Metrics, audit: Audit) -> consensus::Vouch {
     consensus::Vouch::new(move |connection, sender: NodeId| {
         let Some(caller) = connection.get::<Caller>() else { return false };
         match &caller.identity {
@@ -67,7 +67,12 @@ pub(crate) fn vouch(metrics: Metrics, audit: Audit) -> consensus::Vouch {
                 tracing::warn!(target: log_target::GRPC, caller = %other, %sender, "refused a Raft message that impersonates another node");
                 metrics.impostor_refused();
                 let object = format!("as node {sender}");
-                audit.refused(&Who::from(caller), "speak", object, "the certificate is another's");
+                audit.refused(
+                    &Principal::from(caller),
+                    "speak",
+                    object,
+                    "the certificate is another's",
+                );
                 false
             }
         }

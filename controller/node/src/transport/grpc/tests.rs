@@ -1,14 +1,14 @@
 //! Tests of a node's gRPC port, over loopback.
 
-use super::accepted::Guarded;
+use super::accepted::Accepted;
 use super::*;
 use crate::audit::Audit;
 use crate::config::Port;
 use crate::metrics::Metrics;
-use crate::transport::listener::{Bounds, Door};
+use crate::transport::listener::{Bounds, Listener};
 use baton_pki::issuer::fixtures::{issue, node, person, pki};
 use baton_pki::issuer::{Authority, Pki, Validity};
-use baton_pki::tls::{Call, ClientMaterial, Demand, Identity, Role, Tls};
+use baton_pki::tls::{ClientMaterial, ClientSettings, Identity, Role, ServerSettings, Tls};
 use baton_proto::connector::{Wire, connect, reach, why};
 use migration::NodeId;
 use rustls::ClientConfig;
@@ -54,27 +54,27 @@ struct Server<S> {
 }
 
 async fn server(
-    places: usize,
-    tls: impl Fn() -> Option<Demand> + Send + Sync + 'static,
-) -> Server<impl Stream<Item = Guarded> + Unpin> {
+    capacity: usize,
+    tls: impl Fn() -> Option<ServerSettings> + Send + Sync + 'static,
+) -> Server<impl Stream<Item = Accepted> + Unpin> {
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let uri = format!("http://{}", socket.local_addr().unwrap()).parse().unwrap();
     let metrics = Metrics::new();
     let audit = Audit::new(NodeId(1), metrics.clone());
-    let bounds = Bounds { places, ..Bounds::with_places(8) };
-    let listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
+    let bounds = Bounds { capacity, ..Bounds::with_capacity(8) };
+    let listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit));
     let incoming = incoming(listener, socket, tls, &Handle::current());
     let incoming = incoming.map(|connection| connection.unwrap());
     Server { uri, metrics, incoming }
 }
 
-impl<S: Stream<Item = Guarded> + Unpin> Server<S> {
+impl<S: Stream<Item = Accepted> + Unpin> Server<S> {
     async fn plain(&self) -> TcpStream {
         TcpStream::connect(self.uri.authority().unwrap().as_str()).await.unwrap()
     }
 
     /// Accepts the next connection and sends first, as an HTTP/2 server does.
-    async fn greet(&mut self) -> Guarded {
+    async fn greet(&mut self) -> Accepted {
         let mut connection = self.incoming.next().await.unwrap();
         connection.write_all(b"!").await.unwrap();
         connection.flush().await.unwrap();
@@ -184,15 +184,15 @@ async fn a_silent_client_blocks_no_other_and_times_out() {
 }
 
 /// Reads the preface, which admits a pending connection.
-async fn read_preface(connection: &mut Guarded) -> io::Result<()> {
+async fn read_preface(connection: &mut Accepted) -> io::Result<()> {
     connection.read_exact(&mut [0; 24]).await.map(drop)
 }
 
 /// Connects to a server, and returns both ends.
 async fn connect_pair(
-    server: &mut Server<impl Stream<Item = Guarded> + Unpin>,
-    call: Call,
-) -> (Guarded, Box<dyn Wire>) {
+    server: &mut Server<impl Stream<Item = Accepted> + Unpin>,
+    call: ClientSettings,
+) -> (Accepted, Box<dyn Wire>) {
     let uri = server.uri.clone();
     let (here, there) = tokio::join!(server.greet(), reach(&uri, Some(call)));
     let mut there = there.unwrap();
@@ -264,14 +264,15 @@ async fn a_raft_sender_must_match_its_certificate() {
     let audit = Audit::new(NodeId(1), metrics.clone());
     let members = std::collections::BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
     let config = consensus::Config::new(NodeId(1), data.path().to_owned(), members);
-    let config = consensus::Config { vouch: vouch(metrics.clone(), audit.clone()), ..config };
+    let config =
+        consensus::Config { vouch: authenticator(metrics.clone(), audit.clone()), ..config };
     let (_consensus, raft) =
         consensus::Consensus::start(config, Box::new(|_, _, _| {})).await.unwrap();
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let uri = format!("http://{}", socket.local_addr().unwrap());
     let tls = move || one.demand(Port::Peer);
-    let bounds = Bounds::with_places(8);
-    let listener = Door::new(Port::Peer, bounds, metrics.clone(), Some(audit));
+    let bounds = Bounds::with_capacity(8);
+    let listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit));
     let incoming = incoming(listener, socket, tls, &Handle::current());
     let serving = tonic::transport::Server::builder().add_service(raft);
     tokio::spawn(serving.serve_with_incoming(incoming));

@@ -1,7 +1,7 @@
 //! A listener's record of one connection.
 
 use super::pending::{ConnectionId, source_of};
-use super::{Door, Refused};
+use super::{Listener, Refused};
 use crate::config::Port;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -12,23 +12,23 @@ use tokio::time::{Sleep, sleep};
 
 /// A connection: pending until the client has identified itself, then admitted. Dropping it frees its slot.
 #[derive(Debug)]
-pub struct Guest {
-    listener: Arc<Door>,
+pub struct Connection {
+    listener: Arc<Listener>,
     address: SocketAddr,
     id: ConnectionId,
     slot: OnceLock<OwnedSemaphorePermit>,
 }
 
-impl Guest {
+impl Connection {
     pub(super) fn new(
-        listener: Arc<Door>,
+        listener: Arc<Listener>,
         address: SocketAddr,
         id: ConnectionId,
         evicted: oneshot::Receiver<()>,
-    ) -> (Self, Summons) {
-        let late = Box::pin(sleep(listener.bounds.patience));
+    ) -> (Self, Eviction) {
+        let late = Box::pin(sleep(listener.bounds.timeout));
         let connection = Self { listener, address, id, slot: OnceLock::new() };
-        (connection, Summons { evicted: Some(evicted), late })
+        (connection, Eviction { evicted: Some(evicted), late })
     }
 
     /// Returns where the connection comes from.
@@ -50,7 +50,7 @@ impl Guest {
         if !self.listener.pending().remove(self.id) {
             return Err(Refused::Crowded);
         }
-        let full = |_| Refused::Full(self.listener.bounds.places);
+        let full = |_| Refused::Full(self.listener.bounds.capacity);
         let slot = Arc::clone(&self.listener.slots).try_acquire_owned().map_err(full)?;
         // The cell was empty above, and no other task has this connection.
         let _ = self.slot.set(slot);
@@ -74,7 +74,7 @@ impl Guest {
     }
 }
 
-impl Drop for Guest {
+impl Drop for Connection {
     fn drop(&mut self) {
         if self.slot.get().is_none() {
             self.listener.pending().remove(self.id);
@@ -84,12 +84,12 @@ impl Drop for Guest {
 
 /// Resolves when a pending connection is evicted or times out; never for an admitted one.
 #[derive(Debug)]
-pub struct Summons {
+pub struct Eviction {
     evicted: Option<oneshot::Receiver<()>>,
     late: Pin<Box<Sleep>>,
 }
 
-impl Summons {
+impl Eviction {
     /// Waits for `work`, unless the connection is evicted first.
     pub async fn or<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Refused> {
         tokio::select! {
@@ -100,7 +100,7 @@ impl Summons {
     }
 }
 
-impl Future for Summons {
+impl Future for Eviction {
     type Output = Refused;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Refused> {

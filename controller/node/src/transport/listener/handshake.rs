@@ -1,7 +1,7 @@
 //! The start of a connection, in TLS or plain text.
 
-use super::{Guest, Refused, Summons, reregister};
-use baton_pki::tls::{self, Demand, Identity, Secured};
+use super::{Connection, Eviction, Refused, reregister};
+use baton_pki::tls::{self, Identity, Secured, ServerSettings};
 use std::io;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -26,15 +26,15 @@ impl Transport {
     }
 }
 
-impl Guest {
+impl Connection {
     /// Waits for the first byte, in plain text for at most `plain_timeout`, then runs the TLS handshake if `tls` is set.
     ///
     /// A client that stays silent or closes at once costs no TLS state.
     pub(crate) async fn handshake(
         &self,
         stream: TcpStream,
-        eviction: &mut Summons,
-        tls: Option<Demand>,
+        eviction: &mut Eviction,
+        tls: Option<ServerSettings>,
         plain_timeout: Duration,
     ) -> Result<Transport, Refused> {
         // The first read detects a broken connection.

@@ -24,11 +24,11 @@ mod scheduler;
 #[cfg(test)]
 mod tests;
 
-pub use connection::{Guest, Summons};
+pub use connection::{Connection, Eviction};
 pub(crate) use handshake::Transport;
 pub use refused::Refused;
 
-use crate::audit::{Audit, Who};
+use crate::audit::{Audit, Principal};
 use crate::config::Port;
 use crate::log_target;
 use crate::metrics::Metrics;
@@ -45,7 +45,7 @@ use tokio::sync::Semaphore;
 
 /// One port and its connections.
 #[derive(Debug)]
-pub struct Door {
+pub struct Listener {
     port: Port,
     bounds: Bounds,
     pending: Mutex<PendingConnections>,
@@ -61,31 +61,31 @@ pub struct Door {
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     /// Maximum number of connections that have not identified themselves yet.
-    pub visitors: usize,
+    pub pending: usize,
     /// Time that a connection has to identify itself.
-    pub patience: Duration,
+    pub timeout: Duration,
     /// Maximum number of admitted connections.
-    pub places: usize,
+    pub capacity: usize,
 }
 
 impl Bounds {
     /// Returns the limits of a port that admits `capacity` connections.
     ///
     /// At least as many may be pending, so legitimate clients never evict each other, even if all connect at once.
-    pub fn with_places(places: usize) -> Self {
-        Self { visitors: places.max(MIN_PENDING), patience: HANDSHAKE_TIMEOUT, places }
+    pub fn with_capacity(capacity: usize) -> Self {
+        Self { pending: capacity.max(MIN_PENDING), timeout: HANDSHAKE_TIMEOUT, capacity }
     }
 }
 
-impl Door {
+impl Listener {
     /// Returns a listener without connections. It records refusals in `audit`, if given.
     pub fn new(port: Port, bounds: Bounds, metrics: Metrics, audit: Option<Audit>) -> Arc<Self> {
         Arc::new(Self {
             port,
             bounds,
-            pending: Mutex::new(PendingConnections::new(bounds.visitors)),
+            pending: Mutex::new(PendingConnections::new(bounds.pending)),
             scheduler: Scheduler::new(std::thread::available_parallelism().map_or(1, usize::from)),
-            slots: Arc::new(Semaphore::new(bounds.places)),
+            slots: Arc::new(Semaphore::new(bounds.capacity)),
             metrics,
             audit,
             refusals: RefusalLog::default(),
@@ -96,7 +96,7 @@ impl Door {
     pub async fn open<F: Future<Output = ()> + Send + 'static>(
         self: Arc<Self>,
         socket: TcpListener,
-        handle: impl Fn(TcpStream, Guest, Summons) -> F,
+        handle: impl Fn(TcpStream, Connection, Eviction) -> F,
     ) {
         // Registers the socket with the current runtime.
         let socket = match socket.into_std().and_then(TcpListener::from_std) {
@@ -124,10 +124,10 @@ impl Door {
     }
 
     /// Adds a pending connection, evicting another at the limit.
-    fn add_pending(self: &Arc<Self>, address: SocketAddr) -> (Guest, Summons) {
+    fn add_pending(self: &Arc<Self>, address: SocketAddr) -> (Connection, Eviction) {
         self.metrics.connection_accepted(self.port);
         let (id, evicted) = self.pending().insert(address.ip());
-        Guest::new(Arc::clone(self), address, id, evicted)
+        Connection::new(Arc::clone(self), address, id, evicted)
     }
 
     /// Counts, logs and audits a refused connection.
@@ -136,9 +136,14 @@ impl Door {
         self.refusals.log(self.port, address, why);
         let Some(audit) = &self.audit else { return };
         match why {
-            Refused::Tls(why) => audit.turned_away(address, self.port, why),
+            Refused::Tls(why) => audit.connection_refused(address, self.port, why),
             Refused::Crowded | Refused::Full(_) => {
-                audit.refused(&Who::at(address), "connect", format!("port {}", self.port), why);
+                audit.refused(
+                    &Principal::at(address),
+                    "connect",
+                    format!("port {}", self.port),
+                    why,
+                );
             }
             // The client requested nothing.
             Refused::Late | Refused::Gone | Refused::Greeting(_) => {}

@@ -2,7 +2,7 @@
 
 use super::*;
 use baton_pki::issuer::fixtures::{issue, node, pki};
-use baton_pki::tls::{Demand, Tls};
+use baton_pki::tls::{ServerSettings, Tls};
 use migration::NodeId;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, ServerConfig};
@@ -17,16 +17,16 @@ use tokio::time::timeout;
 struct Server {
     address: SocketAddr,
     metrics: Metrics,
-    accepted: mpsc::UnboundedReceiver<(Transport, Guest, Summons)>,
+    accepted: mpsc::UnboundedReceiver<(Transport, Connection, Eviction)>,
 }
 
 async fn port(bounds: Bounds, tls: Option<Arc<ServerConfig>>) -> Server {
     let socket = bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let (address, metrics) = (socket.local_addr().unwrap(), Metrics::new());
-    let listener = Door::new(Port::Peer, bounds, metrics.clone(), None);
+    let listener = Listener::new(Port::Peer, bounds, metrics.clone(), None);
     let (sender, accepted) = mpsc::unbounded_channel();
     tokio::spawn(listener.open(socket, move |stream, connection, mut eviction| {
-        let (tls, sender) = (tls.clone().map(Demand::from), sender.clone());
+        let (tls, sender) = (tls.clone().map(ServerSettings::from), sender.clone());
         async move {
             match connection.handshake(stream, &mut eviction, tls, LONG).await {
                 Ok(transport) => drop(sender.send((transport, connection, eviction))),
@@ -65,8 +65,8 @@ async fn closed_by_server(stream: &mut TcpStream) -> bool {
     matches!(timeout(LONG, stream.read(&mut [0])).await, Ok(Ok(0) | Err(_)))
 }
 
-fn few(visitors: usize) -> Bounds {
-    Bounds { visitors, patience: LONG, places: 8 }
+fn few(pending: usize) -> Bounds {
+    Bounds { pending, timeout: LONG, capacity: 8 }
 }
 
 const LONG: Duration = Duration::from_secs(30);
@@ -107,7 +107,7 @@ async fn an_evicted_connection_cannot_be_admitted() {
 
 #[tokio::test]
 async fn an_admitted_connection_holds_one_slot() {
-    let mut port = port(Bounds { places: 1, ..few(8) }, None).await;
+    let mut port = port(Bounds { capacity: 1, ..few(8) }, None).await;
     let mut handshake = async || {
         let mut stream = port.dial().await;
         stream.write_all(b"!").await.unwrap();
@@ -123,7 +123,7 @@ async fn an_admitted_connection_holds_one_slot() {
 
 #[tokio::test]
 async fn silent_and_closed_connections_are_refused() {
-    let mut port = port(Bounds { patience: Duration::from_millis(50), ..few(8) }, None).await;
+    let mut port = port(Bounds { timeout: Duration::from_millis(50), ..few(8) }, None).await;
     drop(port.dial().await);
     port.until_refused("gone", 1).await;
     let mut silent = port.dial().await;

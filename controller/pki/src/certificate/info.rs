@@ -9,7 +9,7 @@ use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
 /// The fields of a certificate; its signature is not verified.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Facts {
+pub struct CertificateInfo {
     /// Distinguished name of its owner.
     pub subject: String,
     /// Distinguished name of its issuer.
@@ -34,7 +34,7 @@ pub struct Facts {
     pub sha256: String,
 }
 
-impl Facts {
+impl CertificateInfo {
     /// Reads a certificate in DER.
     pub fn of(der: &[u8]) -> Result<Self, IdentityError> {
         let unreadable = |error: &dyn ToString| IdentityError::Unreadable(error.to_string());

@@ -1,6 +1,6 @@
 //! Proposes a client's change to the log, and converts the reply to a gRPC status.
 
-use crate::audit::Who;
+use crate::audit::Principal;
 use crate::clock::unix_ms;
 use consensus::{Consensus, ProposeError};
 use migration::NodeId;
@@ -11,7 +11,7 @@ use tonic::Status;
 
 /// The author of a change, and its reason.
 #[derive(Clone, Debug, Default)]
-pub struct Asker {
+pub struct Requester {
     /// The name in the audit trail.
     pub actor: String,
     /// The reason that the client gave.
@@ -19,20 +19,20 @@ pub struct Asker {
     /// The request's origin, for the audit trail.
     pub origin: Option<Origin>,
     /// The client whose audit quota is charged; `None` for follow-up commands.
-    pub who: Option<Who>,
+    pub who: Option<Principal>,
 }
 
-impl Asker {
+impl Requester {
     /// Returns the author of a request to `node`.
-    pub fn of(who: &Who, node: NodeId, reason: impl Into<String>) -> Self {
+    pub fn of(who: &Principal, node: NodeId, reason: impl Into<String>) -> Self {
         let (actor, reason) = (who.actor.clone(), reason.into());
         Self { actor, reason, origin: Some(who.origin(node)), who: Some(who.clone()) }
     }
 }
 
 /// Proposes `op` on a client's behalf.
-pub async fn propose(consensus: &Consensus, asker: Asker, op: Op) -> Result<Done, Status> {
-    let Asker { actor, origin, .. } = asker;
+pub async fn propose(consensus: &Consensus, requester: Requester, op: Op) -> Result<Done, Status> {
+    let Requester { actor, origin, .. } = requester;
     let reply = consensus.propose(Command { actor, at_ms: unix_ms(), origin, op }).await;
     reply.map_err(unavailable).and_then(done)
 }
@@ -47,7 +47,7 @@ pub fn done(reply: Reply) -> Result<Done, Status> {
 }
 
 /// Returns whether the log itself refused, in which case the refusal is already audited.
-pub fn is_in_the_trail(status: &Status) -> bool {
+pub fn is_audited(status: &Status) -> bool {
     status.source().is_some_and(|source| source.is::<Refusal>())
 }
 

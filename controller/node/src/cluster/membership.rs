@@ -3,7 +3,7 @@
 //! - Add: refused for a number that was ever removed; then a learner, then a voter; then the node that it replaces is retired.
 //! - Remove: refused while the node serves a switch; then it is no member; then it is retired.
 
-use crate::cluster::asker::{Asker, propose, refused, unavailable};
+use crate::cluster::proposal::{Requester, propose, refused, unavailable};
 use consensus::{Admitted, Consensus, Newcomer, ProposeError};
 use migration::NodeId;
 use migration::ownership::{Life, Op, Refusal};
@@ -14,31 +14,31 @@ use tonic::Status;
 
 /// A node's membership at a given address.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Standing {
+pub enum Membership {
     /// Not a member at this address.
-    Stranger,
+    NonMember,
     /// A member without a vote.
     Learner,
     /// A voting member.
     Voter,
 }
 
-impl Standing {
+impl Membership {
     /// Returns the membership of `node` at `address`.
     pub fn of(consensus: &Consensus, node: NodeId, address: &str) -> Self {
         match consensus.status().members.get(&node) {
-            Some(member) if member.address != address => Self::Stranger,
+            Some(member) if member.address != address => Self::NonMember,
             Some(member) if member.voter => Self::Voter,
             Some(_) => Self::Learner,
-            None => Self::Stranger,
+            None => Self::NonMember,
         }
     }
 
     /// Returns the audit text for the step from this state to `admitted`, if anything changed.
-    pub fn news(self, admitted: Admitted) -> Option<&'static str> {
+    pub fn audit_text(self, admitted: Admitted) -> Option<&'static str> {
         match (self, admitted) {
-            (Self::Stranger | Self::Learner, Admitted::Voter) => Some("it is a voter"),
-            (Self::Stranger, Admitted::CatchingUp { .. }) => {
+            (Self::NonMember | Self::Learner, Admitted::Voter) => Some("it is a voter"),
+            (Self::NonMember, Admitted::CatchingUp { .. }) => {
                 Some("it is a member without a vote, and catches up")
             }
             (Self::Voter, _) | (Self::Learner, Admitted::CatchingUp { .. }) => None,
@@ -64,7 +64,7 @@ pub async fn check_address(address: &str) -> Result<(), Status> {
 pub async fn add(
     consensus: &Consensus,
     newcomer: Newcomer,
-    asker: Asker,
+    requester: Requester,
 ) -> Result<Admitted, Status> {
     consensus.read_linearizable().await.map_err(failed)?;
     let Newcomer { node, replaces, dry_run, .. } = newcomer;
@@ -83,11 +83,11 @@ pub async fn add(
     })?;
     let admitted = consensus.add_node(newcomer).await.map_err(failed)?;
     if let (Admitted::Voter, Some(replaced), false) = (admitted, replaces, dry_run) {
-        let reason = match asker.reason.as_str() {
+        let reason = match requester.reason.as_str() {
             "" => format!("replaced by node {node}"),
             reason => reason.to_owned(),
         };
-        retire(consensus, replaced, Asker { reason, ..asker }).await?;
+        retire(consensus, replaced, Requester { reason, ..requester }).await?;
     }
     Ok(admitted)
 }
@@ -98,7 +98,7 @@ pub async fn remove(
     node: NodeId,
     dead: bool,
     dry_run: bool,
-    asker: Asker,
+    requester: Requester,
 ) -> Result<(), Status> {
     consensus.read_linearizable().await.map_err(failed)?;
     let is_member = consensus.status().members.contains_key(&node);
@@ -117,12 +117,12 @@ pub async fn remove(
     if dry_run || is_retired {
         return Ok(());
     }
-    retire(consensus, node, asker).await
+    retire(consensus, node, requester).await
 }
 
-async fn retire(consensus: &Consensus, node: NodeId, asker: Asker) -> Result<(), Status> {
-    let reason = asker.reason.clone();
-    propose(consensus, asker, Op::Retire { node, reason }).await.map(drop)
+async fn retire(consensus: &Consensus, node: NodeId, requester: Requester) -> Result<(), Status> {
+    let reason = requester.reason.clone();
+    propose(consensus, requester, Op::Retire { node, reason }).await.map(drop)
 }
 
 /// Reports a leader's refusal as a failed precondition.
