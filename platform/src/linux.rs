@@ -8,7 +8,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -16,6 +16,11 @@ use tokio::io::unix::AsyncFd;
 /// Returns the time since boot, including the time in suspend (`CLOCK_BOOTTIME`).
 pub fn uptime() -> Duration {
     time::clock_gettime(ClockId::Boottime).try_into().expect("the clock is not negative")
+}
+
+/// Returns a path to the running program, also after its file was replaced.
+pub fn own_program() -> PathBuf {
+    "/proc/self/exe".into()
 }
 
 /// Swaps two folders atomically (`renameat2`). Both must exist.

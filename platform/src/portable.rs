@@ -4,7 +4,7 @@ use rustix::process::Pid;
 use rustix::time::{ClockId, clock_gettime};
 use std::ffi::OsStr;
 use std::os::unix::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io, thread};
 
@@ -16,6 +16,11 @@ pub fn uptime() -> Duration {
 /// Returns the address of a Unix socket. There is no abstract namespace.
 pub fn socket_address(name: &OsStr) -> io::Result<SocketAddr> {
     SocketAddr::from_pathname(name)
+}
+
+/// Returns the file that this process was started from, or an empty path. An upgrade may have replaced the file.
+pub fn own_program() -> PathBuf {
+    std::env::current_exe().unwrap_or_default()
 }
 
 /// Swaps two folders in three steps. `old` is briefly missing, and a crash can leave it as `OLD.swap`.

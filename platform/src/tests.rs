@@ -47,3 +47,8 @@ fn only_linux_has_abstract_sockets() {
     assert!(linux::socket_address("@a".as_ref()).unwrap().as_pathname().is_none());
     assert!(portable::socket_address("@a".as_ref()).unwrap().as_pathname().is_some());
 }
+
+#[test]
+fn both_paths_name_this_program() {
+    assert_eq!(linux::own_program().canonicalize().unwrap(), portable::own_program());
+}

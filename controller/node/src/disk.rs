@@ -86,8 +86,7 @@ pub fn start_anew() -> io::Error {
     std::thread::sleep(PAUSE);
     let mut arguments = std::env::args_os();
     let name = arguments.next().unwrap_or_default();
-    // This path names the same program even if its file was replaced.
-    std::process::Command::new("/proc/self/exe").arg0(name).args(arguments).exec()
+    std::process::Command::new(platform::own_program()).arg0(name).args(arguments).exec()
 }
 
 /// The node stops below this: the log's reserve, and as much again for its final entries.

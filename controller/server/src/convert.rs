@@ -4,9 +4,9 @@ use baton_node::config::bridge;
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{
-    AbortReason, Alarm, AuditEntry, Cause, Change, Deed, Details, Drain, DrainEnd, Migration,
-    MigrationId, NoSeal, Node, Note, Object, ObjectKind, Occasion, Origin, Ownership, Place, State,
-    Switch, Trail, Verdict,
+    AbortReason, Alarm, AuditEntry, AuditRecord, Cause, Change, Details, Drain, DrainEnd,
+    Migration, MigrationId, NoSeal, Node, Note, Object, ObjectKind, Occasion, Origin, Ownership,
+    Place, State, Switch, Trail, Verdict,
 };
 use migration::report::{Mark, Message, Report, What};
 use migration::seat::Guarantee;
@@ -186,7 +186,7 @@ fn place_of(Place { sequence, hash }: Place) -> proto::AuditPlace {
 }
 
 fn entry_of(AuditEntry { sequence, deed, hash }: &AuditEntry) -> proto::AuditEntry {
-    let Deed { at_ms, actor, origin, action, object, reason, outcome, times } = deed.clone();
+    let AuditRecord { at_ms, actor, origin, action, object, reason, outcome, times } = deed.clone();
     proto::AuditEntry {
         sequence: *sequence,
         at_ms,
@@ -220,7 +220,7 @@ fn entry_from(message: &proto::AuditEntry) -> Result<AuditEntry, NoSeal> {
     let proto::AuditEntry { sequence, at_ms, certified, node, refused, times, .. } = *message;
     let outcome = message.outcome.clone();
     let origin = Origin { node: NodeId(node), address: message.address.clone(), certified };
-    let deed = Deed {
+    let deed = AuditRecord {
         at_ms,
         actor: message.actor.clone(),
         origin,

@@ -3,7 +3,7 @@
 use crate::{EventBuffer, Node, http, port};
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
-use consensus::{News, Revision};
+use consensus::{Revision, StateChange};
 use migration::ownership::Ownership;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl Server {
 }
 
 impl Api for Server {
-    fn observe(&self, state: &Ownership, change: &News, revision: Revision) {
+    fn observe(&self, state: &Ownership, change: &StateChange, revision: Revision) {
         self.events.note(state, change, revision);
     }
 

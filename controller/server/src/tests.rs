@@ -13,7 +13,7 @@ use consensus::Config;
 use migration::gate::Mode;
 use migration::ownership::{Addresses, Command, Done, MigrationId, Op, Protocol, Reply, Token};
 use migration::report::{Mark, Message, Report, What};
-use migration::seat::{Face, Guarantees};
+use migration::seat::{Guarantees, SwitchStatus};
 use openflow::{Dpid, GenerationId, Role, Version};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -391,7 +391,7 @@ async fn a_watch_sends_running_migrations_and_then_changes() {
 #[tokio::test]
 async fn a_switch_shows_the_seat_of_every_connected_node() {
     let bench = Bench::with_switch().await;
-    let status = Face {
+    let status = SwitchStatus {
         role: Role::Master,
         generation: GenerationId(1),
         gate: Mode::Process,

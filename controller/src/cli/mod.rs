@@ -228,8 +228,8 @@ fn footer(answered_by: u64, applied: u64, common: &Common) -> String {
 fn actor() -> String {
     let variable = |name| std::env::var(name).ok().filter(|user| !user.is_empty());
     let user = variable("USER").or_else(|| variable("LOGNAME")).unwrap_or_else(user);
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
-    let host = host.as_deref().map_or("localhost", str::trim);
+    let system = rustix::system::uname();
+    let host = system.nodename().to_string_lossy();
     format!("{user}@{host}").replace(char::is_control, "?")
 }
 

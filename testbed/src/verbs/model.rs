@@ -5,7 +5,7 @@ use migration::ownership::{Protocol, Rule};
 use migration::protocol::Probe;
 use serde::Serialize;
 use std::time::Instant;
-use worlds::model::{self, Found, Scenario, Sort};
+use worlds::model::{self, FaultKind, Found, Scenario};
 
 /// Checks every interleaving of one hand-over, failures included, against what is promised.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,7 +27,7 @@ pub struct Options {
     pub faults: u8,
     /// What sorts of faults, separated by commas; all of them if not given.
     #[arg(long, value_enum, value_delimiter = ',')]
-    pub sorts: Vec<Sort>,
+    pub sorts: Vec<FaultKind>,
     /// Asks that even a winner whose power is cut as it finishes loses nothing.
     #[arg(long)]
     pub strict: bool,
@@ -63,7 +63,7 @@ pub fn run(options: &Options) -> Result<Outcome, Failure> {
     if candidates > 1 && protocol.table().probe == Probe::None {
         return Err(Failure(format!("{protocol} takes one candidate")));
     }
-    let sorts = if options.sorts.is_empty() { &Sort::ALL[..] } else { &options.sorts };
+    let sorts = if options.sorts.is_empty() { &FaultKind::ALL[..] } else { &options.sorts };
     let mut scenario =
         Scenario::new(protocol, usize::from(candidates), packets).with(faults, sorts);
     (scenario.rule, scenario.strict) = (options.rule, options.strict);

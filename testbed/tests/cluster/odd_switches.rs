@@ -4,13 +4,13 @@
 use super::common::*;
 use openflow::{TableId, Version};
 use testbed::harness::switches::What;
-use vswitch::{Habits, Roles};
+use vswitch::{Quirks, Roles};
 
 /// A switch's answers to what it does not know, of which a session may get a few.
 const FEW: u64 = 12;
 
 /// Starts two nodes and a switch of these habits, and waits until packets are answered.
-async fn start_odd(habits: Habits, version: Version, extra: &str) -> Lab {
+async fn start_odd(habits: Quirks, version: Version, extra: &str) -> Lab {
     let mut lab = Lab::new(start_cluster(Options { nodes: 2, ..configured(extra) }).await);
     lab.add_switch(|switch| switches::Options { habits, versions: vec![version], ..switch });
     lab.cluster.connected(lab.switches[0].dpid()).await.unwrap();
@@ -34,7 +34,7 @@ async fn a_switch_without_roles_is_served_and_moved_under_the_lease_alone() {
         (Roles::Fixed, Version::V1_4),
     ];
     for (roles, version) in cases {
-        let habits = Habits { roles, demotes_silently: true, ..Habits::default() };
+        let habits = Quirks { roles, demotes_silently: true, ..Quirks::default() };
         let lab = start_odd(habits, version, "").await;
         let switch = &lab.switches[0];
         switch.ready(LONG).await.unwrap();
@@ -75,7 +75,7 @@ async fn a_switch_without_roles_is_served_and_moved_under_the_lease_alone() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn direct_is_offered_only_where_a_lost_role_is_told() {
-    let habits = Habits { demotes_silently: true, ..Habits::default() };
+    let habits = Quirks { demotes_silently: true, ..Quirks::default() };
     let lab = start_odd(habits, Version::V1_3, "").await;
     let switch = &lab.switches[0];
     switch.ready(LONG).await.unwrap();
@@ -93,7 +93,7 @@ async fn direct_is_offered_only_where_a_lost_role_is_told() {
     assert_eq!(lacks(&lab,).await, ["role-status"]);
 
     // It has shown it once it did it.
-    switch.set_habits(Habits::default());
+    switch.set_habits(Quirks::default());
     lab.cluster.migrate(switch.dpid(), lab.another(owner)).await.unwrap();
     lab.cluster.migrate(switch.dpid(), owner).await.unwrap();
     lab.cluster.migrate_by(switch.dpid(), &["--to", &to, "--protocol", "direct"]).await.unwrap();
@@ -103,7 +103,7 @@ async fn direct_is_offered_only_where_a_lost_role_is_told() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_marker_that_the_switch_refuses_is_named_as_the_reason() {
-    let habits = Habits { refuses_markers: true, ..Habits::default() };
+    let habits = Quirks { refuses_markers: true, ..Quirks::default() };
     let lab = start_odd(habits, Version::V1_3, "").await;
     let switch = &lab.switches[0];
     switch.ready(LONG).await.unwrap();
@@ -146,7 +146,7 @@ async fn deleted_flows_are_put_back_in_one_exchange_by_the_owner_alone() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn baton_s_flows_go_to_the_table_that_is_configured_for_the_switch() {
-    let habits = Habits { first_table: TableId(2), ..Habits::default() };
+    let habits = Quirks { first_table: TableId(2), ..Quirks::default() };
     let lab = start_odd(habits, Version::V1_3, "[openflow]\ntables = { s1 = 2 }\n").await;
     let switch = &lab.switches[0];
     switch.ready(LONG).await.unwrap();
@@ -165,8 +165,8 @@ async fn baton_s_flows_go_to_the_table_that_is_configured_for_the_switch() {
 #[ignore = "test-all: slow"]
 async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
     let refusals = [
-        (Habits { first_table: TableId(2), ..Habits::default() }, "OFPFMFC_BAD_TABLE_ID"),
-        (Habits { is_full: true, ..Habits::default() }, "OFPFMFC_TABLE_FULL"),
+        (Quirks { first_table: TableId(2), ..Quirks::default() }, "OFPFMFC_BAD_TABLE_ID"),
+        (Quirks { is_full: true, ..Quirks::default() }, "OFPFMFC_TABLE_FULL"),
     ];
     for (habits, code) in refusals {
         let lab = start_odd(habits, Version::V1_3, "").await;
@@ -181,7 +181,7 @@ async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
         )
         .await;
         assert!(errors() <= FEW, "{} errors", errors());
-        switch.set_habits(Habits::default());
+        switch.set_habits(Quirks::default());
         switch.ready(LONG).await.unwrap();
         until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
     }

@@ -3,7 +3,7 @@
 use crate::harness::Cluster;
 use consensus::Consensus;
 use migration::NodeId;
-use migration::ownership::{Addresses, Command, Done, Op, Wish};
+use migration::ownership::{Addresses, Command, Done, MoveRequest, Op};
 use migration::report::{Mark, Message, Report, What};
 use openflow::{Dpid, GenerationId};
 use std::path::Path;
@@ -66,8 +66,13 @@ async fn migrate(node: Consensus, dpid: Dpid, left: Arc<AtomicU64>) {
     while left.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
         let winner = NodeId(owner.0 % 3 + 1);
         let reason = "the load is uneven: node 1 has a third more than node 2".to_owned();
-        let wish =
-            Wish { dpid, candidates: vec![winner], reason, deadline_ms: 5_000, ..Wish::default() };
+        let wish = MoveRequest {
+            dpid,
+            candidates: vec![winner],
+            reason,
+            deadline_ms: 5_000,
+            ..MoveRequest::default()
+        };
         let Done::Opened(id) = propose(&node, Op::Open(wish)).await else { return };
         let token = node.read(|state| state.migrations()[&id].token);
         propose(&node, Op::Commit { id, token, winner }).await;

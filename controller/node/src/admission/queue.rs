@@ -4,7 +4,7 @@ use super::backlog::Backlog;
 use crate::config::Admission;
 use crate::registry::{Cause, Ceiling};
 use bytes::Bytes;
-use network::Budget;
+use network::TokenBucket;
 use std::time::Duration;
 
 /// A session's queued packet-ins and its token buckets.
@@ -17,13 +17,13 @@ pub(crate) struct Queue {
     ceiling: Ceiling,
     /// The cause to which shed packet-ins are attributed.
     cause: Cause,
-    packets: Budget,
+    packets: TokenBucket,
     /// Whether the bucket has refilled for one [`POLL_INTERVAL`] since it was empty. Smaller batches cost more per packet.
     is_running: bool,
     /// Limits the discovery frames that bypass the queue.
-    discovery: Budget,
+    discovery: TokenBucket,
     /// Limits the bytes read in search of control messages while packet-ins are blocked.
-    read_ahead: Budget,
+    read_ahead: TokenBucket,
     /// When to read again.
     resumes_at: Duration,
 }
@@ -50,16 +50,16 @@ impl Queue {
             own_burst: config.switch_burst,
             ceiling: Ceiling::NONE,
             cause: Cause::Share,
-            packets: Budget::new(0, 0),
+            packets: TokenBucket::new(0, 0),
             is_running: false,
-            discovery: Budget::new(DISCOVERY[0], DISCOVERY[1]),
-            read_ahead: Budget::new(READ_AHEAD[0], READ_AHEAD[1]),
+            discovery: TokenBucket::new(DISCOVERY[0], DISCOVERY[1]),
+            read_ahead: TokenBucket::new(READ_AHEAD[0], READ_AHEAD[1]),
             resumes_at: Duration::ZERO,
         };
         if let Some(rate) = config.switch_rate {
             queue.ceiling = own;
             queue.cause = Cause::Switch;
-            queue.packets = Budget::new(rate, config.switch_burst);
+            queue.packets = TokenBucket::new(rate, config.switch_burst);
         }
         queue
     }

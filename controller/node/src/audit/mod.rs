@@ -17,9 +17,11 @@ use crate::log_target;
 use crate::metrics::Metrics;
 use crate::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Refused, Role};
-use consensus::{Consensus, News};
+use consensus::{Consensus, StateChange};
 use migration::NodeId;
-use migration::ownership::{AuditEntry, Command, Deed, Op, Origin, Ownership, Reply, Verdict};
+use migration::ownership::{
+    AuditEntry, AuditRecord, Command, Op, Origin, Ownership, Reply, Verdict,
+};
 use queue::{FLUSH_INTERVAL, Queue};
 use quota::Quotas;
 use std::fmt::Display;
@@ -118,7 +120,7 @@ impl Audit {
         why: impl Display,
     ) {
         let record = self.record(who, action, object.into(), Verdict::Refused(why.to_string()));
-        self.merge(who, Deed { reason: reason.to_owned(), ..record });
+        self.merge(who, AuditRecord { reason: reason.to_owned(), ..record });
     }
 
     /// Takes one entry from the client's quota, and returns whether one was left. Changes beyond it go to [`Self::merge`].
@@ -129,14 +131,14 @@ impl Audit {
     }
 
     /// Queues a record, merged with similar ones.
-    pub fn merge(&self, who: &Principal, record: Deed) {
+    pub fn merge(&self, who: &Principal, record: AuditRecord) {
         let (host, record) = (who.address.ip(), record.bounded());
         let merged = self.queue(|queue| queue.merge(host, record, Instant::now()));
         self.count("merged", merged.into());
     }
 
     /// Queues a record without merging it.
-    pub fn append(&self, record: Deed) {
+    pub fn append(&self, record: AuditRecord) {
         let lost = self.queue(|queue| queue.enqueue(record.bounded()));
         self.count("dropped", lost);
     }
@@ -161,12 +163,18 @@ impl Audit {
         outcome: impl Into<String>,
     ) {
         let record = self.record(who, action, object.into(), Verdict::Done(outcome.into()));
-        let record = Deed { reason: reason.to_owned(), ..record };
+        let record = AuditRecord { reason: reason.to_owned(), ..record };
         if self.take_quota(who) { self.append(record) } else { self.merge(who, record) }
     }
 
-    fn record(&self, who: &Principal, action: &str, object: String, outcome: Verdict) -> Deed {
-        Deed {
+    fn record(
+        &self,
+        who: &Principal,
+        action: &str,
+        object: String,
+        outcome: Verdict,
+    ) -> AuditRecord {
+        AuditRecord {
             at_ms: unix_ms(),
             actor: who.actor.clone(),
             origin: who.origin(self.0.node),
@@ -182,7 +190,7 @@ impl Audit {
     async fn flush(
         &self,
         consensus: &Consensus,
-        take: impl Fn(&mut Queue) -> (Vec<Deed>, u64),
+        take: impl Fn(&mut Queue) -> (Vec<AuditRecord>, u64),
     ) -> bool {
         let (records, lost) = self.queue(&take);
         self.count("dropped", lost);
@@ -220,7 +228,7 @@ impl Audit {
 }
 
 /// Proposes queued records. Delivery is at least once, because a reply may be lost.
-pub(crate) async fn run(audit: Audit, consensus: Consensus) {
+pub async fn run(audit: Audit, consensus: Consensus) {
     loop {
         next_round(FLUSH_INTERVAL).await;
         let _guard = audit.0.proposing.lock().await;
@@ -229,7 +237,7 @@ pub(crate) async fn run(audit: Audit, consensus: Consensus) {
 }
 
 /// Flushes all records, due or not, during a graceful shutdown.
-pub(crate) async fn close(audit: &Audit, consensus: &Consensus) {
+pub async fn close(audit: &Audit, consensus: &Consensus) {
     let all = async {
         let _guard = audit.0.proposing.lock().await;
         while audit.queue(|queue| !queue.is_empty()) {
@@ -251,19 +259,21 @@ pub(crate) struct Logger(AtomicU64);
 
 impl Logger {
     /// Logs new entries. Those in a snapshot were logged by the nodes that applied them.
-    pub(crate) fn observe(&self, state: &Ownership, news: &News) {
+    pub(crate) fn observe(&self, state: &Ownership, news: &StateChange) {
         let head = state.trail().head().sequence;
         let recorded = self.0.swap(head, Ordering::Relaxed);
         match news {
-            News::Applied(_) if recorded < head => state.trail().since(recorded).for_each(event),
-            News::Applied(_) | News::Anything => {}
+            StateChange::Applied(_) if recorded < head => {
+                state.trail().since(recorded).for_each(event)
+            }
+            StateChange::Applied(_) | StateChange::Anything => {}
         }
     }
 }
 
 fn event(entry: &AuditEntry) {
     let AuditEntry { sequence, deed: record, hash } = entry;
-    let Deed { at_ms, actor, origin, action, object, reason, outcome, times } = record;
+    let AuditRecord { at_ms, actor, origin, action, object, reason, outcome, times } = record;
     let Origin { node, address, certified } = origin;
     let (refused, outcome) = (outcome.is_refused(), outcome.text());
     tracing::info!(
@@ -282,7 +292,7 @@ const RETRY: Duration = Duration::from_millis(100);
 mod tests {
     use super::queue::{MAX_KINDS, MAX_WAITING};
     use super::*;
-    use migration::ownership::MAX_DEEDS;
+    use migration::ownership::MAX_AUDIT_RECORDS;
 
     fn audit() -> Audit {
         Audit::new(NodeId(1), Metrics::new())
@@ -296,7 +306,7 @@ mod tests {
         audit.refused(who, "connect", "port peer", "no certificate was shown");
     }
 
-    fn take(audit: &Audit, now: Instant) -> Vec<Deed> {
+    fn take(audit: &Audit, now: Instant) -> Vec<AuditRecord> {
         let (records, lost) = audit.queue(|queue| queue.take(now));
         audit.count("dropped", lost);
         records
@@ -353,7 +363,7 @@ mod tests {
                 }
             }
             let recorded = take(&audit, start + Duration::from_secs(second + 1));
-            assert!(recorded.len() <= MAX_DEEDS);
+            assert!(recorded.len() <= MAX_AUDIT_RECORDS);
             entries += recorded.len();
             times += recorded.iter().map(|record| u64::from(record.times)).sum::<u64>();
             assert!(audit.queue(|queue| queue.kinds() <= MAX_KINDS + 1));
@@ -382,12 +392,12 @@ mod tests {
         let done = |number: usize| audit.done(&admin, "node add", number.to_string(), "", "");
         (0..MAX_WAITING).for_each(done);
         let taken = take(&audit, Instant::now());
-        assert_eq!(taken.len(), MAX_DEEDS);
+        assert_eq!(taken.len(), MAX_AUDIT_RECORDS);
         (MAX_WAITING..MAX_WAITING + 3).for_each(done);
         let lost = audit.queue(|queue| queue.requeue(taken));
         audit.count("dropped", lost);
         assert_eq!(count(&audit, "dropped"), 3);
-        let objects = |records: Vec<Deed>| records.into_iter().map(|record| record.object);
+        let objects = |records: Vec<AuditRecord>| records.into_iter().map(|record| record.object);
         let mut recorded = Vec::new();
         loop {
             let records = take(&audit, Instant::now());
@@ -429,7 +439,7 @@ mod tests {
                     "node 1".to_owned(),
                     Verdict::Done(String::new()),
                 );
-                audit.merge(&operator, Deed { reason: number.to_string(), ..record });
+                audit.merge(&operator, AuditRecord { reason: number.to_string(), ..record });
             }
         }
         assert!(entries < 300, "{entries} entries");

@@ -6,7 +6,7 @@
 //! ```
 
 use super::quota::Quotas;
-use migration::ownership::{Deed, MAX_DEEDS, Origin};
+use migration::ownership::{AuditRecord, MAX_AUDIT_RECORDS, Origin};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -18,7 +18,7 @@ pub(super) struct Queue {
     /// Records by kind, plus one overflow kind each for authenticated and unauthenticated clients.
     merged: BTreeMap<Kind, Merged>,
     /// Due records, oldest first.
-    waiting: VecDeque<Deed>,
+    waiting: VecDeque<AuditRecord>,
     /// Merged records have separate quotas, so that many changes cannot hide a refusal.
     quotas: Quotas,
 }
@@ -39,7 +39,7 @@ struct Kind {
 #[derive(Debug)]
 struct Merged {
     /// The first record since the last emission, with the count of all.
-    record: Option<Deed>,
+    record: Option<AuditRecord>,
     /// Whether a merged record had another object or reason.
     differs: bool,
     /// Earliest time of the next emission.
@@ -49,7 +49,7 @@ struct Merged {
 }
 
 impl Kind {
-    fn of(record: &Deed, host: IpAddr) -> Self {
+    fn of(record: &AuditRecord, host: IpAddr) -> Self {
         let certified = record.origin.certified;
         Self {
             certified,
@@ -73,7 +73,7 @@ impl Kind {
 }
 
 impl Merged {
-    fn add(&mut self, record: Deed) -> bool {
+    fn add(&mut self, record: AuditRecord) -> bool {
         let Some(known) = &mut self.record else {
             (self.record, self.differs) = (Some(record), false);
             return false;
@@ -83,7 +83,7 @@ impl Merged {
         true
     }
 
-    fn take(&mut self) -> Option<Deed> {
+    fn take(&mut self) -> Option<AuditRecord> {
         let mut record = self.record.take()?;
         if self.differs {
             record.object = format!("{}{AND_OTHERS}", record.object);
@@ -94,7 +94,7 @@ impl Merged {
 
 impl Queue {
     /// Adds a record; returns whether it was merged into another.
-    pub(super) fn merge(&mut self, host: IpAddr, record: Deed, now: Instant) -> bool {
+    pub(super) fn merge(&mut self, host: IpAddr, record: AuditRecord, now: Instant) -> bool {
         let own = Kind::of(&record, host);
         let kinds = self.merged.keys().filter(|kind| kind.certified == own.certified).count();
         let fits = self.merged.contains_key(&own) || kinds < MAX_KINDS;
@@ -105,15 +105,15 @@ impl Queue {
     }
 
     /// Returns one command's worth of due records, and the number dropped.
-    pub(super) fn take(&mut self, now: Instant) -> (Vec<Deed>, u64) {
+    pub(super) fn take(&mut self, now: Instant) -> (Vec<AuditRecord>, u64) {
         let lost = self.enqueue_due(now);
         (self.next(), lost)
     }
 
     /// Returns one command's worth of records, due or not, and the number dropped.
-    pub(super) fn take_remaining(&mut self) -> (Vec<Deed>, u64) {
+    pub(super) fn take_remaining(&mut self) -> (Vec<AuditRecord>, u64) {
         let mut lost = 0;
-        while self.waiting.len() < MAX_DEEDS
+        while self.waiting.len() < MAX_AUDIT_RECORDS
             && let Some((_, mut kind)) = self.merged.pop_first()
         {
             lost += kind.take().map_or(0, |record| self.enqueue(record));
@@ -122,19 +122,19 @@ impl Queue {
     }
 
     /// Queues a record; returns the number dropped.
-    pub(super) fn enqueue(&mut self, record: Deed) -> u64 {
+    pub(super) fn enqueue(&mut self, record: AuditRecord) -> u64 {
         self.waiting.push_back(record);
         self.trim()
     }
 
     /// Requeues records after a failed proposal; returns the number dropped.
-    pub(super) fn requeue(&mut self, records: Vec<Deed>) -> u64 {
+    pub(super) fn requeue(&mut self, records: Vec<AuditRecord>) -> u64 {
         records.into_iter().rev().for_each(|record| self.waiting.push_front(record));
         self.trim()
     }
 
-    fn next(&mut self) -> Vec<Deed> {
-        let most = self.waiting.len().min(MAX_DEEDS);
+    fn next(&mut self) -> Vec<AuditRecord> {
+        let most = self.waiting.len().min(MAX_AUDIT_RECORDS);
         self.waiting.drain(..most).collect()
     }
 
@@ -174,11 +174,11 @@ impl Queue {
 }
 
 /// Converts a record to the overflow kind, which keeps the count, reason and outcome.
-fn overflow_record(record: Deed) -> Deed {
+fn overflow_record(record: AuditRecord) -> AuditRecord {
     let origin = Origin { address: String::new(), certified: false, ..record.origin };
     let (actor, object) =
         (String::new(), "several, from many hosts or under many names".to_owned());
-    Deed { actor, origin, object, action: OTHERS.to_owned(), ..record }
+    AuditRecord { actor, origin, object, action: OTHERS.to_owned(), ..record }
 }
 
 /// Interval between proposals of records.

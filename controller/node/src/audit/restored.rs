@@ -7,7 +7,7 @@ use super::Audit;
 use crate::log_target;
 use consensus::Consensus;
 use migration::NodeId;
-use migration::ownership::{Command, Deed, Op, Origin, Verdict};
+use migration::ownership::{AuditRecord, Command, Op, Origin, Verdict};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -38,9 +38,9 @@ impl Restored {
         File::open(dir)?.sync_all()
     }
 
-    fn record(self, node: NodeId) -> Deed {
+    fn record(self, node: NodeId) -> AuditRecord {
         let Self { at_ms, actor, from, reason } = self;
-        Deed {
+        AuditRecord {
             at_ms,
             actor,
             origin: Origin { node, ..Origin::default() },

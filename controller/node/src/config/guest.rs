@@ -1,7 +1,7 @@
 //! `[guest]`: another controller that answers packet-ins in place of built-in forwarding.
 
 use super::{ConfigError, Listen};
-use guest::{Patience, TICK_EVERY};
+use guest::{TICK_EVERY, Timeouts};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,7 +12,7 @@ pub struct Guest {
     /// Where it listens for switches; nothing if the node has no guest.
     pub address: Option<SocketAddr>,
     /// Its timeouts.
-    pub patience: Patience,
+    pub patience: Timeouts,
     /// Whether it may be on another machine.
     pub plain: bool,
 }
@@ -48,7 +48,7 @@ impl Guest {
             );
             return Err(ConfigError::new("guest.timeout_ms", problem));
         }
-        let patience = Patience { timeout, warm_up: Duration::from_millis(section.warm_up_ms) };
+        let patience = Timeouts { timeout, warm_up: Duration::from_millis(section.warm_up_ms) };
         let guest = Self { address: None, patience, plain: section.plain };
         let Some(address) = &section.address else { return Ok(guest) };
         guest.at(address, listen).map_err(|problem| ConfigError::new("guest.address", problem))

@@ -270,7 +270,7 @@ impl Metrics {
 
     /// Counts audit records: `noted` in the trail, `merged` into another, or `dropped`.
     pub fn audit_incidents(&self, fate: &'static str, n: u64) {
-        self.0.access.incidents.get_or_create(&Fate { fate }).inc_by(n);
+        self.0.access.incidents.get_or_create(&FateLabel { fate }).inc_by(n);
     }
 
     /// Returns every metric in the OpenMetrics text format.
@@ -528,7 +528,7 @@ struct Access {
     accepted: Family<ByPort, Counter>,
     refused: Family<Refusal, Counter>,
     impostors: Counter,
-    incidents: Family<Fate, Counter>,
+    incidents: Family<FateLabel, Counter>,
 }
 
 impl Access {
@@ -554,7 +554,7 @@ impl Access {
                 REFUSED.map(|reason| Refusal { port: port.to_string(), reason }),
             );
         }
-        at_zero(&self.incidents, ["noted", "merged", "dropped"].map(|fate| Fate { fate }));
+        at_zero(&self.incidents, ["noted", "merged", "dropped"].map(|fate| FateLabel { fate }));
     }
 }
 
@@ -574,7 +574,7 @@ struct Refusal {
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
-struct Fate {
+struct FateLabel {
     fate: &'static str,
 }
 

@@ -8,7 +8,7 @@ use crate::config::Config;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use crate::transport::security::Security;
-use consensus::{Consensus, News, Revision};
+use consensus::{Consensus, Revision, StateChange};
 use migration::ownership::Ownership;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use tonic::codegen::{BoxFuture, StdError};
 /// The servers of a node's admin and HTTP ports.
 pub trait Api: Send + Sync {
     /// Receives each applied entry, in the order of the log. It runs on the log's thread, and must not block.
-    fn observe(&self, state: &Ownership, news: &News, revision: Revision);
+    fn observe(&self, state: &Ownership, news: &StateChange, revision: Revision);
 
     /// Serves the admin port until `stop` resolves.
     fn serve_admin(

@@ -38,7 +38,7 @@ use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
-use consensus::{Consensus, Failed, News, Observer, Revision};
+use consensus::{Consensus, Failed, Observer, Revision, StateChange};
 use migration::ownership::Ownership;
 pub use reload::Source;
 use service::State;
@@ -365,10 +365,10 @@ pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpL
 fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Observer, Feed) {
     let (publish, feed) = feed::start();
     let audit_logger = audit::Logger::default();
-    let observe = move |state: &Ownership, change: News, revision: Revision| {
+    let observe = move |state: &Ownership, change: StateChange, revision: Revision| {
         audit_logger.observe(state, &change);
         match &change {
-            News::Applied(changes) => {
+            StateChange::Applied(changes) => {
                 changes.declared.keys().for_each(|&dpid| registry.nudge(dpid));
                 for &dpid in &changes.switches {
                     registry.nudge(dpid);
@@ -377,7 +377,7 @@ fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Ob
                     }
                 }
             }
-            News::Anything => registry.nudge_all(),
+            StateChange::Anything => registry.nudge_all(),
         }
         api.observe(state, &change, revision);
         publish(change);

@@ -25,7 +25,7 @@ pub use usage::Usage;
 
 use migration::gate::Mode;
 use migration::ownership::{Identity, Sighting};
-use migration::seat::{Face, Guarantees, HandOver};
+use migration::seat::{Guarantees, HandOver, SwitchStatus};
 use network::declared::Status;
 use openflow::{Dpid, GenerationId, Port, Role, Version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +118,7 @@ pub struct SharedState {
     pub(crate) ceiling: SharedCeiling,
     /// Messages that the fence kept from the switch.
     pub fenced: AtomicU64,
-    pub(crate) status: Mutex<Face>,
+    pub(crate) status: Mutex<SwitchStatus>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
     pub(crate) guest: Option<Mutex<GuestView>>,
@@ -251,7 +251,7 @@ impl SharedState {
     pub fn new(
         peer: SocketAddr,
         version: Version,
-        status: Face,
+        status: SwitchStatus,
         identity: Identity,
         has_guest: bool,
     ) -> Arc<Self> {
@@ -270,7 +270,7 @@ impl SharedState {
         })
     }
 
-    pub(crate) fn status(&self) -> Face {
+    pub(crate) fn status(&self) -> SwitchStatus {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -279,7 +279,7 @@ impl SharedState {
     }
 
     /// Replaces the status, and returns the previous one.
-    pub(crate) fn set_status(&self, status: Face) -> Face {
+    pub(crate) fn set_status(&self, status: SwitchStatus) -> SwitchStatus {
         std::mem::replace(&mut self.status.lock().unwrap_or_else(PoisonError::into_inner), status)
     }
 
@@ -290,7 +290,7 @@ impl SharedState {
 
     fn sighting(&self, dpid: Dpid) -> Sighting {
         let identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let Face { generation, probed, .. } = self.status();
+        let SwitchStatus { generation, probed, .. } = self.status();
         Sighting { dpid, generation, identity, probed }
     }
 

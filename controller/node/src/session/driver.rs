@@ -9,9 +9,9 @@ use crate::registry::{Ceiling, HostEvent, SharedState};
 use crate::tasks::links::Kind;
 use migration::NodeId;
 use migration::ownership::{Op, Ownership};
-use migration::seat::{Excess, Face, HandOver, News, Outside, Timer};
+use migration::seat::{Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
 use network::declared::Target;
-use network::{Directory, Finding, Keyring, Station, Stats, Topology};
+use network::{AppEvent, Directory, Keyring, Station, Stats, Topology};
 use openflow::{Dpid, Message, Xid};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -53,7 +53,7 @@ impl DriverState {
     }
 }
 
-impl Outside for Driver<'_> {
+impl Io for Driver<'_> {
     fn me(&self) -> NodeId {
         self.io.node.log.id
     }
@@ -161,27 +161,27 @@ impl Outside for Driver<'_> {
         self.io.node.registry.nudge(self.state.dpid);
     }
 
-    fn tell_cluster(&mut self, event: Finding) {
+    fn tell_cluster(&mut self, event: AppEvent) {
         let (links, hosts) = (&self.io.node.links, &self.io.node.registry.hosts);
         match event {
-            Finding::LinkSeen(link) => links.seen(Kind::Cable, link),
-            Finding::LinkLost(link) => links.lost(Kind::Cable, link),
-            Finding::PathSeen(path) => links.seen(Kind::Path, path),
-            Finding::PathLost(path) => links.lost(Kind::Path, path),
-            Finding::Unplugged(stations) => {
+            AppEvent::LinkSeen(link) => links.seen(Kind::Cable, link),
+            AppEvent::LinkLost(link) => links.lost(Kind::Cable, link),
+            AppEvent::PathSeen(path) => links.seen(Kind::Path, path),
+            AppEvent::PathLost(path) => links.lost(Kind::Path, path),
+            AppEvent::Unplugged(stations) => {
                 self.broadcast_unplugged(&stations);
                 hosts.notify(HostEvent::Left(self.state.dpid, stations));
             }
-            Finding::HostSeen(seen) => hosts.notify(HostEvent::Seen(self.state.dpid, seen)),
-            Finding::HostsSilent(stations) => {
+            AppEvent::HostSeen(seen) => hosts.notify(HostEvent::Seen(self.state.dpid, seen)),
+            AppEvent::HostsSilent(stations) => {
                 hosts.notify(HostEvent::Left(self.state.dpid, stations));
             }
-            Finding::Thefts(flaps) => self.report_mac_flaps(&flaps),
-            Finding::Loops(loops) => self.report_loops(&loops),
+            AppEvent::Thefts(flaps) => self.report_mac_flaps(&flaps),
+            AppEvent::Loops(loops) => self.report_loops(&loops),
         }
     }
 
-    fn show(&mut self, status: &Face) {
+    fn show(&mut self, status: &SwitchStatus) {
         let before = self.state.shared.set_status(*status);
         if before.guarantees != status.guarantees {
             self.log_guarantees(before.guarantees, status.guarantees);
@@ -192,7 +192,7 @@ impl Outside for Driver<'_> {
         }
     }
 
-    fn report(&mut self, event: News<'_>) {
+    fn report(&mut self, event: SeatEvent<'_>) {
         self.handle_event(event);
     }
 }

@@ -4,76 +4,76 @@ use super::driver::Driver;
 use crate::log_target;
 use migration::engine::{Outcome, Side};
 use migration::ownership::{AlarmKind, Migration, Ownership, Subject};
-use migration::seat::{Fate, Guarantees, News, Outside, Party, Refused};
+use migration::seat::{Disposition, Guarantees, Io, Party, Refused, SeatEvent};
 use openflow::{Dpid, ErrorCode, TableId};
 use std::sync::atomic::Ordering;
 
 impl Driver<'_> {
-    pub(super) fn handle_event(&mut self, event: News<'_>) {
+    pub(super) fn handle_event(&mut self, event: SeatEvent<'_>) {
         let (dpid, metrics) = (self.state.dpid, &self.io.node.metrics);
         match event {
             // Both come with every packet-in.
-            News::Heard(Fate::Processed | Fate::Held) => {}
-            News::Processed => self.io.tally.packet_in(self.io.now),
-            News::Heard(Fate::Discarded) => metrics.discarded(1),
-            News::Heard(Fate::Overflowed) => metrics.overflowed(1),
-            News::Gate { order, released, held } => {
+            SeatEvent::Heard(Disposition::Processed | Disposition::Held) => {}
+            SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
+            SeatEvent::Heard(Disposition::Discarded) => metrics.discarded(1),
+            SeatEvent::Heard(Disposition::Overflowed) => metrics.overflowed(1),
+            SeatEvent::Gate { order, released, held } => {
                 metrics.released(order, released as u64, held as u64);
             }
-            News::Fenced(kind) => {
+            SeatEvent::Fenced(kind) => {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);
             }
-            News::Owns(token) => metrics.owned(dpid, token.is_some()),
-            News::Disowned => self.io.node.alarms.clear_switch(dpid),
-            News::Answers { role, token, after } => {
+            SeatEvent::Owns(token) => metrics.owned(dpid, token.is_some()),
+            SeatEvent::Disowned => self.io.node.alarms.clear_switch(dpid),
+            SeatEvent::Answers { role, token, after } => {
                 if let Some(after) = after.filter(|_| self.has_predecessor()) {
                     metrics.taken_over(after.as_secs_f64());
                 }
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %token, ?role, "serving the switch");
             }
-            News::LeaseLapsed => {
+            SeatEvent::LeaseLapsed => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "no lease: packet-ins are held back")
             }
-            News::LeaseBack(held) => {
+            SeatEvent::LeaseBack(held) => {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, held, "the lease is back")
             }
-            News::Joined(party) => {
+            SeatEvent::Joined(party) => {
                 let side = party.engine().side();
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, "joined a migration");
             }
-            News::Declined(migration, reason) => {
+            SeatEvent::Declined(migration, reason) => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, reason, "refused to take part in a migration");
             }
-            News::Step(action) => {
+            SeatEvent::Step(action) => {
                 tracing::trace!(target: log_target::SESSION_EVENTS, %dpid, ?action, "next step of a migration")
             }
-            News::Left { party, outcome, record, .. } => self.log_end(party, outcome, record),
-            News::NothingKept(migration) => {
+            SeatEvent::Left { party, outcome, record, .. } => self.log_end(party, outcome, record),
+            SeatEvent::NothingKept(migration) => {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %migration, "nothing is kept for the winner: the session ended in between");
             }
-            News::StrayMarker => {
+            SeatEvent::StrayMarker => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "received a marker that belongs to no migration")
             }
-            News::ForgedMarker(by) => self.state.anomalies.forged_marker(by),
-            News::Unreadable(migration, why) => {
+            SeatEvent::ForgedMarker(by) => self.state.anomalies.forged_marker(by),
+            SeatEvent::Unreadable(migration, why) => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, %migration, %why, "cannot decode the state that another node handed over");
             }
-            News::Refused(what, code) => log_refusal(dpid, what, code),
-            News::SwitchRestarted => {
+            SeatEvent::Refused(what, code) => log_refusal(dpid, what, code),
+            SeatEvent::SwitchRestarted => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, "the switch has restarted")
             }
-            News::NewerElection(generation) => {
+            SeatEvent::NewerElection(generation) => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, generation = generation.0, "the switch has a newer generation id than the log");
                 // The presence task reports it to the log, which raises the token above it.
                 self.io.node.registry.touch(dpid);
             }
-            News::MissFlowPut => {
+            SeatEvent::MissFlowPut => {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, "reinstalling the missing table-miss flow");
             }
-            News::MissFlow(taken) => self.check_miss_flow(taken),
-            News::Metered(is_metered) => metrics.metered(is_metered),
-            News::MeterChanged(change) => {
+            SeatEvent::MissFlow(taken) => self.check_miss_flow(taken),
+            SeatEvent::Metered(is_metered) => metrics.metered(is_metered),
+            SeatEvent::MeterChanged(change) => {
                 tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, deed = ?change, "changed the packet-in meter")
             }
         }

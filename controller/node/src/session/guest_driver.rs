@@ -5,7 +5,7 @@ use crate::guest::Link;
 use crate::log_target;
 use guest::{Count, Host};
 use migration::ownership::{Level, Ownership};
-use migration::seat::{Body, HandOver, Outside, Say, Seat};
+use migration::seat::{Body, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
@@ -48,7 +48,7 @@ impl Host for GuestDriver<'_, '_> {
         self.ctx.driver.now()
     }
 
-    fn say(&self) -> Say {
+    fn say(&self) -> Writer {
         self.ctx.seat.say(&self.ctx.driver)
     }
 

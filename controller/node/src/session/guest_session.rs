@@ -6,8 +6,8 @@ use super::timers::Timer;
 use crate::guest::{Link, LinkEvent};
 use crate::log_target;
 use crate::registry::GuestView;
-use guest::{Breach, Count, Relay, State, TICK_EVERY};
-use migration::seat::Outside;
+use guest::{Count, Relay, State, TICK_EVERY, Violation};
+use migration::seat::Io;
 use network::declared::Target;
 use openflow::framing::Frames;
 use openflow::{Frame, Refusal};
@@ -42,7 +42,7 @@ enum Disconnect {
     #[error("it sends bytes that are not OpenFlow: {0}")]
     Framing(#[from] Refusal),
     #[error(transparent)]
-    Breach(#[from] Breach),
+    Violation(#[from] Violation),
 }
 
 /// The first and the longest pause between two attempts to connect.
@@ -106,7 +106,7 @@ impl GuestSession {
         };
         let Err(cause) = outcome else { return Ok(()) };
         self.reconnect(ctx, &cause);
-        if matches!(cause, Disconnect::Breach(Breach::Incompatible(_))) {
+        if matches!(cause, Disconnect::Breach(Violation::Incompatible(_))) {
             Err(WrongVersion)
         } else {
             Ok(())

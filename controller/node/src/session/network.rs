@@ -6,7 +6,7 @@ use migration::MigrationId;
 use migration::ownership::{AlarmKind, Level, Subject};
 use migration::seat::{Body, HandOver};
 use network::declared::{State, Status};
-use network::{Behind, Loop, Station, Theft};
+use network::{Loop, LoopCause, MacFlap, Station};
 use openflow::PortNo;
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ impl Driver<'_> {
     }
 
     /// Raises an alarm for each port with a flapping MAC address, and clears those of the others.
-    pub(super) fn report_mac_flaps(&self, flaps: &[Theft]) {
+    pub(super) fn report_mac_flaps(&self, flaps: &[MacFlap]) {
         let mut alarms = BTreeMap::new();
         for flap in flaps {
             // An alarm names one address; the next follows when this one is resolved.
@@ -84,7 +84,7 @@ impl Driver<'_> {
 
 fn kind_of(it: &Loop) -> AlarmKind {
     match it.behind {
-        Behind::Segment(..) => AlarmKind::PortBlocked,
-        Behind::Itself | Behind::Unknown => AlarmKind::Loop,
+        LoopCause::Segment(..) => AlarmKind::PortBlocked,
+        LoopCause::Itself | LoopCause::Unknown => AlarmKind::Loop,
     }
 }

@@ -1,7 +1,7 @@
 //! Matches operators' multipart requests with the switch's replies.
 
 use crate::registry::{Query, QueryResult};
-use migration::seat::Outside;
+use migration::seat::Io;
 use openflow::{Frame, Message, MultipartReplyBody, MultipartRequest, Xid};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Queries {
     /// Sends a request, unless too many are outstanding.
-    pub(super) fn send(&mut self, out: &mut impl Outside, query: Query) {
+    pub(super) fn send(&mut self, out: &mut impl Io, query: Query) {
         let now = out.now();
         // The requester may be gone.
         self.0.retain(|_, open| !open.reply_to.is_closed() && now < open.sent_at + TIMEOUT);

@@ -89,7 +89,7 @@ impl Switch {
 
     /// Updates the alarm for missing declared objects, if their status has changed.
     fn check_declared(&mut self, io: &mut Io) {
-        let reconciler = self.seat.keeper();
+        let reconciler = self.seat.declared();
         let changes = reconciler.changes();
         if reconciler.is_owner() && std::mem::replace(&mut self.checked, changes) != changes {
             let states = reconciler.states();
@@ -134,7 +134,7 @@ impl Switch {
 
     /// Returns the status of each declared object.
     pub(crate) fn declared_states(&self) -> Vec<Status> {
-        self.seat.keeper().states()
+        self.seat.declared().states()
     }
 
     /// Ends the session: nothing is known of the switch any more.

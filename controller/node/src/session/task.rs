@@ -19,7 +19,7 @@ use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls;
 use bytes::{Bytes, BytesMut};
 use migration::ownership::Identity;
-use migration::seat::Face;
+use migration::seat::SwitchStatus;
 use openflow::channel::{Action, Channel, CloseReason, Event, SwitchInfo};
 use openflow::framing::Frames;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message, Version, Xid};
@@ -492,7 +492,8 @@ impl Session {
         self.connection.admit().map_err(End::Refused)?;
         let (peer, identity) = (self.connection.address(), Identity::of(&info.ports));
         let has_guest = self.io.node.registry.has_guest();
-        let shared = SharedState::new(peer, info.version, Face::of(&info), identity, has_guest);
+        let shared =
+            SharedState::new(peer, info.version, SwitchStatus::of(&info), identity, has_guest);
         self.io.out.set_version(info.version);
         let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&shared)) else {
             // Probes the existing session. The switch can reconnect once that is gone.

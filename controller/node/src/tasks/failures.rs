@@ -13,7 +13,7 @@ use crate::cluster::log::Log;
 use crate::config::Timing;
 use crate::log_target;
 use crate::metrics::Metrics;
-use consensus::{News, Status};
+use consensus::{StateChange, Status};
 use migration::ownership::{AbortReason, NodeId, Op, Ownership, State};
 use migration::{MigrationId, Token};
 use openflow::Dpid;
@@ -103,13 +103,13 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
         return;
     }
     let (log, started) = (&leader.log, Instant::now());
-    let silent = log.consensus.condemn(&dead.iter().map(|(id, _)| *id).collect::<Vec<_>>());
+    let silent = log.consensus.deny_leases(&dead.iter().map(|(id, _)| *id).collect::<Vec<_>>());
     let nodes: Vec<_> = dead.into_iter().filter(|(id, _)| silent.contains(id)).collect();
     if !nodes.is_empty() && decide(log, Op::NodesDown { nodes }).await.is_none() {
         // The entry may still commit: keep denying their leases, and retry in the next round.
         return;
     }
-    log.consensus.pardon();
+    log.consensus.resume_leases();
     for id in silent {
         let silence = status.silence.get(&id).copied().unwrap_or_default() + started.elapsed();
         leader.metrics.detected(silence.as_secs_f64());
@@ -188,11 +188,11 @@ impl Detector {
     }
 
     /// Notes the deadlines of migrations that have opened, and forgets those of the others.
-    fn track_deadlines(&mut self, state: &Ownership, change: Option<News>) {
+    fn track_deadlines(&mut self, state: &Ownership, change: Option<StateChange>) {
         let migrations = state.migrations();
         let changed: Vec<MigrationId> = match change {
-            Some(News::Applied(changes)) => changes.migrations.into_iter().collect(),
-            Some(News::Anything) => {
+            Some(StateChange::Applied(changes)) => changes.migrations.into_iter().collect(),
+            Some(StateChange::Anything) => {
                 migrations.keys().chain(self.deadlines.keys()).copied().collect()
             }
             None => return,

@@ -5,7 +5,7 @@ use crate::cluster::log::Log;
 use crate::log_target;
 use consensus::MAX_COMMAND_BYTES;
 use migration::MigrationId;
-use migration::ownership::{Done, GroupMove, Level, Op, Ownership, Wish};
+use migration::ownership::{Done, GroupMove, Level, MoveRequest, Op, Ownership};
 use std::time::Duration;
 
 /// Time limit of one move, up to its commit.
@@ -22,9 +22,16 @@ pub(super) async fn open(
 ) -> Vec<MigrationId> {
     let request = |GroupMove { dpid, to, reason }| {
         let (deadline_ms, nonce) = (millis(within), getrandom::u64().ok()?);
-        Some(Wish { dpid, candidates: vec![to], reason, deadline_ms, nonce, ..Wish::default() })
+        Some(MoveRequest {
+            dpid,
+            candidates: vec![to],
+            reason,
+            deadline_ms,
+            nonce,
+            ..MoveRequest::default()
+        })
     };
-    let requests: Vec<Wish> = moves.into_iter().filter_map(request).collect();
+    let requests: Vec<MoveRequest> = moves.into_iter().filter_map(request).collect();
     let longest = requests.iter().map(|request| request.reason.len()).max().unwrap_or_default()
         + REQUEST_BYTES;
     let ops: Vec<Op> = if log.consensus.read(Ownership::level) >= Level::SECOND {

@@ -10,7 +10,7 @@ use crate::cluster::member::Member;
 use crate::cluster::peers::Peers;
 use crate::log_target;
 use crate::registry::{Command, Registry};
-use consensus::News;
+use consensus::StateChange;
 use migration::NodeId;
 use migration::ownership::{Addresses, Done, Op, Refusal, Reply, Sighting};
 use openflow::Dpid;
@@ -211,8 +211,8 @@ impl DirtySwitches {
     fn collect_changes(&mut self, log: &Log, registry: &Registry) {
         let mut changed = registry.take_touched();
         match self.feed.take() {
-            Some(News::Applied(changes)) => changed.extend(changes.switches),
-            Some(News::Anything) => {
+            Some(StateChange::Applied(changes)) => changed.extend(changes.switches),
+            Some(StateChange::Anything) => {
                 changed.extend(registry.switches());
                 log.consensus.read(|state| changed.extend(state.switches().keys()));
             }

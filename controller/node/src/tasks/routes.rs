@@ -3,7 +3,7 @@
 use crate::cluster::log::Log;
 use crate::config::FlowTables;
 use crate::registry::Registry;
-use consensus::{Consensus, News};
+use consensus::{Consensus, StateChange};
 use migration::ownership::{Connection, ObjectKind, Op};
 use network::connection::{Map, NoRoute, Route};
 use network::{Directory, Names, Topology, Vlans};
@@ -102,8 +102,8 @@ async fn decide(log: &Log, routes: Vec<Routed>) -> bool {
     !deciding.join_all().await.contains(&false)
 }
 
-fn concerns_routes(change: &News) -> bool {
-    let News::Applied(changes) = change else { return true };
+fn concerns_routes(change: &StateChange) -> bool {
+    let StateChange::Applied(changes) = change else { return true };
     changes.connections || !changes.declared.is_empty()
 }
 

@@ -2,7 +2,7 @@
 
 use crate::cluster::feed::Feed;
 use crate::registry::Registry;
-use consensus::{Consensus, News};
+use consensus::{Consensus, StateChange};
 use migration::ownership::{Level, Ownership};
 use network::Topology;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(crate) async fn run(
     topology: watch::Sender<Arc<Topology>>,
 ) {
     while let Some(change) = feed.next().await {
-        if matches!(&change, News::Applied(changes) if !changes.links) {
+        if matches!(&change, StateChange::Applied(changes) if !changes.links) {
             continue;
         }
         let (links, paths) = consensus.read(links);

@@ -1,11 +1,8 @@
 use super::fixtures::{issue, node, person, pki, switch};
 use super::*;
-use crate::tls::{Identity, Role};
-use migration::NodeId;
-use openflow::Dpid;
+use crate::tls::Role;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::process::Command;
-use tempfile::TempDir;
 
 /// Returns every file under `dir` with its mode and what is in it.
 fn everything(dir: &Path) -> Vec<(String, u32, Vec<u8>)> {

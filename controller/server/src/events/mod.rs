@@ -8,7 +8,7 @@ mod builder;
 use baton_node::cluster::feed::{self, Feed};
 use baton_proto::admin::WatchReply;
 use builder::EventBuilder;
-use consensus::{News, Revision};
+use consensus::{Revision, StateChange};
 use migration::ownership::Ownership;
 use prost::Message;
 use std::collections::VecDeque;
@@ -34,11 +34,11 @@ struct Inner {
 }
 
 /// Returns an observer of the log, and the two things that it fills: the feed for this node's tasks, and the buffer for clients.
-pub fn log_observer() -> (impl Fn(&Ownership, News, Revision) + Send + Sync, Feed, Arc<EventBuffer>)
-{
+pub fn log_observer()
+-> (impl Fn(&Ownership, StateChange, Revision) + Send + Sync, Feed, Arc<EventBuffer>) {
     let ((publish, feed), buffer) = (feed::start(), Arc::<EventBuffer>::default());
     let clients = Arc::clone(&buffer);
-    let observer = move |state: &Ownership, change: News, revision| {
+    let observer = move |state: &Ownership, change: StateChange, revision| {
         clients.note(state, &change, revision);
         publish(change);
     };
@@ -65,9 +65,9 @@ impl Default for EventBuffer {
 
 impl EventBuffer {
     /// Records the changes of a log entry.
-    pub fn note(&self, state: &Ownership, change: &News, revision: Revision) {
+    pub fn note(&self, state: &Ownership, change: &StateChange, revision: Revision) {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
-        let News::Applied(changes) = change else {
+        let StateChange::Applied(changes) = change else {
             *inner = Inner {
                 after: revision.index,
                 builder: EventBuilder::new(state),
@@ -118,7 +118,7 @@ mod tests {
         let op = Op::Register { node: NodeId(index), boot: 1, addresses: Addresses::default() };
         let command = Command { actor: String::new(), at_ms: 5, origin: None, op };
         let changes = state.apply(command).changes;
-        buffer.note(state, &News::Applied(changes), Revision { index, at_ms: 5 });
+        buffer.note(state, &StateChange::Applied(changes), Revision { index, at_ms: 5 });
     }
 
     fn revisions(events: &[Arc<WatchReply>]) -> Vec<u64> {
@@ -143,7 +143,7 @@ mod tests {
     fn a_snapshot_leaves_a_reported_gap() {
         let (mut state, buffer) = (Ownership::default(), EventBuffer::default());
         register(&mut state, 3, &buffer);
-        buffer.note(&state, &News::Anything, Revision { index: 9, at_ms: 0 });
+        buffer.note(&state, &StateChange::Anything, Revision { index: 9, at_ms: 0 });
         register(&mut state, 10, &buffer);
         assert_eq!(buffer.since(3), Err(TooOld { after: 9 }));
         assert_eq!(revisions(&buffer.since(9).unwrap()), [10]);

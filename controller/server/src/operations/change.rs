@@ -7,7 +7,7 @@ use super::Operations;
 use baton_node::audit::Principal;
 use baton_node::cluster::proposal::{self, Requester, unavailable};
 use baton_pki::utc::unix_ms;
-use migration::ownership::{Command, Deed, Done, Op, Verdict};
+use migration::ownership::{AuditRecord, Command, Done, Op, Verdict};
 use tonic::Status;
 
 impl Operations {
@@ -22,7 +22,7 @@ impl Operations {
         if has_quota && record.reason == reason {
             return proposal::propose(&self.node.consensus, requester, command.op).await;
         }
-        let record = Deed { reason, ..record };
+        let record = AuditRecord { reason, ..record };
         let reply = self.node.consensus.propose(Command { origin: None, ..command }).await;
         let outcome: Verdict = match &reply {
             Ok(reply) => (&reply.result).into(),
@@ -30,15 +30,15 @@ impl Operations {
             // The command was neither applied nor refused.
             Err(_) => return reply.map_err(unavailable).and_then(proposal::done),
         };
-        self.record_change(&who, Deed { outcome, ..record }, has_quota);
+        self.record_change(&who, AuditRecord { outcome, ..record }, has_quota);
         reply.map_err(unavailable).and_then(proposal::done)
     }
 
-    fn record_change(&self, who: &Principal, record: Deed, has_quota: bool) {
+    fn record_change(&self, who: &Principal, record: AuditRecord, has_quota: bool) {
         if has_quota {
             return self.node.audit.append(record);
         }
-        let Deed { actor, origin, action, object, reason, outcome, .. } = &record;
+        let AuditRecord { actor, origin, action, object, reason, outcome, .. } = &record;
         // The trail only counts these, so this node logs each one.
         tracing::info!(
             target: "audit",

@@ -3,7 +3,7 @@
 use crate::Node;
 use crate::convert::{Marks, record_of};
 use baton_proto::admin as proto;
-use consensus::News;
+use consensus::StateChange;
 use migration::NodeId;
 use migration::ownership::{Migration, MigrationId, Ownership, State};
 use std::collections::BTreeMap;
@@ -69,11 +69,11 @@ impl Follower {
     }
 
     /// Returns whether a migration that it follows may have changed.
-    fn is_affected(&self, update: &News) -> bool {
+    fn is_affected(&self, update: &StateChange) -> bool {
         match (update, self.only) {
-            (News::Anything, _) => true,
-            (News::Applied(changes), Some(only)) => changes.migrations.contains(&only),
-            (News::Applied(changes), None) => !changes.migrations.is_empty(),
+            (StateChange::Anything, _) => true,
+            (StateChange::Applied(changes), Some(only)) => changes.migrations.contains(&only),
+            (StateChange::Applied(changes), None) => !changes.migrations.is_empty(),
         }
     }
 

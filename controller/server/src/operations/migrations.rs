@@ -10,8 +10,8 @@ use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{
-    AbortReason, Done, MAX_CANDIDATES, Migration, MigrationId, Op, Ownership, Protocol, Refusal,
-    State, Wish,
+    AbortReason, Done, MAX_CANDIDATES, Migration, MigrationId, MoveRequest, Op, Ownership,
+    Protocol, Refusal, State,
 };
 use migration::protocol::Probe;
 use openflow::Dpid;
@@ -147,7 +147,7 @@ impl Operations {
     }
 
     /// Validates a request, and picks candidates if it leaves them to the cluster.
-    async fn resolve(&self, request: &proto::MigrateRequest) -> Result<Wish, Status> {
+    async fn resolve(&self, request: &proto::MigrateRequest) -> Result<MoveRequest, Status> {
         let mut requested = parse_request(request)?;
         let protocol = requested.protocol;
         if !protocol.is_exact() && !self.node.unsafe_protocols {
@@ -197,7 +197,7 @@ impl Operations {
     }
 
     /// Answers a dry run: the record as it would open.
-    async fn plan(&self, requested: Wish, actor: String) -> Result<Migrations, Status> {
+    async fn plan(&self, requested: MoveRequest, actor: String) -> Result<Migrations, Status> {
         self.catch_up().await?;
         let planned = self
             .lookup(|state| {
@@ -216,7 +216,7 @@ impl Operations {
     /// Returns the record of a migration that is not needed, if the node that the switch is to move to owns it already.
     async fn unchanged(
         &self,
-        requested: &Wish,
+        requested: &MoveRequest,
         actor: &str,
     ) -> Result<Option<proto::Migration>, Status> {
         let [to] = requested.candidates[..] else { return Ok(None) };
@@ -250,13 +250,13 @@ fn only(record: proto::Migration) -> Migrations {
 }
 
 /// Parses and validates a request.
-fn parse_request(request: &proto::MigrateRequest) -> Result<Wish, Status> {
+fn parse_request(request: &proto::MigrateRequest) -> Result<MoveRequest, Status> {
     let deadline_ms = request.deadline_ms;
     if !(1..=MAX_DEADLINE_MS).contains(&deadline_ms) {
         let expected = format!("the deadline must be 1 to {MAX_DEADLINE_MS} ms");
         return Err(Status::invalid_argument(expected));
     }
-    Ok(Wish {
+    Ok(MoveRequest {
         dpid: parse(&request.dpid)?,
         candidates: request.candidates.iter().copied().map(NodeId).collect(),
         protocol: parse(&request.protocol)?,

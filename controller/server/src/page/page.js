@@ -35,7 +35,7 @@ class Page {
     if (controls) {
       for (const id of ["picture", "switches"]) dragSwitches(part(id), (dpid, node) => controls.move(dpid, node));
     }
-    part("person").textContent = settings.name ? `${settings.name}, ${settings.role}` : "";
+    part("person").textContent = [settings.name, settings.role].filter(Boolean).join(", ");
   }
 
   run() {

@@ -4,11 +4,11 @@ use super::secured::{folder, folders};
 use super::*;
 use baton_node::audit;
 use baton_pki::tls::Role;
-use migration::ownership::{AuditEntry, Deed, Ownership, Verdict};
+use migration::ownership::{AuditEntry, AuditRecord, Ownership, Verdict};
 
 impl Bench {
     /// Waits until the trail has this many entries.
-    async fn trail(&self, entries: usize) -> Vec<Deed> {
+    async fn trail(&self, entries: usize) -> Vec<AuditRecord> {
         let mut feed = self.node.feed.clone();
         let grown = async {
             loop {
@@ -24,11 +24,11 @@ impl Bench {
     }
 
     fn start_audit(&self) {
-        tokio::spawn(audit::keep(self.node.audit.clone(), self.node.consensus.clone()));
+        tokio::spawn(audit::run(self.node.audit.clone(), self.node.consensus.clone()));
     }
 }
 
-fn summary(record: &Deed) -> (&str, &str, &str, &str, &Verdict) {
+fn summary(record: &AuditRecord) -> (&str, &str, &str, &str, &Verdict) {
     (&record.actor, &record.action, &record.object, &record.reason, &record.outcome)
 }
 

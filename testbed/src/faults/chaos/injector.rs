@@ -13,7 +13,7 @@ use crate::harness::{Cluster, Failure, Lab, Proxy, Recipients, SmallDisk, Virtua
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
-use vswitch::USURPER;
+use vswitch::FOREIGN_MASTER;
 use worlds::seeded::Seeded;
 
 /// Injects one batch of faults.
@@ -255,7 +255,7 @@ impl<'a> Injector<'a> {
             What::Switch(_) if fault.kind == Kind::FlowsDeleted => vec![],
             // Whatever it had sent can be answered no more, and the usurper answers nothing.
             What::Switch(switch) => {
-                let all = self.cluster.ids().chain([USURPER.0]);
+                let all = self.cluster.ids().chain([FOREIGN_MASTER.0]);
                 self.affected[*switch] = all.fold(self.affected[*switch], Recipients::with);
                 return;
             }

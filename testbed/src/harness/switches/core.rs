@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
-use vswitch::{Change, ConnectionId, Habits, Output, Switch};
+use vswitch::{Change, ConnectionId, Output, Quirks, Switch};
 use worlds::numbered::Numbered;
 
 /// Everything that the tasks of one virtual switch share.
@@ -229,7 +229,7 @@ impl Core {
         self.run(now, |switch, out| switch.change_flows(change, now, out));
     }
 
-    pub(super) fn set_habits(&mut self, habits: Habits) {
+    pub(super) fn set_habits(&mut self, habits: Quirks) {
         self.switch.set_habits(habits);
     }
 

@@ -33,7 +33,7 @@ use tokio::sync::Notify;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, timeout};
-use vswitch::{ConnectionId, DEFAULT_SERIAL, Habits, Switch};
+use vswitch::{ConnectionId, DEFAULT_SERIAL, Quirks, Switch};
 use worlds::numbered::Numbered;
 
 /// A running virtual switch; dropping it closes its connections.
@@ -60,7 +60,7 @@ pub struct Options {
     /// Part of its ports' addresses.
     pub serial: u8,
     /// In what it differs from Open vSwitch.
-    pub habits: Habits,
+    pub habits: Quirks,
 }
 
 impl Options {
@@ -73,7 +73,7 @@ impl Options {
             versions: vec![Version::V1_3, Version::V1_4],
             tells_controllers: false,
             serial: DEFAULT_SERIAL,
-            habits: Habits::default(),
+            habits: Quirks::default(),
         }
     }
 }
@@ -89,7 +89,7 @@ impl VirtualSwitch {
         let switch = Switch::new(options.dpid, options.ports)
             .with_serial(options.serial)
             .with_versions(&options.versions)
-            .with_habits(options.habits)
+            .with_quirks(options.habits)
             .with_controller_status(options.tells_controllers);
         let shared = Arc::new(Shared::new(Core::new(switch)));
         let mut tasks = JoinSet::new();
@@ -239,7 +239,7 @@ impl VirtualSwitch {
     }
 
     /// Changes the switch's habits from now on.
-    pub fn set_habits(&self, habits: Habits) {
+    pub fn set_habits(&self, habits: Quirks) {
         self.shared.lock().set_habits(habits);
     }
 

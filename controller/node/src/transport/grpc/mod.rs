@@ -56,8 +56,8 @@ pub(crate) fn dial(security: &Security) -> consensus::Dial {
 }
 
 /// Returns the check of a Raft message's sender: with TLS, it must match the connection's certificate.
-pub(crate) fn authenticator(metrics: Metrics, audit: Audit) -> consensus::Vouch {
-    consensus::Vouch::new(move |connection, sender: NodeId| {
+pub(crate) fn authenticator(metrics: Metrics, audit: Audit) -> consensus::Authenticator {
+    consensus::Authenticator::new(move |connection, sender: NodeId| {
         let Some(caller) = connection.get::<Caller>() else { return false };
         match &caller.identity {
             // Plain text has no authentication.

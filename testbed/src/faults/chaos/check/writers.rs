@@ -9,7 +9,7 @@
 
 use super::trail::Trail;
 use crate::harness::switches::{Act, WriteRecord};
-use vswitch::USURPER;
+use vswitch::FOREIGN_MASTER;
 
 /// Returns what contradicts that, among what a switch has accepted.
 pub fn check(records: &[WriteRecord], trail: &Trail) -> Vec<String> {
@@ -22,7 +22,7 @@ pub fn check(records: &[WriteRecord], trail: &Trail) -> Vec<String> {
                 wrong.push(format!("{record:?} came after token {known} of node {by}"));
             }
             (Act::Claimed(token), Some((by, known)))
-                if token == known && ![record.by, USURPER.0].contains(&by) =>
+                if token == known && ![record.by, FOREIGN_MASTER.0].contains(&by) =>
             {
                 wrong.push(format!("{record:?}, and node {by} has that token"));
             }
@@ -92,7 +92,8 @@ mod tests {
     #[test]
     fn two_claimants_of_a_token_are_found() {
         assert_eq!(wrong(&[(1, Claimed(1)), (2, Claimed(1))]), 1);
-        let usurped = [(1, Claimed(1)), (USURPER.0, Claimed(9)), (1, Claimed(9)), (1, Wrote)];
+        let usurped =
+            [(1, Claimed(1)), (FOREIGN_MASTER.0, Claimed(9)), (1, Claimed(9)), (1, Wrote)];
         assert_eq!(wrong(&usurped), 0);
         assert_eq!(wrong(&[&usurped[..], &[(2, Claimed(9))]].concat()), 1);
     }

@@ -1,7 +1,7 @@
 """Asks os-ken what requests to ofctl_rest mean and what the answers are, and writes said.json beside this file.
 
     openflow/interop/setup.sh
-    target/rivals/os-ken/bin/python controller/src/api/ofctl/json/tests/ask_os_ken.py
+    target/rivals/os-ken/bin/python controller/server/src/ofctl/json/tests/ask_os_ken.py
 """
 
 import copy
