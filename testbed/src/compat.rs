@@ -76,6 +76,14 @@ impl VirtualSwitch {
     pub fn deeds(&self, controller: u64) -> switches::Deeds {
         self.counters(controller)
     }
+    pub fn set_habits(&self, quirks: vswitch::Quirks) {
+        self.set_quirks(quirks);
+    }
+
+    pub fn be_usurped(&self) {
+        self.connect_foreign_master();
+    }
+
     pub fn chronicle(&self) -> Vec<switches::Deed> {
         self.write_log()
     }

@@ -1,6 +1,6 @@
-//! The shape of the workspace: who may import whom, what pure code may not name, how long a file may be.
+//! The shape of the workspace: allowed imports, what pure code may not name, how long a file may be.
 //!
-//! Each rule is a function from text to complaints, so that every rule is also shown to find a planted slip.
+//! Each rule is a function from text to complaints, so that every rule is also shown to find a planted error.
 
 #![allow(clippy::unwrap_used)]
 
@@ -11,123 +11,44 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
-const DEPENDENCIES: [(&str, &[&str]); 11] = [
-    // `serde` is optional there: it prints messages for `baton decode` and is no part of the codec.
-    // `criterion` is optional too, and only the benchmark uses it.
-    ("openflow", &["bitflags", "bytes", "criterion", "serde", "smallvec", "thiserror"]),
+#[rustfmt::skip]
+const DEPENDENCIES: [(&str, &str); 15] = [
+    // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
+    ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
-    ("platform", &["rustix", "tokio", "uzers"]),
-    ("vswitch", &["openflow", "bytes"]),
-    // The hashes are pure: their seeds come from whoever uses them.
-    ("network", &["openflow", "bytes", "foldhash", "postcard", "serde", "siphasher", "thiserror"]),
-    ("balance", &["openflow", "good_lp", "microlp", "serde", "thiserror"]),
-    // `balance` says which rules a switch would break at a node: failover is decided in the log, and obeys them.
-    // `sha2` is pure: what seals the audit trail is computed alike by replicas, and by whoever verifies it.
-    // `postcard` is pure too: the state knows how its releases wrote it down.
-    (
-        "migration",
-        &["openflow", "network", "balance", "bytes", "postcard", "serde", "sha2", "thiserror"],
-    ),
-    ("guest", &["openflow", "network", "migration", "bytes", "siphasher", "thiserror"]),
-    (
-        "consensus",
-        &[
-            "migration",
-            "platform",
-            "crc32c",
-            "openraft",
-            "postcard",
-            "prost",
-            "rustix",
-            "serde",
-            "sled",
-            "thiserror",
-            "tokio",
-            "tokio-stream",
-            "tonic",
-            "tonic-prost",
-            "tracing",
-        ],
-    ),
-    (
-        "controller",
-        &[
-            "openflow",
-            "network",
-            "migration",
-            "guest",
-            "balance",
-            "consensus",
-            "vswitch",
-            "aws-lc-rs",
-            "axum",
-            "bytes",
-            "clap",
-            "clap_complete",
-            "clap_mangen",
-            "comfy-table",
-            "getrandom",
-            // tonic asks a connector for its kind of stream.
-            "hyper-util",
-            // To change places with a folder in one step, and to know the name of a user.
-            "nix",
-            "prometheus-client",
-            "prost",
-            "rcgen",
-            // To give the threads of doors a low priority.
-            "rustix",
-            "rustls",
-            "serde",
-            "serde_json",
-            "serde_norway",
-            // For `baton support-bundle`: one file that every system can open.
-            "tar",
-            "thiserror",
-            "tokio",
-            "tokio-rustls",
-            "tokio-stream",
-            "toml",
-            "tonic",
-            "tonic-prost",
-            "tracing",
-            // So that no heartbeat waits for a slow reader of the log.
-            "tracing-appender",
-            "tracing-subscriber",
-            "x509-parser",
-        ],
-    ),
-    (
-        "testbed/worlds",
-        &["openflow", "network", "migration", "vswitch", "bytes", "clap", "serde", "stateright"],
-    ),
-    (
-        "testbed",
-        &[
-            "openflow",
-            "migration",
-            "consensus",
-            "baton-proto",
-            "platform",
-            "worlds",
-            "vswitch",
-            "bytes",
-            "clap",
-            // To wait for thousands of switches at once.
-            "futures-util",
-            "hdrhistogram",
-            "rustix",
-            "plotters",
-            "rustls",
-            "serde",
-            "serde_json",
-            "tempfile",
-            "thiserror",
-            "tokio",
-            // To put virtual switches behind TLS, and storms before it.
-            "tokio-rustls",
-            "tonic",
-        ],
-    ),
+    ("platform", "rustix tokio uzers"),
+    ("vswitch", "openflow bytes"),
+    // The hashes are pure: the caller supplies their seeds.
+    ("network", "openflow bytes foldhash postcard serde siphasher thiserror"),
+    ("balance", "openflow good_lp microlp serde thiserror"),
+    // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
+    ("migration", "openflow network balance bytes postcard serde sha2 thiserror"),
+    ("guest", "openflow network migration bytes siphasher thiserror"),
+    ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
+        tokio tokio-stream tonic tonic-prost tracing"),
+    // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
+    ("controller/pki", "openflow migration aws-lc-rs clap platform rcgen rustix rustls serde
+        thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
+    ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
+        tokio-rustls tokio tonic-prost tonic"),
+    // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
+    ("controller/node", "openflow network migration guest balance consensus platform baton-pki
+        baton-proto aws-lc-rs bytes getrandom procfs-core prometheus-client prost rustls serde
+        serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
+        tracing-subscriber tracing"),
+    ("controller/server", "openflow network migration balance consensus baton-pki baton-proto
+        baton-node axum base64 bytes form_urlencoded getrandom hyper-util prost rustls serde
+        serde_json serde_norway strsim thiserror tokio-stream tokio tonic tracing"),
+    // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
+    ("controller", "openflow network migration balance consensus vswitch baton-pki baton-proto
+        baton-node baton-server axum bytes clap clap_complete clap_mangen comfy-table platform prost
+        rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
+        tracing"),
+    ("testbed/worlds", "openflow network migration vswitch bytes clap serde stateright"),
+    // `futures-util` waits for thousands of switches at once.
+    ("testbed", "openflow migration consensus baton-proto platform worlds vswitch bytes clap
+        futures-util hdrhistogram plotters rustix rustls serde serde_json tempfile thiserror tokio
+        tokio-rustls tonic"),
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
@@ -205,21 +126,44 @@ fn crates_import_only_what_the_design_allows() {
     }
 }
 
-/// A room is a folder or a file right under `controller/src`. Two that import each other are one, and should be.
+/// This covers the folders and files directly under each crate's `src`.
 #[test]
-fn rooms_of_the_controller_import_each_other_in_one_direction() {
-    let home = Path::new("controller/src");
-    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (path, text) in sources() {
-        let Ok(within) = path.strip_prefix(home) else { continue };
-        let room = within.iter().next().unwrap().to_string_lossy().replace(".rs", "");
-        let is_test = within.iter().any(|part| part == "tests" || part == "tests.rs");
-        if !is_test && !["lib", "main"].contains(&room.as_str()) {
-            imports.entry(room).or_default().extend(rooms_in(&text));
+fn modules_import_each_other_in_one_direction() {
+    // OpenFlow messages contain each other, for example in bundles.
+    for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| *name != "openflow") {
+        let home = Path::new(name).join("src");
+        let lib = read(&root().join(&home).join("lib.rs"));
+        let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (path, text) in sources() {
+            let Ok(within) = path.strip_prefix(&home) else { continue };
+            let module = within.iter().next().unwrap().to_string_lossy().replace(".rs", "");
+            let is_test = within.iter().any(|part| part == "tests" || part == "tests.rs");
+            if !is_test && !["lib", "main", "compat"].contains(&module.as_str()) {
+                let depth = within.iter().filter(|part| *part != "mod.rs").count();
+                let text = text.replace(&"super::".repeat(depth), "crate::");
+                imports.entry(module).or_default().extend(modules_in(&text, &lib));
+            }
+        }
+        assert!(imports.len() > 1, "{name} has no modules: {imports:?}");
+        assert_eq!(circle(&imports), None, "{name}: {imports:?}");
+    }
+}
+
+/// The default target is the module's path, which the operator's `log.level` does not select.
+#[test]
+fn every_log_line_of_the_controller_names_its_target() {
+    let is_library =
+        |path: &Path| path.starts_with("controller") && !path.starts_with("controller/src");
+    let mut calls = 0;
+    for (path, text) in sources().filter(|(path, _)| is_library(path)) {
+        for start in ["trace!(", "debug!(", "info!(", "warn!(", "error!(", "span!("] {
+            for call in shipped(&text).split(start).skip(1) {
+                assert!(call.trim_start().starts_with("target:"), "{}: {start}", path.display());
+                calls += 1;
+            }
         }
     }
-    assert!(imports.len() > 10, "rooms were looked at: {imports:?}");
-    assert_eq!(circle(&imports), None);
+    assert!(calls > 50, "only {calls} log lines were found");
 }
 
 /// With two providers of cryptography in one program, rustls panics at the first use of a default; and the one that
@@ -265,12 +209,12 @@ fn what_is_confined_stays_where_it_is() {
             .map(|(path, _)| path)
             .collect();
         let checks = |path: &&PathBuf| CHECKERS.iter().any(|home| path.starts_with(home));
-        let strangers: Vec<_> = named
+        let misplaced: Vec<_> = named
             .iter()
             .filter(|path| !path.starts_with(home))
             .filter(|path| !checks(path))
             .collect();
-        assert!(strangers.is_empty(), "{word} belongs into {home}, not {strangers:?}");
+        assert!(misplaced.is_empty(), "{word} belongs into {home}, not {misplaced:?}");
         assert!(
             extent != "one file" || named.len() <= 1,
             "{word} belongs into one file, not {named:?}"
@@ -347,7 +291,8 @@ fn every_library_file_says_what_it_is_for() {
         "migration/src",
         "guest/src",
         "consensus/src",
-        "controller/src",
+        "controller",
+        "platform/src",
         "testbed/src",
     ];
     let library = |path: &Path| {
@@ -363,38 +308,55 @@ fn every_library_file_says_what_it_is_for() {
 }
 
 #[test]
-fn each_rule_finds_a_planted_slip() {
+fn each_rule_finds_a_planted_error() {
     let manifest = "[dependencies]\nserde = '1'\ntokio = '1'\n[build-dependencies]\ncc = '1'\n";
-    assert_eq!(foreign_dependencies(manifest, &["serde"]), ["tokio"]);
+    assert_eq!(foreign_dependencies(manifest, "serde"), ["tokio"]);
     let text =
         "use std::time::Duration;\nuse std::time::Instant;\n// tokio is no word of the code\n";
     assert_eq!(named(text, &IMPURE), ["line 2: std::time", "line 2: Instant"]);
-    assert_eq!(
-        rooms_in("use crate::api::Node;\n#[cfg(test)]\nuse crate::cli;"),
-        ["api".to_owned()].into()
+    let text =
+        "use crate::api::Node;\nuse crate::{log, Port};\n#[cfg(test)]\nmod tests {use crate::cli;}";
+    assert_eq!(Vec::from_iter(modules_in(text, "\npub use ports::Port;")), ["api", "log", "ports"]);
+    let module = |name: &str, other: &str| (name.to_owned(), BTreeSet::from([other.to_owned()]));
+    assert_eq!(circle(&[module("api", "log"), module("log", "log")].into()), None);
+    assert!(
+        circle(&[module("api", "log"), module("log", "api"), module("cli", "api")].into())
+            .is_some()
     );
-    let room = |name: &str, other: &str| (name.to_owned(), BTreeSet::from([other.to_owned()]));
-    assert_eq!(circle(&[room("api", "log"), room("log", "log")].into()), None);
-    assert!(circle(&[room("api", "log"), room("log", "api"), room("cli", "api")].into()).is_some());
     assert_eq!(code("a // b\n//! c\nd").collect::<Vec<_>>(), [(1, "a "), (2, ""), (3, "d")]);
 }
 
-/// Returns the rooms that code imports from, tests left out.
-fn rooms_in(text: &str) -> BTreeSet<String> {
-    let shipped = text.split("#[cfg(test)]").next().unwrap_or_default();
-    let lines = code(shipped).flat_map(|(_, line)| line.split("crate::").skip(1));
-    let name = |rest: &str| rest.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-    lines.map(name).filter(|room: &String| !room.is_empty()).collect()
+/// Returns a file without its inline tests.
+fn shipped(text: &str) -> &str {
+    text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default()
 }
 
-/// Returns rooms that import each other in a circle, if there are any.
+/// Returns the top-level modules that `text` imports from, also through the re-exports in `lib`.
+fn modules_in(text: &str, lib: &str) -> BTreeSet<String> {
+    fn words(text: &str) -> impl Iterator<Item = &str> {
+        text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+    }
+    let exports = lib.split("\npub use ").skip(1).filter_map(|rest| rest.split(';').next());
+    let module_of = |name: &str| {
+        let export = exports.clone().find(|export| words(export).any(|word| word == name));
+        export.and_then(|export| words(export).next()).unwrap_or(name).to_owned()
+    };
+    let text: String = code(shipped(text)).map(|(_, line)| line).collect();
+    let names = text.split("crate::").skip(1).flat_map(|rest| {
+        let count = if rest.starts_with('{') { usize::MAX } else { 1 };
+        words(rest.split(';').next().unwrap_or_default()).take(count)
+    });
+    names.map(module_of).collect()
+}
+
+/// Returns modules that import each other in a circle, if there are any.
 fn circle(imports: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
     let mut left = imports.clone();
     loop {
-        // A room that imports nothing of what is left is in no circle.
-        let is_free = |(room, others): (&String, &BTreeSet<String>)| {
-            let bound = others.iter().any(|other| other != room && left.contains_key(other));
-            (!bound).then(|| room.clone())
+        // A module that imports nothing of what is left is in no circle.
+        let is_free = |(module, others): (&String, &BTreeSet<String>)| {
+            let bound = others.iter().any(|other| other != module && left.contains_key(other));
+            (!bound).then(|| module.clone())
         };
         match left.iter().find_map(is_free) {
             Some(free) => drop(left.remove(&free)),
@@ -405,11 +367,11 @@ fn circle(imports: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
 }
 
 /// Returns the dependencies of `manifest` that are not `allowed`.
-fn foreign_dependencies(manifest: &str, allowed: &[&str]) -> Vec<String> {
+fn foreign_dependencies(manifest: &str, allowed: &str) -> Vec<String> {
     let manifest: toml::Table = manifest.parse().unwrap();
     let dependencies = manifest.get("dependencies").and_then(toml::Value::as_table);
     let names = dependencies.into_iter().flat_map(toml::Table::keys);
-    names.filter(|name| !allowed.contains(&name.as_str())).cloned().collect()
+    names.filter(|name| !allowed.split_whitespace().any(|it| it == *name)).cloned().collect()
 }
 
 /// Returns where `text` names one of `words` in its code.

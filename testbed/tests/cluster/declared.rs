@@ -152,10 +152,10 @@ async fn the_status_tells_what_a_switch_refuses_and_what_a_flow_for_everything_s
         })
         .await;
     };
-    lab.switches[0].set_habits(Quirks { is_full: true, ..Quirks::default() });
+    lab.switches[0].set_quirks(Quirks { is_full: true, ..Quirks::default() });
     declare(DROP).await;
     says("problems", Some("it does not have flow priority=100,tcp,tp_dst=23")).await;
-    lab.switches[0].set_habits(Quirks::default());
+    lab.switches[0].set_quirks(Quirks::default());
     says("problems", None).await;
     declare("priority=0,actions=drop").await;
     says("notes", Some("Baton forwards nothing there")).await;

@@ -57,7 +57,7 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
     lab.settled().await.unwrap();
     switch.set_rate(400);
     for buffers in [0, 4_096] {
-        switch.set_habits(Quirks { buffers, ..Quirks::default() });
+        switch.set_quirks(Quirks { buffers, ..Quirks::default() });
         for protocol in ["erc", "direct", "erc", "elasticon"].repeat(3) {
             switch.answers(20).await.unwrap();
             let target = lab.another(lab.owner(switch).await.unwrap()).to_string();

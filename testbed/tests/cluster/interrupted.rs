@@ -31,7 +31,7 @@ async fn another_controller_that_takes_the_switch_before_the_end_has_it_for_a_mo
     let lab = start(1).await;
     let switch = &lab.switches[0];
     let (migration, winner) = committed(&lab, switch).await;
-    switch.be_usurped();
+    switch.connect_foreign_master();
     assert_eq!(switch.master(), Some(u64::MAX));
     switch.set_rate(200);
     switch.mute(winner, false);

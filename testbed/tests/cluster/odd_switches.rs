@@ -93,7 +93,7 @@ async fn direct_is_offered_only_where_a_lost_role_is_told() {
     assert_eq!(lacks(&lab,).await, ["role-status"]);
 
     // It has shown it once it did it.
-    switch.set_habits(Quirks::default());
+    switch.set_quirks(Quirks::default());
     lab.cluster.migrate(switch.dpid(), lab.another(owner)).await.unwrap();
     lab.cluster.migrate(switch.dpid(), owner).await.unwrap();
     lab.cluster.migrate_by(switch.dpid(), &["--to", &to, "--protocol", "direct"]).await.unwrap();
@@ -181,7 +181,7 @@ async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
         )
         .await;
         assert!(errors() <= FEW, "{} errors", errors());
-        switch.set_habits(Quirks::default());
+        switch.set_quirks(Quirks::default());
         switch.ready(LONG).await.unwrap();
         until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
     }

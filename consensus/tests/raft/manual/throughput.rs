@@ -38,8 +38,8 @@ async fn measure(nodes: u64, writers: u64) {
     latencies.sort_unstable();
     let percentile = |p: usize| latencies[(latencies.len() * p / 100).min(latencies.len() - 1)];
     let fsync = cluster.node(leader).metrics().fsync.snapshot();
-    print!(
-        "{nodes} nodes, {writers:2} writers: {rate:6.0}/s  p50 {:?}  p99 {:?}  max {:?}  {} commits of {:.2} ms\n",
+    eprintln!(
+        "{nodes} nodes, {writers:2} writers: {rate:6.0}/s  p50 {:?}  p99 {:?}  max {:?}  {} commits of {:.2} ms",
         percentile(50),
         percentile(99),
         percentile(100),

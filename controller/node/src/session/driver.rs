@@ -3,7 +3,7 @@
 use super::anomalies::Anomalies;
 use super::declared::Reader;
 use super::dependencies::Dependencies;
-use super::task::Io;
+use super::task::SwitchIo;
 use super::timers;
 use crate::registry::{Ceiling, HostEvent, SharedState};
 use crate::tasks::links::Kind;
@@ -35,7 +35,7 @@ pub(super) struct DriverState {
 
 /// The node, as a seat sees it during one call.
 pub(super) struct Driver<'a> {
-    pub(super) io: &'a mut Io,
+    pub(super) io: &'a mut SwitchIo,
     pub(super) state: &'a mut DriverState,
 }
 

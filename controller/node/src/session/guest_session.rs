@@ -106,7 +106,7 @@ impl GuestSession {
         };
         let Err(cause) = outcome else { return Ok(()) };
         self.reconnect(ctx, &cause);
-        if matches!(cause, Disconnect::Breach(Violation::Incompatible(_))) {
+        if matches!(cause, Disconnect::Violation(Violation::Incompatible(_))) {
             Err(WrongVersion)
         } else {
             Ok(())

@@ -4,7 +4,7 @@ use super::driver::{Driver, DriverState};
 use super::guest_driver::SeatContext;
 use super::guest_session::GuestSession;
 use super::queries::Queries;
-use super::task::Io;
+use super::task::SwitchIo;
 use crate::guest::Link;
 use crate::registry::{Ceiling, Query, SharedState, Smoother, Usage};
 use migration::gate::Mode;
@@ -29,7 +29,7 @@ pub(crate) struct Switch {
 
 impl Switch {
     /// Takes over a connection once its switch is known.
-    pub(crate) fn new(io: &mut Io, info: SwitchInfo, shared: Arc<SharedState>) -> Self {
+    pub(crate) fn new(io: &mut SwitchIo, info: SwitchInfo, shared: Arc<SharedState>) -> Self {
         let config = &io.node.config;
         let guest = config.guest.address.map(|address| Box::new(GuestSession::new(address)));
         let settings = Settings {
@@ -50,14 +50,14 @@ impl Switch {
     }
 
     /// Applies the current state of the log.
-    pub(crate) fn follow_log(&mut self, io: &mut Io) {
+    pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
         self.seat.follow_log(&mut Driver { io, state: &mut self.state });
         self.with_guest(io, GuestSession::follow_log);
         self.with_guest(io, GuestSession::follow_seat);
     }
 
     /// Handles one message from the switch.
-    pub(crate) fn handle_frame(&mut self, io: &mut Io, frame: &Frame) {
+    pub(crate) fn handle_frame(&mut self, io: &mut SwitchIo, frame: &Frame) {
         io.tally.received(&io.node.metrics, frame.message.type_name());
         if let Message::PortStatus(status) = &frame.message {
             self.state.shared.note_port(&status.port);
@@ -75,7 +75,7 @@ impl Switch {
     }
 
     /// Handles an expired timer.
-    pub(crate) fn handle_timer(&mut self, io: &mut Io, timer: Timer) {
+    pub(crate) fn handle_timer(&mut self, io: &mut SwitchIo, timer: Timer) {
         if timer == Timer::Tick {
             self.state.report_anomalies(self.seat.app().stats(), &io.node);
         }
@@ -88,7 +88,7 @@ impl Switch {
     }
 
     /// Updates the alarm for missing declared objects, if their status has changed.
-    fn check_declared(&mut self, io: &mut Io) {
+    fn check_declared(&mut self, io: &mut SwitchIo) {
         let reconciler = self.seat.declared();
         let changes = reconciler.changes();
         if reconciler.is_owner() && std::mem::replace(&mut self.checked, changes) != changes {
@@ -98,7 +98,7 @@ impl Switch {
     }
 
     /// Handles a message from another party of a migration.
-    pub(crate) fn handle_peer(&mut self, io: &mut Io, message: HandOver) {
+    pub(crate) fn handle_peer(&mut self, io: &mut SwitchIo, message: HandOver) {
         if let Body::Late(bytes) = message.body {
             self.with_guest(io, |guest, ctx| guest.handle_late(ctx, bytes));
             return;
@@ -110,7 +110,7 @@ impl Switch {
     /// Acts for the node's guest, if there is one.
     pub(super) fn with_guest<T>(
         &mut self,
-        io: &mut Io,
+        io: &mut SwitchIo,
         act: impl FnOnce(&mut GuestSession, &mut SeatContext<'_>) -> T,
     ) -> Option<T> {
         let guest = self.guest.as_mut()?;
@@ -123,12 +123,12 @@ impl Switch {
     }
 
     /// Sends a multipart request.
-    pub(crate) fn query(&mut self, io: &mut Io, query: Query) {
+    pub(crate) fn query(&mut self, io: &mut SwitchIo, query: Query) {
         self.queries.send(&mut Driver { io, state: &mut self.state }, query);
     }
 
     /// Deletes flows; returns whether this node is allowed to.
-    pub(crate) fn delete_flows(&mut self, io: &mut Io, flows: &[FlowMod]) -> bool {
+    pub(crate) fn delete_flows(&mut self, io: &mut SwitchIo, flows: &[FlowMod]) -> bool {
         self.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
     }
 
@@ -138,7 +138,7 @@ impl Switch {
     }
 
     /// Ends the session: nothing is known of the switch any more.
-    pub(crate) fn leave(&mut self, io: &mut Io) {
+    pub(crate) fn leave(&mut self, io: &mut SwitchIo) {
         self.seat.leave_switch(&mut Driver { io, state: &mut self.state });
     }
 
@@ -153,7 +153,7 @@ impl Switch {
     }
 
     /// Records shed packet-ins. They take sequence numbers like answered ones.
-    pub(crate) fn shed(&mut self, io: &Io, packets: usize, reason: &'static str) {
+    pub(crate) fn shed(&mut self, io: &SwitchIo, packets: usize, reason: &'static str) {
         let packets = packets as u64;
         self.seat.skip(packets);
         self.publish_packet_ins();
@@ -161,7 +161,7 @@ impl Switch {
         io.node.metrics.packet_ins_shed(reason, packets);
     }
 
-    fn publish_usage(&self, io: &Io) {
+    fn publish_usage(&self, io: &SwitchIo) {
         let shared = &self.state.shared;
         if self.seat.mode() == Mode::Discard {
             *shared.usage() = Smoother::default();

@@ -127,7 +127,7 @@ enum End {
 }
 
 /// The outbox, timers and node, shared by all parts of a session.
-pub(crate) struct Io {
+pub(crate) struct SwitchIo {
     pub(crate) out: Outbox,
     pub(crate) timers: Timers,
     pub(crate) tally: Tally,
@@ -141,7 +141,7 @@ pub(crate) struct Io {
     pub(crate) node: Arc<Dependencies>,
 }
 
-impl Io {
+impl SwitchIo {
     pub(crate) fn look_at_clock(&mut self) {
         self.now = std::time::Instant::now();
         self.uptime = self.node.clock.at(self.now);
@@ -171,7 +171,7 @@ struct Session {
     connection: Connection,
     /// The identity in the client's certificate.
     holder: Option<tls::Identity>,
-    io: Io,
+    io: SwitchIo,
     channel: Channel,
     /// The versions that the switch was offered.
     offered: Vec<Version>,
@@ -208,7 +208,7 @@ impl Session {
         let channel = Channel::new(&offered);
         let queue = Queue::new(&node.config.admission);
         let now = std::time::Instant::now();
-        let io = Io {
+        let io = SwitchIo {
             out: Outbox::new(Version::V1_4),
             timers: Timers::default(),
             tally: Tally::default(),
@@ -406,7 +406,7 @@ impl Session {
         self.with_switch(Switch::follow_log)
     }
 
-    fn with_switch(&mut self, f: impl FnOnce(&mut Switch, &mut Io)) -> Result<(), End> {
+    fn with_switch(&mut self, f: impl FnOnce(&mut Switch, &mut SwitchIo)) -> Result<(), End> {
         if let Some(switch) = &mut self.switch {
             f(switch, &mut self.io);
         }

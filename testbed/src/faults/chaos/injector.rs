@@ -184,7 +184,7 @@ impl<'a> Injector<'a> {
                 match fault.kind {
                     Kind::SwitchRestart => switch.restart(),
                     Kind::FlowsDeleted => switch.delete_flows(),
-                    _ => switch.be_usurped(),
+                    _ => switch.connect_foreign_master(),
                 }
                 Some(What::Switch(place))
             }

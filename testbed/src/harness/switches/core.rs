@@ -229,8 +229,8 @@ impl Core {
         self.run(now, |switch, out| switch.change_flows(change, now, out));
     }
 
-    pub(super) fn set_habits(&mut self, habits: Quirks) {
-        self.switch.set_habits(habits);
+    pub(super) fn set_quirks(&mut self, quirks: Quirks) {
+        self.switch.set_quirks(quirks);
     }
 
     pub(super) fn restart(&mut self, now: Duration) {
@@ -267,8 +267,8 @@ impl Core {
         }
     }
 
-    pub(super) fn be_usurped(&mut self, now: Duration) {
-        self.run(now, |switch, out| switch.be_usurped(now, out));
+    pub(super) fn connect_foreign_master(&mut self, now: Duration) {
+        self.run(now, |switch, out| switch.connect_foreign_master(now, out));
     }
 
     /// Asks a silent controller whether it is there.

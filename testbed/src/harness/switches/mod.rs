@@ -239,8 +239,8 @@ impl VirtualSwitch {
     }
 
     /// Changes the switch's habits from now on.
-    pub fn set_habits(&self, habits: Quirks) {
-        self.shared.lock().set_habits(habits);
+    pub fn set_quirks(&self, quirks: Quirks) {
+        self.shared.lock().set_quirks(quirks);
     }
 
     /// Queues all messages to a controller until it is unmuted or [cut](Self::cut). Its requests are still handled.
@@ -259,8 +259,8 @@ impl VirtualSwitch {
     }
 
     /// A foreign controller becomes its master, by a newer election.
-    pub fn be_usurped(&self) {
-        self.shared.lock().be_usurped(self.shared.now());
+    pub fn connect_foreign_master(&self) {
+        self.shared.lock().connect_foreign_master(self.shared.now());
     }
 
     /// Brings a port's link up or down.
