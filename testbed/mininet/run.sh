@@ -35,6 +35,7 @@ testbed/mininet/pingall.sh torus,3,3
 testbed/mininet/pingall.sh single,3
 testbed/mininet/pingall.sh linear,4
 testbed/mininet/pingall.sh tree,2
+env MININET_TLS=0 testbed/mininet/pingall.sh tree,2
 LIST
 
 # These kill nodes that have the default timing, so each needs a processor.
