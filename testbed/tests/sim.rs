@@ -4,10 +4,9 @@
 
 #![allow(clippy::unwrap_used)]
 
-use clap::ValueEnum;
 use migration::ownership::{Level, Protocol};
 use testbed::verbs::sim::{Options, Outcome, campaign};
-use worlds::sim::{self, Fault, Mutant, Scenario};
+use worlds::sim::{self, Fault, Scenario};
 
 /// Makes a short test and a ten times longer one from each of these functions.
 macro_rules! short_and_full {
@@ -114,25 +113,4 @@ fn naive_loses_under_load_and_the_simulator_sees_it(scale: u64) {
         run(Options { runs: 5 * scale, faults: 0, protocol: naive, ..Options::default() });
     assert_faultless(&outcome);
     assert!(outcome.tally.lost > 5 * scale, "{:?}", outcome.tally);
-}
-
-#[test]
-#[ignore = "test-all: slow"]
-fn what_is_broken_on_purpose_is_detected() {
-    // The fence is a second line: gate and lease stop everything before it does.
-    let second_lines = [Mutant::NoFence];
-    for &mutant in Mutant::value_variants().iter().filter(|mutant| !second_lines.contains(mutant)) {
-        let found =
-            [(0, false), (2, false), (2, true)].into_iter().find_map(|(faults, everyday)| {
-                let mutant = Some(mutant);
-                let scenario =
-                    |seed| Scenario { seed, faults, everyday, mutant, ..Scenario::default() };
-                (1..=1_000).find_map(|seed| {
-                    let violation = sim::run(&scenario(seed)).violations.into_iter().next()?;
-                    Some(format!("seed {seed}, at most {faults} faults: {violation}"))
-                })
-            });
-        let found = found.unwrap_or_else(|| panic!("{mutant:?} goes unnoticed"));
-        println!("{mutant:?}: {found}");
-    }
 }

@@ -21,7 +21,7 @@ pub(super) const NOT_AUTHORISED: i32 = 8;
 
 /// Nodes that may run at the same time.
 static CAPACITY: LazyLock<usize> =
-    LazyLock::new(|| 10 * std::thread::available_parallelism().map_or(1, usize::from));
+    LazyLock::new(|| 6 * std::thread::available_parallelism().map_or(1, usize::from));
 
 /// Waits until the machine has room for this many nodes. The room is the test's until its thread ends.
 pub(super) async fn admit(nodes: usize) {
@@ -59,9 +59,10 @@ pub(super) fn secured() -> Options {
 }
 
 pub(super) async fn prepare_cluster(options: Options) -> Cluster {
-    // Nodes with short leases need idle processors beside them.
-    let weight = if options.extra.starts_with(LONG_LEASES) { 1 } else { 2 };
-    admit(weight * (options.nodes + options.joiners / 2) as usize).await;
+    let nodes = (options.nodes + options.joiners / 2) as usize;
+    // Short leases need idle processors, and so do TLS handshakes, which run at a low priority.
+    let is_tolerant = options.extra.starts_with(LONG_LEASES) && options.tls == Tls::default();
+    admit(if is_tolerant { nodes } else { 2 * nodes.max(3) }).await;
     Cluster::prepare(options).await.unwrap()
 }
 

@@ -18,7 +18,8 @@ fn case(protocol: Protocol, victim: Victim, fault: Fault, phase: &str) -> Case {
 
 /// Carries cases out and returns what became of them; fails if anything is wrong.
 async fn run_cases(cases: &[Case]) -> Vec<Trial> {
-    admit(8).await;
+    // Delays decide which candidate wins, and load on the processors would change that.
+    admit_alone().await;
     let mut campaign = Campaign::new(None, "", RATE, SEED);
     let mut trials = vec![];
     for case in cases {
@@ -94,7 +95,7 @@ async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
-    admit(8).await;
+    admit_alone().await;
     // ElastiCon's target receives about thirty packet-ins between its `EQUAL` and the commit.
     let extra = format!("{LONG_LEASES}[limits]\nheld_packets = 5\n");
     let mut campaign = Campaign::new(None, &extra, RATE, SEED);

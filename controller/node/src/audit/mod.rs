@@ -15,7 +15,6 @@ use crate::clock::{next_round, unix_ms};
 use crate::config::Port;
 use crate::log_target;
 use crate::metrics::Metrics;
-use crate::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Refused, Role};
 use consensus::{Consensus, StateChange};
 use migration::NodeId;
@@ -77,14 +76,6 @@ impl Principal {
     /// Returns the origin of this client's request to `node`.
     pub(crate) fn origin(&self, node: NodeId) -> Origin {
         Origin { node, address: self.address.to_string(), certified: self.certified }
-    }
-}
-
-impl From<&Caller> for Principal {
-    fn from(Caller { address, identity }: &Caller) -> Self {
-        let authenticated =
-            identity.as_ref().map(|identity| Self::authenticated(identity, *address));
-        authenticated.unwrap_or_else(|| Self::at(*address))
     }
 }
 
@@ -292,6 +283,7 @@ const RETRY: Duration = Duration::from_millis(100);
 mod tests {
     use super::queue::{MAX_KINDS, MAX_WAITING};
     use super::*;
+    use crate::transport::grpc::Caller;
     use migration::ownership::MAX_AUDIT_RECORDS;
 
     fn audit() -> Audit {

@@ -79,6 +79,7 @@ async fn assert_serving(bench: &Bench) {
 }
 
 #[tokio::test]
+#[ignore = "test-all: slow"]
 async fn garbage_closes_the_connection() {
     let bench = Bench::start().await;
     let long = frame(HEADERS, 0, 1, &[0; 20 << 10]);

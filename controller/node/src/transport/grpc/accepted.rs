@@ -1,5 +1,6 @@
 //! An accepted connection, and its client's identity.
 
+use crate::audit::Principal;
 use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls::{H2, Identity};
 use baton_proto::connector::Wire;
@@ -35,6 +36,14 @@ pub struct Caller {
     pub address: SocketAddr,
     /// The identity in the client's certificate; `None` in plain text.
     pub identity: Option<Identity>,
+}
+
+impl From<&Caller> for Principal {
+    fn from(Caller { address, identity }: &Caller) -> Self {
+        let authenticated =
+            identity.as_ref().map(|identity| Self::authenticated(identity, *address));
+        authenticated.unwrap_or_else(|| Self::at(*address))
+    }
 }
 
 impl Accepted {

@@ -158,7 +158,7 @@ fn errors_name_the_invalid_part() {
         (json!({ "match": { "dl_src": "1" } }), "eth_src: expected an Ethernet address, not \"1\""),
         (json!({ "match": { "eth_type": 70_000 } }), "eth_type: expected a number of 16 bits"),
         (json!({ "match": [] }), "match: expected an object, not []"),
-        (json!({ "priority": "high" }), "priority: expected a number"),
+        (json!({ "priority": "high" }), "priority: expected a non-negative number"),
         (json!({ "actions": [{ "type": "OUTPT" }] }), "unknown type \"OUTPT\""),
         (json!({ "actions": [{ "type": "OUTPUT", "prot": 2 }] }), "unknown field \"prot\""),
         (json!({ "actions": ["OUTPUT:2"] }), "expected objects with a type"),

@@ -1,0 +1,37 @@
+//! Long runs of the simulator: declared state survives faults, and planted errors are found.
+
+use clap::ValueEnum;
+use worlds::sim::{self, Mutant, Scenario};
+
+#[test]
+#[ignore = "test-all: slow"]
+fn every_owner_keeps_its_switch_as_declared() {
+    for seed in 1..=60 {
+        let everyday = seed % 2 == 0;
+        let scenario = Scenario { seed, everyday, ..Scenario::default() };
+        let outcome = sim::run(&scenario);
+        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
+        assert!(outcome.tally.migrations > 0, "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn what_is_broken_on_purpose_is_detected() {
+    // The fence is a second line: gate and lease stop everything before it does.
+    let second_lines = [Mutant::NoFence];
+    for &mutant in Mutant::value_variants().iter().filter(|mutant| !second_lines.contains(mutant)) {
+        let found =
+            [(0, false), (2, false), (2, true)].into_iter().find_map(|(faults, everyday)| {
+                let mutant = Some(mutant);
+                let scenario =
+                    |seed| Scenario { seed, faults, everyday, mutant, ..Scenario::default() };
+                (1..=1_000).find_map(|seed| {
+                    let violation = sim::run(&scenario(seed)).violations.into_iter().next()?;
+                    Some(format!("seed {seed}, at most {faults} faults: {violation}"))
+                })
+            });
+        let found = found.unwrap_or_else(|| panic!("{mutant:?} goes unnoticed"));
+        println!("{mutant:?}: {found}");
+    }
+}
