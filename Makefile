@@ -85,7 +85,7 @@ page: build ## The web page in Chromium, on a real cluster
 	testbed/page/run.sh
 
 python: build ## The Python client and its examples, on real clusters
-	python/test.sh
+	BATON=$${BATON:-$(CURDIR)/target/debug/baton} python/test.sh
 
 docker: setup build ## The image and docs/docker.md, in a Docker of its own (downloads it from Debian; needs root)
 	testbed/docker.sh
