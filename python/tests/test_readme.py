@@ -36,7 +36,13 @@ def test_the_snippets_run(lab: Lab, client: Client, tmp_path: Path) -> None:
 def test_the_package_installs(tmp_path: Path) -> None:
     # The packages that it needs are there already, so that nothing is downloaded.
     offline = f"--quiet --no-deps --no-build-isolation --disable-pip-version-check --target {tmp_path}"
-    commands = snippets("sh").replace("git+URL", f"git+file://{ROOT.parent}")
+    # pip makes a partial clone, and git starts processes without end if the source of that is shallow.
+    source = tmp_path / "repository"
+    source.mkdir()
+    copy = 'git -C "$0" archive HEAD | tar -x; git init -q; git add .'
+    commit = "git -c user.name=test -c user.email=test commit -qm test"
+    subprocess.run(["bash", "-euc", f"{copy}; {commit}", ROOT.parent], cwd=source, check=True)
+    commands = snippets("sh").replace("git+URL", f"git+file://{source}")
     commands = commands.replace("pip install", f"{sys.executable} -m pip install {offline}")
     subprocess.run(["bash", "-euc", commands], check=True)
     found = "import baton; print(baton.__file__)"
