@@ -44,6 +44,7 @@ impl Lease {
     }
 
     /// Returns whether this node may act at `now`, which must be a fresh reading.
+    #[inline]
     pub fn is_valid_at(&self, now: Moment) -> bool {
         self.0.until_ns.load(Ordering::Acquire) > now.0
     }

@@ -53,6 +53,7 @@ impl Frame {
 
     /// Returns the name of the message's type, as [`Message::type_name`] does; `OFPT_UNKNOWN` if its version does not
     /// have the type, though another one may.
+    #[inline]
     pub fn type_name(&self) -> &'static str {
         match self.message {
             Message::Unknown { kind, .. } => {

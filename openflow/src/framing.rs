@@ -79,6 +79,7 @@ pub fn next_frame(buffer: &mut BytesMut) -> Result<Option<Bytes>, Refusal> {
 ///
 /// # Errors
 /// As [`next_frame`].
+#[inline]
 pub fn first_length(buffer: &[u8]) -> Result<Option<usize>, Refusal> {
     let Some(&[_, _, high, low]) = buffer.first_chunk::<4>() else { return Ok(None) };
     let length = usize::from(u16::from_be_bytes([high, low]));

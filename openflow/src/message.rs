@@ -104,6 +104,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the name of the message's type in the specification, such as `OFPT_FLOW_MOD`.
+    #[inline]
     pub fn type_name(&self) -> &'static str {
         match self {
             // Version 1.3 knows it as an experimenter's.
@@ -117,6 +118,7 @@ impl Message {
     }
 
     /// Returns the type that stands in the header of the message in this version.
+    #[inline]
     pub fn kind(&self, version: Version) -> MessageType {
         match self {
             Message::Unknown { kind, .. } => MessageType(*kind),

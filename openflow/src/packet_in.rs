@@ -34,6 +34,7 @@ pub struct PacketIn {
 
 impl PacketIn {
     /// Returns the port where the packet came in.
+    #[inline]
     pub fn in_port(&self) -> Option<PortNo> {
         self.fields.in_port()
     }
@@ -111,7 +112,12 @@ impl Wire for PacketIn {
         match r.version() {
             Version::V1_0 => PacketIn::decode_1_0(r),
             Version::V1_3 | Version::V1_4 | Version::V1_5 => {
-                PacketIn::decode_with(r, Match::decode_oxm)
+                // The compiler calls a plain function path through a shim that it does not inline.
+                PacketIn::decode_with(
+                    r,
+                    #[inline(always)]
+                    |r| Match::decode_oxm(r),
+                )
             }
         }
     }

@@ -565,6 +565,7 @@ impl<'a> Writer<'a> {
         self.pad_from(self.start);
     }
 
+    #[inline]
     fn pad_from(&mut self, start: usize) {
         let length = self.out.len() - start;
         self.cut_block::<8>(padding(length), |_| {});

@@ -90,6 +90,7 @@ impl Marker {
     }
 
     /// Returns what hand-overs have to do with `packet`.
+    #[inline]
     pub fn read(packet: &PacketIn) -> Reading {
         if packet.data.get(12..HEADER) != Some(&ETHERTYPE) {
             return Reading::Ordinary;

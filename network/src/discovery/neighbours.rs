@@ -130,6 +130,7 @@ impl Neighbours {
     }
 
     /// Returns whether `port` has a neighbour.
+    #[inline]
     pub(crate) fn has_any(&self, port: PortNo) -> bool {
         // Most switches have hosts only.
         !self.heard.is_empty() && self.at(port).next().is_some()

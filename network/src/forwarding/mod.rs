@@ -432,6 +432,7 @@ impl Forwarding {
     }
 
     /// Returns whether a port that has been up since then has been probed for long enough.
+    #[inline]
     fn is_settled(&self, up_since: Duration) -> bool {
         self.term.is_some_and(|term| term.has_settled(up_since, self.now))
     }

@@ -59,7 +59,7 @@ pub(super) fn decode(r: &mut Reader<'_>) -> Result<Match, DecodeError> {
 /// for.
 pub(super) fn encode(fields: &Match, w: &mut Writer<'_>) {
     let mut fixed = FixedMatch::ANY;
-    if fields.fields.iter().all(|field| fixed.ask_for_link(field)) {
+    if fields.fields.iter().all(|field| fixed.ask_for_link(field) || fixed.ask_for_vid(field)) {
         return fixed.encode(w);
     }
     let fields = without_idle_masks(fields);
@@ -131,8 +131,9 @@ impl FixedMatch {
         let mut fixed = FixedMatch::ANY;
         for field in &fields.fields {
             fixed.ask_for_link(field);
+            fixed.ask_for_vid(field);
         }
-        fixed.ask_for_vlan(fields);
+        fixed.ask_for_priority(fields);
         fixed.ask_for_network(fields);
         if let Some(port) = SOURCE.value(fields) {
             fixed.tp_src = port;
@@ -165,21 +166,22 @@ impl FixedMatch {
         true
     }
 
-    fn ask_for_vlan(&mut self, fields: &Match) {
-        match fields.get(key::VLAN_VID) {
+    /// Asks for one VLAN or for no tag; returns whether `field` says exactly that.
+    fn ask_for_vid(&mut self, field: &Field) -> bool {
+        let Some(vid) = field.get(key::VLAN_VID) else { return false };
+        if vid == 0 {
+            self.dl_vlan = NO_VLAN;
             // Open vSwitch has the priority of no tag count, as 0.
-            Some(0) => {
-                self.dl_vlan = NO_VLAN;
-                self.count(DL_VLAN | DL_VLAN_PCP);
-                return;
-            }
-            Some(vid) => {
-                self.dl_vlan = vid & VLAN_ID;
-                self.count(DL_VLAN);
-            }
-            None => {}
+            self.count(DL_VLAN | DL_VLAN_PCP);
+            return true;
         }
-        if let Some(priority) = fields.get(key::VLAN_PCP) {
+        self.dl_vlan = vid & VLAN_ID;
+        self.count(DL_VLAN);
+        vid == key::VLAN_PRESENT | self.dl_vlan
+    }
+
+    fn ask_for_priority(&mut self, fields: &Match) {
+        if let Some(priority) = fields.get(key::VLAN_PCP).filter(|_| !self.has_no_tag()) {
             self.dl_vlan_pcp = priority;
             self.count(DL_VLAN_PCP);
         }

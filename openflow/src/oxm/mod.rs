@@ -99,6 +99,7 @@ impl Match {
     }
 
     /// Returns the port where the packet came in.
+    #[inline]
     pub fn in_port(&self) -> Option<PortNo> {
         self.get(key::IN_PORT)
     }

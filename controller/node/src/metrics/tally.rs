@@ -67,6 +67,7 @@ impl Tally {
         took
     }
 
+    #[inline]
     fn message(&mut self, metrics: &Metrics, label: Message) {
         // A session sees few types, and their names are static, so pointers can be compared.
         let same = |known: &&mut Messages| {
