@@ -48,7 +48,7 @@ lint: lint-rust ## Formatting, clippy, rustdoc and Python files, warnings denied
 lint-rust:
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets --features openflow/criterion -- -D warnings
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib --features openflow/criterion
 
 deny: ## Vulnerabilities, licences and sources of dependencies, where cargo-deny is installed
 	testbed/deny.sh

@@ -11,7 +11,8 @@ baton=$folder/baton
 kept=../shared/releases/$commit/baton.xz
 
 mkdir -p "$folder"
-exec 9>"$folder/lock"
+# The releases share the build of their dependencies.
+exec 9>target/releases/lock
 flock 9
 if [ ! -x "$baton" ]; then
     if [ -f "$kept" ] && command -v xz >/dev/null; then
@@ -24,12 +25,12 @@ if [ ! -x "$baton" ]; then
         echo "building the release $commit, once" >&2
         rm -rf "$folder/source"
         mkdir "$folder/source"
-        git archive "$commit" | tar -x -C "$folder/source"
+        git archive "$commit" | tar -x --touch -C "$folder/source"
         # The package's name differs between releases, its folder does not. `demo` is their quickest profile.
-        cargo build --locked --profile demo --bin baton --target-dir "$folder/build" \
+        cargo build --locked --profile demo --bin baton --target-dir target/releases/build \
             --manifest-path "$folder/source/controller/Cargo.toml" >&2
-        cp "$folder/build/demo/baton" "$baton.part"
-        rm -rf "$folder/source" "$folder/build"
+        cp target/releases/build/demo/baton "$baton.part"
+        rm -rf "$folder/source"
     fi
     chmod +x "$baton.part"
     mv "$baton.part" "$baton"

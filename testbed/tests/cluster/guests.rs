@@ -88,6 +88,7 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn late_answers_reach_the_switch_through_the_new_owner() {
     let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
     let lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
