@@ -111,8 +111,12 @@ impl Wire for PacketIn {
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match r.version() {
             Version::V1_0 => PacketIn::decode_1_0(r),
-            Version::V1_3 | Version::V1_4 | Version::V1_5 => {
-                // The compiler calls a plain function path through a shim that it does not inline.
+            Version::V1_3 | Version::V1_4 | Version::V1_5 =>
+            {
+                #[allow(
+                    clippy::redundant_closure,
+                    reason = "a function path gets a shim that is not inlined"
+                )]
                 PacketIn::decode_with(
                     r,
                     #[inline(always)]
