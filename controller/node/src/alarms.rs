@@ -140,6 +140,7 @@ impl Alarms {
             .collect();
         self.with_raised(|raised| {
             let new = raised.iter().filter(|(alarm, it)| replicated.get(alarm) != Some(&&*it.text));
+            let new = new.filter(|((_, kind), _)| kind.level() <= state.level());
             let new = new.map(|((subject, kind), it)| (subject.clone(), *kind, it.text.clone()));
             let new: Vec<_> = new.take(MAX_ALARM_CHANGES).collect();
             let ended = replicated.keys().filter(|alarm| !raised.contains_key(alarm)).cloned();

@@ -4,7 +4,7 @@
 //! with that run. Each change is an entry of the audit trail.
 
 use super::apply::{Entry, Outcome};
-use super::{AuditRecord, Done, NodeId, Origin, Ownership, Refusal, Verdict};
+use super::{AuditRecord, Done, Level, NodeId, Origin, Ownership, Refusal, Verdict};
 use openflow::{Dpid, PortNo};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -64,11 +64,13 @@ pub enum AlarmKind {
     GuestAway,
     /// A switch has more load than a node's share, while the balancer is on.
     Oversized,
+    /// A node turns switches away at its limit of sessions.
+    SessionsFull,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -78,7 +80,13 @@ impl AlarmKind {
         Self::DeclaredMissing,
         Self::GuestAway,
         Self::Oversized,
+        Self::SessionsFull,
     ];
+
+    /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
+    pub fn level(self) -> Level {
+        if self <= Self::Oversized { Level::SECOND } else { Level::THIRD }
+    }
 
     /// Returns the name that commands and metrics use.
     pub fn name(self) -> &'static str {
@@ -92,6 +100,7 @@ impl AlarmKind {
             Self::DeclaredMissing => "declared-missing",
             Self::GuestAway => "guest-away",
             Self::Oversized => "oversized",
+            Self::SessionsFull => "sessions-full",
         }
     }
 }
@@ -127,6 +136,15 @@ pub struct AlarmChange {
     pub raised: Vec<(Subject, AlarmKind, String)>,
     /// Alarms that are over.
     pub cleared: Vec<(Subject, AlarmKind)>,
+}
+
+impl AlarmChange {
+    /// Returns the level from which every member can read it.
+    pub(super) fn level(&self) -> Level {
+        let raised = self.raised.iter().map(|(_, kind, _)| kind);
+        let kinds = raised.chain(self.cleared.iter().map(|(_, kind)| kind));
+        kinds.map(|kind| kind.level()).fold(Level::SECOND, Level::max)
+    }
 }
 
 impl Ownership {

@@ -23,8 +23,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// Release 0.2: alarms, and state that can grow.
     pub const SECOND: Self = Self(2);
+    /// Release 0.3.
+    pub const THIRD: Self = Self(3);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self::SECOND;
+    pub const NEWEST: Self = Self::THIRD;
 }
 
 impl Default for Level {
@@ -63,7 +65,6 @@ impl Op {
             | Self::Note(_) => Level::FIRST,
             // Its own entry is the first that an older release could not read.
             Self::Raise(_)
-            | Self::Alarms(_)
             | Self::Forget { .. }
             | Self::Paths(_)
             | Self::Declare { .. }
@@ -74,6 +75,7 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
+            Self::Alarms(change) => change.level(),
         }
     }
 }

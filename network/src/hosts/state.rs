@@ -160,7 +160,7 @@ mod tests {
         hosts: Vec<(MacAddr, PortNo, u16)>,
     }
 
-    /// The newest level of the cluster: `migration::ownership::Level`.
+    /// The last cluster level that changed the format.
     const LEVEL: u32 = 2;
 
     #[test]

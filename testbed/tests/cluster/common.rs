@@ -72,7 +72,7 @@ pub(super) async fn start_cluster(options: Options) -> Cluster {
     cluster.form().await.unwrap();
     if is_this_release {
         // A new cluster is healthy before it has raised its level, and refuses newer commands until then.
-        until_status(&cluster, "the second level", |status| status["level"] == 2).await;
+        until_status(&cluster, "the third level", |status| status["level"] == 3).await;
     }
     cluster
 }

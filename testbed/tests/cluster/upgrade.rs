@@ -1,6 +1,7 @@
 //! Clusters whose nodes run different releases, and the data that earlier releases have left.
 
 use super::common::*;
+use migration::ownership::Level;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -115,21 +116,18 @@ async fn nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost(release: R
             refuses_second_level(&lab, &new, 4, "needs cluster level 2").await;
         }
     }
-    until_level(&lab.cluster, &new, 2).await;
+    until_level(&lab.cluster, &new, Level::NEWEST.0.into()).await;
     moves_between_all(&lab).await;
     same_digest(&lab.cluster).await;
     assert!(nothing_lost(&lab).await.answered > 1_000);
 
-    if release.level == 2 {
-        // The level has not risen, so a node can go back.
-        return replace(&mut lab, 3, &old).await;
-    }
-    // An older release refuses data of the second level, and changes nothing.
+    // An older release refuses data of a later level, and changes nothing.
     lab.cluster.stop(3).await.unwrap();
     lab.cluster.install(3, &old).unwrap();
     lab.cluster.run(3).unwrap();
     assert!(!lab.cluster.ended(3).await.unwrap());
-    assert!(lab.cluster.log_tail(3).contains("unknown version"), "{}", lab.cluster.log_tail(3));
+    let why = if release.level == 1 { "unknown version" } else { env!("CARGO_PKG_VERSION") };
+    assert!(lab.cluster.log_tail(3).contains(why), "{}", lab.cluster.log_tail(3));
     lab.cluster.install(3, &new).unwrap();
     lab.cluster.run(3).unwrap();
     lab.cluster.healthy().await.unwrap();
@@ -193,7 +191,7 @@ async fn a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had(rele
     }
     lab.cluster.run_all().unwrap();
     lab.cluster.healthy().await.unwrap();
-    until_level(&lab.cluster, &new, 2).await;
+    until_level(&lab.cluster, &new, Level::NEWEST.0.into()).await;
     lab.settled().await.unwrap();
     let mut after = vec![];
     for call in parts {
