@@ -3,7 +3,7 @@
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test test-all test-rest slow tools lint lint-rust deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
+.PHONY: help demo build image test test-all test-rest tools computing waiting slow models slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -25,24 +25,39 @@ test: ## Unit tests, the simulator, a small model, old data and real clusters (n
 test-all: test ## Everything, real Open vSwitch and Mininet included (installs them; needs root)
 	$(MAKE) test-rest
 
+# Suites that compute use the time that those which wait leave idle. Suites that judge timing follow, by themselves.
 test-rest: build ## What `test` leaves out
-	$(MAKE) --jobs=2 --output-sync tools lint-rust
-	$(MAKE) lint deny slow
-	$(MAKE) --jobs=2 --output-sync python page dashboards openapi
-	$(MAKE) mininet guests
+	$(MAKE) --jobs=2 --output-sync computing waiting
+	$(MAKE) slow-tests
+	MININET_PART=timed testbed/mininet/run.sh
+
+computing:
+	chrt --idle 0 $(MAKE) --jobs=1 lint-rust deny models
+
+# None of these calls cargo, which would wait for the lock that `computing` holds.
+waiting: tools
+	$(MAKE) --jobs=2 --assume-old=build lint-python python page dashboards openapi
+	MININET_PART=waiting testbed/mininet/run.sh
+	$(MAKE) --jobs=1 --assume-old=build guests
 
 tools:
 	testbed/setup.sh --all
 
-slow: setup ## The Rust tests that are slow, or need root or other programs
+slow: models slow-tests ## The Rust tests that are slow, or need root or other programs
+
+models:
+	$(CARGO) test --locked --profile model -p worlds --test '*' -- --ignored
+
+slow-tests: setup
 	testbed/released.sh 1bd40ad
 	testbed/released.sh 8a06a6d
 	$(CARGO) test --locked --workspace --doc
-	$(CARGO) test --locked --profile model -p worlds --test '*' -- --ignored
 	$(CARGO) test --locked --workspace --exclude worlds --tests --no-fail-fast \
 		--config 'target."cfg(unix)".runner = "testbed/runner.sh"' -- --ignored --skip manual::
 
-lint: lint-rust ## Formatting, clippy, rustdoc and Python files, warnings denied
+lint: lint-rust lint-python ## Formatting, clippy, rustdoc and Python files, warnings denied
+
+lint-python:
 	testbed/lint.sh
 
 lint-rust:

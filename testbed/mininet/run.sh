@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Baton on real switches: Open vSwitch in user space, real Mininet, three `baton run` processes.
+# MININET_PART=waiting runs only the tests that tolerate other work on the machine, and MININET_PART=timed the others.
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 cd "$(dirname "$0")/../.."
@@ -18,7 +19,7 @@ at_a_time() {
 }
 
 # These mostly wait for timers of Open vSwitch and of the nodes. The longest come first.
-at_a_time 3 <<LIST
+[ "${MININET_PART-}" = timed ] || at_a_time 3 <<LIST
 env MININET_TLS=0 testbed/mininet/harmless.py
 testbed/mininet/site.py
 env MININET_TLS=0 testbed/mininet/flows.py
@@ -37,6 +38,7 @@ testbed/mininet/pingall.sh linear,4
 testbed/mininet/pingall.sh tree,2
 env MININET_TLS=0 testbed/mininet/pingall.sh tree,2
 LIST
+[ "${MININET_PART-}" != waiting ] || exit 0
 
 # These kill nodes that have the default timing, so each needs a processor.
 at_a_time 2 <<LIST
