@@ -110,7 +110,7 @@ async fn a_switch_whose_certificate_is_revoked_is_cut_off_at_sighup_and_no_other
     let cluster = start_cluster(options).await;
     let ours = cluster.pki().unwrap();
     let mut switches = vec![];
-    for (dpid, name) in [(1, "kept"), (2, "revoked")] {
+    for (dpid, name) in [(1, "kept"), (2, "stolen")] {
         ours.call(&["issue", "switch", name, "--dpid", &dpid.to_string()]).await.unwrap();
         let shown = credentials(&ours.folder(&format!("switch-{name}"))).unwrap();
         let options = switches::Options::new(dpid, cluster.controllers());
@@ -119,13 +119,13 @@ async fn a_switch_whose_certificate_is_revoked_is_cut_off_at_sighup_and_no_other
         switches.push(switch);
     }
     let before = cluster.switch(switches[0].dpid()).await.unwrap();
-    ours.call(&["revoke", "switch-revoked"]).await.unwrap();
+    ours.call(&["revoke", "switch-stolen"]).await.unwrap();
     for node in cluster.ids() {
         cluster.reload(node).unwrap();
     }
     let none = |seen: &SwitchState| seen.connected.is_empty();
     cluster.wait_for_switch(switches[1].dpid(), "cut off by all", LONG, none).await.unwrap();
-    until_audited(&cluster, "127.0.0.1", "connect", "port openflow", "the certificate is revoked")
+    until_audited(&cluster, "127.0.0.1", "connect", "port openflow", "is revoked: switch stolen")
         .await;
     assert_eq!(
         cluster.switch(switches[0].dpid()).await.unwrap(),

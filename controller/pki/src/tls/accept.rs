@@ -1,6 +1,8 @@
 //! The server side of the TLS handshake.
 
-use super::{Identity, IdentityError, Secured, ServerSettings, explain, identity_of};
+use super::{
+    Identity, IdentityError, Secured, ServerSettings, explain, identity_of, revoked_client,
+};
 use crate::port::Port;
 use std::io;
 use tokio::net::TcpStream;
@@ -32,7 +34,8 @@ pub async fn accept(
     port: Port,
 ) -> Result<(Secured<TlsStream<TcpStream>>, Identity), Refused> {
     let ServerSettings { config, reloads } = demand.into();
-    let stream = TlsAcceptor::from(config).accept(stream).await.map_err(|e| failed(&e))?;
+    let (stream, revoked) = revoked_client::watch(TlsAcceptor::from(config).accept(stream)).await;
+    let stream = stream.map_err(|error| failed(&error, revoked))?;
     let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
     let shown = shown.ok_or_else(|| Refused::Handshake("no certificate was shown".to_owned()))?;
     match identity_of(shown)? {
@@ -43,10 +46,11 @@ pub async fn accept(
     }
 }
 
-fn failed(error: &io::Error) -> Refused {
-    match explain(error) {
-        Some(meaning) => Refused::Handshake(meaning),
-        None => Refused::Silent(error.to_string()),
+fn failed(error: &io::Error, revoked: Option<Identity>) -> Refused {
+    match (explain(error), revoked) {
+        (Some(meaning), Some(holder)) => Refused::Handshake(format!("{meaning}: {holder}")),
+        (Some(meaning), None) => Refused::Handshake(meaning),
+        (None, _) => Refused::Silent(error.to_string()),
     }
 }
 

@@ -4,6 +4,7 @@
 //! Connections are long-lived, and a full handshake takes a millisecond.
 
 use super::provider;
+use super::revoked_client::Reporting;
 use super::verifier::NodeVerifier;
 use rustls::client::Resumption;
 use rustls::server::NoServerSessionStorage;
@@ -56,7 +57,7 @@ fn server(
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(versions)
         .expect(HAS_CIPHER_SUITES)
-        .with_client_cert_verifier(clients)
+        .with_client_cert_verifier(Arc::new(Reporting(clients)))
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;

@@ -17,6 +17,7 @@ mod error;
 mod explain;
 mod material;
 mod revocation;
+mod revoked_client;
 mod stream;
 #[cfg(test)]
 mod tests;
