@@ -1,5 +1,7 @@
 # Alerts of a Baton cluster. Each description says what is wrong, and what to do next.
 #
+# If one Prometheus scrapes several clusters, give their targets a label `cluster`: each is then judged by itself.
+#
 # severity: page  somebody should look now: traffic suffers, or the next failure will make it suffer
 #           ticket  somebody should look this week
 groups:
@@ -18,7 +20,7 @@ groups:
             baton run --config FILE --join MEMBER --replace NODE
 
       - alert: BatonNoLeader
-        expr: sum(baton_raft_leader) == 0
+        expr: sum by (cluster) (baton_raft_leader) == 0
         for: 1m
         labels:
           severity: page
@@ -41,7 +43,7 @@ groups:
             often the network between the nodes, or a disk that takes too long, is the cause.
 
       - alert: BatonSwitchWithoutOwner
-        expr: max(baton_switches{state="orphaned"}) > 0
+        expr: max by (cluster) (baton_switches{state="orphaned"}) > 0
         for: 1m
         labels:
           severity: page
@@ -52,7 +54,7 @@ groups:
             they are connected to is cordoned, and that the cluster has a leader.
 
       - alert: BatonSwitchUnreachable
-        expr: max(baton_switches{state="unreachable"}) > 0
+        expr: max by (cluster) (baton_switches{state="unreachable"}) > 0
         for: 2m
         labels:
           severity: page
@@ -64,7 +66,7 @@ groups:
             baton switch forget DPID --reason WHY
 
       - alert: BatonDegraded
-        expr: max by (reason) (baton_cluster_problems{reason!~"switch-.*|no-leader|no-lease"}) > 0
+        expr: max by (cluster, reason) (baton_cluster_problems{reason!~"switch-.*|no-leader|no-lease"}) > 0
         for: 15m
         labels:
           severity: ticket
@@ -75,7 +77,7 @@ groups:
             helps.
 
       - alert: BatonFailover
-        expr: sum(increase(baton_failover_seconds_count{stage="take-over"}[5m])) > 0
+        expr: sum by (cluster) (increase(baton_failover_seconds_count{stage="take-over"}[5m])) > 0
         labels:
           severity: ticket
         annotations:
@@ -85,7 +87,7 @@ groups:
             died, or lost its connection to the switch. Look into the log of that node.
 
       - alert: BatonMigrationsFail
-        expr: sum(increase(baton_migrations_total{outcome="aborted"}[15m])) > 2
+        expr: sum by (cluster) (increase(baton_migrations_total{outcome="aborted"}[15m])) > 2
         labels:
           severity: ticket
         annotations:
@@ -95,7 +97,7 @@ groups:
             from repeating them until the cause is gone.
 
       - alert: BatonPacketInsShed
-        expr: sum by (instance, reason) (rate(baton_packet_ins_shed_total{reason!="session"}[1m])) > 0
+        expr: sum by (cluster, instance, reason) (rate(baton_packet_ins_shed_total{reason!="session"}[1m])) > 0
         for: 5m
         labels:
           severity: ticket
@@ -106,7 +108,7 @@ groups:
             sends so much; or move switches to other nodes: baton migrate DPID --auto
 
       - alert: BatonSwitchRefused
-        expr: sum by (instance, reason) (increase(baton_switches_refused_total[5m])) > 0
+        expr: sum by (cluster, instance, reason) (increase(baton_switches_refused_total[5m])) > 0
         for: 5m
         labels:
           severity: ticket
@@ -117,7 +119,7 @@ groups:
             certificate that is not for this datapath id. The log of the node, and `baton audit list`, name both.
 
       - alert: BatonImpostor
-        expr: sum by (instance) (increase(baton_impostors_refused_total[5m])) > 0
+        expr: sum by (cluster, instance) (increase(baton_impostors_refused_total[5m])) > 0
         labels:
           severity: page
         annotations:
@@ -127,7 +129,7 @@ groups:
             `baton audit list` names the certificate. To withdraw it: baton pki revoke node-N
 
       - alert: BatonCertificateEnds
-        expr: min by (certificate) (baton_certificate_remaining_seconds) < 14 * 86400
+        expr: min by (cluster, certificate) (baton_certificate_remaining_seconds) < 14 * 86400
         labels:
           severity: ticket
         annotations:
@@ -148,7 +150,7 @@ groups:
             data directory; the node then comes back by itself. Never delete files in the data directory.
 
       - alert: BatonSlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(baton_raft_fsync_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(baton_raft_fsync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels:
           severity: ticket

@@ -57,6 +57,21 @@ tests:
           - labels: 'ALERTS{alertname="BatonNoLeader", alertstate="firing", severity="page"}'
             value: 1
 
+  - name: one cluster does not hide the state of another
+    interval: 15s
+    input_series:
+      - { series: 'baton_raft_leader{cluster="east",instance="node1:6656"}', values: "1x10 0x20" }
+      - { series: 'baton_raft_leader{cluster="west",instance="node4:6656"}', values: "1x30" }
+      - { series: 'baton_switches{cluster="west",instance="node4:6656",state="orphaned"}', values: "1x30" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="BatonNoLeader", alertstate="firing", cluster="east", severity="page"}'
+            value: 1
+          - labels: 'ALERTS{alertname="BatonSwitchWithoutOwner", alertstate="firing", cluster="west", severity="page"}'
+            value: 1
+
   - name: BatonNodeWithoutLease
     interval: 15s
     input_series:
