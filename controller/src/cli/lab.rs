@@ -5,6 +5,7 @@ use super::exit::{Exit, Failure};
 use super::out;
 use super::wait::wait;
 use crate::lab::{ArpStats, Lab, LabError, Plan};
+use baton_pki::utc::unix_ms;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
@@ -15,7 +16,9 @@ pub(super) async fn run(common: &Common, args: args::Lab) -> Result<(), Failure>
     let args::Lab { nodes, switches, rate, port } = args;
     let plan = Plan { nodes, switches, rate, port };
     let mut interrupted = pin!(interruption());
-    let dir = std::env::temp_dir().join(format!("baton-lab-{}", std::process::id()));
+    // A killed lab leaves its folder behind, and process ids repeat.
+    let name = format!("baton-lab-{}-{}", std::process::id(), unix_ms());
+    let dir = std::env::temp_dir().join(name);
     let mut lab = Lab::start(plan, dir).map_err(|error| not_started(&error))?;
     let admin = plan.admins().iter().map(ToString::to_string).collect();
     // Ignore the user's context and certificate.
