@@ -6,10 +6,10 @@
 use crate::config::Config;
 use crate::consensus::StartError;
 use crate::digest::crc64;
+use crate::recovery::replay;
 use crate::store::{DataLevel, DirLock, Disk, Identity, LogData, SnapshotFile, Space, check_fit};
 use crate::types::Entry;
 use migration::ownership::Ownership;
-use openraft::EntryPayload;
 use serde::Serialize;
 
 /// A summary of a data directory.
@@ -47,12 +47,7 @@ impl Audit {
         let entries: Vec<Entry> = entries.into_values().collect();
         let log_digest = crc64(&postcard::to_stdvec(&entries).map_err(StartError::openraft)?);
         let mut state: Ownership = file.state()?.unwrap_or_default();
-        let after = |entry: &Entry| snapshot.is_none_or(|covered| entry.log_id.index > covered);
-        for entry in entries.into_iter().filter(after) {
-            if let EntryPayload::Normal(proposal) = entry.payload {
-                state.apply(proposal.0);
-            }
-        }
+        replay(&mut state, file.covers(), entries);
         Ok(Self {
             cluster: identity.cluster(),
             vote: vote.map(|vote| (vote.leader_id.term, vote.leader_id.node_id, vote.committed)),

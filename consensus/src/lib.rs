@@ -28,6 +28,7 @@ mod membership;
 mod metrics;
 mod pace;
 mod propose;
+mod recovery;
 mod renewal;
 mod runs;
 mod status;
@@ -62,6 +63,7 @@ pub use propose::{MAX_COMMAND_BYTES, ProposeError};
 pub use status::{Leader, Member, Status};
 pub use store::{
     Archive, ArchiveError, Damage, Flaw, IdentityError, Observer, Origin, RESERVE_BYTES,
-    RestoreError, Revision, StateChange, StoreError, check_restore, free_bytes, restore,
+    RestoreError, Revision, StateChange, StoreError, check_members, check_restore, free_bytes,
+    restore,
 };
 pub use wire::Newcomer;

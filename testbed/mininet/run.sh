@@ -25,6 +25,7 @@ testbed/mininet/site.py
 env MININET_TLS=0 testbed/mininet/flows.py
 env MININET_TLS=0 testbed/readme.sh
 testbed/mininet/network.py filtered
+testbed/mininet/restarts.py
 testbed/mininet/acceptance.py $*
 testbed/mininet/network.py plain_bridge vlans
 testbed/mininet/acceptance.py --protocols OpenFlow10 --rounds 12 --frames 1000

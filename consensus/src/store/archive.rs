@@ -4,11 +4,14 @@
 //! "BATONARC" | length of the next record (4, big-endian) | record of the description | state (postcard)
 //! ```
 //!
+//! The clients of 0.1 and 0.2 check a file before they keep it, and refuse newer forms. They get a description in the first form,
+//! and a state of level 2 at most. The rest of the state follows the description inside its record, where they ignore it.
+//!
 //! It holds no vote, membership or log entry, so it can only start a new cluster ([`restore`](super::restore)).
 
 use super::record::{self, Flaw};
 use crate::digest::crc64;
-use migration::ownership::Ownership;
+use migration::ownership::{Level, Ownership};
 use serde::{Deserialize, Serialize};
 
 /// A state, and where it comes from.
@@ -49,16 +52,19 @@ impl Archive {
 
     /// Returns the archive as it is written to a file.
     pub fn to_bytes(&self) -> Result<Vec<u8>, String> {
-        let error = |error: postcard::Error| error.to_string();
-        let state = self.state.to_bytes().map_err(error)?;
-        let header = Header {
-            origin: self.origin.clone(),
-            state_digest: crc64(&state),
-            state_len: state.len() as u64,
-        };
-        let header = record::seal(self.state.level(), MAGIC, &header).map_err(error)?;
-        let header_len = u32::try_from(header.len()).map_err(|error| error.to_string())?;
-        Ok([MAGIC, &header_len.to_be_bytes(), &header, &state].concat())
+        let state = self.state.to_bytes().map_err(|error| error.to_string())?;
+        file(self.state.level(), &self.header(&state), &state)
+    }
+
+    /// Returns the archive as a file that the clients of all releases accept. This release restores all of it.
+    pub fn to_compatible_bytes(&self) -> Result<Vec<u8>, String> {
+        let [state, rest] = self.state.to_parts().map_err(|error| error.to_string())?;
+        file(Level::FIRST, &(self.header(&state), rest), &state)
+    }
+
+    fn header(&self, state: &[u8]) -> Header {
+        let origin = self.origin.clone();
+        Header { origin, state_digest: crc64(state), state_len: state.len() as u64 }
     }
 
     /// Reads an archive back; an error names the part of the file that is damaged.
@@ -77,6 +83,12 @@ pub struct ArchiveError {
     pub flaw: Flaw,
 }
 
+fn file(level: Level, header: &impl Serialize, state: &[u8]) -> Result<Vec<u8>, String> {
+    let header = record::seal(level, MAGIC, header).map_err(|error| error.to_string())?;
+    let header_len = u32::try_from(header.len()).map_err(|error| error.to_string())?;
+    Ok([MAGIC, &header_len.to_be_bytes(), &header, state].concat())
+}
+
 fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     let not_ours = || Flaw::Body("it is not that of a snapshot of Baton".to_owned());
     let rest = bytes.strip_prefix(MAGIC).ok_or_else(|| ("the start of the file", not_ours()))?;
@@ -86,8 +98,9 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     let header_len = u32::from_be_bytes(*header_len) as usize;
     let (header, state) =
         rest.split_at_checked(header_len).ok_or_else(|| description(Flaw::Truncated))?;
-    let Header { origin, state_digest, state_len } =
-        record::unseal(MAGIC, header).map_err(description)?;
+    let without_rest = |_| record::unseal(MAGIC, header).map(|header| (header, vec![]));
+    let (Header { origin, state_digest, state_len }, rest): (_, Vec<u8>) =
+        record::unseal(MAGIC, header).or_else(without_rest).map_err(description)?;
     if state.len() as u64 != state_len {
         let what = format!("it has {} bytes, not {state_len}", state.len());
         return Err(("the state", Flaw::Body(what)));
@@ -95,7 +108,7 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     if crc64(state) != state_digest {
         return Err(("the state", Flaw::Checksum));
     }
-    let state = Ownership::from_bytes(state);
+    let state = Ownership::from_parts([state, &rest]);
     let state = state.map_err(|error| ("the state", Flaw::Body(error.to_string())))?;
     Ok(Archive { origin, state })
 }
@@ -107,7 +120,7 @@ pub(super) mod tests {
     use super::*;
     use crate::store::tests::assert_damage_is_refused;
     use migration::NodeId;
-    use migration::ownership::{Addresses, Command, Op};
+    use migration::ownership::{Addresses, AlarmChange, AlarmKind, Command, Op, Subject};
     use openflow::{Dpid, GenerationId};
 
     /// An archive with three nodes, and a switch that one of them owns.
@@ -133,6 +146,23 @@ pub(super) mod tests {
         let again = Archive::from_bytes(&archive.to_bytes().unwrap()).unwrap();
         assert_eq!(again, archive);
         assert_eq!(again.digest(), crate::digest(&archive.state));
+    }
+
+    #[test]
+    fn the_compatible_form_holds_the_whole_state_of_each_level() {
+        let mut archive = archive();
+        for level in (1..=Level::NEWEST.0).map(Level) {
+            let kinds = AlarmKind::ALL.into_iter().filter(|kind| kind.level() <= level);
+            let raised =
+                kinds.map(|kind| (Subject::Node(NodeId(1)), kind, String::new())).collect();
+            let alarms = AlarmChange { node: NodeId(1), boot: 1, raised, cleared: vec![] };
+            for op in [Op::Raise(level), Op::Alarms(alarms)] {
+                archive.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+            }
+            assert_eq!(archive.state.alarms().is_empty(), level == Level::FIRST);
+            let bytes = archive.to_compatible_bytes().unwrap();
+            assert_eq!(Archive::from_bytes(&bytes).unwrap(), archive);
+        }
     }
 
     #[test]

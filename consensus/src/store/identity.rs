@@ -50,6 +50,15 @@ impl Identity {
         Ok(Self::new(path, node, cluster, founded))
     }
 
+    /// Returns the cluster that `dir` belongs to, without writing anything; `None` if it is no node's directory.
+    pub(crate) fn cluster_in(dir: &Path) -> Result<Option<u64>, IdentityError> {
+        let path = dir.join("identity");
+        let io = |source| IdentityError::Io { path: path.clone(), source };
+        let Some(stored) = file::read(&path).map_err(io)? else { return Ok(None) };
+        let (_, cluster) = parse(&stored).ok_or(IdentityError::Unreadable(path))?;
+        Ok(Some(cluster))
+    }
+
     fn write(
         path: PathBuf,
         node: NodeId,

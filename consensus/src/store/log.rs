@@ -31,6 +31,12 @@ impl Log {
         self.read().vote
     }
 
+    /// Returns the entries that follow `id`, committed or not.
+    pub(crate) fn entries_after(&self, id: Option<LogId>) -> Vec<Entry> {
+        let first = id.map_or(0, |id| id.index + 1);
+        self.read().entries.range(first..).map(|(_, entry)| entry.clone()).collect()
+    }
+
     fn read(&self) -> RwLockReadGuard<'_, LogData> {
         // Each critical section leaves the memory whole, even if it panics.
         self.memory.read().unwrap_or_else(PoisonError::into_inner)

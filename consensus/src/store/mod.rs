@@ -38,7 +38,7 @@ pub(crate) use log::Log;
 pub use machine::{Observer, Revision, StateChange};
 pub(crate) use machine::{Replica, SharedState};
 pub use record::{Damage, Flaw};
-pub use restore::{RestoreError, check as check_restore, restore};
+pub use restore::{RestoreError, check as check_restore, check_members, restore};
 pub(crate) use snapshot::SnapshotFile;
 pub(crate) use space::Space;
 pub use space::{RESERVE_BYTES, free_bytes};

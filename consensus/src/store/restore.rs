@@ -25,6 +25,7 @@ use std::path::{Path, PathBuf};
 /// Nothing is changed by a refusal. `label` tells two restores of the same archive to the same members apart.
 pub fn restore(config: &Config, archive: Archive, label: &str) -> Result<(), RestoreError> {
     check(config)?;
+    check_members(config, &archive)?;
     let dir = &config.data_dir;
     let lock = DirLock::take(dir)?;
     let digest = archive.digest();
@@ -62,6 +63,12 @@ pub fn check(config: &Config) -> Result<(), RestoreError> {
     }
 }
 
+/// Refuses members that the old cluster has removed: the new one would reject them at their start.
+pub fn check_members(config: &Config, archive: &Archive) -> Result<(), RestoreError> {
+    let removed = config.members.keys().find(|node| archive.state.retired().contains_key(node));
+    removed.map_or(Ok(()), |&node| Err(RestoreError::Removed(node)))
+}
+
 fn membership(id: LogId, members: &BTreeMap<NodeId, String>) -> Result<StoredMembership, String> {
     let voters: BTreeSet<u64> = members.keys().map(|node| node.0).collect();
     let nodes: BTreeMap<u64, BasicNode> =
@@ -79,6 +86,9 @@ pub enum RestoreError {
     /// The new cluster's members do not include this node.
     #[error("node {0} is not among the members of the new cluster")]
     NotMember(NodeId),
+    /// A member of the new cluster has a number that the old one has removed.
+    #[error("node {0} was removed from the saved cluster, and a number is never used again")]
+    Removed(NodeId),
     /// The directory belongs to another node, user or process.
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -103,7 +113,7 @@ impl RestoreError {
 
     /// Returns whether a guard refused, so that nothing was tried.
     pub fn is_guard(&self) -> bool {
-        matches!(self, Self::NotEmpty(_) | Self::NotMember(_))
+        matches!(self, Self::NotEmpty(_) | Self::NotMember(_) | Self::Removed(_))
     }
 }
 
@@ -112,7 +122,7 @@ mod tests {
     use super::*;
     use crate::store::Store;
     use crate::store::archive::tests::archive;
-    use migration::ownership::RESTORE_JUMP;
+    use migration::ownership::{Command, RESTORE_JUMP};
     use openflow::Dpid;
     use std::sync::Arc;
 
@@ -169,6 +179,13 @@ mod tests {
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1);
         let refused = restore(&config(&dir.path().join("new"), 9), archive(), "").unwrap_err();
         assert!(matches!(refused, RestoreError::NotMember(NodeId(9))), "{refused}");
+        let mut shrunk = archive();
+        let op = migration::ownership::Op::Retire { node: NodeId(4), reason: String::new() };
+        shrunk.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+        let mut config = config(&dir.path().join("new"), 1);
+        config.members.insert(NodeId(4), "127.0.0.1:4".to_owned());
+        let refused = restore(&config, shrunk, "").unwrap_err();
+        assert!(matches!(refused, RestoreError::Removed(NodeId(4))), "{refused}");
         assert!(!dir.path().join("new").exists());
     }
 

@@ -76,17 +76,30 @@ impl Alarms {
         }
     }
 
+    /// Raises an alarm about an event that has no end of its own. It lasts for `time` after the last such event.
+    pub(crate) fn raise_for(
+        &self,
+        subject: Subject,
+        kind: AlarmKind,
+        text: String,
+        time: Duration,
+    ) {
+        self.raise(subject.clone(), kind, text);
+        self.end(|(about, of)| (about, *of) == (&subject, kind), Instant::now() + time);
+    }
+
     /// Records that the cause of an alarm has ended.
     pub fn clear(&self, subject: &Subject, kind: AlarmKind) {
-        self.end(|(about, of)| (about, *of) == (subject, kind));
+        self.end(|(about, of)| (about, *of) == (subject, kind), Instant::now());
     }
 
     /// Clears the alarms of a switch that is gone or has another owner.
     pub fn clear_switch(&self, dpid: Dpid) {
-        self.end(|(about, _)| match about {
+        let is_about_it = |(about, _): &(Subject, AlarmKind)| match about {
             Subject::Switch(switch) | Subject::Port(switch, _) => *switch == dpid,
             Subject::Node(_) | Subject::Certificate(_) => false,
-        });
+        };
+        self.end(is_about_it, Instant::now());
     }
 
     /// Returns the alarms of this node, with their texts.
@@ -97,11 +110,10 @@ impl Alarms {
         self.with_raised(|raised| raised.iter().map(copy).collect())
     }
 
-    fn end(&self, ends: impl Fn(&(Subject, AlarmKind)) -> bool) {
-        let now = Instant::now();
+    fn end(&self, ends: impl Fn(&(Subject, AlarmKind)) -> bool, at: Instant) {
         self.with_raised(|raised| {
             for (_, alarm) in raised.iter_mut().filter(|(alarm, _)| ends(alarm)) {
-                alarm.ended.get_or_insert(now);
+                alarm.ended.get_or_insert(at);
             }
         });
     }

@@ -1,9 +1,14 @@
 //! Cluster health, as one node sees it.
 
+mod monitor;
+mod reconnects;
+
+pub use monitor::Monitor;
+
 use crate::config::Named;
 use consensus::Consensus;
 use migration::NodeId;
-use migration::ownership::{Life, Ownership, Subject, Switch};
+use migration::ownership::{Level, Life, Ownership, Subject, Switch};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 
@@ -79,6 +84,11 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    /// Returns the verdict on a cluster with these problems.
+    pub fn of(problems: &[Problem]) -> Self {
+        problems.iter().map(Problem::verdict).max().unwrap_or(Self::Healthy)
+    }
+
     /// Returns its name in output and metrics.
     pub fn name(self) -> &'static str {
         match self {
@@ -143,16 +153,46 @@ pub enum Problem {
     /// A node has raised an alarm.
     #[error("{0}: {1}")]
     Alarm(Subject, String),
+    /// A restarted node waits for switches to connect again.
+    #[error("node {node} has restarted, and {switches} of its switches are not back yet, such as {}", Named(*first))]
+    Reconnecting {
+        /// The node.
+        node: NodeId,
+        /// How many switches it waits for.
+        switches: usize,
+        /// The first of them.
+        first: Dpid,
+    },
+    /// The log takes entries, but they do not take effect.
+    #[error(
+        "node {node} is stalled: writes do not commit; entry {entry} of the log has waited for seconds"
+    )]
+    WritesStall {
+        /// The node that sees it.
+        node: NodeId,
+        /// The oldest entry that waits.
+        entry: u64,
+    },
+    /// No member is known to hold the level back, but the leader has not raised it yet.
+    #[error(
+        "the cluster is about to raise its level from {0}, and refuses newer commands until then"
+    )]
+    LevelRises(Level),
 }
 
 impl Problem {
     /// Returns its severity.
     pub fn verdict(&self) -> Verdict {
         match self {
-            Self::Waits { .. } | Self::NoLeader(_) | Self::NoLease(_) | Self::Orphan(_) => {
-                Verdict::Unhealthy
-            }
+            Self::Waits { .. }
+            | Self::NoLeader(_)
+            | Self::NoLease(_)
+            | Self::Orphan(_)
+            | Self::WritesStall { .. }
+            | Self::LevelRises(Level::FIRST) => Verdict::Unhealthy,
             Self::NoAnswer { .. }
+            | Self::Reconnecting { .. }
+            | Self::LevelRises(_)
             | Self::Unconnected(_)
             | Self::NodeDown(_)
             | Self::NodeLeft(_)
@@ -202,11 +242,11 @@ pub fn judge(
     problems.extend(unknown.map(|&node| Problem::NeverRegistered(node)));
     problems.extend(state.broken_rules().into_iter().map(Problem::BrokenRule));
     problems.extend(alarms.into_iter().map(|(subject, text)| Problem::Alarm(subject, text)));
-    let silent = health.unreachable.iter().filter(|_| health.leader.is_none());
+    let is_cut_off = health.leader.is_none() || !health.lease_valid;
+    let silent = health.unreachable.iter().filter(|_| is_cut_off);
     let silent = silent.map(|(&node, why)| Problem::NoAnswer { node, why: why.clone() });
     problems.extend(silent);
-    let verdict = problems.iter().map(Problem::verdict).max().unwrap_or(Verdict::Healthy);
-    (verdict, problems)
+    (Verdict::of(&problems), problems)
 }
 
 /// Returns the switches that no live node has a session with.

@@ -6,6 +6,7 @@
 mod admission;
 pub mod alarms;
 pub mod audit;
+pub mod backup;
 pub mod balancing;
 mod clock;
 pub mod cluster;

@@ -2,6 +2,7 @@
 
 pub(crate) const ALARMS: &str = "controller::alarms";
 pub(crate) const AUDIT: &str = "controller::audit";
+pub(crate) const BACKUP: &str = "controller::backup";
 pub(crate) const BALANCING: &str = "controller::balancing";
 pub(crate) const CLUSTER_LOG: &str = "controller::cluster::log";
 pub(crate) const DECLARED: &str = "controller::session::declared";

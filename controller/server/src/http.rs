@@ -163,6 +163,10 @@ fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
     if !state.nodes().get(&node.id).is_some_and(migration::ownership::Node::is_up) {
         reasons.push("the node is not registered".to_owned());
     }
+    if reasons.is_empty() {
+        let obstacles = Operations::new(node.clone()).obstacles(health, state);
+        reasons.extend(obstacles.iter().map(ToString::to_string));
+    }
     reasons
 }
 

@@ -32,6 +32,7 @@ use baton_node::audit::Audit;
 use baton_node::cluster::feed::Feed;
 use baton_node::cluster::releases::Releases;
 use baton_node::config::FlowTables;
+use baton_node::health::Monitor;
 use baton_node::metrics::Metrics;
 use baton_node::registry::Registry;
 use baton_node::transport::security::Security;
@@ -61,6 +62,8 @@ pub struct Node {
     pub alarms: Alarms,
     /// The releases that other nodes run.
     pub releases: Releases,
+    /// Restarts of nodes, and the progress of the log.
+    pub monitor: Monitor,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
     /// The tables for Baton's own flows.

@@ -28,6 +28,7 @@ impl Server {
             audit: handles.audit,
             alarms: handles.alarms,
             releases: handles.releases,
+            monitor: handles.monitor,
             unsafe_protocols: handles.config.unsafe_protocols,
             flow_tables: handles.config.flow_tables,
             feed: handles.feed,

@@ -11,7 +11,9 @@ use baton_proto::admin as proto;
 use baton_proto::client::{Client, connect};
 use consensus::Config;
 use migration::gate::Mode;
-use migration::ownership::{Addresses, Command, Done, MigrationId, Op, Protocol, Reply, Token};
+use migration::ownership::{
+    Addresses, Command, Done, Level, MigrationId, Op, Protocol, Reply, Token,
+};
 use migration::report::{Mark, Message, Report, What};
 use migration::seat::{Guarantees, SwitchStatus};
 use openflow::{Dpid, GenerationId, Role, Version};
@@ -68,6 +70,7 @@ impl Bench {
             audit: Audit::new(SOURCE, Metrics::default()),
             alarms: Alarms::new(Metrics::new()),
             releases: Releases::default(),
+            monitor: Monitor::new(Duration::ZERO),
             unsafe_protocols: false,
             flow_tables: FlowTables::default(),
             feed,
@@ -85,6 +88,7 @@ impl Bench {
     /// A switch that node 1 owns and node 2 is connected to.
     pub(crate) async fn with_switch() -> Self {
         let bench = Self::start().await;
+        bench.propose(Op::Raise(Level::NEWEST)).await;
         for node in [SOURCE, TARGET] {
             let addresses = Addresses { peer: "127.0.0.1:1".into(), ..Addresses::default() };
             bench.propose(Op::Register { node, boot: 1, addresses }).await;

@@ -15,6 +15,7 @@ mod pki;
 mod run;
 mod snapshot;
 mod switch;
+mod synonyms;
 mod values;
 mod wait;
 
@@ -32,7 +33,7 @@ pub(super) use migration::MigrationVerb;
 pub(super) use node::{NodeAdd, NodeDrain, NodeRemove, NodeVerb};
 pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 pub(super) use run::Run;
-pub(super) use snapshot::{Restore, SnapshotVerb};
+pub(super) use snapshot::{Restore, Save, SnapshotVerb};
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
 pub(super) use values::ADMIN_PORT;
 pub(super) use values::{Switch, admin};
@@ -73,7 +74,10 @@ pub(super) fn matches() -> ArgMatches {
     }
     let mut command = command();
     let matches = command.try_get_matches_from_mut(std::env::args_os());
-    matches.unwrap_or_else(|_| help::grouped(command).get_matches())
+    matches.unwrap_or_else(|_| {
+        let matches = help::grouped(command).try_get_matches();
+        matches.unwrap_or_else(|error| synonyms::suggest(error).exit())
+    })
 }
 
 /// Builds all commands. `~` is the home directory in every path. An empty environment variable counts as unset, since many

@@ -186,6 +186,7 @@ fn unchanged(what: String, status: &Status) -> Failure {
     let failure = Failure::from_status(what, status);
     match status.code() {
         Code::NotFound => failure.hint("nothing has changed").hint("list them: baton node list"),
+        _ if failure.exit == Exit::Unhealthy => failure.hint(super::snapshot::RECOVERY),
         _ => failure,
     }
 }

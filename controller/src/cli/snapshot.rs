@@ -1,28 +1,27 @@
 //! `baton snapshot`: saves the cluster's state to a file, and creates a new cluster from it.
 //!
-//! `save` needs a node; `verify` and `restore` need only the file. `save` writes a temporary file in the same folder,
-//! syncs it, reads it back, and then renames it, so a file with the final name is always complete. Only its owner can read
-//! it, because it contains the whole state of the cluster.
+//! `save` needs a node or its data directory; `verify` and `restore` need only the file.
 
+mod save;
+
+pub(super) use save::RECOVERY;
+
+use super::actor;
 use super::args::{Common, Restore, SnapshotVerb};
 use super::exit::{Exit, Failure};
 use super::out::{self, moment};
-use super::{actor, block_on, connect, request};
 use baton_node::audit::restored::Restored;
 use baton_node::config::Config;
 use baton_pki::utc::unix_ms;
-use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk};
-use consensus::{Archive, restore};
+use consensus::{Archive, RestoreError, check_members, check_restore, restore};
 use serde::Serialize;
-use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use tonic::Streaming;
 
 pub(super) fn execute(common: &Common, verb: SnapshotVerb) -> Result<(), Failure> {
     match verb {
-        SnapshotVerb::Save { file, reason } => block_on(save(common, &file, reason)),
+        SnapshotVerb::Save(args) => save::save(common, &args),
         SnapshotVerb::Verify { file } => {
             let archive = read(&file, "the snapshot is invalid")?;
             out::show(common.output, &Summary::of(&file, &archive), Summary::text)
@@ -31,62 +30,16 @@ pub(super) fn execute(common: &Common, verb: SnapshotVerb) -> Result<(), Failure
     }
 }
 
-async fn save(common: &Common, file: &Path, reason: String) -> Result<(), Failure> {
-    let failed = |status| Failure::from_status("no snapshot was saved", &status);
-    let mut client = connect(common).await?;
-    let chunks =
-        client.save_snapshot(request(common, SaveSnapshotRequest { reason, actor: actor() })).await;
-    let mut chunks = chunks.map_err(failed)?.into_inner();
-    let temporary = temporary(file);
-    let written = write(&mut chunks, &temporary).await.and_then(|()| {
-        let archive = read(&temporary, "the node sent an invalid snapshot")?;
-        fs::rename(&temporary, file).map_err(|error| write_failure(file, &error))?;
-        sync_dir(file).map_err(|error| write_failure(file, &error))?;
-        Ok(archive)
-    });
-    if written.is_err() {
-        // The file may not exist.
-        let _ = fs::remove_file(&temporary);
-    }
-    out::show(common.output, &Summary::of(file, &written?), Summary::text)
-}
-
-/// Writes the received chunks to a file and syncs it.
-async fn write(chunks: &mut Streaming<SnapshotChunk>, path: &Path) -> Result<(), Failure> {
-    let failed = |status| Failure::from_status("no snapshot was saved", &status);
-    let mut file = create_private(path).map_err(|error| write_failure(path, &error))?;
-    let mut left = None;
-    while let Some(SnapshotChunk { file_len, data }) = chunks.message().await.map_err(failed)? {
-        file.write_all(&data).map_err(|error| write_failure(path, &error))?;
-        left = left.unwrap_or(file_len).checked_sub(data.len() as u64);
-        if left.is_none() {
-            break;
-        }
-    }
-    if left != Some(0) {
-        let why = "the node sent more or fewer bytes than it had announced";
-        return Err(Failure::new(Exit::Failed, "no snapshot was saved", why));
-    }
-    file.sync_all().map_err(|error| write_failure(path, &error))
-}
-
-/// Creates a file that only its owner can read and write, regardless of an existing file and of the umask.
-fn create_private(path: &Path) -> io::Result<File> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
-    }
-    let file = OpenOptions::new().write(true).create_new(true).mode(PRIVATE_MODE).open(path)?;
-    file.set_permissions(Permissions::from_mode(PRIVATE_MODE))?;
-    Ok(file)
-}
-
 fn read(file: &Path, what: &str) -> Result<Archive, Failure> {
     let failed = |why: String| {
         Failure::new(Exit::Failed, what, format!("{}: {why}", file.display()))
             .hint("nothing has changed")
     };
-    let bytes = match fs::read(file) {
+    let from_stdin = || {
+        let mut bytes = Vec::new();
+        io::stdin().read_to_end(&mut bytes).map(|_| bytes)
+    };
+    let bytes = match if file == Path::new("-") { from_stdin() } else { fs::read(file) } {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Err(Failure { exit: Exit::NotFound, ..failed(error.to_string()) });
@@ -119,13 +72,16 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
         reason: args.reason.clone(),
     };
     let done = match args.dry_run {
-        true => consensus::check_restore(&config),
+        true => check_restore(&config).and_then(|()| check_members(&config, &archive)),
         false => restore(&config, archive, &args.label),
     };
     done.map_err(|error| {
         let exit = if error.is_guard() { Exit::Refused } else { Exit::Failed };
         let failure = Failure::new(exit, "nothing was restored", error.to_string());
         match exit {
+            Exit::Refused if matches!(error, RestoreError::Removed(_)) => failure
+                .hint("nothing has changed")
+                .hint("give that node a new number, or leave it out of --members"),
             Exit::Refused if !config.members.contains_key(&config.node) => {
                 failure.hint("nothing has changed").hint(format!("name them: --members {own}"))
             }
@@ -205,22 +161,3 @@ impl RestoreResult {
             + &format!("node {node} of a new cluster {verb} into {dir}; its members: {members}\n")
     }
 }
-
-fn temporary(file: &Path) -> PathBuf {
-    let mut name = file.file_name().unwrap_or_default().to_owned();
-    name.push(".part");
-    file.with_file_name(name)
-}
-
-fn sync_dir(file: &Path) -> io::Result<()> {
-    let parent = file.parent().filter(|path| !path.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
-}
-
-fn write_failure(path: &Path, error: &io::Error) -> Failure {
-    let why = format!("{}: {error}", path.display());
-    Failure::new(Exit::Failed, "no snapshot was saved", why)
-}
-
-/// Permissions of a file that only its owner can read and write.
-const PRIVATE_MODE: u32 = 0o600;

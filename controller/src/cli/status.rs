@@ -4,11 +4,12 @@ use super::args::Common;
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
-use super::{guests, migration, node, request};
+use super::{connect, guests, migration, node, request};
 use baton_node::health::Verdict;
-use baton_proto::admin::{StatusReply, StatusRequest};
+use baton_proto::admin::{Node, StatusReply, StatusRequest};
 use baton_proto::client::Client;
 use std::time::Duration;
+use tokio::time::timeout;
 
 pub(super) async fn status(mut client: Client, common: &Common) -> Result<(), Failure> {
     let reply = poll(&mut client, common).await?;
@@ -47,6 +48,34 @@ pub(super) async fn ask(
 ) -> Result<StatusReply, Failure> {
     let failed = |status| Failure::from_status("the status could not be read", &status);
     Ok(client.status(request(common, asked)).await.map_err(failed)?.into_inner())
+}
+
+/// Returns the view of a node that runs the newest release, which may know of more problems than the one at `client`.
+///
+/// If none of them answers, it returns the view of the node at `client`.
+pub(super) async fn ask_newest(
+    client: &mut Client,
+    common: &Common,
+) -> Result<StatusReply, Failure> {
+    let first = ask(client, common, StatusRequest::default()).await?;
+    let answering = first.nodes.iter().find(|node| node.id == first.answered_by);
+    let supported = answering.map_or(0, |node| node.supports);
+    // Release 0.1 does not tell what the others support.
+    let may_be_newer = |it: &&Node| it.supports > supported || supported == 0;
+    let others = first.nodes.iter().filter(|it| node::is_up(it) && it.id != first.answered_by);
+    let mut newest = None;
+    for node in others.filter(may_be_newer) {
+        let common = Common { admin: vec![node.admin.clone()], ..common.clone() };
+        let asked =
+            async { ask(&mut connect(&common).await?, &common, StatusRequest::default()).await };
+        let Ok(Ok(status)) = timeout(OTHER_NODE_TIMEOUT, asked).await else { continue };
+        // Each upgraded node knows best whether its own switches are back.
+        let is_better = newest.is_none() || status.nodes.iter().any(|it| it.awaited > 0);
+        if status.answered_by == node.id && status.level > 0 && is_better {
+            newest = Some(status);
+        }
+    }
+    Ok(newest.unwrap_or(first))
 }
 
 fn describe(reply: &StatusReply, common: &Common) -> String {
@@ -93,3 +122,5 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
 
 /// Maximum time between refreshes: health also depends on state outside the log.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a node has to answer that the user has not named.
+const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,8 +4,8 @@
 
 use super::args::{Common, UpgradeVerb};
 use super::exit::{Exit, Failure};
-use super::{out, request};
-use baton_proto::admin::{ListSwitchesRequest, Node, StatusReply, StatusRequest, Switch};
+use super::{out, request, status};
+use baton_proto::admin::{ListSwitchesRequest, Node, StatusReply, Switch};
 use baton_proto::client::Client;
 use serde::Serialize;
 
@@ -16,8 +16,7 @@ pub(super) async fn execute(
 ) -> Result<(), Failure> {
     let UpgradeVerb::Check = verb;
     let failed = |status| Failure::from_status("the cluster could not be checked", &status);
-    let status = client.status(request(common, StatusRequest::default())).await;
-    let status = status.map_err(failed)?.into_inner();
+    let status = status::ask_newest(&mut client, common).await?;
     let wanted = ListSwitchesRequest { owner: None, linearizable: false };
     let switches = client.list_switches(request(common, wanted)).await;
     let switches = switches.map_err(failed)?.into_inner().switches;
@@ -61,7 +60,10 @@ impl Check {
             status.nodes.iter().filter(|node| ["leader", "follower"].contains(&&*node.raft));
         let voters: Vec<&Node> = voters.collect();
         for node in &status.nodes {
-            let id = node.id;
+            let (id, awaited) = (node.id, node.awaited);
+            if awaited > 0 {
+                reasons.push(format!("{awaited} switches are not back at node {id} yet"));
+            }
             match (node.state.as_str(), node.raft.as_str()) {
                 (_, "learner") => reasons.push(format!("node {id} has not caught up yet")),
                 ("up" | "cordoned", _) | (_, "none") => {}

@@ -5,7 +5,7 @@ use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{connect, node, status, switch};
 use baton_node::health::Verdict;
-use baton_proto::admin::{StatusReply, StatusRequest, Switch};
+use baton_proto::admin::{StatusReply, Switch};
 use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -65,7 +65,7 @@ async fn poll(
         Vec::new()
     };
     // The status comes last: a cluster that was healthy before these switches came proves nothing.
-    let status = status::ask(client, common, StatusRequest::default()).await?;
+    let status = status::ask_newest(client, common).await?;
     Ok(conditions.iter().copied().find(|condition| !holds(*condition, &status, &switches)))
 }
 

@@ -13,12 +13,13 @@ use baton_node::alarms::Alarms;
 use baton_node::audit::Audit;
 use baton_node::cluster::releases::Releases;
 use baton_node::config::FlowTables;
+use baton_node::health::Monitor;
 use baton_node::metrics::Metrics;
 use baton_node::transport::security::Security;
 use baton_server::{Node, log_observer, serve};
 use consensus::{Config, Consensus};
 use migration::NodeId;
-use migration::ownership::{Addresses, Command as Entry, MigrationId, Op, Protocol};
+use migration::ownership::{Addresses, Command as Entry, Level, MigrationId, Op, Protocol};
 use migration::report::{Mark, Message, Report, What};
 use openflow::{Dpid, GenerationId};
 use std::collections::BTreeMap;
@@ -306,6 +307,7 @@ impl Cluster {
             audit: Audit::new(NodeId(1), Metrics::default()),
             alarms: Alarms::new(Metrics::default()),
             releases: Releases::default(),
+            monitor: Monitor::new(std::time::Duration::ZERO),
             unsafe_protocols,
             flow_tables: FlowTables::default(),
             feed,
@@ -320,6 +322,7 @@ impl Cluster {
             ports.push((address, Some(stop)));
         }
         let cluster = Self { consensus, ports, _dir: dir };
+        cluster.propose(Op::Raise(Level::NEWEST)).await;
         for node in [1, 2, 3].map(NodeId) {
             // Node 1 answers at the address of node 2, too.
             let admin = cluster.ports.get(node.0 as usize - 1).map(|port| port.0.clone());

@@ -66,11 +66,13 @@ pub enum AlarmKind {
     Oversized,
     /// A node turns switches away at its limit of sessions.
     SessionsFull,
+    /// A node cannot save its periodic snapshots.
+    BackupFails,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -81,6 +83,7 @@ impl AlarmKind {
         Self::GuestAway,
         Self::Oversized,
         Self::SessionsFull,
+        Self::BackupFails,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -101,6 +104,7 @@ impl AlarmKind {
             Self::GuestAway => "guest-away",
             Self::Oversized => "oversized",
             Self::SessionsFull => "sessions-full",
+            Self::BackupFails => "backup-fails",
         }
     }
 }

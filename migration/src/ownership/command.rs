@@ -465,8 +465,8 @@ pub enum Refusal {
     Full,
     /// Some members run a release that does not know the command.
     #[error(
-        "this needs cluster level {needs}, and the cluster is at level {level}: some members run an older release; \
-         `baton upgrade check` names them"
+        "this needs cluster level {needs}, and the cluster is at level {level}: some members run an older release, \
+         or are down; `baton upgrade check` names them"
     )]
     NeedsLevel {
         /// The command's level.

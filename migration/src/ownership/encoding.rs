@@ -130,22 +130,41 @@ impl Ownership {
         postcard::to_extend(&(self.level(), self.later.sections()?), bytes)
     }
 
+    /// Returns the state in two parts: one that releases 0.1 and 0.2 read, and the rest.
+    pub fn to_parts(&self) -> Result<[Vec<u8>; 2], postcard::Error> {
+        if self.level() <= Level::SECOND {
+            return Ok([self.to_bytes()?, vec![]]);
+        }
+        // Later levels have more kinds of alarms.
+        let is_old = |(number, _): &(u32, Vec<u8>)| (FORGOTTEN..=GROUPS).contains(number);
+        let (old, new): (Sections, Sections) = self.later.sections()?.into_iter().partition(is_old);
+        let first = postcard::to_stdvec(&(Written(self), Level::SECOND, old))?;
+        Ok([first, postcard::to_stdvec(&(self.level(), new))?])
+    }
+
     /// Reads a state that any release up to this one has written.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, NoState> {
-        let (Read(mut state), rest) = postcard::take_from_bytes(bytes)?;
-        if rest.is_empty() {
-            return Ok(state);
+        Self::from_parts([bytes, &[]])
+    }
+
+    /// Reads what [`Self::to_parts`] has written.
+    pub fn from_parts([first, second]: [&[u8]; 2]) -> Result<Self, NoState> {
+        let (Read(mut state), rest) = postcard::take_from_bytes(first)?;
+        let (mut level, mut sections) = (Level::FIRST, Sections::new());
+        for part in [rest, second].into_iter().filter(|part| !part.is_empty()) {
+            // The level comes first, so that it can be named whatever follows it.
+            let (found, rest) = postcard::take_from_bytes::<Level>(part)?;
+            if found > Level::NEWEST {
+                return Err(NoState::Level { found });
+            }
+            let (more, rest) = postcard::take_from_bytes::<Sections>(rest)?;
+            if !rest.is_empty() {
+                return Err(NoState::Rest(rest.len()));
+            }
+            level = found;
+            sections.extend(more);
         }
-        // The level comes first, so that it can be named whatever follows it.
-        let (found, rest) = postcard::take_from_bytes::<Level>(rest)?;
-        if found > Level::NEWEST {
-            return Err(NoState::Level { found });
-        }
-        let (sections, rest) = postcard::take_from_bytes(rest)?;
-        if !rest.is_empty() {
-            return Err(NoState::Rest(rest.len()));
-        }
-        state.later = Later::read(found, sections)?;
+        state.later = Later::read(level, sections)?;
         Ok(state)
     }
 }

@@ -67,13 +67,8 @@ pub(super) async fn prepare_cluster(options: Options) -> Cluster {
 }
 
 pub(super) async fn start_cluster(options: Options) -> Cluster {
-    let is_this_release = options.baton.is_none();
     let mut cluster = prepare_cluster(options).await;
     cluster.form().await.unwrap();
-    if is_this_release {
-        // A new cluster is healthy before it has raised its level, and refuses newer commands until then.
-        until_status(&cluster, "the third level", |status| status["level"] == 3).await;
-    }
     cluster
 }
 

@@ -34,7 +34,6 @@ async fn start_hosting(hubs: &Hubs, options: Options, timeout_ms: u64) -> Lab {
         fs::write(&path, fs::read_to_string(&path).unwrap() + &guest).unwrap();
     }
     cluster.form().await.unwrap();
-    until_status(&cluster, "the third level", |status| status["level"] == 3).await;
     let mut lab = Lab::new(cluster);
     lab.add_switch(|switch| switches::Options { versions: Version::ALL.into(), ..switch });
     lab

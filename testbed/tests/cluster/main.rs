@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod audit;
+mod backups;
 mod bad_input;
 mod balance;
 mod bench;
@@ -22,6 +23,7 @@ mod forgery;
 mod forgotten;
 mod guards;
 mod guests;
+mod health;
 mod interrupted;
 mod isolation;
 mod lab;

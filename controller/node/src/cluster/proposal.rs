@@ -33,6 +33,10 @@ impl Requester {
 /// Proposes `op` on a client's behalf.
 pub async fn propose(consensus: &Consensus, requester: Requester, op: Op) -> Result<Done, Status> {
     let Requester { actor, origin, .. } = requester;
+    // This node may lag behind the one that the client has seen healthy. The proposal reports what is still wrong.
+    if consensus.read(|state| state.check_level(&op).is_err()) {
+        let _ = consensus.read_linearizable().await;
+    }
     let reply = consensus.propose(Command { actor, at_ms: unix_ms(), origin, op }).await;
     reply.map_err(unavailable).and_then(done)
 }

@@ -9,14 +9,15 @@
 //! ```
 //!
 //! A node announces its release on each new stream. The announcement expires with the stream, since the node may be downgraded.
-//! The leader needs a current announcement from every member, so a member that is down blocks the raise.
+//! The leader needs a current announcement from every member, so a member that is down blocks the raise. A member that has
+//! never run has no data to go back to, and blocks it only for a moment: a new cluster must work without a late member.
 
 use crate::clock::next_round;
 use crate::cluster::log::Log;
 use crate::log_target;
 use baton_proto::peer;
 use migration::NodeId;
-use migration::ownership::{Level, Op};
+use migration::ownership::{Level, Op, Ownership};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -64,11 +65,13 @@ pub struct Releases(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Each node's release, with the id of the stream that announced it.
-    announced: Mutex<BTreeMap<NodeId, (u64, Release)>>,
+    announced: Mutex<Announcements>,
     streams: AtomicU64,
     changed: Notify,
 }
+
+/// Each node's last release, with the id of the stream that announced it while that is open.
+type Announcements = BTreeMap<NodeId, (Option<u64>, Release)>;
 
 /// An inbound stream. Dropping it withdraws its announcements.
 #[derive(Debug)]
@@ -80,7 +83,25 @@ pub(crate) struct Stream {
 impl Releases {
     /// Returns what `node` runs, if it has a stream to this one.
     pub fn of(&self, node: NodeId) -> Option<Release> {
-        self.announced(|announced| announced.get(&node).map(|(_, release)| release.clone()))
+        let (stream, release) = self.announced(|announced| announced.get(&node).cloned())?;
+        stream.map(|_| release)
+    }
+
+    /// Returns whether the level is about to rise: none of the `others` is known to be too old, or down.
+    pub fn is_raise_due(
+        &self,
+        state: &Ownership,
+        mut others: impl Iterator<Item = NodeId>,
+    ) -> bool {
+        let blocks = |node| {
+            let is_down = state.nodes().get(&node).is_some_and(|record| !record.is_up());
+            self.announced(|announced| match announced.get(&node) {
+                Some((_, release)) if release.supports <= state.level() => true,
+                Some((Some(_), _)) => false,
+                Some((None, _)) | None => is_down,
+            })
+        };
+        state.level() < Level::NEWEST && !others.any(blocks)
     }
 
     /// Registers an inbound stream.
@@ -88,7 +109,7 @@ impl Releases {
         Stream { releases: self.clone(), id: self.0.streams.fetch_add(1, Ordering::Relaxed) }
     }
 
-    fn announced<R>(&self, f: impl FnOnce(&mut BTreeMap<NodeId, (u64, Release)>) -> R) -> R {
+    fn announced<R>(&self, f: impl FnOnce(&mut Announcements) -> R) -> R {
         f(&mut self.0.announced.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -98,7 +119,7 @@ impl Stream {
     pub(crate) fn record(&self, node: NodeId, release: Release) {
         self.releases.announced(|announced| {
             let fits = announced.len() < MAX_NODES || announced.contains_key(&node);
-            fits.then(|| announced.insert(node, (self.id, release)))
+            fits.then(|| announced.insert(node, (Some(self.id), release)))
         });
         self.releases.0.changed.notify_one();
     }
@@ -106,14 +127,20 @@ impl Stream {
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        self.releases.announced(|announced| announced.retain(|_, (by, _)| *by != self.id));
+        self.releases.announced(|announced| {
+            for (stream, _) in announced.values_mut() {
+                stream.take_if(|stream| *stream == self.id);
+            }
+        });
     }
 }
 
 /// As the leader, raises the cluster's level once every member supports more.
 pub(crate) async fn run(log: Log, releases: Releases) {
+    let mut leader = log.consensus.leader();
     loop {
         tokio::select! {
+            Ok(()) = leader.changed() => {}
             () = releases.0.changed.notified() => {}
             () = next_round(CHECK_INTERVAL) => {}
         }
@@ -121,10 +148,14 @@ pub(crate) async fn run(log: Log, releases: Releases) {
         if !status.leader.is_me {
             continue;
         }
-        let supported = status.members.keys().map(|&member| {
-            if member == log.id { Some(Level::NEWEST) } else { Some(releases.of(member)?.supports) }
+        let has_waited = status.leader_for.is_some_and(|time| time >= LATE_MEMBER_TIMEOUT);
+        let has_run = |member| log.consensus.read(|state| state.nodes().contains_key(member));
+        let supported = status.members.keys().map(|member| match releases.of(*member) {
+            Some(release) => Some(release.supports),
+            None if *member == log.id || has_waited && !has_run(member) => Some(Level::NEWEST),
+            None => None,
         });
-        let level = log.consensus.read(migration::ownership::Ownership::level);
+        let level = log.consensus.read(Ownership::level);
         let Some(next) = common(supported).filter(|next| *next > level) else { continue };
         match log.decide(Op::Raise(next)).await.map(|reply| reply.result) {
             Ok(Ok(_)) => {
@@ -147,6 +178,8 @@ fn common(supported: impl Iterator<Item = Option<Level>>) -> Option<Level> {
 }
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a leader waits for the announcement of a member that has never registered.
+const LATE_MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Nodes whose releases are kept.
 const MAX_NODES: usize = 4_096;
 /// Characters of a version.
@@ -175,6 +208,17 @@ mod tests {
         assert_eq!(releases.of(NodeId(2)), Some(Release::first()));
         drop(new);
         assert_eq!(releases.of(NodeId(2)), None);
+    }
+
+    #[test]
+    fn no_raise_is_due_while_an_old_member_restarts() {
+        let (releases, state) = (Releases::default(), Ownership::default());
+        let is_due = || releases.is_raise_due(&state, [NodeId(2)].into_iter());
+        assert!(is_due());
+        releases.stream().record(NodeId(2), Release::first());
+        assert!(!is_due());
+        releases.stream().record(NodeId(2), Release::own());
+        assert!(is_due());
     }
 
     #[test]

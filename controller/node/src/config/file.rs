@@ -1,6 +1,7 @@
 //! The configuration file as it is written, with the default of every key.
 
 use super::ConfigError;
+use super::backup::BackupSection;
 use super::guest::GuestSection;
 use super::home::expand;
 use baton_pki::port::Port;
@@ -38,6 +39,9 @@ pub struct File {
     /// `[guest]`
     #[serde(default)]
     pub guest: GuestSection,
+    /// `[backup]`
+    #[serde(default)]
+    pub backup: BackupSection,
     /// `[lab]`
     #[serde(default)]
     pub lab: LabSection,
@@ -49,8 +53,11 @@ pub struct File {
 impl File {
     /// Expands `~` in all paths.
     pub(super) fn expand_home(mut self) -> Result<Self, ConfigError> {
-        let paths =
-            [("node.data_dir", Some(&mut self.node.data_dir)), ("tls.dir", self.tls.dir.as_mut())];
+        let paths = [
+            ("node.data_dir", Some(&mut self.node.data_dir)),
+            ("tls.dir", self.tls.dir.as_mut()),
+            ("backup.dir", self.backup.dir.as_mut()),
+        ];
         for (key, path) in paths {
             if let Some(path) = path {
                 *path = expand(path).map_err(|error| ConfigError::new(key, error.to_string()))?;

@@ -2,6 +2,7 @@
 //!
 //! `baton config example` prints [`Config::example`], which documents every key and its default.
 
+mod backup;
 mod env;
 mod error;
 mod file;
@@ -15,6 +16,7 @@ mod tables;
 mod tests;
 pub mod text;
 
+pub use backup::Backup;
 pub use baton_pki::port::Port;
 pub use error::ConfigError;
 pub use file::{File, LogFormat};
@@ -29,7 +31,7 @@ use migration::gate::Limit;
 use migration::ownership::Addresses;
 use openflow::Version;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -62,6 +64,8 @@ pub struct Config {
     pub answer_arp: bool,
     /// The controller that answers packet-ins in place of built-in forwarding.
     pub guest: Guest,
+    /// Periodic snapshots, if the node saves any.
+    pub backup: Option<Backup>,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
     /// Log level and format.
@@ -273,6 +277,7 @@ impl TryFrom<File> for Config {
             flow_tables: FlowTables::try_from(&file.openflow)?,
             answer_arp: file.openflow.answer_arp,
             guest: Guest::of(&file.guest, &listen)?,
+            backup: Backup::of(file.backup)?,
             unsafe_protocols: file.lab.unsafe_protocols,
             log: Log::try_from(file.log)?,
         })
@@ -355,7 +360,10 @@ impl Listen {
     /// Returns the peer address of a node that is not among the first members.
     fn advertised_peer(&self, advertised: Option<&str>) -> Result<String, ConfigError> {
         let address = match advertised {
-            Some(host) => format!("{host}:{}", self.peer.port()),
+            Some(host) => match host.parse::<Ipv6Addr>() {
+                Ok(address) => SocketAddr::from((address, self.peer.port())).to_string(),
+                Err(_) => format!("{host}:{}", self.peer.port()),
+            },
             None if self.peer.ip().is_unspecified() => {
                 let problem = format!(
                     "missing, and {} says nothing to the other nodes; name this node's host",

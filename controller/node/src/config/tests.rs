@@ -301,6 +301,10 @@ fn a_node_that_joins_or_waits_needs_no_members_but_an_address_that_others_can_us
     let config = parse(&format!("{everywhere}advertise = \"10.0.0.4\"\n")).unwrap();
     assert_eq!(config.advertised.peer, "10.0.0.4:7");
     assert_eq!(config.advertised.admin, "10.0.0.4:8");
+    for host in ["fd00::4", "[fd00::4]"] {
+        let config = parse(&format!("{everywhere}advertise = \"{host}\"\n")).unwrap();
+        assert_eq!(config.advertised.admin, "[fd00::4]:8");
+    }
     let wrong = parse(&format!("{everywhere}advertise = \"a b\"\n")).unwrap_err();
     assert!(wrong.contains("listen.advertise: expected a host"), "{wrong}");
 }

@@ -62,7 +62,7 @@ impl Cluster {
 const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
 
 /// Every value that [`name`] returns.
-const REASONS: [&str; 13] = [
+const REASONS: [&str; 16] = [
     "waiting",
     "no-answer",
     "no-leader",
@@ -76,6 +76,9 @@ const REASONS: [&str; 13] = [
     "node-never-registered",
     "broken-rule",
     "alarm",
+    "switches-reconnecting",
+    "writes-stall",
+    "level-rises",
 ];
 
 fn name(problem: &Problem) -> &'static str {
@@ -93,6 +96,9 @@ fn name(problem: &Problem) -> &'static str {
         Problem::NeverRegistered(_) => "node-never-registered",
         Problem::BrokenRule(_) => "broken-rule",
         Problem::Alarm(..) => "alarm",
+        Problem::Reconnecting { .. } => "switches-reconnecting",
+        Problem::WritesStall { .. } => "writes-stall",
+        Problem::LevelRises(_) => "level-rises",
     }
 }
 

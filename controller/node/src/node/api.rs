@@ -5,6 +5,7 @@ use crate::audit::Audit;
 use crate::cluster::feed::Feed;
 use crate::cluster::releases::Releases;
 use crate::config::Config;
+use crate::health::Monitor;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use crate::transport::security::Security;
@@ -20,7 +21,7 @@ use tonic::codegen::{BoxFuture, StdError};
 /// The servers of a node's admin and HTTP ports.
 pub trait Api: Send + Sync {
     /// Receives each applied entry, in the order of the log. It runs on the log's thread, and must not block.
-    fn observe(&self, state: &Ownership, news: &StateChange, revision: Revision);
+    fn observe(&self, state: &Ownership, change: &StateChange, revision: Revision);
 
     /// Serves the admin port until `stop` resolves.
     fn serve_admin(
@@ -53,6 +54,7 @@ pub struct Handles {
     pub audit: Audit,
     pub alarms: Alarms,
     pub releases: Releases,
+    pub monitor: Monitor,
     /// The low-priority runtime for unauthenticated connections.
     pub handshakes: Handle,
 }

@@ -9,6 +9,7 @@ mod shutdown;
 use crate::admission;
 use crate::alarms::{self, Alarms};
 use crate::audit::{self, Audit};
+use crate::backup;
 use crate::balancing;
 use crate::clock::Clock;
 use crate::cluster::address_change;
@@ -23,6 +24,7 @@ use crate::cluster::releases;
 use crate::config::{Config, Port};
 use crate::disk::{self, Shortage};
 use crate::guest::{self, Versions};
+use crate::health::Monitor;
 use crate::log_target;
 use crate::logging;
 use crate::metrics::Metrics;
@@ -147,7 +149,10 @@ async fn serve(
     let audit = Audit::new(config.node, metrics.clone());
     let alarms = Alarms::new(metrics.clone());
     let registry = Arc::new(Registry::with_guest(config.guest.address));
-    let (observer, feed) = observer(Arc::clone(&registry), metrics.clone(), Arc::clone(&api));
+    let warm_up = config.guest.address.map(|_| config.guest.patience.warm_up);
+    let monitor = Monitor::new(warm_up.unwrap_or_default());
+    let (observer, feed) =
+        observer(Arc::clone(&registry), metrics.clone(), monitor.clone(), Arc::clone(&api));
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
         vouch: grpc::authenticator(metrics.clone(), audit.clone()),
@@ -195,6 +200,7 @@ async fn serve(
         audit: audit.clone(),
         alarms: alarms.clone(),
         releases: releases.clone(),
+        monitor: monitor.clone(),
     };
     tokio::spawn(balancing::run(
         member.clone(),
@@ -249,9 +255,13 @@ async fn serve(
         let registry = Arc::clone(&registry);
         tokio::spawn(guest::run(id, address, registry, metrics.clone(), alarms.clone()));
     }
+    if let Some(settings) = config.backup.clone() {
+        tokio::spawn(backup::run(id, settings, consensus.clone(), alarms.clone()));
+    }
     tokio::spawn(expiry::run(security.clone(), alarms.clone()));
     tokio::spawn(releases::run(log.clone(), releases));
     tokio::spawn(reach::run(log.clone(), alarms.clone()));
+    tokio::spawn(monitor.clone().run(consensus.clone()));
     tokio::spawn(audit::run(audit.clone(), consensus.clone()));
     tokio::spawn(audit::restored::report(
         config.data_dir.clone(),
@@ -295,7 +305,7 @@ async fn serve(
             service::notify(State::Stopping);
             tokio::select! {
                 () = async {
-                    shutdown::run(&log, config.timing.drain).await;
+                    shutdown::run(&log, &monitor, config.timing.drain).await;
                     audit::close(&audit, &consensus).await;
                 } => {}
                 () = signals.next() => tracing::warn!(target: log_target::NODE, "stopping at once"),
@@ -362,7 +372,12 @@ pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpL
 /// Returns the observer of applied entries, and the feed that it publishes to.
 ///
 /// The observer runs in the task that applies the log, so it only forwards changes.
-fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Observer, Feed) {
+fn observer(
+    registry: Arc<Registry>,
+    metrics: Metrics,
+    monitor: Monitor,
+    api: Arc<dyn Api>,
+) -> (Observer, Feed) {
     let (publish, feed) = feed::start();
     let audit_logger = audit::Logger::default();
     let observe = move |state: &Ownership, change: StateChange, revision: Revision| {
@@ -379,6 +394,7 @@ fn observer(registry: Arc<Registry>, metrics: Metrics, api: Arc<dyn Api>) -> (Ob
             }
             StateChange::Anything => registry.nudge_all(),
         }
+        monitor.observe(state, &change, revision);
         api.observe(state, &change, revision);
         publish(change);
     };

@@ -1,20 +1,24 @@
 //! Graceful shutdown of a node.
 //!
-//! 1. It drains its switches, up to a timeout.
+//! 1. It drains its switches, up to a timeout. If only a restarted node could take some, it first waits for them to connect there.
 //! 2. It transfers leadership.
 //! 3. It gives up its lease, so that no further message reaches a switch.
 //! 4. It records in the log that it leaves, so that failure detection is not needed.
 
 use crate::clock::millis;
 use crate::cluster::log::Log;
+use crate::health::Monitor;
 use crate::log_target;
-use migration::ownership::{DrainOrder, Op};
+use migration::ownership::{DrainOrder, Op, Ownership};
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// Runs all steps, as far as the cluster allows; the drain may take `within`.
-pub(crate) async fn run(log: &Log, within: Duration) {
-    hand_switches_over(log, within).await;
+pub(crate) async fn run(log: &Log, monitor: &Monitor, within: Duration) {
+    let began = Instant::now();
+    // The rest of the time is for the drain itself.
+    let _ = timeout(within * 3 / 4, wait_for_takers(log, monitor)).await;
+    hand_switches_over(log, within.saturating_sub(began.elapsed())).await;
     log.consensus.resign().await;
     log.begin_to_leave();
     log.consensus.renounce();
@@ -33,6 +37,20 @@ pub(crate) async fn run(log: &Log, within: Duration) {
         Err(_) => {
             tracing::warn!(target: log_target::DEPARTURE, "the shutdown may not be in the log: the cluster has to detect it")
         }
+    }
+}
+
+/// Waits while a switch that no other node could take is expected at one.
+async fn wait_for_takers(log: &Log, monitor: &Monitor) {
+    let is_expected = |state: &Ownership| {
+        let stuck = state.drain_plan(log.id, |_, _| false).stuck;
+        let takers = state.nodes().iter().filter(|(id, it)| **id != log.id && it.takes_switches());
+        let mut awaited = takers.flat_map(|(&id, _)| monitor.awaited(id, state));
+        awaited.any(|dpid| stuck.binary_search(&dpid).is_ok())
+    };
+    if log.consensus.read(is_expected) {
+        tracing::info!(target: log_target::DEPARTURE, "waiting for switches to connect to a restarted node");
+        wait_while(log, || log.consensus.read(is_expected)).await;
     }
 }
 
@@ -69,7 +87,8 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
             return;
         }
     }
-    let _ = timeout_at(deadline, wait_for_drain(log)).await;
+    let drains = || !log.consensus.read(|state| state.is_drained(log.id)) && drain_status(log).1;
+    let _ = timeout_at(deadline, wait_while(log, drains)).await;
     match drain_status(log) {
         (0, _) => {
             tracing::info!(target: log_target::DEPARTURE, "every switch has another controller")
@@ -89,16 +108,15 @@ fn drain_status(log: &Log) -> (usize, bool) {
     })
 }
 
-async fn wait_for_drain(log: &Log) {
+/// Waits while `goes_on` holds, unless the majority is gone.
+async fn wait_while(log: &Log, goes_on: impl Fn() -> bool) {
     let mut feed = log.feed.clone();
     let mut in_contact = Instant::now();
     loop {
-        let drained = log.consensus.read(|state| state.is_drained(log.id));
-        let (_, moves) = drain_status(log);
         if log.lease.is_valid() {
             in_contact = Instant::now();
         }
-        if drained || !moves || in_contact.elapsed() > QUORUM_TIMEOUT {
+        if !goes_on() || in_contact.elapsed() > QUORUM_TIMEOUT {
             return;
         }
         let _ = timeout(CHECK_INTERVAL, feed.next()).await;

@@ -3,7 +3,8 @@
 use super::dependencies::Dependencies;
 use super::task;
 use crate::config::Port;
-use crate::transport::listener::{Bounds, Connection, Eviction, Listener};
+use crate::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
+use migration::ownership::{AlarmKind, Subject};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
@@ -34,5 +35,19 @@ async fn handle(
     }
 }
 
+/// Refuses a switch, with an alarm if the node has no session left for it.
+pub(super) fn refuse(connection: &Connection, why: &Refused, node: &Dependencies) {
+    connection.refuse(why);
+    if let Refused::Full(limit) = why {
+        let text = format!(
+            "turns switches away at limits.sessions = {limit}; raise that limit, and restart the node"
+        );
+        let subject = Subject::Node(node.config.node);
+        node.alarms.raise_for(subject, AlarmKind::SessionsFull, text, REDIAL_TIMEOUT);
+    }
+}
+
+/// A refused switch dials again within this time.
+const REDIAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A silent switch gets a session and a hello after this time. Both ends should send hello at once (OpenFlow 1.3.5 §6.3.1).
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(1);

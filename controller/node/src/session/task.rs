@@ -6,6 +6,7 @@ mod sorting;
 use super::dependencies::Dependencies;
 use super::flusher::Flusher;
 use super::guest_session::GuestSession;
+use super::listener;
 use super::outbox::{HIGH_WATER, Outbox};
 use super::switch::Switch;
 use super::timers::{Timer, Timers};
@@ -74,7 +75,7 @@ async fn run_session<S>(
         return tracing::info!(target: log_target::SESSION, %dpid, peer = %session.connection.address(), reason = %end, "session ended");
     }
     match end {
-        End::Refused(why) => session.connection.refuse(&why),
+        End::Refused(why) => listener::refuse(&session.connection, &why, &node),
         // `Session::refuse` has reported these.
         End::Duplicate(_) | End::DpidConflict(_) | End::WrongDpid(..) | End::Pinned { .. } => {}
         End::Channel(

@@ -10,6 +10,7 @@
 //! | `balance`, `placement`, `groups` | the balancer, placement rules, and group migrations |
 //! | `hosts`, `why` | hosts, links, paths, and packet traces |
 //! | `dump`, `foreign`, `guests`, `seats`, `loads`, `unready` | queries to other nodes |
+//! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
 //! | `follow`, `watch` | streams of migrations, and of all events |
 
 mod audit;
@@ -27,6 +28,7 @@ mod loads;
 mod migrations;
 mod nodes;
 mod placement;
+mod remedies;
 mod request;
 mod seats;
 mod snapshot;

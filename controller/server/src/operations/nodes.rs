@@ -168,14 +168,21 @@ impl Operations {
         let node = |id: NodeId| {
             let release = release(id);
             let record = state.nodes().get(&id);
+            let mut node = node_of(id, record);
+            // Without a majority the log cannot record a death, so this node says what it sees.
+            let is_silent = release.is_none() || health.unreachable.contains_key(&id);
+            if !health.lease_valid && is_silent && record.is_some_and(Node::is_up) {
+                "unreachable".clone_into(&mut node.state);
+            }
             proto::Node {
+                awaited: self.node.monitor.awaited(id, state).len() as u64,
                 raft: raft(id).to_owned(),
                 owned: state.owned_by(id) as u64,
                 connected: connected.get(&id).copied().unwrap_or_default(),
                 drain: record.and_then(Node::running_drain).map(|drain| drain_of(id, drain, state)),
                 supports: release.as_ref().map_or(0, |release| release.supports.0),
                 version: release.map(|release| release.version).unwrap_or_default(),
-                ..node_of(id, record)
+                ..node
             }
         };
         ids.into_iter().map(node).collect()

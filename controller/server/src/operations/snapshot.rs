@@ -3,8 +3,10 @@
 use super::Operations;
 use super::request::Attributed;
 use crate::Node;
+use baton_node::cluster::proposal::unavailable;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{SaveSnapshotRequest, SnapshotChunk};
+use consensus::Archive;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -20,19 +22,25 @@ impl Operations {
     ) -> Result<Chunks, Status> {
         let sending = async {
             self.requester(&call)?;
-            send(&self.node).await
+            send(&self.node, &call.request).await
         };
         let chunks = self.audited(&call, sending).await?;
-        self.audit_success(&call, "");
+        self.audit_success(&call, if call.request.stale { "without a majority" } else { "" });
         Ok(chunks)
     }
 }
 
-/// Takes the state as of now, and sends it at the client's pace. It shows everything that was acknowledged before.
-async fn send(node: &Node) -> Result<Chunks, Status> {
-    let archive = node.consensus.archive(unix_ms()).await;
-    let archive = archive.map_err(|error| Status::unavailable(error.to_string()))?;
-    let encoded = tokio::task::spawn_blocking(move || archive.to_bytes()).await;
+/// Takes the state as of now, and sends it at the client's pace.
+async fn send(node: &Node, request: &SaveSnapshotRequest) -> Result<Chunks, Status> {
+    let archive = if request.stale {
+        let nothing = || Status::failed_precondition("this node has not joined a cluster yet");
+        node.consensus.local_archive(unix_ms()).ok_or_else(nothing)?
+    } else {
+        node.consensus.archive(unix_ms()).await.map_err(unavailable)?
+    };
+    let is_current = request.level >= archive.state.level().0;
+    let encode = if is_current { Archive::to_bytes } else { Archive::to_compatible_bytes };
+    let encoded = tokio::task::spawn_blocking(move || encode(&archive)).await;
     let file = encoded.map_err(|error| Status::internal(error.to_string()))?;
     let file = file.map_err(Status::internal)?;
     let (client, chunks) = mpsc::channel(AHEAD);

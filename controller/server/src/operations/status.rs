@@ -3,6 +3,7 @@
 use super::Operations;
 use super::balance::balancer_of;
 use super::migrations::records;
+use super::remedies;
 use super::unready::unready;
 use crate::convert::alarm_of;
 use baton_node::config::Named;
@@ -12,6 +13,7 @@ use baton_proto::admin::{StatusReply, StatusRequest};
 use migration::NodeId;
 use migration::ownership::{Alarm, Declarations, Details, NodeState, Ownership};
 use openflow::{FlowMod, ofctl};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use tonic::Status;
 
@@ -34,6 +36,8 @@ impl Operations {
         let reply = self.node.consensus.read_applied(|state, applied| {
             let alarms = self.alarms(state);
             let (verdict, problems) = self.judge(&health, state, &alarms);
+            let risks = self.risks(&health, state);
+            let risk_notes = risks.iter().map(|it| format!("{}; {}", it.what, it.next)).collect();
             StatusReply {
                 applied,
                 digest: if digest {
@@ -54,7 +58,8 @@ impl Operations {
                 alarms: alarms.iter().map(alarm_of).collect(),
                 at_ms: unix_ms(),
                 disk_free_bytes: Some(self.node.consensus.free_bytes()),
-                notes: [self.notes(state), guest_notes].concat(),
+                notes: [self.notes(state), guest_notes, risk_notes].concat(),
+                remedies: problems.iter().filter_map(remedies::of).chain(risks).collect(),
                 balancer: balancer_of(state),
                 guests,
                 ..minimal
@@ -89,7 +94,22 @@ impl Operations {
         alarms: &BTreeMap<Alarm, Details>,
     ) -> (Verdict, Vec<Problem>) {
         let texts = alarms.iter().map(|(alarm, it)| (alarm.subject.clone(), it.text.clone()));
-        judge(self.node.id, health, state, texts)
+        let (_, mut problems) = judge(self.node.id, health, state, texts);
+        problems.extend(self.obstacles(health, state));
+        problems.extend(self.node.monitor.reconnecting(state));
+        problems.sort_by_key(|problem| Reverse(problem.verdict()));
+        (Verdict::of(&problems), problems)
+    }
+
+    /// Returns why changes would fail at this node, although it has a leader and a lease.
+    pub(crate) fn obstacles(&self, health: &Health, state: &Ownership) -> Vec<Problem> {
+        if health.leader.is_none() || !health.lease_valid {
+            return vec![];
+        }
+        let others = health.members.iter().copied().filter(|&member| member != self.node.id);
+        let is_due = self.node.releases.is_raise_due(state, others);
+        let rises = is_due.then(|| Problem::LevelRises(state.level()));
+        self.node.monitor.stalled(self.node.id, health.applied).into_iter().chain(rises).collect()
     }
 
     /// Returns the alarms in the log, and this node's that are not there yet.

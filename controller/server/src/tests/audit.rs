@@ -56,7 +56,10 @@ async fn allowed_and_denied_requests_are_audited_with_name_and_address() {
     log_in(Role::Operator).await.migrate(to_node_2()).await.unwrap();
     let mut admin = log_in(Role::Admin).await;
     let (reason, actor) = ("every night".to_owned(), "somebody else".to_owned());
-    admin.save_snapshot(proto::SaveSnapshotRequest { reason, actor }).await.unwrap();
+    admin
+        .save_snapshot(proto::SaveSnapshotRequest { reason, actor, ..Default::default() })
+        .await
+        .unwrap();
     let trail = bench.trail(3).await;
     let object = format!("switch {DPID} to node 2");
     assert_eq!(

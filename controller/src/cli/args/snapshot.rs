@@ -11,20 +11,17 @@ pub(in crate::cli) enum SnapshotVerb {
     /// Save the current state of the cluster to a file
     #[command(after_help = "Examples:
   baton snapshot save /backup/baton-$(date +%F).snapshot
-  baton snapshot save state.snapshot --admin 10.0.0.1:6655,10.0.0.2:6655 -o json")]
-    Save {
-        /// File to write, readable only by its owner; an existing file is replaced atomically
-        file: PathBuf,
-        /// Reason, recorded in the audit trail
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: String,
-    },
+  baton snapshot save state.snapshot --admin 10.0.0.1:6655,10.0.0.2:6655 -o json
+  baton snapshot save - | gzip > state.snapshot.gz
+  baton snapshot save state.snapshot --stale
+  baton snapshot save state.snapshot --data-dir /var/lib/baton")]
+    Save(Save),
     /// Check a snapshot without a cluster, and summarise it; exits with 1 if it is damaged
     #[command(after_help = "Examples:
   baton snapshot verify state.snapshot
   baton snapshot verify state.snapshot -o json")]
     Verify {
-        /// Snapshot file
+        /// Snapshot file, or - for standard input
         file: PathBuf,
     },
     /// Create the data directory of a node of a new cluster; exits with 4 if the directory is not empty
@@ -40,8 +37,23 @@ pub(in crate::cli) enum SnapshotVerb {
 }
 
 #[derive(Args, Clone, Debug)]
+pub(in crate::cli) struct Save {
+    /// File to write, readable only by its owner and replaced atomically; or a pipe, or - for standard output
+    pub(in crate::cli) file: PathBuf,
+    /// Save what one node has, without a majority; the newest changes may be missing
+    #[arg(long)]
+    pub(in crate::cli) stale: bool,
+    /// Save what the data directory of a stopped node holds, without a cluster
+    #[arg(long, value_name = "DIR")]
+    pub(in crate::cli) data_dir: Option<PathBuf>,
+    /// Reason, recorded in the audit trail
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    pub(in crate::cli) reason: String,
+}
+
+#[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct Restore {
-    /// Snapshot file
+    /// Snapshot file, or - for standard input
     pub(in crate::cli) file: PathBuf,
     /// Configuration file of the node: its id, its data directory and the members of the new cluster
     #[arg(long, short, value_name = "FILE")]

@@ -1,6 +1,7 @@
 //! What is wrong with a cluster, judged by what its nodes answer.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::snapshot::RECOVERY;
 use baton_node::health::Problem;
 use baton_proto::admin::{Alarm, Node, StatusReply};
 use migration::NodeId;
@@ -73,6 +74,7 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
             Err(failure) => findings.push(unreached(*node, address, failure)),
         }
     }
+    findings.extend(status.remedies.iter().map(|it| Finding::new(&it.what, &it.next)));
     findings.extend(alarms(status));
     findings.extend(disks(answers));
     findings.extend(releases(&status.nodes));
@@ -88,6 +90,9 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
 
 /// Adds the next step to a problem that a node reports.
 fn explain(problem: &str, status: &StatusReply) -> Finding {
+    if let Some(remedy) = status.remedies.iter().find(|remedy| remedy.what == problem) {
+        return Finding::new(problem, &remedy.next);
+    }
     let nodes = status.nodes.iter().flat_map(|node| {
         let (id, node) = (node.id, NodeId(node.id));
         [
@@ -122,7 +127,10 @@ fn explain(problem: &str, status: &StatusReply) -> Finding {
     let mut known = nodes.chain(orphans).chain(unreachable);
     let next = known.find(|(known, _)| problem.starts_with(&known.to_string()));
     let next = next.map_or_else(
-        || "start the members that are down, and make their peer addresses reachable: baton node list --stale -o wide".to_owned(),
+        || {
+            let next = "start the members that are down, and make their peer addresses reachable: baton node list --stale -o wide";
+            if status.quorum { next.to_owned() } else { format!("{next}; {RECOVERY}") }
+        },
         |(_, next)| next,
     );
     Finding::new(problem, next)
@@ -155,7 +163,7 @@ fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
         // These texts end with what to do.
         let parts = match alarm.kind.as_str() {
             "certificate-ends" | "miss-flow-refused" => text.rsplit_once(": "),
-            "no-log" | "address-theft" | "declared-missing" | "guest-away" | "oversized" => text.rsplit_once("; "),
+            "no-log" | "address-theft" | "declared-missing" | "guest-away" | "oversized" | "sessions-full" | "backup-fails" => text.rsplit_once("; "),
             _ => None,
         };
         let next = "look at the cables there: one leads back to the same network; then see whether it is over: baton status";

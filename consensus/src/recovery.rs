@@ -1,0 +1,63 @@
+//! The state of one node, for a cluster whose majority is gone for good.
+//!
+//! It includes the entries that the node does not know to be committed. Some of them may have been acknowledged, and the outcome
+//! of the others was reported as unknown. What the node has never received is lost.
+
+use crate::consensus::{Consensus, StartError};
+use crate::store::{
+    Archive, DataLevel, DirLock, Disk, Identity, Origin, SnapshotFile, Space, check_fit,
+};
+use crate::types::{Entry, LogId};
+use migration::ownership::Ownership;
+use openraft::EntryPayload;
+use std::path::Path;
+
+impl Consensus {
+    /// Returns a backup of all that this node has, without asking any other; `None` if it has nothing.
+    pub fn local_archive(&self, saved_at_ms: u64) -> Option<Archive> {
+        let applied = self.core.state.read();
+        let (mut state, upto) = (applied.state.clone(), applied.upto);
+        let entries = self.core.log.entries_after(upto);
+        drop(applied);
+        let last = replay(&mut state, upto, entries)?;
+        Some(archive(self.cluster(), last, saved_at_ms, state))
+    }
+}
+
+impl Archive {
+    /// Returns a backup of the data directory of a stopped node; `None` if no node has stored anything there.
+    pub fn of_directory(dir: &Path, saved_at_ms: u64) -> Result<Option<Self>, StartError> {
+        let Some(cluster) = Identity::cluster_in(dir)? else { return Ok(None) };
+        let data_level = DataLevel::open(dir)?;
+        let _lock = DirLock::take(dir)?;
+        let file = SnapshotFile::open(dir, Space::of(dir))?;
+        let (_disk, log) = Disk::open(dir, data_level)?;
+        check_fit(dir, &file, &log)?;
+        let mut state = file.state()?.unwrap_or_default();
+        let last = replay(&mut state, file.covers(), log.entries.into_values());
+        Ok(last.map(|last| archive(cluster, last, saved_at_ms, state)))
+    }
+}
+
+/// Applies the entries that follow `upto`, and returns the last one that the state shows.
+pub(crate) fn replay(
+    state: &mut Ownership,
+    mut upto: Option<LogId>,
+    entries: impl IntoIterator<Item = Entry>,
+) -> Option<LogId> {
+    for entry in entries {
+        if upto.is_some_and(|upto| entry.log_id.index <= upto.index) {
+            continue;
+        }
+        upto = Some(entry.log_id);
+        if let EntryPayload::Normal(proposal) = entry.payload {
+            state.apply(proposal.0);
+        }
+    }
+    upto
+}
+
+fn archive(cluster: u64, last: LogId, saved_at_ms: u64, state: Ownership) -> Archive {
+    let origin = Origin { cluster, applied: last.index, term: last.leader_id.term, saved_at_ms };
+    Archive { origin, state }
+}

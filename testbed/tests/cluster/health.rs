@@ -1,0 +1,115 @@
+//! What `status`, `doctor`, `wait` and `upgrade check` say is true.
+
+use super::common::*;
+use serde_json::Value;
+use testbed::harness::proxy::Mode;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_cluster_takes_every_command_once_it_is_ready_even_without_a_member() {
+    let mut cluster = prepare_cluster(long_leases()).await;
+    for node in [1, 2] {
+        cluster.run(node).unwrap();
+    }
+    for node in [2, 1] {
+        until("readiness", async || cluster.check_ready(node).await).await;
+        let declare = ["flow", "add", "s1", "tcp,actions=drop"];
+        cluster.baton_at(node, &declare).await.unwrap().done().unwrap();
+    }
+    cluster.run(3).unwrap();
+    expect(&cluster, "wait --for healthy", DONE).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: needs released programs"]
+async fn an_upgrade_waits_for_switches_although_an_old_node_answers() {
+    for release in [released::FIRST, released::SECOND] {
+        let (old, new) = (released::baton(release).await, beside_this_executable("baton").unwrap());
+        let cluster = start_cluster(Options { baton: Some(old.unwrap()), ..long_leases() }).await;
+        let mut lab = Lab::start_proxied(cluster, 2).await.unwrap();
+        lab.cluster.install(3, &new).unwrap();
+        restart_out_of_reach(&mut lab, 3).await;
+        let at_node_1 = lab.cluster.admin_address(1).to_string();
+        let check = async || {
+            lab.cluster.baton_by(&new, &["upgrade", "check", "--admin", &at_node_1]).await.unwrap()
+        };
+        let refused = check().await;
+        assert!(refused.stderr.contains("2 switches are not back at node 3"), "{refused}");
+        set_links(&lab, 3, Mode::Forward);
+        until("the next step", async || check().await.done().map_err(String::from)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rolling_restart_waits_for_switches_that_reconnect_late() {
+    let mut lab = Lab::start_proxied(start_cluster(long_leases()).await, 3).await.unwrap();
+    lab.set_rate(100);
+    restart_out_of_reach(&mut lab, 1).await;
+    for node in lab.cluster.ids() {
+        let status = lab.cluster.baton_at(node, &["status"]).await.unwrap();
+        assert_eq!(status.json["verdict"], "degraded", "{status}");
+    }
+    let refused = expect(&lab.cluster, "upgrade check", REFUSED).await;
+    assert!(refused.stderr.contains("3 switches are not back at node 1"), "{refused}");
+    let waited = lab.cluster.baton(&["wait", "--for", "healthy", "--timeout", "1s"]).await.unwrap();
+    assert_ne!(waited.code, DONE, "{waited}");
+
+    // An operator who does not wait loses nothing either.
+    restart_out_of_reach(&mut lab, 2).await;
+    lab.cluster.terminate(3).unwrap();
+    until_logged(&lab.cluster, 3, "waiting for switches to connect to a restarted node").await;
+    lab.answers(20).await.unwrap();
+    set_links(&lab, 1, Mode::Forward);
+    set_links(&lab, 2, Mode::Forward);
+    assert!(lab.cluster.ended(3).await.unwrap());
+    lab.cluster.run(3).unwrap();
+    expect(&lab.cluster, "wait --for healthy", DONE).await;
+    let switches = lab.cluster.switches().await.unwrap();
+    assert!(switches.iter().all(|switch| switch.connected.len() == 3), "{switches:?}");
+    nothing_lost(&lab).await;
+}
+
+/// Restarts `node`, which the switches then cannot reach.
+async fn restart_out_of_reach(lab: &mut Lab, node: u64) {
+    lab.cluster.stop(node).await.unwrap();
+    set_links(lab, node, Mode::Cut);
+    lab.cluster.run(node).unwrap();
+    lab.cluster.healthy().await.unwrap();
+    same_digest(&lab.cluster).await;
+}
+
+fn set_links(lab: &Lab, node: u64, mode: Mode) {
+    lab.links.iter().for_each(|links| links[node as usize - 1].set(mode));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_and_doctor_name_what_has_no_redundancy_and_switches_that_are_turned_away() {
+    let options = Options { nodes: 2, ..configured("[limits]\nsessions = 1\n") };
+    let mut lab = Lab::new(start_cluster(options).await);
+    let only_node_1 = |switch: switches::Options| switches::Options {
+        controllers: switch.controllers[..1].to_vec(),
+        ..switch
+    };
+    lab.add_switch(only_node_1);
+    expect(&lab.cluster, "wait --for switches=1 --for healthy", DONE).await;
+    let [one, two] = [1, 2].map(|node| lab.cluster.openflow(node));
+    let remedy = format!("ovs-vsctl set-controller s1 tcp:{one} tcp:{two}");
+    for (command, code) in [("status", DONE), ("doctor", FAILED)] {
+        let said = expect(&lab.cluster, &format!("{command} -o table"), code).await.stdout;
+        for part in ["two nodes tolerates no failure", "(s1) has no standby", &remedy] {
+            assert!(said.contains(part), "{part}: {said}");
+        }
+    }
+
+    lab.add_switch(only_node_1);
+    until("the alarm at the other node", async || {
+        let status = lab.cluster.baton_at(2, &["status"]).await?;
+        ensure(says(&status.json["problems"], "node 1: turns switches away"), &status)
+    })
+    .await;
+    let said = expect(&lab.cluster, "doctor -o table", FAILED).await.stdout;
+    assert!(said.contains("limits.sessions = 1\n    next: raise that limit"), "{said}");
+}
+
+fn says(texts: &Value, part: &str) -> bool {
+    items(texts).any(|text| text.as_str().is_some_and(|text| text.contains(part)))
+}
