@@ -22,6 +22,8 @@ pub struct Monitor {
 #[derive(Debug, Default)]
 struct Observed {
     reconnects: Reconnects,
+    /// This node and its boot id, until its own copy of the state has that registration.
+    registering: Option<(NodeId, u64)>,
     /// The oldest entry that this node has received and not applied, and since when.
     waiting: Option<(u64, Instant)>,
 }
@@ -40,7 +42,22 @@ impl Monitor {
         let age_ms = if is_old { unix_ms().saturating_sub(revision.at_ms) } else { 0 };
         let left = self.reconnect_timeout.saturating_sub(Duration::from_millis(age_ms));
         let now = Instant::now();
-        self.observed().reconnects.observe(state, change, now, now + left);
+        let mut observed = self.observed();
+        observed.reconnects.observe(state, change, now, now + left);
+        let boot_of = |node: &NodeId| state.nodes().get(node).map(|record| record.boot);
+        observed.registering.take_if(|(node, boot)| boot_of(node) == Some(*boot));
+    }
+
+    /// Notes that this process is about to register as `node`, with this boot id.
+    pub(crate) fn expect_registration(&self, node: NodeId, boot: u64) {
+        self.observed().registering = Some((node, boot));
+    }
+
+    /// Returns a problem while the state shows this node's earlier run as up, with sessions that are gone.
+    pub fn outdated(&self, state: &Ownership) -> Option<Problem> {
+        let (node, _) = self.observed().registering?;
+        let what = "starting, and has not registered again yet".to_owned();
+        state.nodes().get(&node)?.is_up().then_some(Problem::Waits { node, what })
     }
 
     /// Returns the switches that `node` had before its restart, and that are expected to connect to it again.
@@ -87,3 +104,22 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than a commit takes between distant nodes with slow disks.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use migration::ownership::{Addresses, Command, Op};
+
+    #[test]
+    fn a_restarted_node_does_not_take_its_earlier_run_for_itself() {
+        let (monitor, node) = (Monitor::new(Duration::ZERO), NodeId(1));
+        let mut state = Ownership::default();
+        monitor.expect_registration(node, 2);
+        for (boot, is_outdated) in [(1, true), (2, false), (3, false)] {
+            let op = Op::Register { node, boot, addresses: Addresses::default() };
+            let applied = state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+            monitor.observe(&state, &StateChange::Applied(applied.changes), Revision::default());
+            assert_eq!(monitor.outdated(&state).is_some(), is_outdated, "{boot}");
+        }
+    }
+}

@@ -169,6 +169,7 @@ async fn serve(
     let id = config.node;
     let log_runtime = threads.log.enter();
     let log = Log::new(id, consensus.clone(), feed.clone(), clock, metrics.clone());
+    monitor.expect_registration(id, log.boot());
     let peers = Peers::new(
         id,
         consensus.clone(),

@@ -101,7 +101,7 @@ impl Operations {
         (Verdict::of(&problems), problems)
     }
 
-    /// Returns why changes would fail at this node, although it has a leader and a lease.
+    /// Returns why this node is not ready, although it has a leader and a lease.
     pub(crate) fn obstacles(&self, health: &Health, state: &Ownership) -> Vec<Problem> {
         if health.leader.is_none() || !health.lease_valid {
             return vec![];
@@ -109,7 +109,8 @@ impl Operations {
         let others = health.members.iter().copied().filter(|&member| member != self.node.id);
         let is_due = self.node.releases.is_raise_due(state, others);
         let rises = is_due.then(|| Problem::LevelRises(state.level()));
-        self.node.monitor.stalled(self.node.id, health.applied).into_iter().chain(rises).collect()
+        let stalled = self.node.monitor.stalled(self.node.id, health.applied);
+        [self.node.monitor.outdated(state), stalled, rises].into_iter().flatten().collect()
     }
 
     /// Returns the alarms in the log, and this node's that are not there yet.
