@@ -212,7 +212,7 @@ fn decode_change(r: &mut Reader<'_>) -> Result<Message, DecodeError> {
         }
         if fits(kind) { Ok(()) } else { Err(unsupported(kind)) }
     };
-    match decode_enclosed(r, check)? {
+    match decode_enclosed(r, structure, check)? {
         // In OpenFlow 1.3 it is an experimenter's.
         (_, Message::BundleControl(_)) => Err(unsupported(MessageType::EXPERIMENTER)),
         (_, message) => Ok(message),

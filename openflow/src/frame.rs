@@ -163,12 +163,13 @@ fn decode_header<'a>(
 }
 
 /// Reads a message that stands in another, of the same version; one that holds a third is refused, and so is one that
-/// `check` refuses by its type and transaction id.
+/// `check` refuses by its type and transaction id. A wrong length counts against `structure`.
 pub(crate) fn decode_enclosed(
     r: &mut Reader<'_>,
+    structure: Structure,
     check: impl FnOnce(MessageType, Xid) -> Result<(), DecodeError>,
 ) -> Result<(Xid, Message), DecodeError> {
-    let (structure, offset) = (Structure::Enclosed, r.offset());
+    let offset = r.offset();
     let mut header = r.within(structure, HEADER)?;
     let wire_version = header.u8()?;
     let kind = MessageType(header.u8()?);
@@ -185,7 +186,7 @@ pub(crate) fn decode_enclosed(
         let (field, value) = ("third message", kind.0.into());
         return Err(DecodeError::Value { structure, field, offset, value, code });
     }
-    let mut body = r.enclosed(length - HEADER)?;
+    let mut body = r.enclosed(structure, length - HEADER)?;
     check(kind, xid)?;
     let whole = body.clone();
     match Message::decode(kind, wire_version, &mut body) {

@@ -1,5 +1,9 @@
+use crate::frame::HEADER;
 use crate::wire::{DecodeError, Reader, Structure, Wire, Writer};
-use crate::{Bucket, BucketId, ErrorCode, Experimenter, GroupId, UnknownProperty, Version};
+use crate::{
+    Bucket, BucketId, EncodeError, ErrorCode, Experimenter, Frame, GroupId, Message, MessageType,
+    UnknownProperty, Version, Xid,
+};
 
 /// Body of `OFPT_GROUP_MOD`: a change to the group table (OpenFlow 1.3.5 §7.3.4.2).
 ///
@@ -58,6 +62,14 @@ pub enum GroupType {
     FastFailover = 3,
 }
 
+impl GroupModCommand {
+    /// Open vSwitch's `OFPGC_ADD_OR_MOD`: add a group, or replace the one that is there.
+    ///
+    /// Such a message is kept as its bytes. [`GroupMod::from_add_or_modify`] reads it, and
+    /// [`GroupMod::to_add_or_modify`] writes it.
+    pub const ADD_OR_MODIFY: u16 = 0x8000;
+}
+
 impl GroupType {
     /// The first of the types that experimenters define, which go up to 255 (OpenFlow 1.3.5 §7.3.4.2).
     ///
@@ -112,6 +124,50 @@ impl GroupMod {
 }
 
 impl GroupMod {
+    /// Returns the group of a valid [`GroupModCommand::ADD_OR_MODIFY`] as an addition; nothing for any other message.
+    pub fn from_add_or_modify(message: &Message, version: Version) -> Option<Self> {
+        let body = match message {
+            Message::Unknown { kind, body } if *kind == MessageType::GROUP_MOD.0 => body,
+            Message::Experimenter(Experimenter {
+                experimenter: Experimenter::NICIRA,
+                kind: Experimenter::NICIRA_GROUP_MOD,
+                data,
+            }) => data,
+            _ => return None,
+        };
+        let rest = body.strip_prefix(&GroupModCommand::ADD_OR_MODIFY.to_be_bytes())?;
+        let mut bytes = Vec::new();
+        crate::encode(version, Xid(0), message, &mut bytes).ok()?;
+        let end = bytes.len() - rest.len();
+        bytes[end - 2..end].copy_from_slice(&(GroupModCommand::Add as u16).to_be_bytes());
+        match Frame::decode(&bytes.into()).ok()?.message {
+            Message::GroupMod(group) => Some(group),
+            _ => None,
+        }
+    }
+
+    /// Returns the [`GroupModCommand::ADD_OR_MODIFY`] of this group.
+    ///
+    /// # Errors
+    /// Returns why the version cannot say the group.
+    pub fn to_add_or_modify(&self, version: Version) -> Result<Message, EncodeError> {
+        let mut bytes = Vec::new();
+        crate::encode(version, Xid(0), &Message::GroupMod(self.clone()), &mut bytes)?;
+        // Nicira's message has its number and its type before the body.
+        let mut body = bytes.split_off(if version == Version::V1_0 { HEADER + 8 } else { HEADER });
+        body[..2].copy_from_slice(&GroupModCommand::ADD_OR_MODIFY.to_be_bytes());
+        Ok(match version {
+            Version::V1_0 => Message::Experimenter(Experimenter {
+                experimenter: Experimenter::NICIRA,
+                kind: Experimenter::NICIRA_GROUP_MOD,
+                data: body.into(),
+            }),
+            Version::V1_3 | Version::V1_4 | Version::V1_5 => {
+                Message::Unknown { kind: MessageType::GROUP_MOD.0, body: body.into() }
+            }
+        })
+    }
+
     /// Writes the message of Nicira's that says this in OpenFlow 1.0.
     pub(crate) fn encode_nicira(&self, w: &mut Writer<'_>) {
         w.u32(Experimenter::NICIRA);

@@ -3,10 +3,10 @@ use bytes::Bytes;
 use crate::wire::{DecodeError, Reader, Wire, Writer};
 use crate::{
     AsyncConfig, BundleAdd, BundleControl, ControllerStatus, ErrorCode, ErrorMessage, Experimenter,
-    Features, FlowMod, FlowRemoved, GroupMod, GroupType, Hello, MessageType, MeterMod,
-    MultipartReply, MultipartRequest, NiciraMessage, PacketIn, PacketOut, PortMod, PortStatus,
-    QueueConfig, QueueConfigRequest, RequestForward, RoleRequest, RoleStatus, Sender, ShortId,
-    SwitchConfig, TableMod, TableStatus, Version,
+    Features, FlowMod, FlowRemoved, GroupMod, GroupModCommand, GroupType, Hello, MessageType,
+    MeterMod, MultipartReply, MultipartRequest, NiciraMessage, PacketIn, PacketOut, PortMod,
+    PortStatus, QueueConfig, QueueConfigRequest, RequestForward, RoleRequest, RoleStatus, Sender,
+    ShortId, SwitchConfig, TableMod, TableStatus, Version,
 };
 
 /// What a message says: everything but its version and transaction id.
@@ -308,7 +308,7 @@ impl Message {
     }
 
     /// Keeps a body whose reading failed as it stands, if that may not be held against it: a group of an
-    /// experimenter's type, and what a switch reports of flows, groups and meters that others set up.
+    /// experimenter's type, Open vSwitch's `ADD_OR_MOD`, and what a switch reports of flows, groups and meters that others set up.
     ///
     /// # Errors
     /// Returns `error` if the message is to be refused.
@@ -321,11 +321,15 @@ impl Message {
         let DecodeError::Value { code, value, .. } = error else { return Err(error) };
         let of_experimenters =
             code == ErrorCode::GROUP_MOD_TYPE && value >= GroupType::FIRST_EXPERIMENTAL.into();
+        let adds_or_modifies =
+            code == ErrorCode::GROUP_MOD_COMMAND && value == GroupModCommand::ADD_OR_MODIFY.into();
         let of_others = matches!(code.kind, ErrorCode::GROUP_MOD | ErrorCode::METER_MOD);
         let is_kept = match kind.meant_in(body.version()) {
             Some(MessageType::FLOW_REMOVED | MessageType::PACKET_IN) => true,
             Some(MessageType::REQUESTFORWARD) => of_others,
-            Some(MessageType::GROUP_MOD | MessageType::EXPERIMENTER) => of_experimenters,
+            Some(MessageType::GROUP_MOD | MessageType::EXPERIMENTER) => {
+                of_experimenters || adds_or_modifies
+            }
             _ => false,
         };
         if !is_kept {

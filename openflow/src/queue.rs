@@ -178,7 +178,11 @@ impl Wire for QueueProperty {
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let (kind, body) = match r.version() {
             Version::V1_0 | Version::V1_3 => {
+                let offset = r.offset();
                 let (kind, mut body) = r.bare_element(Structure::QueueProperty)?;
+                if kind == EXPERIMENTER {
+                    body.says_whose(offset)?;
+                }
                 body.pad::<4>()?;
                 (kind, body)
             }
@@ -236,6 +240,7 @@ fn decode_rate(body: &mut Reader<'_>) -> Result<u16, DecodeError> {
 
 const MIN_RATE: u16 = 1;
 const MAX_RATE: u16 = 2;
+const EXPERIMENTER: u16 = 0xffff;
 /// What stands before the padding.
 const HEAD: usize = 10;
 const HEAD_1_0: usize = 6;

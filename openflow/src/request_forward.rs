@@ -28,7 +28,8 @@ pub enum ForwardedRequest {
 impl Wire for RequestForward {
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let (structure, offset) = (Structure::Enclosed, r.offset());
-        let (xid, message) = decode_enclosed(r, |_, _| Ok(()))?;
+        // The errors of bundles do not apply: a wrong length is `OFPBRC_BAD_LEN`.
+        let (xid, message) = decode_enclosed(r, Structure::Body, |_, _| Ok(()))?;
         let request = match message {
             Message::GroupMod(group_mod) => ForwardedRequest::GroupMod(group_mod),
             Message::MeterMod(meter_mod) => ForwardedRequest::MeterMod(meter_mod),

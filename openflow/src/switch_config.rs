@@ -10,6 +10,11 @@ pub struct SwitchConfig {
     pub miss_send_len: u16,
 }
 
+impl SwitchConfig {
+    /// Open vSwitch's flag for OpenFlow 1.0, `OFPC_INVALID_TTL_TO_CONTROLLER`: this connection gets packets with an invalid TTL.
+    pub const INVALID_TTL_TO_CONTROLLER: u16 = 1 << 2;
+}
+
 impl Wire for SwitchConfig {
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(SwitchConfig { flags: r.u16()?, miss_send_len: r.u16()? })

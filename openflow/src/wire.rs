@@ -154,8 +154,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Takes the next `length` bytes as the body of a message that stands in this one.
-    pub(crate) fn enclosed(&mut self, length: usize) -> Result<Reader<'a>, DecodeError> {
-        Ok(Reader { enclosed: true, ..self.within(Structure::Enclosed, length)? })
+    pub(crate) fn enclosed(
+        &mut self,
+        structure: Structure,
+        length: usize,
+    ) -> Result<Reader<'a>, DecodeError> {
+        Ok(Reader { enclosed: true, ..self.within(structure, length)? })
     }
 
     pub(crate) fn remaining(&self) -> usize {
@@ -277,10 +281,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Refuses an experimenter's property, which started at `offset`, if it ends before it says whose and which it is
-    /// (`ofp_prop_experimenter`); but not in a report.
+    /// (`ofp_prop_experimenter`).
     pub(crate) fn says_whose(&self, offset: usize) -> Result<(), DecodeError> {
         let length = self.end - offset;
-        if length >= EXPERIMENTER_PROPERTY_HEADER || self.report {
+        if length >= EXPERIMENTER_PROPERTY_HEADER {
             return Ok(());
         }
         let (structure, minimum) = (self.structure, EXPERIMENTER_PROPERTY_HEADER);

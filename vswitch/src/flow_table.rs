@@ -3,7 +3,7 @@
 use super::header::{matches, overlap};
 use openflow::{
     Action, ErrorCode, Field, FlowMod, FlowModCommand, FlowModFlags, FlowRemovedReason, GroupId,
-    Instruction, Instructions, Match, PortNo, TableId,
+    Instruction, Instructions, Match, PortNo, TableId, Version,
 };
 use std::time::Duration;
 
@@ -107,12 +107,16 @@ impl FlowTable {
     pub(super) fn apply(
         &mut self,
         flow_mod: &FlowMod,
+        version: Version,
         now: Duration,
     ) -> Result<Vec<Removed>, ErrorCode> {
         match flow_mod.command {
             FlowModCommand::Add => self.add(flow_mod, now).map(|()| vec![]),
             FlowModCommand::Modify | FlowModCommand::ModifyStrict => {
-                self.modify(flow_mod);
+                // A modification that selects nothing is an addition (OpenFlow 1.0.0 §4.6).
+                if !self.modify(flow_mod, version) && version == Version::V1_0 {
+                    self.add(flow_mod, now)?;
+                }
                 Ok(vec![])
             }
             FlowModCommand::Delete | FlowModCommand::DeleteStrict => Ok(self.delete(flow_mod)),
@@ -172,14 +176,22 @@ impl FlowTable {
         Ok(())
     }
 
-    fn modify(&mut self, flow_mod: &FlowMod) {
+    /// Returns whether any flow was selected.
+    fn modify(&mut self, flow_mod: &FlowMod, version: Version) -> bool {
+        let mut has_changed = false;
         let chosen = self.flows.iter_mut().filter(|flow| is_chosen(flow, flow_mod));
         for flow in chosen {
             flow.instructions.clone_from(&flow_mod.instructions);
+            // OpenFlow 1.0 sets the cookie too; Open vSwitch takes all ones for "leave it".
+            if version == Version::V1_0 && flow_mod.cookie != u64::MAX {
+                flow.cookie = flow_mod.cookie;
+            }
             if flow_mod.flags.contains(FlowModFlags::RESET_COUNTS) {
                 (flow.packets, flow.bytes) = (0, 0);
             }
+            has_changed = true;
         }
+        has_changed
     }
 
     fn delete(&mut self, flow_mod: &FlowMod) -> Vec<Removed> {

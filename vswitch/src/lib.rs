@@ -48,9 +48,9 @@ use openflow::channel::Received;
 use openflow::{
     Action, BufferId, ChannelStatus, ControllerReason, ControllerStatus, Dpid, ErrorCode,
     ErrorMessage, FlowMod, FlowModCommand, FlowRemoved, FlowRemovedReason, Frame, GenerationId,
-    GroupDesc, GroupId, MacAddr, Message, MeterConfig, MeterId, PacketOut, Port, PortConfig,
-    PortNo, PortReason, PortState, PortStatus, Role, RoleReason, RoleRequest, RoleStatus,
-    SwitchConfig, Version, Xid,
+    GroupDesc, GroupId, GroupMod, GroupModCommand, MacAddr, Message, MeterConfig, MeterId,
+    PacketOut, Port, PortConfig, PortNo, PortReason, PortState, PortStatus, Role, RoleReason,
+    RoleRequest, RoleStatus, SwitchConfig, Version, Xid,
 };
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -172,7 +172,7 @@ impl Switch {
 
     /// Changes flows as somebody does who uses `ovs-ofctl`; what the switch refuses is left out.
     pub fn change_flows(&mut self, change: &FlowMod, now: Duration, out: &mut Vec<Output>) {
-        let removed = self.flows.apply(change, now).unwrap_or_default();
+        let removed = self.flows.apply(change, Version::V1_3, now).unwrap_or_default();
         self.report_removed(removed, now, out);
     }
 
@@ -278,7 +278,14 @@ impl Switch {
         out: &mut Vec<Output>,
     ) -> Result<(), ErrorCode> {
         let xid = request.xid;
-        let reply = match request.message {
+        let message = match GroupMod::from_add_or_modify(&request.message, request.version) {
+            Some(group) if self.numbered.groups.contains_key(&group.group_id) => {
+                Message::GroupMod(GroupMod { command: GroupModCommand::Modify, ..group })
+            }
+            Some(group) => Message::GroupMod(group),
+            None => request.message,
+        };
+        let reply = match message {
             Message::Error(_) | Message::EchoReply(_) => return Ok(()),
             // The connection deals with these.
             Message::Hello(_)
@@ -286,7 +293,10 @@ impl Switch {
             | Message::GetAsyncRequest
             | Message::SetAsync(_) => return Ok(()),
             Message::FeaturesRequest => replies::features(self),
-            Message::GetConfigRequest => Message::GetConfigReply(self.config),
+            Message::GetConfigRequest => {
+                let end = self.connections.get(&from).map(|connection| &connection.end);
+                Message::GetConfigReply(end.map_or(self.config, |end| end.own_config(self.config)))
+            }
             Message::SetConfig(config) => {
                 // Open vSwitch takes a slave's miss_send_len, and silently leaves the rest.
                 self.config.miss_send_len = config.miss_send_len;
@@ -301,7 +311,7 @@ impl Switch {
             }
             Message::FlowMod(flow_mod) => {
                 self.refuse_slave(from)?;
-                return self.flow_mod(from, flow_mod, now, out);
+                return self.flow_mod(from, flow_mod, request.version, now, out);
             }
             Message::GroupMod(change) => {
                 self.refuse_slave(from)?;
@@ -450,6 +460,7 @@ impl Switch {
         &mut self,
         from: ConnectionId,
         flow_mod: FlowMod,
+        version: Version,
         now: Duration,
         out: &mut Vec<Output>,
     ) -> Result<(), ErrorCode> {
@@ -462,7 +473,7 @@ impl Switch {
                 return Err(ErrorCode::FLOW_MOD_TABLE_FULL);
             }
         }
-        let removed = self.flows.apply(&flow_mod, now)?;
+        let removed = self.flows.apply(&flow_mod, version, now)?;
         let deletes =
             matches!(flow_mod.command, FlowModCommand::Delete | FlowModCommand::DeleteStrict);
         let buffer_id = flow_mod.buffer_id;

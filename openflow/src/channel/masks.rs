@@ -53,6 +53,12 @@ impl Masks {
         }
     }
 
+    /// Sets whether a master or an equal gets packets with an invalid TTL.
+    pub(super) fn set_invalid_ttl(&mut self, is_wanted: bool) {
+        let bit = PacketInReason::INVALID_TTL.bit();
+        self.packet_in.master = self.packet_in.master & !bit | if is_wanted { bit } else { 0 };
+    }
+
     fn mask(&mut self, kind: AsyncKind) -> Option<&mut u32> {
         match kind {
             AsyncKind::PACKET_IN_MASTER => Some(&mut self.packet_in.master),

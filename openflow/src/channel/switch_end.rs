@@ -10,7 +10,10 @@
 //! ```
 
 use super::masks::Masks;
-use crate::{AsyncConfig, ErrorCode, ErrorMessage, Frame, Hello, Message, Role, Version, Xid};
+use crate::{
+    AsyncConfig, ErrorCode, ErrorMessage, Frame, Hello, Message, PacketInReason, Role,
+    SwitchConfig, Version, Xid,
+};
 use bytes::Bytes;
 
 /// One connection to a controller, as a state machine without I/O.
@@ -74,8 +77,24 @@ impl SwitchEnd {
                 self.set_async(&config);
                 Received::Taken
             }
+            Message::SetConfig(config) if version == Version::V1_0 => {
+                self.masks
+                    .set_invalid_ttl(config.flags & SwitchConfig::INVALID_TTL_TO_CONTROLLER != 0);
+                Received::Request(frame)
+            }
             _ => Received::Request(frame),
         }
+    }
+
+    /// Returns the switch's configuration as this connection sees it: in OpenFlow 1.0, one flag is the connection's own.
+    pub fn own_config(&self, mut config: SwitchConfig) -> SwitchConfig {
+        if self.version == Some(Version::V1_0) {
+            config.flags &= !SwitchConfig::INVALID_TTL_TO_CONTROLLER;
+            if self.masks.packet_in(Role::Master, PacketInReason::INVALID_TTL) {
+                config.flags |= SwitchConfig::INVALID_TTL_TO_CONTROLLER;
+            }
+        }
+        config
     }
 
     /// Returns the version agreed on; nothing before the controller's hello.

@@ -67,6 +67,47 @@ impl PacketIn2 {
     }
 }
 
+impl PacketIn2 {
+    /// Returns what a standard packet-in can say of it; nothing if the packet or the reason is missing.
+    pub fn to_packet_in(&self) -> Option<PacketIn> {
+        let data = self.packet()?.clone();
+        let (mut length, mut reason) = (data.len(), None);
+        let (mut buffer_id, mut table_id, mut cookie) =
+            (BufferId::NO_BUFFER, TableId(0), PacketIn::NO_COOKIE);
+        for property in &self.properties {
+            match *property {
+                PacketIn2Property::FullLen(bytes) => length = bytes as usize,
+                PacketIn2Property::BufferId(id) => buffer_id = id,
+                PacketIn2Property::TableId(id) => table_id = id,
+                PacketIn2Property::Cookie(it) => cookie = it,
+                PacketIn2Property::Reason(it) => reason = Some(it),
+                _ => {}
+            }
+        }
+        let total_len = u16::try_from(length).unwrap_or(u16::MAX);
+        let fields = self.metadata().cloned().unwrap_or_else(Match::any);
+        Some(PacketIn { buffer_id, total_len, reason: reason?, table_id, cookie, fields, data })
+    }
+}
+
+impl From<PacketIn> for PacketIn2 {
+    /// Leaves out the properties that have their default, as Open vSwitch does.
+    fn from(packet: PacketIn) -> Self {
+        let PacketIn { buffer_id, total_len, reason, table_id, cookie, fields, data } = packet;
+        let is_cut = usize::from(total_len) != data.len();
+        let properties = [
+            Some(PacketIn2Property::Packet(data)),
+            is_cut.then_some(PacketIn2Property::FullLen(total_len.into())),
+            (buffer_id != BufferId::NO_BUFFER).then_some(PacketIn2Property::BufferId(buffer_id)),
+            Some(PacketIn2Property::TableId(table_id)),
+            (cookie != PacketIn::NO_COOKIE).then_some(PacketIn2Property::Cookie(cookie)),
+            Some(PacketIn2Property::Reason(reason)),
+            Some(PacketIn2Property::Metadata(fields)),
+        ];
+        PacketIn2 { properties: properties.into_iter().flatten().collect() }
+    }
+}
+
 impl Wire for PacketIn2 {
     fn decode(r: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(PacketIn2 { properties: r.bounded_list(Structure::Property)? })

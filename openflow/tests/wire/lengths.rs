@@ -144,14 +144,14 @@ pub(crate) fn lists() -> Vec<List> {
         List {
             name: "properties of role-status",
             head: "05 1e 0000 00000007 00000003 00 000000 0000000000000006",
-            element: "ffff 0008 00000001",
+            element: "00ff 0008 00000001",
             code: ErrorCode::BAD_PROPERTY_LENGTH,
             ..base
         },
         List {
             name: "properties of role-status in 1.3",
             head: "04 04 0000 00000007 4f4e4600 00000777 00000003 00 000000 0000000000000006",
-            element: "ffff 0008 00000001",
+            element: "00ff 0008 00000001",
             code: ErrorCode::BAD_PROPERTY_LENGTH,
             ..base
         },
@@ -268,7 +268,7 @@ pub(crate) fn lists() -> Vec<List> {
         List {
             name: "properties of a queue that nobody knows",
             head: "04 17 0000 00000007 00000001 00000000 00000003 00000001 0000 000000000000",
-            element: "ffff 0008 00000000",
+            element: "00ff 0008 00000000",
             minimum: 8,
             cover: Some((24, 16)),
             ..base
@@ -321,7 +321,7 @@ pub(crate) fn lists() -> Vec<List> {
             head: "05 20 0000 00000007",
             element: "05 1d 0010 00000063 0002 0000 00000004",
             minimum: 16,
-            code: ErrorCode::BUNDLE_MESSAGE_LENGTH,
+            code: ErrorCode::BAD_REQUEST_LENGTH,
             ..base
         },
     ];

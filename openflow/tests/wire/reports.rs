@@ -339,14 +339,62 @@ fn a_property_that_says_more_is_kept() {
     assert!(matches!(status.table.properties[..], [TableProperty::Unknown(_)]), "{status:?}");
 }
 
-/// An experimenter's property that does not say whose it is: kept in a report, refused in a request.
+/// `ofp_prop_experimenter` has 12 bytes, in reports as in requests.
 #[test]
-fn only_requests_must_say_whose_a_property_is() {
-    let status = "05 1f 0000 00000007 03 00000000000000 0010 05 00 00000000 ffff 0008 00000001";
-    assert_read("table-status", &stamped(&hex(status)));
-    let change = "05 11 0000 00000007 05 000000 00000000 ffff 0008 00000001";
-    let refusal = Frame::decode(&stamped(&hex(change))).unwrap_err();
-    assert_eq!(refusal.reply().code, openflow::ErrorCode::BAD_PROPERTY_LENGTH);
+fn an_experimenters_property_must_say_whose_and_which_it_is() {
+    use openflow::ErrorCode;
+    let queue = "04 17 0000 00000007 00000001 00000000 00000001 00000001 0018 000000000000";
+    for (head, code) in [
+        ("05 11 0000 00000007 05 000000 00000000", ErrorCode::BAD_PROPERTY_LENGTH),
+        ("05 1e 0000 00000007 00000003 00 000000 0000000000000006", ErrorCode::BAD_PROPERTY_LENGTH),
+        (
+            "05 1f 0000 00000007 03 00000000000000 0010 05 00 00000000",
+            ErrorCode::BAD_PROPERTY_LENGTH,
+        ),
+        ("05 1b 0000 00000007", ErrorCode::BAD_PROPERTY_LENGTH),
+        (queue, ErrorCode::BAD_REQUEST_LENGTH),
+    ] {
+        let message = stamped(&hex(&format!("{head} ffff 0008 00000001")));
+        assert_eq!(Frame::decode(&message).unwrap_err().reply().code, code, "{head}");
+    }
+}
+
+#[test]
+fn a_short_requestforward_has_a_bad_length_in_every_version() {
+    for whole in [
+        "01 04 0000 00000007 00002320 00000084 01 04 0020 00000063 00002320 0000001f
+         0002 00 00 00000004 0000 0000 ffffffff",
+        "04 04 0000 00000007 4f4e4600 0000092e 04 1d 0010 00000063 0002 0000 00000004",
+        "05 20 0000 00000007 05 1d 0010 00000063 0002 0000 00000004",
+        "06 20 0000 00000007 06 1d 0010 00000063 0002 0000 00000004",
+    ] {
+        let whole = hex(whole);
+        let frame = Frame::decode(&stamped(&whole)).unwrap();
+        assert!(matches!(frame.message, Message::RequestForward(_)), "{frame:?}");
+        for length in if whole[1] == 4 { 16 } else { 8 }..whole.len() {
+            let refusal = Frame::decode(&stamped(&whole[..length])).unwrap_err();
+            assert_eq!(refusal.reply().code, openflow::ErrorCode::BAD_REQUEST_LENGTH, "{refusal}");
+        }
+    }
+}
+
+#[test]
+fn add_or_modify_of_a_group_is_kept_and_can_be_read() {
+    use openflow::{GroupId, GroupMod, GroupType};
+    let group = GroupMod::add(GroupType::Select, GroupId(4), vec![]);
+    for written in [
+        "01 04 0020 00000007 00002320 0000001f 8000 01 00 00000004 0000 0000 ffffffff",
+        "04 0f 0010 00000007 8000 01 00 00000004",
+        "05 0f 0010 00000007 8000 01 00 00000004",
+        "06 0f 0018 00000007 8000 01 00 00000004 0000 0000 ffffffff",
+    ] {
+        let Frame { version, message, .. } = assert_read("group-mod", &hex(written));
+        assert_eq!(GroupMod::from_add_or_modify(&message, version).as_ref(), Some(&group));
+        assert_eq!(group.to_add_or_modify(version), Ok(message));
+        assert_eq!(GroupMod::from_add_or_modify(&Message::GroupMod(group.clone()), version), None);
+    }
+    let unknown = Frame::decode(&hex("04 0f 0010 00000007 8001 01 00 00000004")).unwrap_err();
+    assert_eq!(unknown.reply().code, openflow::ErrorCode::GROUP_MOD_COMMAND);
 }
 
 #[test]

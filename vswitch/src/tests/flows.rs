@@ -147,3 +147,25 @@ fn tables_are_run_in_order_and_a_missing_one_is_refused() {
     let beyond = Message::FlowMod(to(1).with_table(TableId(200)));
     assert_eq!(lab.error(A, beyond), Some(ErrorCode::FLOW_MOD_TABLE_ID));
 }
+
+#[test]
+fn a_modification_sets_the_cookie_and_may_add_in_openflow_1_0_only() {
+    for (version, expected) in
+        [(Version::V1_0, vec![(9, 8), (0, 7)]), (Version::V1_3, vec![(0, 1)])]
+    {
+        let mut lab = Lab::new(version, &[]);
+        lab.switch = Switch::new(Dpid(7), 4).with_versions(&[version]);
+        lab.connect(A);
+        let modify = |flow| FlowMod { command: FlowModCommand::ModifyStrict, ..flow };
+        for change in [
+            to(2).with_cookie(1),
+            modify(to(3).with_cookie(7)),
+            modify(to(4).with_cookie(u64::MAX)),
+            modify(to(3).with_cookie(8).with_priority(9)),
+        ] {
+            assert_eq!(lab.error(A, Message::FlowMod(change)), None);
+        }
+        let flows = lab.switch.flows().iter().map(|flow| (flow.priority, flow.cookie));
+        assert_eq!(flows.collect::<Vec<_>>(), expected);
+    }
+}

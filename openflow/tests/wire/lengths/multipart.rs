@@ -41,7 +41,7 @@ pub(super) fn lists(base: &List) -> Vec<List> {
             name: "properties of a queue's statistics",
             head: "05 13 0000 00000007 0005 0000 00000000 0000 000000000000 00000001 00000002
                 0000000000000000 0000000000000000 0000000000000000 00000000 00000000",
-            element: "ffff 0008 00000001",
+            element: "00ff 0008 00000001",
             cover: Some((16, 48)),
             code: ErrorCode::BAD_PROPERTY_LENGTH,
             ..*base

@@ -115,7 +115,7 @@ fn properties(base: &List) -> Vec<List> {
         List {
             name: "properties of a described group",
             head: "06 13 0000 00000007 0007 0000 00000000 0000 00 00 00000001 0000 000000000000",
-            element: "ffff 0008 00000001",
+            element: "00ff 0008 00000001",
             cover: Some((16, 16)),
             ..base
         },

@@ -332,7 +332,8 @@ fn roles() -> Vec<Vector> {
         generation_id: GenerationId(6),
         properties: vec![],
     };
-    let property = UnknownProperty { kind: 0xffff, body: Bytes::from_static(&[1, 2, 3, 4]) };
+    let property =
+        UnknownProperty { kind: 0xffff, body: Bytes::from_static(&[1, 2, 3, 4, 0, 0, 0, 1]) };
     vec![
         vector(
             V1_3,
@@ -358,10 +359,11 @@ fn roles() -> Vec<Vector> {
         ),
         vector(
             V1_4,
-            "05 1e 0020 00000007   # role-status
+            "05 1e 0028 00000007   # role-status
              00000003 00 000000
              0000000000000006
-             ffff 0008 01020304   # an experimenter's property",
+             ffff 000c 01020304   # an experimenter's property
+             00000001 00000000    # its type, pad",
             Message::RoleStatus(RoleStatus { properties: vec![property], ..status }),
         )
         .may_end([24]),
