@@ -88,6 +88,7 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 	testbed/guests/setup.sh
 	testbed/guests/recipes.sh
 	testbed/guests/moves.py faucet --moves 6 --timeout-ms 5000
+	testbed/guests/choices.py random ryu-firewall --moves 4 --timeout-ms 5000 --lease-ms 2000
 	testbed/guests/kills.py os-ken --times 1 --timeout-ms 5000
 
 dashboards: setup build ## Alerts, and every query of the dashboards on a real cluster

@@ -1,7 +1,7 @@
 //! What a relay needs of its node.
 
 use migration::NodeId;
-use migration::seat::Say;
+use migration::seat::{GuestNote, Say};
 use network::declared::Target;
 use openflow::{Frame, Message, Xid};
 use std::time::Duration;
@@ -26,6 +26,17 @@ pub trait Host {
     /// Sends a late answer to the switch's owner; it may be lost.
     fn send_to_owner(&mut self, owner: NodeId, message: &Message);
 
+    /// Returns whether a node is up, and its guest keeps up with the switch.
+    fn serves(&self, _node: NodeId) -> bool {
+        true
+    }
+
+    /// Sends a note to another node's relay; it may be lost.
+    fn send_note(&mut self, _to: NodeId, _note: GuestNote) {}
+
+    /// Sends a change of the owner's guest to every other node, as [`GuestNote::Changed`]; it may be lost.
+    fn send_to_standbys(&mut self, _message: &Message) {}
+
     /// Returns whether the guest has read enough to be sent another packet-in.
     fn guest_has_room(&self) -> bool;
 
@@ -46,9 +57,9 @@ pub enum Count {
     Sent,
     /// A write was kept from the switch.
     Suppressed,
-    /// A write brought the switch in line with what the guest wants.
+    /// A take-over sent a write: a new configuration, or one that no other guest had sent.
     Replayed,
-    /// A late write or an LLDP frame went through the owner.
+    /// A late write, an LLDP frame or an ARP request went through the owner.
     Forwarded,
     /// The relay answered a request with an error.
     Refused,

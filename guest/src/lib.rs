@@ -3,27 +3,36 @@
 //! ```text
 //!              ┌── owner ──── Relay ── guest     answers packet-ins; its writes pass the fence
 //!   switch ────┤                ^ late answers
-//!              └── standby ── Relay ── guest     gets copies; its writes are remembered, and replayed at take-over
+//!              └── standby ── Relay ── guest     gets copies; its writes are suppressed
 //! ```
 //!
 //! Each guest believes that it is the only controller of the switch. Its reads and barriers reach the switch through its own
 //! node, whoever the owner is, so a move does not interrupt them.
 //!
+//! Guests may decide differently, so a move changes nothing at the switch. A take-over sends only a new configuration, and after
+//! a failover the writes that the former owner's guest has missed.
+//!
 //! The crate is pure. A [`Relay`] acts through a [`Host`].
 
 mod bundles;
+mod change;
 mod compat;
+mod formats;
 mod host;
 mod inventory;
 mod liveness;
+mod missed;
+mod opening;
 mod place;
 mod recent;
 mod relay;
 mod reserved;
+mod settings;
 mod wanted;
 mod xids;
 
 pub use compat::*;
+pub use formats::standard_packet_in;
 pub use host::{Count, Host};
 pub use liveness::{State, TICK_EVERY, Timeouts};
-pub use relay::{Relay, Violation};
+pub use relay::{Disagreement, Memory, Relay, Violation};

@@ -93,8 +93,9 @@ impl Liveness {
         self.unanswered = None;
     }
 
-    /// Returns whether an echo request is to be sent. A guest that `is_needed` has no time to warm up.
-    pub(crate) fn tick(&mut self, is_needed: bool) -> bool {
+    /// Returns whether an echo request is to be sent. A guest that `is_needed` has no time to warm up, or to finish
+    /// the configuration that it `is_writing`.
+    pub(crate) fn tick(&mut self, is_needed: bool, is_writing: bool) -> bool {
         self.timely_for += TICK_EVERY;
         self.warm_up = self.warm_up.saturating_sub(TICK_EVERY);
         if let Some(age) = &mut self.unanswered {
@@ -107,7 +108,7 @@ impl Liveness {
         if self.state == State::Behind && self.timely_for >= RECOVERY {
             self.state = State::Starting;
         }
-        if self.state == State::Starting && (is_needed || self.warm_up.is_zero()) {
+        if self.state == State::Starting && (is_needed || (self.warm_up.is_zero() && !is_writing)) {
             self.state = State::Connected;
         }
         self.unanswered = Some(Duration::ZERO);

@@ -1,8 +1,10 @@
 //! Which flows a flow-mod is about (OpenFlow 1.3.5 §6.4).
 
 use openflow::{
-    Action, Field, FlowMod, FlowModCommand, GroupId, Instruction, Match, MeterId, PortNo, TableId,
+    Action, Field, FlowMod, FlowModCommand, GroupId, GroupMod, Instruction, Match, MeterId, PortNo,
+    TableId,
 };
+use std::collections::BTreeSet;
 
 /// What tells a flow from all others at a switch.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -10,7 +12,7 @@ pub(crate) struct Place {
     pub(crate) table_id: TableId,
     pub(crate) priority: u16,
     /// In the form in which switches report a match: sorted, and without needless masks.
-    fields: Match,
+    pub(crate) fields: Match,
 }
 
 impl Place {
@@ -84,18 +86,53 @@ impl Filter {
 
     pub(crate) fn selects_but_for_cookie(&self, flow: &FlowMod) -> bool {
         let Place { table_id, priority, fields } = &self.place;
-        let sends = |action: &Action| matches!(action, Action::Output { port, .. } if *port == self.out_port);
         [TableId::ALL, flow.table_id].contains(table_id)
             && (!self.is_strict || *priority == flow.priority)
             && fields.includes(&flow.fields)
             && (!self.is_strict || *fields == Place::of(flow).fields)
-            && (self.out_port == PortNo::ANY || actions(flow).any(sends))
+            && (self.out_port == PortNo::ANY || sends_to(flow, self.out_port))
             && (self.out_group == GroupId::ANY || uses_group(flow, self.out_group))
     }
 }
 
 pub(crate) fn deletes(change: &FlowMod) -> bool {
     matches!(change.command, FlowModCommand::Delete | FlowModCommand::DeleteStrict)
+}
+
+pub(crate) fn is_permanent(flow: &FlowMod) -> bool {
+    (flow.idle_timeout, flow.hard_timeout) == (0, 0)
+}
+
+/// Returns whether one flow can stand for the other. The lengths of timeouts do not count: Faucet chooses them at random.
+pub(crate) fn does_the_same(one: &FlowMod, other: &FlowMod) -> bool {
+    (one.cookie, is_permanent(one)) == (other.cookie, is_permanent(other))
+        && plain_instructions(one) == plain_instructions(other)
+}
+
+pub(crate) fn plain_instructions(flow: &FlowMod) -> BTreeSet<Instruction> {
+    flow.instructions.iter().cloned().filter_map(plain_instruction).collect()
+}
+
+/// Returns whether a packet can match both.
+pub(crate) fn overlap(one: &Match, other: &Match) -> bool {
+    let agree = |one: &Field, other: &Field| {
+        let mask = |field: &Field, at: usize| {
+            field.mask().and_then(|it| it.get(at).copied()).unwrap_or(u8::MAX)
+        };
+        let mut bytes = one.value().iter().zip(other.value()).enumerate();
+        bytes.all(|(at, (a, b))| (a ^ b) & mask(one, at) & mask(other, at) == 0)
+    };
+    one.fields()
+        .iter()
+        .all(|one| other.fields().iter().all(|it| it.id() != one.id() || agree(one, it)))
+}
+
+pub(crate) fn sends_to(flow: &FlowMod, to: PortNo) -> bool {
+    actions(flow).any(|action| matches!(action, Action::Output { port, .. } if *port == to))
+}
+
+pub(crate) fn group_actions(group: &GroupMod) -> impl Iterator<Item = &Action> {
+    group.buckets.iter().flat_map(|bucket| &bucket.actions)
 }
 
 pub(crate) fn uses_group(flow: &FlowMod, id: GroupId) -> bool {
@@ -124,4 +161,24 @@ fn plain(field: &Field) -> Option<Field> {
     let value: Vec<u8> = field.value().iter().zip(mask).map(|(value, mask)| value & mask).collect();
     let mask = mask.iter().any(|bits| *bits != u8::MAX).then_some(mask);
     Some(Field::raw(field.id(), &value, mask).unwrap_or_else(|| field.clone()))
+}
+
+/// Returns an instruction without what has no effect, which a switch need not report.
+fn plain_instruction(mut instruction: Instruction) -> Option<Instruction> {
+    let (Instruction::ApplyActions(actions) | Instruction::WriteActions(actions)) =
+        &mut instruction
+    else {
+        return Some(instruction);
+    };
+    actions.iter_mut().for_each(make_plain);
+    (!actions.is_empty()).then_some(instruction)
+}
+
+/// Clears what has no effect in an action.
+pub(crate) fn make_plain(action: &mut Action) {
+    if let Action::Output { port, max_len } = action
+        && *port != PortNo::CONTROLLER
+    {
+        *max_len = 0;
+    }
 }

@@ -6,8 +6,8 @@ use migration::seat::Marker;
 use network::declared::{Target, cookie};
 use openflow::nicira::NiciraStatsReply;
 use openflow::{
-    ErrorCode, FlowMod, FlowModCommand, FlowStats, GroupId, GroupModCommand, Match, Message,
-    MeterId, MeterModCommand, MultipartReplyBody,
+    ErrorCode, FlowMod, FlowModCommand, FlowStats, GroupId, GroupMod, GroupModCommand, Match,
+    Message, MeterId, MeterModCommand, MultipartReplyBody, Version,
 };
 
 /// What a write would do to Baton's objects.
@@ -21,7 +21,7 @@ pub(crate) enum Reach {
     Forbidden(ErrorCode),
 }
 
-pub(crate) fn reach(write: &Message, declared: &Target) -> Reach {
+pub(crate) fn reach(write: &Message, version: Version, declared: &Target) -> Reach {
     let numbered = |is_declared, deletes, code| match (is_declared, deletes) {
         (false, _) => Reach::Clear,
         (true, true) => Reach::Wide,
@@ -39,7 +39,10 @@ pub(crate) fn reach(write: &Message, declared: &Target) -> Reach {
             change.command == MeterModCommand::Delete,
             ErrorCode::BAD_REQUEST_PERMISSIONS,
         ),
-        _ => Reach::Clear,
+        _ => match GroupMod::from_add_or_modify(write, version) {
+            Some(group) => reach(&Message::GroupMod(group), version, declared),
+            None => Reach::Clear,
+        },
     }
 }
 

@@ -47,12 +47,13 @@ def run_apart(command, log, limit_s):
         return subprocess.call(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
 
 
-def http(port, path, posted=None):
+def http(port, path, posted=None, method=None):
     """Calls a guest's API on loopback, past any proxy, and returns the body."""
     url = f"http://127.0.0.1:{port}{path}"
     client = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    request = urllib.request.Request(url, posted and json.dumps(posted).encode(), method=method)
     try:
-        with client.open(url, posted and json.dumps(posted).encode(), timeout=30) as reply:
+        with client.open(request, timeout=30) as reply:
             return reply.read()
     except OSError as error:
         raise Failure(f"{url}: {error}") from error

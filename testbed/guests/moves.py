@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Live moves of real Open vSwitch under unchanged guests: no ping may be lost.
+"""Live moves of real Open vSwitch under unchanged guests: no ping may be lost, and no TCP connection may break.
 
     sudo testbed/guests/moves.py --pox FOLDER --floodlight FOLDER
     sudo testbed/guests/moves.py faucet --moves 10
 
-Both streams of scenarios.py run at 100 pings a second. With ofctl_rest, more moves follow while the guests read a
-large table. Afterwards the guest's policy must still hold. Then all guests are killed, and the pings that need them
-must stop. Ends with one JSON object; exits 0 only if all is well.
+Both streams of scenarios.py run at 100 pings a second. A connection is opened before each move, and all stay open.
+The permanent flows must stay too. With ofctl_rest, more moves follow while the guests read a large table. Afterwards
+the guest's policy must still hold. Then all guests are killed, and the pings that need them must stop. Ends with one
+JSON object; exits 0 only if all is well.
 """
 
 import argparse
@@ -36,11 +37,17 @@ def main():
 def measure(scenario, moves):
     mover = Mover(scenario.cluster)
     dumps = scenario.dumps()
-    with scenario.asked() as asked, scenario.forwarded() as forwarded:
+    flows = scenario.permanent_flows()
+    with scenario.asked() as asked, scenario.forwarded() as forwarded, scenario.connections() as connections:
         for switch in itertools.islice(itertools.cycle(scenario.net.switches), moves):
+            connections.open()
             mover.move(switch.dpid)
             asked.wait_for_more(PINGS_BETWEEN_MOVES)
         result = {"moves": moves, "asked": asked.finish(), "forwarded": forwarded.finish()}
+        result["connections"] = connections.finish()
+    guests = scenario.cluster.ask("status")["guests"]
+    result["flows_changed"] = sorted(flows - scenario.permanent_flows())
+    result["disagreements"] = [guest["disagreement"] for guest in guests if guest["disagreements"]]
     if dumps:
         for _ in range(MOVES_WITH_DUMPS):
             dumps.read_during_move()
@@ -58,13 +65,13 @@ class Mover:
         self.chance = random.Random(1)
         self.refusals = 0
 
-    def move(self, dpid):
-        lab.wait_until(f"a node that accepts switch {dpid}", lambda: self.try_to_move(dpid))
+    def move(self, dpid, target=None):
+        lab.wait_until(f"a node that accepts switch {dpid}", lambda: self.try_to_move(dpid, target))
 
-    def try_to_move(self, dpid):
+    def try_to_move(self, dpid, target):
         """Returns whether the switch has moved: a node refuses it while its guest is behind."""
         owner = self.cluster.owners()[dpid]
-        target = self.chance.choice([node for node in self.cluster.guests if node != owner])
+        target = target or self.chance.choice([node for node in self.cluster.guests if node != owner])
         code, _, talk = self.cluster.call("migrate", dpid, "--to", str(target))
         if code not in (0, REFUSED):
             raise Failure(f"switch {dpid} does not move to node {target}: {talk}")
@@ -84,7 +91,8 @@ def check_that_pings_need_guests(scenario):
 def is_well(result):
     if "error" in result or result.get("dumps", {}).get("partial"):
         return False
-    return result["asked"]["lost"] == result["forwarded"]["lost"] == 0
+    is_unchanged = not result["flows_changed"] and not result["connections"]["broken"]
+    return is_unchanged and result["asked"]["lost"] == result["forwarded"]["lost"] == 0
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import lab
+from connections import Connections
 from dumps import Dumps
 from lab import Failure, plugin, say, wait_until
 from mininet.net import Mininet
@@ -25,6 +26,8 @@ class Learning:
     """A learning switch on two switches. Host `h2s1` is the second host of `s1`."""
 
     warm_up_ms = None
+    # Lines for the configuration of each node.
+    extra = ""
 
     def __init__(self, guest):
         self.guest = guest
@@ -36,7 +39,7 @@ class Learning:
     def running(self, name, timeout_ms):
         """Runs the network, and keeps the logs of its nodes and guests under a name."""
         controller = plugin.BatonCluster(
-            "c0", 3, guest=self.guest, guest_timeout_ms=timeout_ms, guest_warm_up_ms=self.warm_up_ms
+            "c0", 3, guest=self.guest, guest_timeout_ms=timeout_ms, guest_warm_up_ms=self.warm_up_ms, extra=self.extra
         )
         self.cluster = controller.cluster
         self.net = Mininet(self.topology(), plugin.BatonSwitch, controller=controller, autoSetMacs=True)
@@ -47,9 +50,7 @@ class Learning:
             self.net.start()
             self.prepare_hosts()
             self.settle()
-            for stream in (self.asked, self.forwarded):
-                with stream() as pings:
-                    pings.wait_for_streak(20)
+            self.check_start()
             yield
         finally:
             for log in self.cluster.place().glob("*/log"):
@@ -74,6 +75,11 @@ class Learning:
         # A guest may fall behind while it starts.
         self.wait_for_guests()
 
+    def check_start(self):
+        for stream in (self.asked, self.forwarded):
+            with stream() as pings:
+                pings.wait_for_streak(20)
+
     def wait_for_guests(self):
         for switch in self.net.switches:
             self.cluster.wait_for_guests(switch.dpid)
@@ -86,6 +92,13 @@ class Learning:
 
     def forwarded(self):
         return Pings(self.net["h2s1"], self.net["h2s2"].IP())
+
+    def connections(self):
+        return Connections(self.net["h2s1"], self.net["h2s2"].IP(), [self.net["h2s2"]])
+
+    def permanent_flows(self):
+        dumps = {switch.name: switch.dpctl("dump-flows", "--no-stats") for switch in self.net.switches}
+        return {name + flow for name, dump in dumps.items() for flow in dump.splitlines() if "_timeout=" not in flow}
 
     def dumps(self):
         """Returns a reader of flow tables, if the guest offers that."""
@@ -198,14 +211,15 @@ def add_arguments(parser, default=(*SCENARIOS, *BROUGHT)):
     parser.add_argument("--pox", type=Path, metavar="FOLDER", help="a checkout of POX")
     parser.add_argument("--floodlight", type=Path, metavar="FOLDER", help="a checkout with target/floodlight.jar")
     parser.add_argument("--timeout-ms", type=int, help="guest.timeout_ms of the nodes; raise it on a busy machine")
+    parser.add_argument("--lease-ms", type=int, help="timing.lease_ms of the nodes; raise it on a busy machine")
 
 
-def chosen(arguments):
+def chosen(arguments, installed=SCENARIOS, pox=None):
     """Returns the scenarios that the command line asks for, by name."""
-    known = dict(SCENARIOS)
+    known = dict(installed)
     if arguments.pox:
         lab.add_to_path(arguments.pox.resolve())
-        known["pox"] = Learning("pox")
+        known["pox"] = pox or Learning("pox")
     if arguments.floodlight:
         known["floodlight"] = Floodlight(f"floodlight {arguments.floodlight}/target/floodlight.jar")
     found = {name: known[name] for name in arguments.guests if name in known}
@@ -218,10 +232,12 @@ def chosen(arguments):
     return found
 
 
-def measure_each(arguments, measure):
+def measure_each(arguments, measure, installed=SCENARIOS, pox=None):
     """Returns what `measure` finds in each chosen scenario. One that fails has an `error`, and the others still run."""
     results = {}
-    for name, scenario in chosen(arguments).items():
+    for name, scenario in chosen(arguments, installed, pox).items():
+        if lease_ms := arguments.lease_ms:
+            scenario.extra = f"[timing]\nlease_ms = {lease_ms}\ndetect_ms = {lease_ms * 11 // 10}\n"
         try:
             with scenario.running(name, arguments.timeout_ms):
                 results[name] = measure(scenario)

@@ -1,19 +1,22 @@
 //! Keeps a guest's answers to its own packet-ins apart from its answers to copies.
 //!
 //! ```text
-//!   Off ──this node decides──> Draining ──an echo without packet-outs──> On ──another decides──> Relieved ──LINGER──> Off
+//!   Off ──this node decides──> Draining ──an echo without answers──> On ──another decides──> Relieved ──LINGER──> Off
+//!    ^                                                                                          │ this node decides again,
+//!    └──────────────────────── Returning <──────────────────────────────────────────────────────┘ and copies wait
 //! ```
 //!
 //! A packet-out that carries a known packet is judged by that packet, however late it comes. Other answers do not name their
 //! packet-in, so a pause separates the two kinds. The pause before copies is long, because a mistake there loses an answer. The
-//! pause before the guest's own packet-ins is short: hosts wait, and a mistake only repeats an answer.
+//! pause before the guest's own packet-ins is short, because hosts wait. If it ends early, the reply to its echo request still
+//! tells which writes answer copies.
 
 use super::{Relay, STALE_AFTER};
 use crate::liveness::Liveness;
 use crate::{Count, Host};
 use bytes::Bytes;
 use migration::seat::{Heard, Say};
-use openflow::{Message, PacketIn, PacketOut, Xid};
+use openflow::{BufferId, Message, NiciraMessage, PacketIn, Xid};
 use std::time::Duration;
 
 /// Which packet-ins the guest is answering.
@@ -21,15 +24,33 @@ use std::time::Duration;
 pub(super) enum Duty {
     /// Copies.
     Off,
-    /// The last copies; all packet-ins wait. It `is_quiet` if no packet-out has come since the last echo reply.
-    Draining { since: Duration, is_quiet: bool },
+    /// The last copies; all packet-ins wait.
+    Draining(Pause),
     /// Its own. It decided at this time, and no other guest is known to decide since.
     On(Duration),
     /// The last of its own; copies wait. Another guest decides since this time.
     Relieved(Duration),
+    /// The last of its own, before copies that precede further ones of its own; all packet-ins wait.
+    Returning(Pause),
 }
 
-/// Whether the network needs a packet-out of the guest.
+/// A wait for the guest's last answers of one kind.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) struct Pause {
+    since: Duration,
+    /// Whether no answer has come since the last echo reply.
+    is_quiet: bool,
+}
+
+/// An echo request that separates answers, and awaits its reply.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Separator {
+    sent_at: Duration,
+    /// Whether the answers before its reply are to copies.
+    pub(super) follows_copies: bool,
+}
+
+/// Whether the network needs a packet that the guest sends.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Need {
     /// No other guest sends it.
@@ -40,95 +61,173 @@ pub(super) enum Need {
     Unknown,
 }
 
-/// The transaction id of the echo requests that end a drain.
+/// The transaction id of separators.
 pub(super) const DRAIN_XID: Xid = Xid(1);
-/// Time after which a drain ends anyway.
-const DRAIN_WITHIN: Duration = Duration::from_millis(200);
+/// Time after which a pause ends anyway.
+pub(super) const DRAIN_WITHIN: Duration = Duration::from_millis(200);
 /// Least time for which a former owner's answers are forwarded.
 const LINGER: Duration = Duration::from_millis(300);
+/// Time without a forwarded change after which a sequence of them counts as complete.
+const SEQUENCE_GAP: Duration = Duration::from_millis(100);
 /// Packet-ins that may wait for the end of a pause.
 const MAX_DELAYED: usize = 16_384;
 
 impl Relay {
     /// Takes in a packet-in that the seat has decided about.
     pub fn handle_heard(&mut self, host: &mut impl Host, heard: Heard) {
-        if matches!(heard, Heard::Own(_)) {
-            self.go_on_duty(host);
+        if self.delayed.len() < MAX_DELAYED {
+            self.delayed.push_back(heard);
+        } else {
+            host.count(Count::Dropped);
         }
-        match (heard, self.duty) {
-            (Heard::Own(packet), Duty::On(_)) => self.give_own(host, packet),
-            (Heard::Copy(packet), Duty::Off) => self.give_copy(host, packet),
-            (heard, _) if self.delayed.len() < MAX_DELAYED => self.delayed.push(heard),
-            _ => host.count(Count::Dropped),
-        }
+        self.follow_tenure(host);
+        self.release(host);
     }
 
     pub(super) fn follow_duty(&mut self, host: &mut impl Host) {
         let now = host.now();
-        let has_caught_up =
-            self.liveness.as_ref().is_some_and(Liveness::is_answered) && self.waiting.is_empty();
-        match (host.say(), self.duty) {
-            (_, Duty::Draining { since, .. }) if now >= since + DRAIN_WITHIN => {
-                self.end_pause(host, Duty::On(now))
-            }
-            (Say::Ours, _) => self.go_on_duty(host),
-            (_, Duty::On(at) | Duty::Relieved(at)) if now >= at + STALE_AFTER => {
-                self.end_pause(host, Duty::Off)
-            }
-            (_, Duty::Relieved(at)) if now >= at + LINGER && has_caught_up => {
-                self.end_pause(host, Duty::Off)
-            }
-            (Say::Theirs(_), Duty::On(_)) => self.duty = Duty::Relieved(now),
-            _ => {}
-        }
+        let is_over = |pause: Pause| now >= pause.since + DRAIN_WITHIN;
+        let has_caught_up = self.liveness.as_ref().is_some_and(Liveness::is_answered)
+            && self.waiting.is_empty()
+            && now >= self.forwarded_at + SEQUENCE_GAP;
+        self.duty = match (host.say(), self.duty) {
+            (_, Duty::Draining(pause)) if is_over(pause) => Duty::On(now),
+            (_, Duty::Returning(pause)) if is_over(pause) => Duty::Off,
+            (Say::Ours, duty) => duty,
+            (_, Duty::On(at) | Duty::Relieved(at)) if now >= at + STALE_AFTER => Duty::Off,
+            (_, Duty::Relieved(at)) if now >= at + LINGER && has_caught_up => Duty::Off,
+            (Say::Theirs(_), Duty::On(_)) => Duty::Relieved(now),
+            (_, duty) => duty,
+        };
+        // A guest that keeps up has answered by then, though perhaps under another transaction id.
+        let timeout = self.timeouts.timeout + DRAIN_WITHIN;
+        while self.separators.pop_front_if(|it| now >= it.sent_at + timeout).is_some() {}
+        self.release(host);
     }
 
-    /// Takes in the reply to an echo request of a drain. The first proves nothing, because Ryu answers echoes out of turn.
+    /// Takes in the reply to a separator. The first of a pause proves nothing, because Ryu answers echoes out of turn.
     pub(super) fn handle_drain_echo(&mut self, host: &mut impl Host) {
-        let Duty::Draining { is_quiet, .. } = &mut self.duty else { return };
-        if std::mem::replace(is_quiet, true) {
-            self.end_pause(host, Duty::On(host.now()));
-        } else {
-            self.tell(host, DRAIN_XID, Message::EchoRequest(Bytes::new()));
+        self.separators.pop_front();
+        self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
+        if self.separators.is_empty() {
+            match &mut self.duty {
+                Duty::Draining(Pause { is_quiet: true, .. }) => self.duty = Duty::On(host.now()),
+                Duty::Returning(Pause { is_quiet: true, .. }) => self.duty = Duty::Off,
+                Duty::Draining(pause) | Duty::Returning(pause) => {
+                    pause.is_quiet = true;
+                    self.separate(host);
+                }
+                Duty::Off | Duty::On(_) | Duty::Relieved(_) => {}
+            }
+        }
+        self.follow(host);
+    }
+
+    /// Returns whether an answer that comes now is to a copy.
+    pub(super) fn answers_copies(&self) -> bool {
+        self.separators.front().map_or(self.duty == Duty::Off, |first| first.follows_copies)
+    }
+
+    /// Records that the guest is still answering.
+    pub(super) fn prolong_pause(&mut self) {
+        if let Duty::Draining(pause) | Duty::Returning(pause) = &mut self.duty {
+            pause.is_quiet = false;
         }
     }
 
-    /// Takes note of a packet-out of the guest, and judges it.
-    pub(super) fn judge(&mut self, out: &PacketOut) -> Need {
-        if let Duty::Draining { is_quiet, .. } = &mut self.duty {
-            *is_quiet = false;
-        }
-        let has_only_copies =
-            matches!(self.duty, Duty::Off | Duty::Draining { .. }) && !self.copies.is_empty();
-        let is_copy = self.copies.contains(out.buffer_id, &out.data);
-        if self.owed.remove(out.buffer_id, &out.data) || (is_probe(out) && !is_copy) {
+    /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
+    pub(super) fn judge(&mut self, message: &Message) -> Option<Need> {
+        let (buffer_id, data) = packet_of(message)?;
+        self.prolong_pause();
+        let is_copy = self.copies.contains(buffer_id, data);
+        Some(if self.owed.remove(buffer_id, data) {
+            self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
+            // Guests answer in order, so no answer to an earlier copy follows.
+            if self.is_drained() {
+                self.doubts_until = Duration::ZERO;
+            }
             Need::Needed
-        } else if has_only_copies || is_copy {
+        } else if is_copy {
+            for waiting in self.waiting.iter_mut().filter(|waiting| waiting.is_doubtful) {
+                waiting.is_standbys = true;
+            }
+            Need::Needless
+        } else if is_probe(message) {
+            Need::Needed
+        } else if self.answers_copies() && !self.copies.is_empty() {
             Need::Needless
         } else {
             Need::Unknown
+        })
+    }
+
+    /// Returns whether a change may answer a copy although the drain is over. It then waits for one echo: a guest that answers
+    /// echoes out of turn gives itself away by the packet-out that follows its flow-mod.
+    pub(super) fn doubt(&mut self, host: &mut impl Host) -> bool {
+        let is_doubtful =
+            host.now() < self.doubts_until && host.say() == Say::Ours && self.is_drained();
+        if is_doubtful && self.separators.is_empty() {
+            self.separate(host);
         }
+        is_doubtful
+    }
+
+    /// Gives the guest the packet-ins that need not wait, and begins the pause that the next one calls for.
+    fn release(&mut self, host: &mut impl Host) {
+        let is_starting = self.liveness.is_some() && self.opening.is_writing();
+        while let Some(heard) = self.delayed.pop_front() {
+            let may_give = !is_starting || self.delayed.len() + 1 >= MAX_DELAYED;
+            match (heard, self.duty) {
+                (Heard::Own(packet), Duty::On(_)) if may_give => self.give_own(host, packet),
+                (Heard::Copy(packet), Duty::Off) if may_give => self.give_copy(host, packet),
+                (heard, duty) => {
+                    let is_own = matches!(heard, Heard::Own(_));
+                    self.delayed.push_front(heard);
+                    match duty {
+                        Duty::Off | Duty::Relieved(_) if is_own => self.go_on_duty(host),
+                        Duty::On(_) | Duty::Relieved(_) if !is_own && self.is_needed(host) => {
+                            self.duty =
+                                Duty::Returning(Pause { since: host.now(), is_quiet: false });
+                            return self.separate(host);
+                        }
+                        Duty::On(_) if is_own && host.say() == Say::Ours => {
+                            return self.go_on_duty(host);
+                        }
+                        _ => return,
+                    }
+                }
+            }
+        }
+        if host.say() == Say::Ours {
+            self.go_on_duty(host);
+        }
+    }
+
+    fn is_drained(&self) -> bool {
+        !self.separators.iter().any(|it| it.follows_copies)
+    }
+
+    fn is_needed(&self, host: &impl Host) -> bool {
+        host.say() == Say::Ours || matches!(self.delayed.back(), Some(Heard::Own(_)))
     }
 
     fn go_on_duty(&mut self, host: &mut impl Host) {
+        let now = host.now();
         match self.duty {
             Duty::Off if !self.copies.is_empty() => {
-                self.duty = Duty::Draining { since: host.now(), is_quiet: false };
-                self.tell(host, DRAIN_XID, Message::EchoRequest(Bytes::new()));
+                self.duty = Duty::Draining(Pause { since: now, is_quiet: false });
+                self.doubts_until = now + STALE_AFTER;
+                self.separate(host);
             }
-            Duty::Draining { .. } if self.delayed.len() < MAX_DELAYED => {}
-            _ => self.end_pause(host, Duty::On(host.now())),
+            Duty::Draining(_) | Duty::Returning(_) => {}
+            Duty::Off | Duty::On(_) | Duty::Relieved(_) => self.duty = Duty::On(now),
         }
     }
 
-    fn end_pause(&mut self, host: &mut impl Host, duty: Duty) {
-        self.duty = duty;
-        for heard in std::mem::take(&mut self.delayed) {
-            match heard {
-                Heard::Own(packet) => self.give_own(host, packet),
-                Heard::Copy(packet) => self.give_copy(host, packet),
-            }
-        }
+    fn separate(&mut self, host: &mut impl Host) {
+        let follows_copies = matches!(self.duty, Duty::Draining(_));
+        self.separators.push_back(Separator { sent_at: host.now(), follows_copies });
+        self.tell(host, DRAIN_XID, Message::EchoRequest(Bytes::new()));
     }
 
     fn give_own(&mut self, host: &mut impl Host, packet: PacketIn) {
@@ -146,8 +245,25 @@ impl Relay {
     }
 }
 
-/// Returns whether a packet-out is the guest's own LLDP frame. Floodlight finds links only by the frames of its own process.
-fn is_probe(out: &PacketOut) -> bool {
-    const LLDP: [u8; 2] = [0x88, 0xcc];
-    !out.in_port.is_ordinary() && out.data.get(12..14) == Some(&LLDP)
+/// Returns the packet that a message makes the switch send or resume.
+fn packet_of(message: &Message) -> Option<(BufferId, &[u8])> {
+    match message {
+        Message::PacketOut(out) => Some((out.buffer_id, &out.data)),
+        Message::Nicira(message) => match &**message {
+            NiciraMessage::Resume(packet) => Some((BufferId::NO_BUFFER, packet.packet()?)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns whether a message sends the guest's own LLDP frame or ARP request. Floodlight finds links, and POX's load balancer its
+/// servers, only by the frames of their own process.
+fn is_probe(message: &Message) -> bool {
+    let Message::PacketOut(out) = message else { return false };
+    let is_lldp_or_arp_request = matches!(
+        out.data.get(12..),
+        Some([0x88, 0xcc, ..] | [0x08, 0x06, _, _, _, _, _, _, 0, 1, ..])
+    );
+    is_lldp_or_arp_request && !out.in_port.is_ordinary()
 }

@@ -6,6 +6,7 @@
 use super::Relay;
 use super::duty::DRAIN_XID;
 use crate::Host;
+use crate::wanted::Request;
 use openflow::nicira::PacketInFormat;
 use openflow::{ErrorCode, GenerationId, Message, NiciraMessage, Role, RoleRequest, Version, Xid};
 
@@ -20,11 +21,12 @@ impl Relay {
         match request {
             Message::EchoReply(_) if xid == DRAIN_XID => self.handle_drain_echo(host),
             Message::EchoReply(_) => {
-                self.liveness.iter_mut().for_each(|liveness| liveness.answered())
+                self.liveness.iter_mut().for_each(|liveness| liveness.answered());
+                self.note_echo_reply(host);
             }
             Message::RoleRequest(request) => {
                 let reply = self.change_role(request)?;
-                self.wanted.role_requested(host.now());
+                self.opening.greeted(host.now());
                 self.tell(host, xid, Message::RoleReply(reply));
             }
             Message::SetConfig(config) => {
@@ -41,6 +43,16 @@ impl Relay {
         Ok(true)
     }
 
+    /// Has the switch send packets with an invalid TTL again, if the guest asks for them after its configuration has turned them off.
+    pub(super) fn follow_masks(&mut self, host: &mut impl Host) {
+        let Some(config) = self.config else { return };
+        let own = self.end.own_config(config);
+        if own.flags & !config.flags != 0 {
+            self.config = Some(own);
+            self.submit(host, Request { xid: None, message: Message::SetConfig(own) });
+        }
+    }
+
     fn answer_nicira(
         &mut self,
         host: &mut impl Host,
@@ -53,12 +65,17 @@ impl Relay {
                 self.tell(host, xid, Message::Nicira(Box::new(NiciraMessage::RoleReply(*role))));
             }
             NiciraMessage::SetAsyncConfig(config) | NiciraMessage::SetAsyncConfig2(config) => {
-                self.end.set_async(config)
+                self.end.set_async(config);
+                self.follow_masks(host);
             }
-            NiciraMessage::SetPacketInFormat(PacketInFormat::STANDARD) => {}
-            NiciraMessage::SetPacketInFormat(_) | NiciraMessage::SetControllerId(_) => {
-                return Err(ErrorCode::BAD_REQUEST_PERMISSIONS);
+            NiciraMessage::SetPacketInFormat(format) => {
+                if *format <= PacketInFormat::NXT_PACKET_IN2 {
+                    self.formats.set(*format);
+                }
+                // The standard form can be made from the others. The switch refuses a form that it lacks.
+                return Ok(*format == PacketInFormat::STANDARD);
             }
+            NiciraMessage::SetControllerId(_) => return Err(ErrorCode::BAD_REQUEST_PERMISSIONS),
             _ => return Ok(false),
         }
         Ok(true)

@@ -1,30 +1,42 @@
 //! One connection between a guest and a switch.
 //!
 //! ```text
-//!   guest ──> local ──> requests ──> switch, new owner, or what is wanted ──> take_over ──> switch
+//!   guest ──> local ──> requests ──> switch, new owner, or nowhere ──> take_over ──> switch
 //!   guest <── duty, reports <── switch
 //! ```
 
+mod comparison;
 mod duty;
 mod local;
+mod peers;
 mod reports;
 mod requests;
 mod take_over;
 
+pub use comparison::Disagreement;
+pub use peers::Memory;
+
 use crate::bundles::Bundles;
+use crate::formats::Formats;
 use crate::liveness::Liveness;
+use crate::missed::Missed;
+use crate::opening::Opening;
 use crate::recent::Recent;
+use crate::settings::Settings;
 use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
 use crate::{Count, Host, State, Timeouts};
 use bytes::Bytes;
-use duty::Duty;
+use comparison::Comparison;
+use duty::{Duty, Separator};
 use migration::seat::{Heard, Say};
 use openflow::channel::{Received, SwitchEnd};
 use openflow::{ErrorCode, ErrorMessage, Frame, GenerationId, Message, SwitchConfig, Version, Xid};
+use peers::{InForce, Peers};
+use requests::Waiting;
 use std::collections::VecDeque;
 use std::time::Duration;
-use take_over::Tables;
+use take_over::{Arrival, Tables, Tenure};
 
 /// Everything that a node decides between its guest and one switch, for as long as their connection lasts.
 #[derive(Debug)]
@@ -38,19 +50,45 @@ pub struct Relay {
     /// What the guest has set for its connection.
     generation: Option<GenerationId>,
     config: Option<SwitchConfig>,
+    formats: Formats,
     xids: Xids,
     bundles: Bundles,
-    /// Requests that wait behind a write, each with the time when it came.
-    waiting: VecDeque<(Request, Duration)>,
-    wanted: Wanted,
+    /// Requests that wait behind a write.
+    waiting: VecDeque<Waiting>,
+    /// Late answers that have come before this node knew that it decides, each with its time.
+    early: VecDeque<(Message, Duration)>,
+
+    /// What the guest believes to have at the switch.
+    view: Wanted,
+    comparison: Comparison,
+    /// Its changes that no other guest makes, and that could not be sent as they came.
+    unsent: Wanted,
+    missed: Missed,
+    settings: Settings,
+    opening: Opening,
+    in_force: InForce,
+    /// Whether an earlier connection to the guest has served this session.
+    has_restarted: bool,
+    /// Whether the opening has had its one chance to reach the switch.
+    is_judged: bool,
+    /// Whether this take-over has replaced all flows, so that the former owner's late changes no longer fit.
+    has_reconfigured: bool,
+    tenure: Tenure,
     tables: Tables,
+    peers: Peers,
+
     duty: Duty,
+    separators: VecDeque<Separator>,
+    /// Until then, a change may answer a copy although the drain is over.
+    doubts_until: Duration,
+    /// When a change last went to the new owner.
+    forwarded_at: Duration,
     /// The packet-ins that other guests answer.
     copies: Recent,
     /// The guest's own packet-ins that no packet-out has answered.
     owed: Recent,
     /// Packet-ins that wait until the guest has answered those of the other kind.
-    delayed: Vec<Heard>,
+    delayed: VecDeque<Heard>,
 }
 
 /// Why the connection to a guest must end.
@@ -72,6 +110,16 @@ const STALE_AFTER: Duration = Duration::from_secs(3);
 impl Relay {
     /// Greets a guest in the `version` of the session with the switch.
     pub fn open(host: &mut impl Host, version: Version, timeouts: Timeouts) -> Self {
+        Self::reopen(host, version, timeouts, Memory::default())
+    }
+
+    /// As [`Self::open`], after an earlier connection of the same session.
+    pub fn reopen(
+        host: &mut impl Host,
+        version: Version,
+        timeouts: Timeouts,
+        memory: Memory,
+    ) -> Self {
         let (end, hello) = SwitchEnd::open(&[version]);
         host.send_to_guest(&hello);
         Self {
@@ -82,15 +130,31 @@ impl Relay {
             liveness: None,
             generation: None,
             config: None,
+            formats: Formats::new(),
             xids: Xids::default(),
             bundles: Bundles::default(),
             waiting: VecDeque::new(),
-            wanted: Wanted::new(version, host.now()),
+            early: VecDeque::new(),
+            view: Wanted::view(version),
+            comparison: Comparison::default(),
+            unsent: Wanted::new(version),
+            missed: Missed::new(version),
+            settings: Settings::default(),
+            opening: Opening::new(version, host.now()),
+            in_force: memory.in_force,
+            has_restarted: memory.has_served,
+            is_judged: false,
+            has_reconfigured: false,
+            tenure: Tenure::Nobody,
             tables: Tables::Unknown,
+            peers: Peers::default(),
             duty: Duty::Off,
+            separators: VecDeque::new(),
+            doubts_until: Duration::ZERO,
+            forwarded_at: Duration::ZERO,
             copies: Recent::default(),
             owed: Recent::default(),
-            delayed: Vec::new(),
+            delayed: VecDeque::new(),
         }
     }
 
@@ -107,7 +171,8 @@ impl Relay {
     /// Takes in one whole message of the guest.
     pub fn handle_guest(&mut self, host: &mut impl Host, bytes: &Bytes) -> Result<(), Violation> {
         match self.end.handle(bytes, &[self.version]) {
-            Received::Greeted | Received::Taken => {}
+            Received::Greeted => {}
+            Received::Taken => self.follow_masks(host),
             Received::Answered(answer) => host.send_to_guest(&answer),
             Received::Incompatible(error) => {
                 host.send_to_guest(&error);
@@ -129,24 +194,22 @@ impl Relay {
         Ok(())
     }
 
-    /// Takes in a late answer of a former owner's guest.
-    pub fn handle_late(&mut self, host: &mut impl Host, message: Message) {
-        if requests::is_answer(&message) {
-            self.submit(host, Request { xid: None, message });
-        }
-    }
-
     /// Does what [`Host::say`] calls for; to be called whenever that may have changed.
     pub fn follow(&mut self, host: &mut impl Host) {
+        self.follow_tenure(host);
         self.follow_duty(host);
+        self.admit_early(host);
         self.take_over(host);
         self.work_off(host);
     }
 
     /// Does what is due; to be called every [`TICK_EVERY`](crate::TICK_EVERY) while the guest's messages are read.
     pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Violation> {
-        self.follow(host);
         let now = host.now();
+        if let Some(liveness) = &self.liveness {
+            self.opening.tick(now, liveness.is_answered(), host.say() == Say::Ours);
+        }
+        self.follow(host);
         let Some(liveness) = &mut self.liveness else {
             return if now < self.opened_at + HANDSHAKE {
                 Ok(())
@@ -154,16 +217,20 @@ impl Relay {
                 Err(Violation::HandshakeTimeout)
             };
         };
-        if liveness.tick(matches!(host.say(), Say::Ours | Say::Vacant)) {
+        if liveness.tick(matches!(host.say(), Say::Ours | Say::Vacant), self.opening.is_writing()) {
             self.ask_for_echo(host);
         }
         self.copies.expire(now);
         self.owed.expire(now);
-        self.wanted.expire(now);
+        self.view.expire(now);
+        self.unsent.expire(now);
+        self.ask_owner(host);
+        self.compare(host);
         Ok(())
     }
 
-    fn ask_for_echo(&self, host: &mut impl Host) {
+    fn ask_for_echo(&mut self, host: &mut impl Host) {
+        self.note_echo_request(host.now());
         self.tell(host, Xid(0), Message::EchoRequest(Bytes::new()));
     }
 

@@ -17,13 +17,18 @@ impl Relay {
             Message::PacketIn(_) | Message::RoleStatus(_) | Message::ControllerStatus(_) => {}
             Message::PortStatus(status) => {
                 if status.reason == PortReason::DELETE {
-                    self.wanted.port_removed(status.port.port_no);
+                    self.settings.forget_port(status.port.port_no);
+                }
+                self.missed.port_changed(host.now());
+                if !self.opening.is_writing() {
+                    self.opening.end();
                 }
                 self.report(host, frame.message.clone());
             }
             Message::FlowRemoved(removed) => self.report_removed(host, removed, frame),
             Message::Nicira(message) => match &**message {
                 NiciraMessage::FlowRemoved(removed) => self.report_removed(host, removed, frame),
+                message if self.formats.hear(message, self.version) => {}
                 _ => return self.handle_answer(host, frame),
             },
             // The switch has changed hands under a write. The seat has the new owner send it again.
@@ -35,32 +40,39 @@ impl Relay {
         false
     }
 
-    pub(super) fn give(&self, host: &mut impl Host, mut packet: PacketIn, count: Count) {
+    pub(super) fn give(&mut self, host: &mut impl Host, mut packet: PacketIn, count: Count) {
+        let original = self.formats.original(&packet, reserved::is_cookie);
         if !host.guest_has_room() {
             return host.count(Count::Dropped);
         }
         if reserved::is_cookie(packet.cookie) {
             packet.cookie = PacketIn::NO_COOKIE;
         }
-        if self.report(host, Message::PacketIn(packet)) {
+        let standard = Message::PacketIn(packet);
+        if self.is_wanted(&standard) {
+            self.tell(host, Xid(0), original.unwrap_or(standard));
+            self.opening.end();
             host.count(count);
         }
     }
 
     fn report_removed(&mut self, host: &mut impl Host, removed: &FlowRemoved, frame: &Frame) {
         if !reserved::is_flow(removed.cookie, &removed.fields, removed.hard_timeout) {
-            self.wanted.flow_removed(removed);
+            self.view.flow_removed(removed);
+            self.unsent.flow_removed(removed);
             self.report(host, frame.message.clone());
         }
     }
 
-    /// Sends a message unasked, if the guest knows the switch and wants the message; returns whether it does.
-    fn report(&self, host: &mut impl Host, message: Message) -> bool {
-        let is_wanted = self.liveness.is_some() && self.end.wants(&message);
-        if is_wanted {
+    fn report(&self, host: &mut impl Host, message: Message) {
+        if self.is_wanted(&message) {
             self.tell(host, Xid(0), message);
         }
-        is_wanted
+    }
+
+    /// Returns whether the guest knows the switch, and wants the message unasked.
+    fn is_wanted(&self, message: &Message) -> bool {
+        self.liveness.is_some() && self.end.wants(message)
     }
 
     fn handle_answer(&mut self, host: &mut impl Host, frame: &Frame) -> bool {
@@ -70,12 +82,17 @@ impl Relay {
             self.follow(host);
             return true;
         }
+        if self.comparison.hear(frame) {
+            self.compare(host);
+            return true;
+        }
         let Some(xid) = self.xids.resolve(frame) else { return false };
         let mut answer = frame.message.clone();
         match &mut answer {
             Message::MultipartReply(reply) => reserved::hide(&mut reply.body, host.declared()),
-            Message::GetConfigReply(config) if host.say() != Say::Ours => {
-                *config = self.config.unwrap_or(*config)
+            Message::GetConfigReply(config) => {
+                let suppressed = self.config.filter(|_| host.say() != Say::Ours);
+                *config = self.end.own_config(suppressed.unwrap_or(*config));
             }
             Message::Error(error) if error.data.get(XID) == Some(&frame.xid.0.to_be_bytes()) => {
                 let mut quote = error.data.to_vec();
@@ -87,6 +104,7 @@ impl Relay {
         self.tell(host, xid, answer);
         if matches!(frame.message, Message::FeaturesReply(_)) && self.liveness.is_none() {
             self.liveness = Some(Liveness::new(self.timeouts));
+            self.opening.greeted(host.now());
             self.ask_for_echo(host);
         }
         true

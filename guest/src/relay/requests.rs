@@ -1,7 +1,9 @@
 //! The way from the guest to the switch. Requests keep their order, so a barrier waits behind a write that waits.
 
-use super::duty::Need;
-use super::{Duty, Relay, STALE_AFTER, Tables};
+use super::duty::{DRAIN_WITHIN, Need};
+use super::{Arrival, Duty, Relay, STALE_AFTER, Tables, Tenure};
+use crate::change::Change;
+use crate::place::is_permanent;
 use crate::reserved::{Reach, reach};
 use crate::wanted::Request;
 use crate::{Count, Host};
@@ -9,60 +11,136 @@ use migration::NodeId;
 use migration::seat::Say;
 use openflow::{
     BufferId, BundleAdd, BundleControl, BundleControlType, ErrorCode, Message, MultipartRequest,
-    MultipartRequestBody, Xid,
+    MultipartRequestBody, NiciraMessage, Version, Xid,
 };
 use std::time::Duration;
+
+/// A request that has not had its turn.
+#[derive(Debug)]
+pub(super) struct Waiting {
+    request: Request,
+    at: Duration,
+    is_opening: bool,
+    /// Whether the guest made it while another guest decided.
+    pub(super) is_standbys: bool,
+    /// Whether that is not known yet.
+    pub(super) is_doubtful: bool,
+}
 
 /// Where a write goes.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Route {
     Switch,
     Owner(NodeId),
-    /// It is only remembered.
+    /// To the switch once this node decides, unless another guest decides first.
+    Later,
+    /// To the switch only if the owner's guest fails before it has had its turn.
+    Standby,
+    /// Nowhere: it is a part of a standby's configuration, or the former owner's guest has had its turn.
     Nowhere,
 }
 
-/// Requests that may wait. Beyond that, the oldest is treated as a standby's.
+/// Requests that may wait. Beyond that, the oldest is kept for later.
 const MAX_WAITING: usize = 16_384;
 
 impl Relay {
+    /// Takes in a late answer of a former owner's guest.
+    pub fn handle_late(&mut self, host: &mut impl Host, message: Message) {
+        if !is_answer(&message, self.version) {
+            return;
+        }
+        if self.early.len() == MAX_WAITING {
+            self.early.pop_front();
+            host.count(Count::Forgotten);
+        }
+        self.early.push_back((message, host.now()));
+        self.follow(host);
+    }
+
+    /// Queues the late answers, unless this node still takes itself for a standby.
+    pub(super) fn admit_early(&mut self, host: &impl Host) {
+        let is_standby = matches!(host.say(), Say::Theirs(_)) && self.duty == Duty::Off;
+        while self.early.pop_front_if(|(_, at)| host.now() >= *at + STALE_AFTER).is_some() {}
+        while let Some((message, at)) = self.early.pop_front_if(|_| !is_standby) {
+            let request = Request { xid: None, message };
+            self.waiting.push_back(Waiting {
+                request,
+                at,
+                is_opening: false,
+                is_standbys: false,
+                is_doubtful: false,
+            });
+        }
+    }
+
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
-        match (&mut request.message, request.xid) {
-            (Message::PacketOut(out), Some(_)) => match (self.judge(out), host.say()) {
-                (Need::Needless, _) => return host.count(Count::Suppressed),
-                (Need::Needed, Say::Theirs(owner)) => {
-                    host.send_to_owner(owner, &request.message);
-                    return host.count(Count::Forwarded);
-                }
-                (Need::Needed | Need::Unknown, _) => {}
-            },
-            (Message::FlowMod(flow), Some(_)) if self.copies.contains(flow.buffer_id, &[]) => {
-                flow.buffer_id = BufferId::NO_BUFFER
+        self.follow_tenure(host);
+        match (self.judge(&request.message), host.say()) {
+            (Some(Need::Needless), _) => {
+                host.count(Count::Suppressed);
+                return self.follow(host);
+            }
+            (Some(Need::Needed), Say::Theirs(owner)) => {
+                host.send_to_owner(owner, &request.message);
+                return host.count(Count::Forwarded);
+            }
+            (Some(Need::Needed | Need::Unknown) | None, _) => {}
+        }
+        let is_opening = self.opening.note(&request, host.now());
+        let mut is_standbys = self.is_standby() || self.awaits_opening();
+        match &mut request.message {
+            Message::FlowMod(flow)
+                if flow.buffer_id != BufferId::NO_BUFFER
+                    && self.copies.contains(flow.buffer_id, &[]) =>
+            {
+                flow.buffer_id = BufferId::NO_BUFFER;
+                is_standbys = self.tenure != Tenure::Nobody;
             }
             // The switch may wait for this guest to be ready, which needs the features.
-            (Message::FeaturesRequest, _) => {
+            Message::FeaturesRequest => {
                 self.send(host, &request);
                 return;
             }
             _ => {}
         }
-        self.wanted.look_for_claim(&request, host.say(), host.now());
-        self.waiting.push_back((request, host.now()));
+        let change = Change::of(&request.message, self.version);
+        // That is no answer, and the new owner must not be left with half of a reconfiguration.
+        if change.as_ref().is_some_and(Change::deletes_all_flows)
+            && matches!(self.duty, Duty::Relieved(_))
+        {
+            (self.duty, is_standbys) = (Duty::Off, true);
+        }
+        let is_change = change.is_some();
+        if is_change {
+            self.prolong_pause();
+        }
+        let is_standbys = is_standbys
+            && (is_change
+                || matches!(request.message, Message::BundleControl(_) | Message::BundleAdd(_)));
+        let is_doubtful = is_change && !is_standbys && self.doubt(host);
+        self.waiting.push_back(Waiting {
+            request,
+            at: host.now(),
+            is_opening,
+            is_standbys,
+            is_doubtful,
+        });
         self.follow(host);
     }
 
     /// Deals with the waiting requests, up to the first write that has no route yet.
     pub(super) fn work_off(&mut self, host: &mut impl Host) {
-        while let Some((request, at)) = self.waiting.pop_front() {
-            let is_done = match (request.message.changes_switch(), self.route(host, at)) {
-                (true, Some(route)) => self.write(host, &request, route),
+        while let Some(waiting) = self.waiting.pop_front() {
+            let request = &waiting.request;
+            let is_done = match (request.message.changes_switch(), self.route(host, &waiting)) {
+                (true, Some(route)) => self.write(host, request, route),
                 (true, None) => false,
                 // The owner's guest must see the effect of its suppressed writes.
                 (false, None) if host.say() == Say::Ours => false,
-                (false, _) => self.send(host, &request),
+                (false, _) => self.send(host, request),
             };
             if !is_done {
-                return self.waiting.push_front((request, at));
+                return self.waiting.push_front(waiting);
             }
             self.take_over(host);
         }
@@ -75,16 +153,36 @@ impl Relay {
         sent.inspect(|sent| self.xids.note(*xid, *sent, message)).is_some()
     }
 
-    fn route(&self, host: &impl Host, at: Duration) -> Option<Route> {
+    /// Returns whether a write that comes now is about an event at which another guest had the say.
+    fn is_standby(&self) -> bool {
+        match self.tenure {
+            Tenure::Standby { .. } => self.answers_copies(),
+            Tenure::Owner(Arrival::Move | Arrival::Failover) => {
+                self.separators.front().is_some_and(|first| first.follows_copies)
+            }
+            Tenure::Owner(Arrival::First) | Tenure::Nobody => false,
+        }
+    }
+
+    fn route(&self, host: &impl Host, waiting: &Waiting) -> Option<Route> {
+        let is_settled = waiting.is_opening || self.tenure == Tenure::Owner(Arrival::Move);
+        let standby = if is_settled { Route::Nowhere } else { Route::Standby };
         match (host.say(), &self.tables) {
-            (Say::Ours, Tables::InLine) => Some(Route::Switch),
-            (Say::Theirs(_), _) if self.duty == Duty::Off => Some(Route::Nowhere),
+            _ if waiting.is_standbys => Some(standby),
+            (Say::Theirs(_), _) if self.duty == Duty::Off => Some(standby),
             (Say::Theirs(owner), _) => Some(Route::Owner(owner)),
-            _ if self.waiting.len() >= MAX_WAITING => Some(Route::Nowhere),
+            _ if self.waiting.len() >= MAX_WAITING && !matches!(self.tables, Tables::InLine) => {
+                Some(Route::Later)
+            }
+            (Say::Ours, _) if self.awaits_opening() => Some(Route::Later),
+            (Say::Ours, _) if waiting.is_doubtful && host.now() < waiting.at + DRAIN_WITHIN => None,
+            (Say::Ours, Tables::InLine) => Some(Route::Switch),
             // An inventory has a deadline of its own.
             (Say::Ours, _) => None,
             (Say::Undecided | Say::Vacant, _) => {
-                (host.now() >= at + STALE_AFTER).then_some(Route::Nowhere)
+                let is_due =
+                    host.now() >= waiting.at + STALE_AFTER || self.waiting.len() >= MAX_WAITING;
+                is_due.then_some(Route::Later)
             }
         }
     }
@@ -92,20 +190,28 @@ impl Relay {
     /// Carries a write out; returns `false` if the fence stops it.
     fn write(&mut self, host: &mut impl Host, write: &Request, route: Route) -> bool {
         let outcome = match (&write.message, write.xid) {
-            (Message::BundleAdd(add), Some(xid)) => match reach(&add.message, host.declared()) {
-                Reach::Forbidden(code) => Err(code),
-                Reach::Clear | Reach::Wide => self.bundles.add(xid, add),
-            },
+            (Message::BundleAdd(add), Some(xid)) => {
+                match reach(&add.message, self.version, host.declared()) {
+                    Reach::Forbidden(code) => Err(code),
+                    Reach::Clear | Reach::Wide => self.bundles.add(xid, add),
+                }
+            }
             (Message::BundleControl(control), Some(xid)) => {
                 self.control_bundle(host, xid, control, route)
             }
-            (message, _) => match (reach(message, host.declared()), route) {
+            (message, None)
+                if self.has_reconfigured && Change::of(message, self.version).is_some() =>
+            {
+                host.count(Count::Suppressed);
+                Ok(())
+            }
+            (message, _) => match (reach(message, self.version, host.declared()), route) {
                 (Reach::Forbidden(code), _) => Err(code),
                 (Reach::Clear, Route::Switch) => {
                     if !self.send(host, write) {
                         return false;
                     }
-                    self.note(host, write, Count::Sent);
+                    self.note_sent(host, write);
                     Ok(())
                 }
                 (_, route) => {
@@ -122,35 +228,83 @@ impl Relay {
 
     /// Deals with a write that does not go to the switch as it is.
     fn divert(&mut self, host: &mut impl Host, write: &Request, route: Route) {
+        let now = host.now();
         match route {
-            Route::Owner(owner)
-                if is_answer(&write.message) && !self.wanted.is_claimed(&write.message) =>
-            {
+            Route::Owner(owner) if is_answer(&write.message, self.version) => {
                 host.send_to_owner(owner, &write.message);
-                self.note(host, write, Count::Forwarded);
+                host.count(Count::Forwarded);
             }
-            Route::Switch => {
-                self.note(host, write, Count::Suppressed);
+            _ => {
+                host.count(Count::Suppressed);
+                self.answer_suppressed(host, write);
+            }
+        }
+        let Some(change) = Change::of(&write.message, self.version) else {
+            if self.settings.note(write, false).is_err() {
+                host.count(Count::Forgotten);
+            }
+            // An inventory that is under way goes on, or a flood would keep it from ending.
+            if !matches!(write.message, Message::PacketOut(_)) {
                 self.tables = Tables::Unknown;
             }
-            Route::Owner(_) | Route::Nowhere => {
-                self.note(host, write, Count::Suppressed);
-                self.answer_suppressed(host, write);
-                // An inventory that is under way goes on, or a flood would keep it from ending. Its difference includes flow-mods.
-                let is_routine =
-                    matches!(write.message, Message::PacketOut(_) | Message::FlowMod(_));
-                if !(is_routine && matches!(self.tables, Tables::Surveying(_))) {
-                    self.tables = Tables::Unknown;
-                }
+            return;
+        };
+        self.comparison.note_change(now);
+        let displaced =
+            if write.xid.is_some() { self.view.note(write, now) } else { Ok(Vec::new()) };
+        let kept = match route {
+            Route::Switch | Route::Later => {
+                self.announce(host, write, &change);
+                self.unsent.note(write, now).map(drop)
             }
+            // A forwarded write is lost if the new owner fails.
+            Route::Owner(_) | Route::Standby => {
+                self.missed.note(write, now, displaced.as_deref().unwrap_or_default())
+            }
+            Route::Nowhere => Ok(()),
+        };
+        if kept.is_err() || displaced.is_err() {
+            host.count(Count::Forgotten);
+        }
+        let is_surveyed =
+            matches!((&change, &self.tables), (Change::Flow(_), Tables::Surveying(_)));
+        match route {
+            Route::Owner(_) => self.forwarded_at = now,
+            Route::Nowhere => {}
+            Route::Later | Route::Standby if is_surveyed => {}
+            Route::Switch | Route::Later | Route::Standby => self.tables = Tables::Unknown,
         }
     }
 
-    fn note(&mut self, host: &mut impl Host, write: &Request, count: Count) {
-        host.count(count);
-        // A forwarded write may be lost, so it is remembered like a suppressed one.
-        if self.wanted.note(write, host.now(), count == Count::Sent).is_err() {
+    fn note_sent(&mut self, host: &mut impl Host, write: &Request) {
+        host.count(Count::Sent);
+        let kept = match Change::of(&write.message, self.version) {
+            None => self.settings.note(write, true),
+            Some(change) => {
+                self.announce(host, write, &change);
+                self.comparison.note_sent(host.now());
+                match change {
+                    _ if write.xid.is_none() => Ok(()),
+                    // Most answers are such flows, and the switch alone knows how long they last.
+                    Change::Flow(flow) if change.is_put() && !is_permanent(flow) => {
+                        self.view.forget_flow(flow);
+                        Ok(())
+                    }
+                    _ => self.view.note(write, host.now()).map(drop),
+                }
+            }
+        };
+        if kept.is_err() {
             host.count(Count::Forgotten);
+        }
+    }
+
+    /// Tells the standbys of a change that the ages of the switch's flows do not show.
+    fn announce(&mut self, host: &mut impl Host, write: &Request, change: &Change<'_>) {
+        self.peers.writes += 1;
+        let is_shown = matches!(change, Change::Flow(_)) && change.is_put();
+        if !is_shown && !matches!(change, Change::Opaque(_)) && host.say() == Say::Ours {
+            host.send_to_standbys(&write.message);
         }
     }
 
@@ -186,9 +340,11 @@ impl Relay {
         let messages = self.bundles.take(control.bundle_id)?.into_iter();
         let writes: Vec<_> =
             messages.map(|(xid, message)| Request { xid: Some(xid), message }).collect();
-        let is_clear = writes.iter().all(|it| reach(&it.message, host.declared()) == Reach::Clear);
+        let is_clear = writes
+            .iter()
+            .all(|it| reach(&it.message, self.version, host.declared()) == Reach::Clear);
         if route == Route::Switch && is_clear && self.send_bundle(host, xid, control, &writes) {
-            writes.iter().for_each(|write| self.note(host, write, Count::Sent));
+            writes.iter().for_each(|write| self.note_sent(host, write));
         } else {
             writes.iter().for_each(|write| self.divert(host, write, route));
             self.tell(host, xid, of_kind(BundleControlType::CommitReply));
@@ -224,13 +380,10 @@ impl Relay {
 }
 
 /// Returns whether a write can answer a packet-in, and means the same on any node's connection.
-pub(super) fn is_answer(write: &Message) -> bool {
-    matches!(
-        write,
-        Message::PacketOut(_)
-            | Message::FlowMod(_)
-            | Message::GroupMod(_)
-            | Message::MeterMod(_)
-            | Message::PortMod(_)
-    )
+fn is_answer(write: &Message, version: Version) -> bool {
+    match write {
+        Message::PacketOut(_) | Message::PortMod(_) => true,
+        Message::Nicira(message) if matches!(**message, NiciraMessage::Resume(_)) => true,
+        _ => Change::of(write, version).is_some(),
+    }
 }

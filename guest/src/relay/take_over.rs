@@ -1,18 +1,31 @@
-//! Brings the switch in line with what the guest wants, before the guest's next write.
+//! What a new owner changes at the switch, before its guest's next write.
 //!
 //! ```text
 //!   Unknown ──this node decides: settings, questions──> Surveying ──answers: the difference──> InLine
 //! ```
 //!
-//! The owner takes the same way for a deletion that also selects Baton's objects, since OpenFlow cannot say "all but these".
+//! Guests decide differently, so the switch is the truth. A take-over changes flows, groups and meters in three cases only:
+//!
+//! | case | what is sent |
+//! |---|---|
+//! | the guest was started with a new configuration | that configuration ([`Opening`](crate::opening::Opening)) |
+//! | a failover | the writes for which the former owner's guest had no turn ([`Missed`](crate::missed::Missed)) |
+//! | the guest wrote while no other one served the switch | these writes |
+//!
+//! The owner takes the third way for a deletion that also selects Baton's objects, since OpenFlow cannot say "all but these".
 
 use super::Relay;
-use crate::inventory::Inventory;
+use super::peers::InForce;
+use crate::inventory::{Found, Inventory};
+use crate::opening::{Configuration, OPEN_FOR};
 use crate::reserved::{Reach, reach};
-use crate::wanted::Request;
+use crate::wanted::{Difference, Request, Wanted};
 use crate::{Count, Host};
+use migration::NodeId;
 use migration::seat::Say;
-use openflow::Message;
+use network::declared::cookie;
+use openflow::{FlowMod, FlowModCommand, Message};
+use std::time::Duration;
 
 /// What is known of the switch's tables.
 #[derive(Debug)]
@@ -21,20 +34,78 @@ pub(super) enum Tables {
     Unknown,
     /// The switch is telling what it has.
     Surveying(Inventory),
-    /// Every write of the guest has been sent.
+    /// Every write of the guest that is to be sent has been sent.
     InLine,
 }
 
+/// Whose guest has decided last.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Tenure {
+    /// None, since this one has connected.
+    Nobody,
+    /// That of `owner`. It `has_failed` once the switch is left without a node.
+    Standby { owner: NodeId, has_failed: bool },
+    /// This one.
+    Owner(Arrival),
+}
+
+/// How the switch has come to this node.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Arrival {
+    /// No other guest has served it.
+    First,
+    /// The former owner's guest finishes what it has begun.
+    Move,
+    Failover,
+}
+
+/// Guests that connect within this time count as started together: where they differ, neither is newer.
+const TOGETHER: Duration = Duration::from_secs(2);
+
 impl Relay {
+    pub(super) fn follow_tenure(&mut self, host: &mut impl Host) {
+        self.tenure = match (host.say(), self.tenure) {
+            (Say::Theirs(owner), before) => {
+                if !matches!(before, Tenure::Standby { owner: known, .. } if known == owner) {
+                    (self.unsent, self.has_reconfigured) = (Wanted::new(self.version), false);
+                    self.peers.owner_changed();
+                }
+                Tenure::Standby { owner, has_failed: false }
+            }
+            (Say::Vacant, Tenure::Standby { owner, .. }) => {
+                Tenure::Standby { owner, has_failed: true }
+            }
+            (Say::Ours, Tenure::Nobody) => {
+                (self.in_force, self.is_judged) = (InForce::Own, true);
+                Tenure::Owner(Arrival::First)
+            }
+            (Say::Ours, Tenure::Standby { owner, has_failed }) => {
+                self.comparison.note_change(host.now());
+                if has_failed || !host.serves(owner) {
+                    Tenure::Owner(Arrival::Failover)
+                } else {
+                    self.missed.forget_writes();
+                    Tenure::Owner(Arrival::Move)
+                }
+            }
+            (Say::Ours | Say::Vacant | Say::Undecided, tenure) => tenure,
+        };
+    }
+
+    /// Returns whether the take-over waits for the guest to finish its configuration.
+    pub(super) fn awaits_opening(&self) -> bool {
+        !self.is_judged && self.tenure != Tenure::Nobody && self.opening.is_writing()
+    }
+
     pub(super) fn take_over(&mut self, host: &mut impl Host) {
         match (host.say(), &self.tables) {
             (Say::Theirs(_) | Say::Vacant, _) => self.tables = Tables::Unknown,
-            (Say::Ours, Tables::Unknown) => self.begin_survey(host),
+            (Say::Ours, Tables::Unknown) if !self.awaits_opening() => self.begin_survey(host),
             (Say::Ours, Tables::Surveying(inventory)) if inventory.is_over(host.now()) => {
-                let stages = self.wanted.difference(inventory);
-                self.tables = Tables::Unknown;
-                if stages.into_iter().all(|stage| self.replay(host, stage)) {
-                    self.wanted.settle();
+                if let Tables::Surveying(inventory) =
+                    std::mem::replace(&mut self.tables, Tables::Unknown)
+                    && self.bring_in_line(host, &inventory)
+                {
                     self.tables = Tables::InLine;
                 }
             }
@@ -45,15 +116,70 @@ impl Relay {
     fn begin_survey(&mut self, host: &mut impl Host) {
         // Sending moves the clock, and a deletion of this moment must cover the youngest flow.
         let now = host.now();
-        if self.replay(host, self.wanted.preparation()) {
-            self.wanted.prepared();
-            self.tables = Tables::Surveying(Inventory::begin(host, self.wanted.questions(), now));
+        if self.replay(host, self.settings.replay()) {
+            self.settings.settle();
+            let questions = Wanted::questions(&[&self.view, &self.unsent]);
+            self.tables = Tables::Surveying(Inventory::begin(host, self.version, questions, now));
+        }
+    }
+
+    /// Sends the difference; returns whether the fence lets all of it through.
+    fn bring_in_line(&mut self, host: &mut impl Host, inventory: &Inventory) -> bool {
+        let old = self.superseded(inventory);
+        let news = old.as_ref().and_then(|old| self.opening.news(old, &self.view, inventory));
+        let has_reconfigured = news.is_some() && self.opening.claims();
+        let missed = if has_reconfigured {
+            Difference::default()
+        } else {
+            self.missed.difference(inventory, self.timeouts.timeout)
+        };
+        let differences = [news.unwrap_or_default(), missed, self.unsent.difference(inventory)];
+        let stages = differences.into_iter().flat_map(Difference::into_stages);
+        if ![leftovers(inventory)].into_iter().chain(stages).all(|stage| self.replay(host, stage)) {
+            return false;
+        }
+        if old.is_some_and(|old| old.id != self.opening.id())
+            || matches!(self.in_force, InForce::Unknown)
+        {
+            self.in_force = InForce::Own;
+        }
+        self.has_reconfigured |= has_reconfigured;
+        (self.unsent, self.is_judged) = (Wanted::new(self.version), true);
+        self.missed.forget_writes();
+        true
+    }
+
+    /// Returns the configuration that this guest's is newer than, if it is. An empty one stands for one that is not known.
+    fn superseded(&self, inventory: &Inventory) -> Option<Configuration> {
+        let has_failed_over = self.tenure == Tenure::Owner(Arrival::Failover);
+        let is_bare = inventory.is_whole() && inventory.flows_of_guests().next().is_none();
+        if self.tenure == Tenure::Owner(Arrival::First) {
+            return None;
+        }
+        // Built-in forwarding has replaced the table-miss flow, or the switch has restarted under the former owner.
+        if inventory.flows().any(is_leftover) || (is_bare && has_failed_over && !self.is_judged) {
+            return Some(Configuration::default());
+        }
+        let margin = if self.has_restarted { Duration::ZERO } else { TOGETHER };
+        match &self.in_force {
+            _ if self.is_judged => None,
+            InForce::Other(old) => old.precedes(self.opened_at, margin).then(|| old.clone()),
+            InForce::Own => None,
+            InForce::Unknown => {
+                let before = self.opened_at.checked_sub(TOGETHER);
+                let is_older = |found| before.is_some_and(|time| inventory.had_at(found, time));
+                // The former owner's guest may have failed in the middle of its configuration.
+                let is_cut_short =
+                    has_failed_over && inventory.asked_at < self.opened_at + OPEN_FOR;
+                let is_newer = is_bare || is_cut_short || inventory.flows_of_guests().any(is_older);
+                is_newer.then(Configuration::default)
+            }
         }
     }
 
     /// Sends writes and a barrier; returns whether the fence lets all of them through.
     fn replay(&mut self, host: &mut impl Host, mut writes: Vec<Request>) -> bool {
-        writes.retain(|write| reach(&write.message, host.declared()) == Reach::Clear);
+        writes.retain(|write| reach(&write.message, self.version, host.declared()) == Reach::Clear);
         for write in &writes {
             if !self.send(host, write) {
                 return false;
@@ -62,4 +188,18 @@ impl Relay {
         }
         writes.is_empty() || host.send_to_switch(&Message::BarrierRequest, None).is_some()
     }
+}
+
+/// Returns the deletions of the flows that built-in forwarding has left, which would bypass the guest.
+fn leftovers(inventory: &Inventory) -> Vec<Request> {
+    let deletion = |found: &Found| {
+        let strict =
+            FlowMod { command: FlowModCommand::DeleteStrict, cookie: 0, ..found.flow.clone() };
+        Request { xid: None, message: Message::FlowMod(strict.with_instructions([])) }
+    };
+    inventory.flows().filter(|found| is_leftover(found)).map(deletion).collect()
+}
+
+fn is_leftover(found: &Found) -> bool {
+    cookie::is_batons(found.flow.cookie)
 }

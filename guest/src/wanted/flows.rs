@@ -1,13 +1,13 @@
 //! The flows that a guest wants.
 
-use super::{Full, Request};
-use crate::inventory::Inventory;
-use crate::place::{Filter, Place, deletes};
+use super::{Full, Mismatch, Request};
+use crate::change::Key;
+use crate::inventory::{Found, Inventory};
+use crate::place::{Filter, Place, deletes, does_the_same, is_permanent};
 use crate::reserved;
-use network::declared::cookie;
 use openflow::{
-    Action, BufferId, FlowMod, FlowModCommand, FlowModFlags, FlowRemoved, FlowRemovedReason,
-    Instruction, Instructions, Message, PortNo, Version, Xid,
+    BufferId, FlowMod, FlowModCommand, FlowModFlags, FlowRemoved, FlowRemovedReason, Instructions,
+    Message, Version, Xid,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -21,9 +21,9 @@ pub(super) struct Flows {
     /// Places of entries that a sweep deleted by their cookies or actions, and when. The switch may have an older flow there,
     /// which the entry would have replaced and the sweep does not select.
     emptied: BTreeMap<Place, Duration>,
-    /// When the guest deleted all flows to join the others.
-    joined_at: Option<Duration>,
-    /// Whether a flow found no room. An unknown flow may be wanted then, so none is deleted.
+    /// Whether only the entries matter, and no sweep is remembered.
+    is_view: bool,
+    /// Whether a flow is not among the entries, as one that found no room. An unknown flow may be wanted then, so none is deleted.
     is_partial: bool,
     expired_at: Duration,
 }
@@ -33,6 +33,8 @@ struct Entry {
     flow: FlowMod,
     xid: Option<Xid>,
     at: Duration,
+    /// When the switch was last known to have a flow in its place, which then was not idle.
+    seen_at: Duration,
 }
 
 /// A suppressed modification or deletion. It concerns the flows that the switch had at the time.
@@ -41,6 +43,8 @@ struct Sweep {
     filter: Filter,
     /// The new instructions; nothing for a deletion.
     instructions: Option<Instructions>,
+    /// The new cookie: a modification sets it in OpenFlow 1.0.
+    cookie: Option<u64>,
     at: Duration,
 }
 
@@ -50,45 +54,56 @@ const MAX_FLOWS: usize = 250_000;
 const MAX_SWEEPS: usize = 4_096;
 /// Time between two searches for flows that have timed out.
 const EXPIRE_EVERY: Duration = Duration::from_secs(10);
-/// Age below which an unknown flow stays: this guest may be about to add it too.
-const RECENT: Duration = Duration::from_secs(2);
 
 impl Flows {
-    pub(super) fn new(version: Version) -> Self {
-        let (entries, sweeps) = (BTreeMap::new(), VecDeque::new());
+    pub(super) fn new(version: Version, is_view: bool) -> Self {
         Self {
             version,
-            entries,
-            sweeps,
+            entries: BTreeMap::new(),
+            sweeps: VecDeque::new(),
             emptied: BTreeMap::new(),
-            joined_at: None,
+            is_view,
             is_partial: false,
             expired_at: Duration::ZERO,
         }
     }
 
+    /// Returns the entries that the change replaces or deletes.
     pub(super) fn note(
         &mut self,
         xid: Option<Xid>,
         change: &FlowMod,
         at: Duration,
-        is_sent: bool,
-    ) -> Result<(), Full> {
+    ) -> Result<Vec<Message>, Full> {
         if change.command == FlowModCommand::Add {
-            return self.add(xid, change, at, is_sent);
+            return self.add(xid, change, at);
         }
         let instructions = (!deletes(change)).then(|| change.instructions.clone());
-        let sweep = Sweep { filter: Filter::of(change), instructions, at };
-        let has_changed = self.apply(&sweep, is_sent);
+        let is_old_modification = self.version == Version::V1_0 && !deletes(change);
+        // Open vSwitch takes all ones for "leave the cookie".
+        let cookie = Some(change.cookie).filter(|it| is_old_modification && *it != u64::MAX);
+        let sweep = Sweep { filter: Filter::of(change), instructions, cookie, at };
+        let displaced = self.apply(&sweep);
         // A modification that selects nothing is an addition (OpenFlow 1.0.0 §4.6).
-        if self.version == Version::V1_0 && !has_changed && !deletes(change) {
-            self.add(xid, change, at, is_sent)?;
+        if is_old_modification && displaced.is_empty() {
+            self.add(xid, change, at)?;
         }
-        if is_sent { Ok(()) } else { self.remember(sweep) }
+        if !self.is_view {
+            self.remember(sweep)?;
+        }
+        Ok(displaced)
     }
 
-    pub(super) fn join(&mut self, at: Duration) {
-        *self = Self { joined_at: Some(at), ..Self::new(self.version) };
+    pub(super) fn has(&self, place: &Place) -> bool {
+        self.entries.contains_key(place)
+    }
+
+    pub(super) fn lose_track(&mut self) {
+        self.is_partial = true;
+    }
+
+    pub(super) fn forget_at(&mut self, flow: &FlowMod) {
+        self.entries.remove(&Place::of(flow));
     }
 
     pub(super) fn forget(&mut self, is_gone: impl Fn(&FlowMod) -> bool) {
@@ -115,33 +130,67 @@ impl Flows {
     }
 
     /// Returns the additions, and the changes to flows that the guest has not added.
-    pub(super) fn difference(
-        &self,
-        inventory: &Inventory,
-        claims: bool,
-    ) -> (Vec<Request>, Vec<Request>) {
+    pub(super) fn difference(&self, inventory: &Inventory) -> (Vec<Request>, Vec<Request>) {
         let now = inventory.asked_at;
         let (mut present, mut changes) = (BTreeSet::new(), Vec::new());
-        let cleared_at = self.joined_at.filter(|_| !self.has_same_permanent_flows(inventory));
-        for (found, age) in &inventory.flows {
-            let place = Place::of(found);
+        for found in inventory.flows() {
+            let place = Place::of(&found.flow);
             match self.entries.get(&place).filter(|entry| entry.is_alive(now)) {
-                Some(entry) => present.extend(does_the_same(&entry.flow, found).then_some(place)),
-                None => changes.extend(self.change_of(found, *age, now, claims, cleared_at)),
+                Some(entry) => {
+                    present.extend(does_the_same(&entry.flow, &found.flow).then_some(place))
+                }
+                None => changes.extend(self.change_of(found, inventory)),
             }
         }
-        let missing =
-            self.entries.iter().filter(|(place, it)| it.is_alive(now) && !present.contains(place));
+        let missing = self.entries.iter().filter(|(place, it)| {
+            it.is_alive(now) && !present.contains(place) && !it.modifies_others(inventory)
+        });
         // Later tables and higher priorities come first, so that no packet meets half a pipeline.
         (missing.rev().map(|(_, entry)| entry.addition(now)).collect(), changes)
     }
 
-    pub(super) fn settle(&mut self, claims: bool) {
-        self.sweeps.clear();
-        self.emptied.clear();
-        self.joined_at = None;
-        self.is_partial &= claims;
-        self.forget(|flow| !claims || !is_permanent(flow));
+    /// See [`Wanted::mismatches`](super::Wanted::mismatches).
+    pub(super) fn mismatches(
+        &mut self,
+        inventory: &Inventory,
+        until: Duration,
+        should_know: impl Fn(&Found) -> bool,
+    ) -> Vec<(Mismatch, Key)> {
+        let (now, mut all, mut known) = (inventory.asked_at, Vec::new(), BTreeSet::new());
+        for (place, entry) in &mut self.entries {
+            let found = inventory.flow_at(&entry.flow);
+            if let Some(found) = found {
+                entry.seen_at = now;
+                known.insert(Place::of(&found.flow));
+            }
+            let mismatch = match found {
+                _ if entry.at > until || !entry.is_alive(now) => continue,
+                Some(found)
+                    if does_the_same(&entry.flow, &found.flow)
+                        || !inventory.had_at(found, until) =>
+                {
+                    continue;
+                }
+                Some(_) => Mismatch::Different,
+                // A flow with a timeout may have ended.
+                None if !is_permanent(&entry.flow) || entry.modifies_others(inventory) => continue,
+                None => Mismatch::Missing,
+            };
+            all.push((mismatch, Key::Flow(place.clone())));
+        }
+        let counts = |found: &&Found| {
+            !self.is_partial
+                && is_permanent(&found.flow)
+                && inventory.had_at(found, until)
+                && should_know(found)
+        };
+        let others = inventory.flows_of_guests().filter(counts).map(|found| Place::of(&found.flow));
+        all.extend(
+            others
+                .filter(|place| !known.contains(place))
+                .map(|place| (Mismatch::Unknown, Key::Flow(place))),
+        );
+        all
     }
 
     fn add(
@@ -149,43 +198,37 @@ impl Flows {
         xid: Option<Xid>,
         flow: &FlowMod,
         at: Duration,
-        is_sent: bool,
-    ) -> Result<(), Full> {
+    ) -> Result<Vec<Message>, Full> {
         let place = Place::of(flow);
-        self.entries.remove(&place);
-        if is_sent && !is_permanent(flow) {
-            return Ok(());
-        }
-        if self.entries.len() >= MAX_FLOWS {
+        if self.entries.len() >= MAX_FLOWS && !self.has(&place) {
             self.is_partial = true;
             return Err(Full);
         }
-        self.entries.insert(place, Entry { flow: flow.clone(), xid, at });
-        Ok(())
+        let old = self.entries.insert(place, Entry { flow: flow.clone(), xid, at, seen_at: at });
+        Ok(old.map(|old| old.object()).into_iter().collect())
     }
 
-    /// Changes the entries that `sweep` selects; returns whether there are any.
-    fn apply(&mut self, sweep: &Sweep, is_sent: bool) -> bool {
+    /// Changes the entries that `sweep` selects; returns them as they were.
+    fn apply(&mut self, sweep: &Sweep) -> Vec<Message> {
         let candidates = match sweep.filter.only_place() {
             Some(place) => self.entries.range_mut(place..=place),
             None => self.entries.range_mut::<Place, _>(..),
         };
-        let (mut has_changed, mut deleted) = (false, Vec::new());
+        let (mut displaced, mut deleted) = (Vec::new(), Vec::new());
         for (place, entry) in candidates.filter(|(_, entry)| sweep.filter.selects(&entry.flow)) {
-            has_changed = true;
-            match &sweep.instructions {
-                Some(instructions) => entry.flow.instructions.clone_from(instructions),
-                None => deleted.push(place.clone()),
+            displaced.push(entry.object());
+            if !sweep.modify(&mut entry.flow) {
+                deleted.push(place.clone());
             }
         }
         for place in deleted {
             self.entries.remove(&place);
-            if !is_sent && !sweep.filter.goes_by_place() && self.emptied.len() < MAX_FLOWS {
+            if !self.is_view && !sweep.filter.goes_by_place() && self.emptied.len() < MAX_FLOWS {
                 self.emptied.insert(place, sweep.at);
             }
         }
         self.is_partial &= !(sweep.instructions.is_none() && sweep.filter.selects_all());
-        has_changed
+        displaced
     }
 
     fn remember(&mut self, sweep: Sweep) -> Result<(), Full> {
@@ -203,61 +246,60 @@ impl Flows {
         Ok(())
     }
 
-    fn has_same_permanent_flows(&self, inventory: &Inventory) -> bool {
-        let mut found = inventory.flows.iter().map(|(flow, _)| flow).filter(|flow| {
-            is_permanent(flow) && !reserved::is_flow(flow.cookie, &flow.fields, flow.hard_timeout)
-        });
-        let wanted = self.entries.values().filter(|entry| is_permanent(&entry.flow));
-        let is_wanted = |flow| {
-            self.entries.get(&Place::of(flow)).is_some_and(|it| does_the_same(&it.flow, flow))
-        };
-        found.clone().count() == wanted.count() && found.all(is_wanted)
-    }
-
     /// Returns what is to be done with a flow of the switch that the guest has not added.
-    fn change_of(
-        &self,
-        found: &FlowMod,
-        age: Duration,
-        now: Duration,
-        claims: bool,
-        cleared_at: Option<Duration>,
-    ) -> Option<Request> {
-        let strict = |command| FlowMod { command, cookie: 0, ..found.clone() };
-        let request = |change| Some(Request { xid: None, message: Message::FlowMod(change) });
-        let deletion = || request(strict(FlowModCommand::DeleteStrict).with_instructions([]));
-        // Flows that built-in forwarding has left would bypass the guest.
-        if cookie::is_batons(found.cookie) {
-            return deletion();
-        }
-        if self.is_partial || reserved::is_flow(found.cookie, &found.fields, found.hard_timeout) {
+    fn change_of(&self, found: &Found, inventory: &Inventory) -> Option<Request> {
+        let old = &found.flow;
+        if self.is_partial || reserved::is_flow(old.cookie, &old.fields, old.hard_timeout) {
             return None;
         }
-        let emptied_at = self.emptied.get(&Place::of(found)).copied().max(cleared_at);
-        let is_emptied = emptied_at.is_some_and(|at| at + age >= now);
-        if is_emptied || (claims && is_permanent(found) && age >= RECENT) {
-            return deletion();
-        }
-        let mut flow = found.clone();
-        for sweep in self.sweeps.iter().filter(|sweep| sweep.at + age >= now) {
-            if sweep.filter.selects(&flow) {
-                let Some(instructions) = &sweep.instructions else { return deletion() };
-                flow.instructions.clone_from(instructions);
-            }
-        }
-        if does_the_same(&flow, found) {
-            return None;
-        }
-        request(strict(FlowModCommand::ModifyStrict).with_instructions(flow.instructions))
+        let mut flow = old.clone();
+        let is_emptied =
+            self.emptied.get(&Place::of(old)).is_some_and(|at| inventory.had_at(found, *at));
+        let mut sweeps = self.sweeps.iter().filter(|sweep| inventory.had_at(found, sweep.at));
+        let change =
+            if is_emptied || sweeps.any(|it| it.filter.selects(&flow) && !it.modify(&mut flow)) {
+                FlowMod { command: FlowModCommand::DeleteStrict, cookie: 0, ..flow }
+                    .with_instructions([])
+            } else if does_the_same(&flow, old) {
+                return None;
+            } else {
+                FlowMod { command: FlowModCommand::ModifyStrict, ..flow }
+            };
+        Some(Request { xid: None, message: Message::FlowMod(change) })
+    }
+}
+
+impl Sweep {
+    /// Changes a flow; returns `false` if the sweep deletes it.
+    fn modify(&self, flow: &mut FlowMod) -> bool {
+        let Some(instructions) = &self.instructions else { return false };
+        flow.instructions.clone_from(instructions);
+        flow.cookie = self.cookie.unwrap_or(flow.cookie);
+        true
     }
 }
 
 impl Entry {
     /// Returns whether the switch would still have the flow, even if no packet had used it.
     fn is_alive(&self, now: Duration) -> bool {
-        let lasts =
-            |seconds: u16| seconds == 0 || now < self.at + Duration::from_secs(seconds.into());
-        lasts(self.flow.idle_timeout) && lasts(self.flow.hard_timeout)
+        let lasts = |seconds: u16, since: Duration| {
+            seconds == 0 || now < since + Duration::from_secs(seconds.into())
+        };
+        lasts(self.flow.idle_timeout, self.seen_at) && lasts(self.flow.hard_timeout, self.at)
+    }
+
+    /// Returns whether the entry is a modification of OpenFlow 1.0 that selects flows of other guests, and so adds none.
+    fn modifies_others(&self, inventory: &Inventory) -> bool {
+        let filter = || Filter::of(&self.flow);
+        self.flow.command == FlowModCommand::Modify
+            && inventory.flow_at(&self.flow).is_none()
+            && inventory
+                .flows_of_guests()
+                .any(|found| inventory.had_at(found, self.at) && filter().selects(&found.flow))
+    }
+
+    fn object(&self) -> Message {
+        Message::FlowMod(FlowMod { command: FlowModCommand::Add, ..self.flow.clone() })
     }
 
     /// Returns the write that adds the flow for the rest of its life.
@@ -272,35 +314,4 @@ impl Entry {
         };
         Request { xid: self.xid, message: Message::FlowMod(flow) }
     }
-}
-
-pub(super) fn is_permanent(flow: &FlowMod) -> bool {
-    (flow.idle_timeout, flow.hard_timeout) == (0, 0)
-}
-
-/// Returns whether one flow can stand for the other. The lengths of timeouts do not count: Faucet chooses them at random.
-fn does_the_same(one: &FlowMod, other: &FlowMod) -> bool {
-    let state_key = |flow: &FlowMod| {
-        let instructions: BTreeSet<_> =
-            flow.instructions.iter().cloned().filter_map(plain).collect();
-        (flow.cookie, is_permanent(flow), instructions)
-    };
-    state_key(one) == state_key(other)
-}
-
-/// Returns an instruction without what has no effect, which a switch need not report.
-fn plain(mut instruction: Instruction) -> Option<Instruction> {
-    let (Instruction::ApplyActions(actions) | Instruction::WriteActions(actions)) =
-        &mut instruction
-    else {
-        return Some(instruction);
-    };
-    for action in actions.iter_mut() {
-        if let Action::Output { port, max_len } = action
-            && *port != PortNo::CONTROLLER
-        {
-            *max_len = 0;
-        }
-    }
-    (!actions.is_empty()).then_some(instruction)
 }

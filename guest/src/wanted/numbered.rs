@@ -1,10 +1,12 @@
 //! The groups or the meters that a guest wants.
 
-use super::{Full, Request};
+use super::{Full, Mismatch, Request};
+use crate::place::make_plain;
 use openflow::{
     GroupId, GroupMod, GroupModCommand, Message, MeterId, MeterMod, MeterModCommand, Xid,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// Objects of one kind, by their numbers.
 #[derive(Debug)]
@@ -13,6 +15,8 @@ pub(super) struct Numbered<T> {
     /// The numbers of suppressed deletions, which may include [`Object::ALL`].
     deleted: BTreeSet<u32>,
     writes: u64,
+    /// Whether only the entries matter, and no deletion is remembered.
+    is_view: bool,
 }
 
 #[derive(Debug)]
@@ -21,6 +25,7 @@ struct Entry<T> {
     xid: Option<Xid>,
     /// Its place among the guest's writes: a group may name one that was added before it.
     order: u64,
+    at: Duration,
 }
 
 /// A group or a meter.
@@ -34,65 +39,94 @@ pub(super) trait Object: Clone {
     fn put(&self, exists: bool) -> Message;
 
     fn delete(&self) -> Message;
+
+    /// Returns whether a switch that was given one would report the other.
+    fn does_the_same(&self, other: &Self) -> bool;
 }
 
 /// Objects and deletions that are remembered for one switch.
 const MAX_OBJECTS: usize = 65_536;
 
 impl<T: Object> Numbered<T> {
-    pub(super) fn put(&mut self, xid: Option<Xid>, object: &T) -> Result<(), Full> {
-        self.forget(object.number());
+    pub(super) fn new(is_view: bool) -> Self {
+        Self { entries: BTreeMap::new(), deleted: BTreeSet::new(), writes: 0, is_view }
+    }
+
+    /// Returns the object that this one replaces.
+    pub(super) fn put(
+        &mut self,
+        xid: Option<Xid>,
+        object: &T,
+        at: Duration,
+    ) -> Result<Vec<Message>, Full> {
+        let displaced = self.forget(object.number());
         self.check_room()?;
         self.writes += 1;
         self.entries
-            .insert(object.number(), Entry { object: object.clone(), xid, order: self.writes });
-        Ok(())
+            .insert(object.number(), Entry { object: object.clone(), xid, order: self.writes, at });
+        Ok(displaced)
     }
 
-    pub(super) fn delete(&mut self, number: u32, is_sent: bool) -> Result<(), Full> {
+    /// Returns the objects that are deleted.
+    pub(super) fn delete(&mut self, number: u32) -> Result<Vec<Message>, Full> {
+        let mut displaced = self.forget(number);
         if number == T::ALL {
-            *self = Self::default();
+            self.deleted.clear();
+            displaced
+                .extend(std::mem::take(&mut self.entries).values().map(|it| it.object.put(false)));
         }
-        self.forget(number);
-        if !is_sent {
+        self.writes += 1;
+        if !self.is_view {
             self.check_room()?;
             self.deleted.insert(number);
         }
-        Ok(())
+        Ok(displaced)
     }
 
-    pub(super) fn forget(&mut self, number: u32) {
-        self.entries.remove(&number);
+    pub(super) fn forget(&mut self, number: u32) -> Vec<Message> {
         self.deleted.remove(&number);
+        self.entries.remove(&number).iter().map(|it| it.object.put(false)).collect()
     }
 
-    /// Returns whether a take-over may have something to do.
+    pub(super) fn has(&self, number: u32) -> bool {
+        self.entries.contains_key(&number)
+    }
+
+    /// Returns whether the guest uses objects of this kind.
     pub(super) fn matters(&self) -> bool {
-        !self.entries.is_empty() || !self.deleted.is_empty()
+        self.writes > 0
     }
 
     /// Returns the additions and modifications, and the deletions.
-    pub(super) fn difference(&self, found: &[T]) -> (Vec<Request>, Vec<Request>) {
-        let mut found: BTreeMap<u32, &T> = found.iter().map(|it| (it.number(), it)).collect();
+    pub(super) fn difference(&self, found: &BTreeMap<u32, T>) -> (Vec<Request>, Vec<Request>) {
         let mut entries: Vec<_> = self.entries.values().collect();
         entries.sort_by_key(|entry| entry.order);
         let mut puts = Vec::new();
         for Entry { object, xid, .. } in entries {
-            let old = found.remove(&object.number());
-            let message = object.put(old.is_some());
-            if old.is_none_or(|old| old.put(true) != message) {
-                puts.push(Request { xid: *xid, message });
+            let old = found.get(&object.number());
+            if old.is_none_or(|old| !old.does_the_same(object)) {
+                puts.push(Request { xid: *xid, message: object.put(old.is_some()) });
             }
         }
-        found.retain(|number, _| self.deleted.contains(number) || self.deleted.contains(&T::ALL));
-        (puts, found.values().map(|it| Request { xid: None, message: it.delete() }).collect())
+        let is_deleted = |number: &u32| {
+            !self.has(*number) && (self.deleted.contains(number) || self.deleted.contains(&T::ALL))
+        };
+        let deleted = found.iter().filter(|(number, _)| is_deleted(number));
+        (puts, deleted.map(|(_, it)| Request { xid: None, message: it.delete() }).collect())
     }
 
-    pub(super) fn settle(&mut self, claims: bool) {
-        self.deleted.clear();
-        if !claims {
-            self.entries.clear();
-        }
+    /// Returns the entries of the time up to `until` that the switch lacks, or has in another form.
+    pub(super) fn mismatches(
+        &self,
+        found: &BTreeMap<u32, T>,
+        until: Duration,
+    ) -> impl Iterator<Item = (Mismatch, u32)> {
+        let settled = self.entries.iter().filter(move |(_, entry)| entry.at <= until);
+        settled.filter_map(|(number, entry)| match found.get(number) {
+            Some(old) if old.does_the_same(&entry.object) => None,
+            Some(_) => Some((Mismatch::Different, *number)),
+            None => Some((Mismatch::Missing, *number)),
+        })
     }
 
     fn check_room(&mut self) -> Result<(), Full> {
@@ -102,12 +136,6 @@ impl<T: Object> Numbered<T> {
         // An unknown object may be wanted from now on.
         self.deleted.remove(&T::ALL);
         Err(Full)
-    }
-}
-
-impl<T> Default for Numbered<T> {
-    fn default() -> Self {
-        Self { entries: BTreeMap::new(), deleted: BTreeSet::new(), writes: 0 }
     }
 }
 
@@ -126,6 +154,15 @@ impl Object for GroupMod {
     fn delete(&self) -> Message {
         Message::GroupMod(Self::delete(self.group_id))
     }
+
+    fn does_the_same(&self, other: &Self) -> bool {
+        let plain = |group: &Self| {
+            let mut plain = Self::add(group.kind, group.group_id, group.buckets.clone());
+            plain.buckets.iter_mut().flat_map(|bucket| &mut bucket.actions).for_each(make_plain);
+            plain
+        };
+        plain(self) == plain(other)
+    }
 }
 
 impl Object for MeterMod {
@@ -142,5 +179,9 @@ impl Object for MeterMod {
 
     fn delete(&self) -> Message {
         Message::MeterMod(Self::delete(self.meter_id))
+    }
+
+    fn does_the_same(&self, other: &Self) -> bool {
+        self.put(true) == other.put(true)
     }
 }

@@ -54,7 +54,7 @@ fn a_hung_guest_is_seen_within_a_second_and_must_prove_itself_again() {
 
 #[test]
 fn a_guest_that_does_not_read_gets_no_more_packet_ins() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.node.has_room = false;
     assert_eq!(rig.hear(Heard::Own, 1), []);
     assert_eq!(rig.count(Count::Dropped), 1);
@@ -62,7 +62,7 @@ fn a_guest_that_does_not_read_gets_no_more_packet_ins() {
 
 #[test]
 fn roles_and_masks_work_without_reaching_the_switch() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.send(Message::SetAsync(AsyncConfig::default().with(AsyncKind::PACKET_IN_MASTER, 0)));
     assert_eq!(rig.hear(Heard::Own, 1), []);
     let slave = RoleRequest::new(Role::Slave, GenerationId(7));
@@ -75,7 +75,7 @@ fn roles_and_masks_work_without_reaching_the_switch() {
 
 #[test]
 fn a_standby_reads_back_its_own_configuration() {
-    let mut rig = Rig::new(STANDBY);
+    let mut rig = Rig::started(STANDBY);
     let config = SwitchConfig { flags: 0, miss_send_len: 0xffff };
     rig.send(Message::SetConfig(config));
     assert_eq!(rig.send(Message::GetConfigRequest), [Message::GetConfigReply(config)]);
@@ -87,7 +87,7 @@ fn a_standby_reads_back_its_own_configuration() {
 fn an_error_of_the_switch_reaches_the_guest_even_for_a_replayed_write() {
     let mut rig = Rig::new(STANDBY);
     let wrong = flow(1).with_table(TableId(200));
-    assert_eq!(rig.write(wrong.clone()), []);
+    assert_eq!((rig.write(wrong.clone()), rig.pass(1)), (vec![], vec![]));
     assert_eq!(error(&rig.turn(Say::Ours)), ErrorCode::FLOW_MOD_TABLE_ID);
     assert_eq!(error(&rig.write(wrong)), ErrorCode::FLOW_MOD_TABLE_ID);
 }
@@ -115,6 +115,7 @@ fn a_bundle_is_decided_at_its_commit() {
         let mut rig = Rig::new(STANDBY);
         assert_eq!(rig.send(control(OpenRequest)), [control(OpenReply)]);
         rig.send(add.clone());
+        rig.pass(1);
         rig
     };
 

@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod connection;
+mod extensions;
+mod model;
 mod moves;
 mod random;
 mod reserved;
@@ -11,7 +13,7 @@ mod take_over;
 use bytes::Bytes;
 use guest::{Count, Host, Relay, TICK_EVERY, Timeouts};
 use migration::NodeId;
-use migration::seat::Say;
+use migration::seat::{GuestNote, Say};
 use network::declared::{Declared, Target, cookie};
 use openflow::{
     Action, Dpid, ErrorCode, FlowMod, FlowStatsRequest, Frame, Hello, Match, Message,
@@ -27,6 +29,7 @@ struct Rig {
 }
 
 struct Node {
+    version: Version,
     now: Duration,
     say: Say,
     /// Writes after which the lease lapses.
@@ -37,6 +40,7 @@ struct Node {
     from_switch: VecDeque<Frame>,
     to_guest: Vec<Frame>,
     to_owner: Vec<Message>,
+    notes: Vec<GuestNote>,
     has_room: bool,
     counts: Vec<Count>,
 }
@@ -51,18 +55,47 @@ const XID: Xid = Xid(0xabcd_0000);
 impl Rig {
     /// Returns a guest that has finished its handshake.
     fn new(say: Say) -> Self {
-        let mut node = Node::new(say);
-        let mut rig = Self { relay: Relay::open(&mut node, VERSION, TIMEOUTS), node };
-        rig.send(hello(VERSION));
-        rig.send(Message::FeaturesRequest);
-        rig.turn(say);
-        rig.node.to_switch.clear();
+        Self::of_version(VERSION, say)
+    }
+
+    fn of_version(version: Version, say: Say) -> Self {
+        let mut node = Node::of_version(version, say);
+        Self { relay: Relay::open(&mut node, version, TIMEOUTS), node }.greeted()
+    }
+
+    /// Returns a guest whose next writes are no part of its configuration.
+    fn started(say: Say) -> Self {
+        let mut rig = Self::new(say);
+        rig.pass(6);
+        rig.send(Message::EchoReply(Bytes::new()));
         rig
+    }
+
+    /// Starts the guest again, with a configuration.
+    fn restarted(self, configuration: impl IntoIterator<Item = FlowMod>) -> Self {
+        let Self { relay, mut node } = self;
+        let relay = Relay::reopen(&mut node, VERSION, TIMEOUTS, relay.close());
+        Self { relay, node }.greeted().configured(configuration)
+    }
+
+    fn configured(mut self, configuration: impl IntoIterator<Item = FlowMod>) -> Self {
+        configuration.into_iter().for_each(|change| drop(self.write(change)));
+        self.pass(6);
+        self
+    }
+
+    fn greeted(mut self) -> Self {
+        self.send(hello(self.node.version));
+        self.send(Message::FeaturesRequest);
+        self.turn(self.node.say);
+        self.node.to_switch.clear();
+        self
     }
 
     /// Sends a message as the guest; returns the answers.
     fn send(&mut self, message: Message) -> Vec<Message> {
-        self.relay.handle_guest(&mut self.node, &encoded(XID, &message)).unwrap();
+        let bytes = encoded_in(self.node.version, XID, &message);
+        self.relay.handle_guest(&mut self.node, &bytes).unwrap();
         self.deliver()
     }
 
@@ -99,7 +132,10 @@ impl Rig {
         }
         let told = self.node.to_guest.drain(..).filter_map(|frame| match frame.message {
             Message::Hello(_) | Message::EchoRequest(_) => None,
-            Message::PacketIn(_) | Message::FlowRemoved(_) => Some(frame.message),
+            Message::PacketIn(_)
+            | Message::FlowRemoved(_)
+            | Message::PortStatus(_)
+            | Message::Nicira(_) => Some(frame.message),
             answer => {
                 assert_eq!(frame.xid, XID, "{answer:?}");
                 Some(answer)
@@ -135,27 +171,38 @@ impl Rig {
 
 impl Node {
     fn new(say: Say) -> Self {
+        Self::of_version(VERSION, say)
+    }
+
+    fn of_version(version: Version, say: Say) -> Self {
         let mut node = Self {
+            version,
             now: Duration::ZERO,
             say,
             writes_left: usize::MAX,
             declared: Target::default(),
-            switch: Switch::new(Dpid(1), 4),
+            switch: Switch::new(Dpid(1), 4).with_versions(&[version]),
             to_switch: vec![],
             from_switch: VecDeque::new(),
             to_guest: vec![],
             to_owner: vec![],
+            notes: vec![],
             has_room: true,
             counts: vec![],
         };
         node.switch.connect(ConnectionId(1), &mut vec![]);
-        node.feed(Xid(0), &hello(VERSION));
+        node.feed(Xid(0), &hello(version));
         node
     }
 
     fn feed(&mut self, xid: Xid, message: &Message) {
         let mut outputs = vec![];
-        self.switch.handle(ConnectionId(1), &encoded(xid, message), self.now, &mut outputs);
+        self.switch.handle(
+            ConnectionId(1),
+            &encoded_in(self.version, xid, message),
+            self.now,
+            &mut outputs,
+        );
         for output in outputs {
             if let Output::Send { frame, .. } = output {
                 self.from_switch.push_back(frame);
@@ -187,7 +234,7 @@ impl Host for Node {
             self.writes_left -= 1;
         }
         let xid = xid.unwrap_or(Xid(self.to_switch.len() as u32 + 1));
-        self.to_switch.push(Frame { version: VERSION, xid, message: message.clone() });
+        self.to_switch.push(Frame { version: self.version, xid, message: message.clone() });
         self.feed(xid, message);
         Some(xid)
     }
@@ -200,6 +247,10 @@ impl Host for Node {
         self.to_owner.push(message.clone());
     }
 
+    fn send_note(&mut self, _: NodeId, note: GuestNote) {
+        self.notes.push(note);
+    }
+
     fn guest_has_room(&self) -> bool {
         self.has_room
     }
@@ -210,8 +261,12 @@ impl Host for Node {
 }
 
 fn encoded(xid: Xid, message: &Message) -> Bytes {
+    encoded_in(VERSION, xid, message)
+}
+
+fn encoded_in(version: Version, xid: Xid, message: &Message) -> Bytes {
     let mut bytes = vec![];
-    openflow::encode(VERSION, xid, message, &mut bytes).unwrap();
+    openflow::encode(version, xid, message, &mut bytes).unwrap();
     bytes.into()
 }
 

@@ -15,7 +15,7 @@ impl Rig {
     }
 }
 
-fn packet(byte: u8) -> PacketIn {
+pub(super) fn packet(byte: u8) -> PacketIn {
     PacketIn {
         buffer_id: BufferId::NO_BUFFER,
         total_len: 1,
@@ -33,7 +33,7 @@ fn answer(byte: u8) -> Message {
 
 #[test]
 fn late_answers_go_to_the_new_owner_while_copies_wait() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.turn(Say::Undecided);
     rig.send(answer(1));
     rig.turn(STANDBY);
@@ -46,7 +46,7 @@ fn late_answers_go_to_the_new_owner_while_copies_wait() {
 
 #[test]
 fn a_standby_forwards_only_what_no_other_guest_sends() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.hear(Heard::Own, 1);
     rig.turn(STANDBY);
     rig.pass(2);
@@ -54,27 +54,52 @@ fn a_standby_forwards_only_what_no_other_guest_sends() {
     let lldp = PacketOut::new([], [&[0; 12][..], &[0x88, 0xcc]].concat().into());
     let flooded = Message::PacketOut(PacketOut { in_port: PortNo(1), ..lldp.clone() });
     let probe = Message::PacketOut(lldp);
-    for message in [answer(1), answer(2), answer(3), probe.clone(), flooded] {
+    let arp = |operation| {
+        let data = [&[0; 12][..], &[0x08, 0x06, 0, 1, 8, 0, 6, 4, 0, operation]].concat();
+        Message::PacketOut(PacketOut::new([], data.into()))
+    };
+    for message in [answer(1), answer(2), answer(3), probe.clone(), flooded, arp(1), arp(2)] {
         rig.send(message);
     }
-    assert_eq!(rig.node.to_owner, [answer(1), probe]);
+    assert_eq!(rig.node.to_owner, [answer(1), probe, arp(1)]);
 }
 
 #[test]
-fn a_former_owner_that_claims_the_switch_forwards_answers_only() {
-    let mut rig = Rig::new(Say::Ours);
-    rig.write(FlowMod::delete());
+fn a_former_owner_forwards_changes_up_to_a_deletion_of_all_flows() {
+    let mut rig = Rig::new(Say::Ours).configured([FlowMod::delete()]);
     rig.turn(STANDBY);
-    let learnt = flow(2).with_idle_timeout(10);
-    for change in [FlowMod::delete(), flow(1), learnt.clone()] {
+    for change in [flow(1), FlowMod::delete(), flow(2)] {
         rig.write(change);
     }
-    assert_eq!(rig.node.to_owner, [Message::FlowMod(learnt)]);
+    assert_eq!(rig.node.to_owner, [Message::FlowMod(flow(1))]);
+}
+
+#[test]
+fn a_late_answer_waits_until_the_node_knows_that_it_decides() {
+    let mut rig = Rig::started(STANDBY);
+    rig.relay.handle_late(&mut rig.node, Message::FlowMod(flow(1)));
+    rig.turn(Say::Ours);
+    assert_eq!(rig.flows(), [1]);
+}
+
+#[test]
+fn a_flow_for_a_copy_stays_out_though_the_guest_has_answered_echoes_out_of_turn() {
+    let mut rig = Rig::started(STANDBY);
+    rig.hear(Heard::Copy, 1);
+    rig.turn(Say::Ours);
+    let echo = encoded(Xid(1), &Message::EchoReply(Bytes::new()));
+    let (for_copy, by_user) = (Message::FlowMod(flow(1)), Message::FlowMod(flow(2)));
+    let [for_copy, packet, by_user] = [for_copy, answer(1), by_user].map(|it| encoded(XID, &it));
+    for message in [&echo, &echo, &for_copy, &packet, &echo, &by_user, &echo] {
+        rig.relay.handle_guest(&mut rig.node, message).unwrap();
+        rig.deliver();
+    }
+    assert_eq!(rig.flows(), [2]);
 }
 
 #[test]
 fn a_new_owner_sends_late_answers_but_not_its_own_to_copies() {
-    let mut rig = Rig::new(STANDBY);
+    let mut rig = Rig::started(STANDBY);
     rig.hear(Heard::Copy, 1);
     rig.hear(Heard::Copy, 2);
     rig.turn(Say::Ours);
@@ -89,7 +114,7 @@ fn a_new_owner_sends_late_answers_but_not_its_own_to_copies() {
 
 #[test]
 fn a_new_owners_packet_ins_wait_until_its_guest_has_answered_the_copies() {
-    let mut rig = Rig::new(STANDBY);
+    let mut rig = Rig::started(STANDBY);
     rig.hear(Heard::Copy, 1);
     rig.node.say = Say::Ours;
     rig.relay.follow(&mut rig.node);
@@ -107,7 +132,7 @@ fn a_new_owners_packet_ins_wait_until_its_guest_has_answered_the_copies() {
 
 #[test]
 fn a_write_that_the_fence_stops_waits_with_its_barrier() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.node.writes_left = 0;
     rig.write(flow(1));
     assert_eq!((rig.send(Message::BarrierRequest), rig.flows()), (vec![], vec![]));
@@ -116,7 +141,7 @@ fn a_write_that_the_fence_stops_waits_with_its_barrier() {
 
 #[test]
 fn after_a_long_wait_flows_are_sent_and_packets_are_not() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     rig.turn(Say::Undecided);
     for message in [answer(1), Message::FlowMod(flow(1)), Message::BarrierRequest] {
         rig.send(message);
@@ -128,7 +153,7 @@ fn after_a_long_wait_flows_are_sent_and_packets_are_not() {
 
 #[test]
 fn a_multipart_reply_is_whole_though_the_switch_moves_between_its_parts() {
-    let mut rig = Rig::new(Say::Ours);
+    let mut rig = Rig::started(Say::Ours);
     (0..350).for_each(|priority| rig.other_writes(flow(priority)));
     rig.relay.handle_guest(&mut rig.node, &encoded(XID, &ask_flows())).unwrap();
     for say in [Say::Undecided, STANDBY, Say::Ours] {

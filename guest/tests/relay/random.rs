@@ -35,7 +35,7 @@ fn change() -> impl Strategy<Value = FlowMod> {
 fn event() -> impl Strategy<Value = Event> {
     prop_oneof![
         6 => change().prop_map(|change| Event::Write(Box::new(change))),
-        3 => select(vec![Say::Ours, STANDBY, Say::Undecided, Say::Vacant]).prop_map(Event::Turn),
+        3 => select(vec![Say::Ours, Say::Undecided, Say::Vacant]).prop_map(Event::Turn),
         1 => (0..3_usize).prop_map(Event::LapseAfter),
         1 => (1..5_u64).prop_map(Event::Pass),
     ]
@@ -55,11 +55,11 @@ proptest! {
 
     #[test]
     #[ignore = "test-all: slow"]
-    fn the_switch_ends_up_as_if_the_guest_had_always_owned_it(
+    fn the_switch_ends_up_as_if_a_lone_guest_had_never_lost_it(
         events in vec(event(), 0..40),
         claims: bool,
     ) {
-        let (mut rig, mut direct) = (Rig::new(STANDBY), Rig::new(STANDBY));
+        let (mut rig, mut direct) = (Rig::new(Say::Vacant), Rig::new(Say::Vacant));
         rig.declare(flow(9));
         if claims {
             rig.write(FlowMod::delete());

@@ -8,6 +8,7 @@ use crate::NodeId;
 use crate::gate::{Mode, Order};
 use network::App;
 use openflow::{Message, PacketIn, Role};
+use serde::{Deserialize, Serialize};
 
 /// A packet-in for the guest.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -29,6 +30,42 @@ pub enum Writer {
     Undecided,
     /// No node serves the switch.
     Vacant,
+}
+
+/// What the nodes of a switch tell each other about their guests.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum GuestNote {
+    /// Standby to owner: confirm this once your guest has had its turn at every event so far.
+    Ask {
+        /// The standby's clock.
+        stamp_us: u64,
+        /// The id of the configuration that the standby takes to be in force.
+        configuration: Option<u64>,
+    },
+    /// Owner to standby: it has.
+    Confirm {
+        /// That of the question.
+        stamp_us: u64,
+        /// Changes that the owner's guest has made so far.
+        writes: u64,
+    },
+    /// Owner to a standby that knows another one: this configuration is in force.
+    Configuration(GuestConfiguration),
+    /// Owner to standbys: its guest's deletions, modifications, groups and meters, as a stream of OpenFlow messages.
+    Changed(Vec<u8>),
+}
+
+/// The writes with which a guest has started.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct GuestConfiguration {
+    /// The sum of `writes`.
+    pub id: u64,
+    /// Time since the guest connected.
+    pub age_ms: u64,
+    /// A digest of each write.
+    pub writes: Vec<u64>,
+    /// A digest of the place of each flow, and of the number of each group and meter.
+    pub objects: Vec<u64>,
 }
 
 impl<A: App> Seat<A> {

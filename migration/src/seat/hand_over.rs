@@ -312,7 +312,7 @@ impl<A: App> Seat<A> {
         let party = self.party.as_mut().filter(|party| party.id() == id)?;
         match body {
             // These are dealt with before they get here.
-            Body::Start { .. } | Body::Unplugged(_) | Body::Late(_) => None,
+            Body::Start { .. } | Body::Unplugged(_) | Body::Late(_) | Body::Guest(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
                 let probe_us = party.probe_us(from, out.unix_us());

@@ -45,7 +45,7 @@ mod wire;
 pub use crate::compat::seat::*;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
-pub use guest::{GuestPacket, Writer};
+pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
 pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};
 pub use meter::MeterChange;

@@ -1,5 +1,6 @@
 //! What parties of a hand-over send each other.
 
+use super::GuestNote;
 use crate::engine::Terms;
 use crate::report::Mark;
 use crate::{MigrationId, NodeId};
@@ -63,6 +64,8 @@ pub enum Body {
     /// Former owner to owner, outside of migrations: late answers of its guest, as a stream of OpenFlow messages. From the
     /// second level of the cluster on.
     Late(Vec<u8>),
+    /// Between nodes with guests, outside of migrations. From the third level of the cluster on.
+    Guest(GuestNote),
 }
 
 /// The source's part of a migration's report.

@@ -3,7 +3,7 @@
 use super::{Registry, SharedState};
 use crate::clock::millis;
 use baton_proto::admin::Guest;
-use guest::{Count, State};
+use guest::{Count, Disagreement, State};
 use migration::NodeId;
 use openflow::Dpid;
 use std::net::SocketAddr;
@@ -19,6 +19,8 @@ pub struct GuestView {
     pub why: String,
     /// For how long it has left an echo request unanswered.
     pub behind: Duration,
+    /// Where it differs from the switch.
+    pub disagreement: Disagreement,
     /// Messages since the session with the switch began, in the order of [`Count::ALL`].
     pub counts: [u64; Count::ALL.len()],
 }
@@ -70,6 +72,7 @@ impl SharedState {
 
 pub(super) fn sum(node: NodeId, address: SocketAddr, views: &[GuestView]) -> Guest {
     let worst = views.iter().max_by_key(|view| view.state);
+    let differing = views.iter().map(|view| &view.disagreement).find(|it| it.objects > 0);
     let total = |count: Count| views.iter().map(|view| view.counts[count as usize]).sum();
     Guest {
         node: node.0,
@@ -83,5 +86,7 @@ pub(super) fn sum(node: NodeId, address: SocketAddr, views: &[GuestView]) -> Gue
         replayed: total(Count::Replayed),
         forwarded: total(Count::Forwarded),
         dropped: total(Count::Dropped),
+        disagreements: views.iter().map(|view| view.disagreement.objects).sum(),
+        disagreement: differing.map(|it| it.example.clone()).unwrap_or_default(),
     }
 }

@@ -5,7 +5,7 @@ use crate::guest::Link;
 use crate::log_target;
 use guest::{Count, Host};
 use migration::ownership::{Level, Ownership};
-use migration::seat::{Body, HandOver, Io, Seat, Writer};
+use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
@@ -26,19 +26,41 @@ pub(super) struct GuestDriver<'a, 'b> {
     pub(super) counts: &'a mut [u64; Count::ALL.len()],
     /// Late answers, which share one message so that they do not crowd out those of hand-overs.
     pub(super) late: Option<(NodeId, Vec<u8>)>,
+    /// Changes for the standbys, which share one message too.
+    pub(super) changes: Vec<u8>,
 }
 
-/// Bytes of late answers after which the next message between nodes begins.
+/// Bytes of late answers or changes after which the next message between nodes begins.
 const LATE_CHUNK: usize = 256 << 10;
 
 impl GuestDriver<'_, '_> {
     /// Sends the late answers that were collected, if the owner can read them.
     pub(super) fn send_late(&mut self) {
         let Some((owner, bytes)) = self.late.take() else { return };
+        self.tell(owner, Level::SECOND, Body::Late(bytes));
+    }
+
+    /// Sends the changes that were collected to every other node that has a session with the switch.
+    pub(super) fn send_changes(&mut self) {
+        if self.changes.is_empty() {
+            return;
+        }
+        let (driver, changes) = (&self.ctx.driver, std::mem::take(&mut self.changes));
+        let standbys: Vec<_> = driver.read(|state| {
+            let connected = state.switches().get(&driver.state.dpid).map(|it| it.connected.keys());
+            connected.into_iter().flatten().copied().filter(|node| *node != driver.me()).collect()
+        });
+        for node in standbys {
+            self.send_note(node, GuestNote::Changed(changes.clone()));
+        }
+    }
+
+    /// Sends a message if the cluster has reached the `level` at which every node can read it.
+    fn tell(&mut self, to: NodeId, level: Level, body: Body) {
         let driver = &mut self.ctx.driver;
-        if driver.read(Ownership::level) >= Level::SECOND {
+        if driver.read(Ownership::level) >= level {
             let (dpid, migration, from) = (driver.state.dpid, MigrationId::default(), driver.me());
-            driver.tell(owner, HandOver { dpid, migration, from, body: Body::Late(bytes) });
+            driver.tell(to, HandOver { dpid, migration, from, body });
         }
     }
 }
@@ -80,6 +102,27 @@ impl Host for GuestDriver<'_, '_> {
         }
         if bytes.len() >= LATE_CHUNK {
             self.send_late();
+        }
+    }
+
+    fn serves(&self, node: NodeId) -> bool {
+        self.ctx.driver.read(|state| state.can_serve(node, self.ctx.driver.state.dpid))
+    }
+
+    fn send_note(&mut self, to: NodeId, note: GuestNote) {
+        self.tell(to, Level::THIRD, Body::Guest(note));
+    }
+
+    fn send_to_standbys(&mut self, message: &Message) {
+        // The message was read in this version, so it can be written in it.
+        let _ = openflow::encode(
+            self.ctx.driver.state.shared.version,
+            Xid(0),
+            message,
+            &mut self.changes,
+        );
+        if self.changes.len() >= LATE_CHUNK {
+            self.send_changes();
         }
     }
 

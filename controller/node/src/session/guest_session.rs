@@ -6,8 +6,8 @@ use super::timers::Timer;
 use crate::guest::{Link, LinkEvent};
 use crate::log_target;
 use crate::registry::GuestView;
-use guest::{Count, Relay, State, TICK_EVERY, Violation};
-use migration::seat::Io;
+use guest::{Count, Memory, Relay, State, TICK_EVERY, Violation};
+use migration::seat::{Body, HandOver, Io};
 use network::declared::Target;
 use openflow::framing::Frames;
 use openflow::{Frame, Refusal};
@@ -22,6 +22,8 @@ pub(super) struct GuestSession {
     pub(super) link: Link,
     /// One per connection: a guest that reconnects starts without state.
     relay: Option<Relay>,
+    /// What the last connection has left.
+    memory: Memory,
     awaits_hello: bool,
     /// Time before the next attempt to connect.
     pause: Duration,
@@ -55,6 +57,7 @@ impl GuestSession {
             address,
             link: Link::dial(address, Duration::ZERO),
             relay: None,
+            memory: Memory::default(),
             awaits_hello: false,
             pause: MIN_PAUSE,
             declared: Arc::default(),
@@ -82,12 +85,16 @@ impl GuestSession {
         self.with_relay(ctx, |relay, host| relay.handle_switch(host, frame)).unwrap_or(false)
     }
 
-    /// Handles late answers from a former owner's guest.
-    pub(super) fn handle_late(&mut self, ctx: &mut SeatContext<'_>, bytes: Vec<u8>) {
-        self.with_relay(ctx, |relay, host| {
-            for frame in Frames::of(bytes.into()).flatten() {
-                relay.handle_late(host, frame.message);
+    /// Handles late answers from a former owner's guest, and notes from other relays.
+    pub(super) fn handle_peer(&mut self, ctx: &mut SeatContext<'_>, message: HandOver) {
+        self.with_relay(ctx, |relay, host| match message.body {
+            Body::Late(bytes) => {
+                for frame in Frames::of(bytes.into()).flatten() {
+                    relay.handle_late(host, frame.message);
+                }
             }
+            Body::Guest(note) => relay.handle_note(host, message.from, note),
+            _ => {}
         });
     }
 
@@ -141,7 +148,10 @@ impl GuestSession {
             (ctx.driver.state.shared.version, ctx.driver.io.node.config.guest.patience);
         ctx.driver.io.timers.set(Timer::Guest, TICK_EVERY);
         self.awaits_hello = true;
-        self.with_host(ctx, |relay, host| *relay = Some(Relay::open(host, version, timeouts)));
+        let memory = std::mem::take(&mut self.memory);
+        self.with_host(ctx, |relay, host| {
+            *relay = Some(Relay::reopen(host, version, timeouts, memory));
+        });
     }
 
     fn read(&mut self, ctx: &mut SeatContext<'_>) -> Result<(), Disconnect> {
@@ -162,7 +172,10 @@ impl GuestSession {
     fn reconnect(&mut self, ctx: &SeatContext<'_>, cause: &Disconnect) {
         let has_served = self.view.state == State::Connected;
         self.pause = if has_served { MIN_PAUSE } else { MAX_PAUSE.min(self.pause * 2) };
-        (self.relay, self.link) = (None, Link::dial(self.address, self.pause));
+        if let Some(relay) = self.relay.take() {
+            self.memory = relay.close();
+        }
+        self.link = Link::dial(self.address, self.pause);
         self.publish(ctx, State::Down, cause.to_string());
     }
 
@@ -179,6 +192,8 @@ impl GuestSession {
         let before = std::mem::replace(&mut self.view.state, state);
         self.view.why = why;
         self.view.behind = self.relay.as_ref().map(Relay::behind).unwrap_or_default();
+        self.view.disagreement =
+            self.relay.as_ref().map(Relay::disagreement).cloned().unwrap_or_default();
         ctx.driver.state.shared.set_guest(&self.view);
         if state != before {
             let why = Some(self.view.why.as_str()).filter(|why| !why.is_empty());
@@ -202,9 +217,10 @@ impl GuestSession {
     ) -> T {
         ctx.driver.look_at_clock();
         let Self { link, declared, counts, relay, .. } = self;
-        let mut host = GuestDriver { ctx, link, declared, counts, late: None };
+        let mut host = GuestDriver { ctx, link, declared, counts, late: None, changes: Vec::new() };
         let result = act(relay, &mut host);
         host.send_late();
+        host.send_changes();
         result
     }
 }

@@ -69,6 +69,8 @@ impl Switch {
         if self.with_guest(io, |guest, ctx| guest.handle_frame(ctx, frame)) == Some(true) {
             return;
         }
+        let standard = self.guest.as_ref().and_then(|_| guest::standard_packet_in(frame));
+        let frame = standard.as_ref().unwrap_or(frame);
         self.seat.handle_frame(&mut Driver { io, state: &mut self.state }, frame);
         self.with_guest(io, GuestSession::follow_seat);
         self.publish_packet_ins();
@@ -99,8 +101,8 @@ impl Switch {
 
     /// Handles a message from another party of a migration.
     pub(crate) fn handle_peer(&mut self, io: &mut SwitchIo, message: HandOver) {
-        if let Body::Late(bytes) = message.body {
-            self.with_guest(io, |guest, ctx| guest.handle_late(ctx, bytes));
+        if let Body::Late(_) | Body::Guest(_) = message.body {
+            self.with_guest(io, |guest, ctx| guest.handle_peer(ctx, message));
             return;
         }
         self.seat.handle_peer(&mut Driver { io, state: &mut self.state }, message);

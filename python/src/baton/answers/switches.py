@@ -50,11 +50,15 @@ class Guest(Answer):
     suppressed: int
     """Writes that were kept from the switch, since the sessions began."""
     replayed: int
-    """Writes that brought the switch in line with the guest at a take-over."""
+    """Writes that take-overs have sent: new configurations, and what a failed guest had missed."""
     forwarded: int
     """Late writes that went through the new owner."""
     dropped: int
     """Packet-ins that it was too far behind to get."""
+    disagreements: int = 0
+    """Flows, groups and meters in which it differs from the switch, and so from other guests."""
+    disagreement: str = ""
+    """One of them, in words."""
 
 
 class Session(Answer):

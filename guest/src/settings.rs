@@ -1,13 +1,13 @@
 //! Lasting writes that are not compared with the switch, and so are simply sent at take-over.
 
-use super::{Full, Request};
+use crate::wanted::{Full, Request};
 use openflow::channel::MAX_PORTS;
 use openflow::{Message, MultipartRequestBody, NiciraMessage, PortMod, PortNo};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The configuration of a switch, its ports and its tables.
 #[derive(Debug, Default)]
-pub(super) struct Settings {
+pub(crate) struct Settings {
     /// Every take-over sends these: another guest's spanning tree may have blocked other ports.
     ports: BTreeMap<PortNo, PortMod>,
     /// The other suppressed writes, in their order.
@@ -18,7 +18,7 @@ pub(super) struct Settings {
 const MAX_JOURNAL: usize = 4_096;
 
 impl Settings {
-    pub(super) fn note(&mut self, write: &Request, is_sent: bool) -> Result<(), Full> {
+    pub(crate) fn note(&mut self, write: &Request, is_sent: bool) -> Result<(), Full> {
         if let Message::PortMod(change) = &write.message {
             return self.note_port(change);
         }
@@ -32,17 +32,17 @@ impl Settings {
         Ok(())
     }
 
-    pub(super) fn forget_port(&mut self, port: PortNo) {
+    pub(crate) fn forget_port(&mut self, port: PortNo) {
         self.ports.remove(&port);
     }
 
-    pub(super) fn replay(&self) -> Vec<Request> {
+    pub(crate) fn replay(&self) -> Vec<Request> {
         let ports = self.ports.values().cloned().map(Message::PortMod);
         let all = self.journal.iter().cloned().chain(ports);
         all.map(|message| Request { xid: None, message }).collect()
     }
 
-    pub(super) fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         self.journal.clear();
     }
 
@@ -60,19 +60,16 @@ impl Settings {
     }
 }
 
-/// Returns whether a write is known to leave state at the switch, unlike a packet-out.
+/// Returns whether a write is known to configure the switch.
 fn lasts(write: &Message) -> bool {
     match write {
-        Message::SetConfig(_) | Message::TableMod(_) | Message::GroupMod(_) => true,
+        Message::SetConfig(_) | Message::TableMod(_) => true,
         Message::MultipartRequest(request) => {
             matches!(request.body, MultipartRequestBody::TableFeatures(_))
         }
-        Message::Nicira(message) => matches!(
-            **message,
-            NiciraMessage::FlowMod(_)
-                | NiciraMessage::FlowModTableId(_)
-                | NiciraMessage::TlvTableMod(_)
-        ),
+        Message::Nicira(message) => {
+            matches!(**message, NiciraMessage::FlowModTableId(_) | NiciraMessage::TlvTableMod(_))
+        }
         _ => false,
     }
 }
