@@ -4,6 +4,7 @@
     sudo python3 testbed/mininet/declared.py many [--switches 10] [--flows 10000]
     sudo python3 testbed/mininet/declared.py upsets [--migrations 1000] [--failovers 100] [--restarts 20]
     sudo python3 testbed/mininet/declared.py corpus [--flows 10000]
+    sudo python3 testbed/mininet/declared.py written
 
 Ends with one JSON object; exits 0 only if all is well.
 """
@@ -20,21 +21,23 @@ from pathlib import Path
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Line, Net, Ping, kill, lost, metric, ofctl, sh
+from harness import LONG_LEASES, Line, Net, Ping, add_bridge, kill, lost, metric, ofctl, running_cluster, sh, vsctl
 
 DECLARED = "cookie=0xba01000000000000/0xffff000000000000"
 LONG_S = 300
 CORPUS = Path(__file__).resolve().parents[2] / "openflow/tests/ofctl/flows.txt"
+TUTORIALS = Path(__file__).with_name("tutorial_flows.txt")
 
 
 def main():
     sandbox.enter()
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("trial", choices=["many", "upsets", "corpus"])
+    trials = {"many": try_many, "upsets": try_upsets, "corpus": try_corpus, "written": try_written}
+    parser.add_argument("trial", choices=trials)
     for name, default in {"switches": 10, "flows": 10_000, "migrations": 1_000, "failovers": 100, "restarts": 20}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
     options = parser.parse_args()
-    print(json.dumps({"many": try_many, "upsets": try_upsets, "corpus": try_corpus}[options.trial](options)), flush=True)
+    print(json.dumps(trials[options.trial](options)), flush=True)
 
 
 def try_many(options):
@@ -134,7 +137,7 @@ def try_corpus(options):
         sh("ovs-vsctl add-br plain -- set bridge plain datapath_type=netdev fail_mode=secure protocols=OpenFlow14")
         lines = [line for line in CORPUS.read_text().splitlines() if not line.startswith("#")][: options.flows]
         for priority, line in enumerate(lines, 1):
-            # Each flow gets a place of its own, outside table 0, where a catch-all is refused. The cookie is Baton's.
+            # Each flow gets a place of its own, outside table 0, and no timeout. The cookie is Baton's.
             fields, actions = re.split(r"\bactions?=", line, maxsplit=1)
             fields = re.sub(r"\b(priority|cookie|table|idle_timeout|hard_timeout)[=:][^, ]+", "", fields)
             flow = f"table=1,priority={priority},{fields},actions={actions}"
@@ -145,6 +148,73 @@ def try_corpus(options):
         ours, theirs = dump("s1", DECLARED), dump("plain")
         assert ours and ours == theirs, ours ^ theirs
         return {"flows": len(lines), "refused_by_the_bridge": len(lines) - len(theirs), "equal": len(ours)}
+
+
+def try_written(_options):
+    """Declares flows as tutorials write them, and lets the switch lose ports, idle flows and meters."""
+    with running_cluster(1, LONG_LEASES) as cluster:
+        add_bridge("written", f"{1:016x}", "OpenFlow13", cluster)
+        for number, name in enumerate(("s1-eth1", "s1-eth2", "uplink"), 1):
+            add_port(name, number)
+        wait_until("an owner", lambda: cluster.owners().get(f"{1:016x}"))
+        flows = compare_tutorials(cluster)
+        follow_port(cluster)
+        cluster.ask("flow", "add", "s1", "idle_timeout=1,tcp,actions=drop")
+        wait_until("the end of an idle flow", lambda: not declared_flows(cluster) and not dump("written", DECLARED))
+        return {"equal": flows, "meter_back_s": repair_meter(cluster)}
+
+
+def add_port(name, number):
+    vsctl("add-port", "written", name, "--", "set", "interface", name, "type=internal", f"ofport_request={number}")
+
+
+def declared_flows(cluster):
+    return cluster.ask("flow", "list", "s1")["switches"][0]["objects"]
+
+
+def compare_tutorials(cluster):
+    """Compares what the switch makes of the flows from `ovs-ofctl` and from Baton; returns their number."""
+    lines = [line for line in TUTORIALS.read_text().splitlines() if not line.startswith("#")]
+    # The last priority counts, and gives each flow a place of its own.
+    flows = [re.sub(r"\bactions?=", f"priority={100 + n},actions=", line, count=1) for n, line in enumerate(lines)]
+    # A flow that is installed late has only the rest of its hard timeout.
+    shown = lambda: {re.sub(r"hard_timeout=\d+", "hard", it) for it in dump("written") if re.search(r"priority=1\d\d\b", it)}
+    subprocess.run(["ovs-ofctl", "-O", "OpenFlow13", "add-flows", "written", "-"], input="\n".join(flows), text=True, check=True)
+    theirs = shown()
+    ofctl("del-flows", "written")
+    cluster.ask(*apply(cluster, {"s1": flows}))
+    installed(cluster, ["s1"])
+    assert len(theirs) == len(flows) and shown() == theirs, shown() ^ theirs
+    cluster.ask(*apply(cluster, {"s1": []}), "--prune")
+    return len(flows)
+
+
+def follow_port(cluster):
+    """Removes a port that a flow names, and adds it with another number."""
+    cluster.ask("flow", "add", "s1", "udp,actions=output:uplink")
+    outputs = lambda: {flow.split("actions=")[1] for flow in dump("written", DECLARED)}
+    wait_until("the flow", lambda: outputs() == {"output:3"})
+    vsctl("del-port", "uplink")
+    wait_until("a flow without its port", lambda: declared_flows(cluster)[0]["state"] == "no-port" and not outputs())
+    add_port("uplink", 7)
+    wait_until("the port's new number", lambda: outputs() == {"output:7"})
+    cluster.ask("flow", "delete", "s1", "udp")
+
+
+def repair_meter(cluster):
+    """Deletes a meter, which Open vSwitch does not report in OpenFlow 1.3; returns how long its flow is gone, in seconds."""
+    cluster.ask("meter", "add", "s1", "meter=1,kbps,band=type=drop,rate=1000")
+    cluster.ask("flow", "add", "s1", "udp,actions=meter:1,output:1")
+    gone = []
+    for _ in range(3):
+        installed(cluster, ["s1"])
+        ofctl("del-meter", "written", "meter=1")
+        began = time.monotonic()
+        wait_until("the meter and its flow", lambda: dump("written", DECLARED))
+        gone.append(time.monotonic() - began)
+    # The comparison of all flows, which would find it too, comes every 10 s.
+    assert statistics.median(gone) < 5, gone
+    return round(statistics.median(gone), 1)
 
 
 def dump(*which):

@@ -177,8 +177,16 @@ pub(super) fn declared_of((kind, name): &(ObjectKind, String), object: &Object) 
         actor: actor.clone(),
         at_ms: *at_ms,
         revision: *revision,
+        adopts: object.adopts,
+        permanent: object.timeouts.is_none() && has_timeout(spec),
+        expires_at_ms: object.expires_at_ms(),
         ..Default::default()
     }
+}
+
+/// Returns whether the text of a flow has a timeout before its actions.
+fn has_timeout(spec: &str) -> bool {
+    spec.split_once("actions=").is_some_and(|(settings, _)| settings.contains("_timeout="))
 }
 
 fn place_of(Place { sequence, hash }: Place) -> proto::AuditPlace {

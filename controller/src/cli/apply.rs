@@ -1,8 +1,11 @@
 //! `baton apply`: changes what differs between a file and the cluster.
 
 mod file;
+mod rules;
 #[cfg(test)]
 mod tests;
+
+pub(super) use rules::rules_among;
 
 use super::args::{Apply, ChangeOptions, Common, View};
 use super::declared::{declare, list};
@@ -86,10 +89,12 @@ impl Pass<'_> {
         let dpid = dpid.to_string();
         let known =
             list(&mut self.client, self.common, None, Some(dpid.clone()), View::default(), false);
-        let known = known.await?.pop().unwrap_or_default();
+        let mut known = known.await?.pop().unwrap_or_default();
+        wanted.mark_lacking_options(&mut known.objects);
         let wrong = |why| Failure::new(Exit::Usage, format!("switch {}", out::named(&dpid)), why);
-        let (difference, changes) =
+        let (difference, mut changes) =
             objects_to_change(&wanted.texts(known.table).map_err(wrong)?, &known, self.prune);
+        wanted.add_options(&mut changes);
         // Only what is pruned depends on what others declare.
         let mut expects =
             (!self.options.dry_run && !difference.removed.is_empty()).then_some(known.revision);
@@ -169,7 +174,7 @@ fn objects_to_change(
         kind: kind.to_owned(),
         name: name.clone(),
         spec: spec.cloned(),
-        adopts: false,
+        ..Declaration::default()
     });
     (difference, changes.collect())
 }

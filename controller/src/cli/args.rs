@@ -274,6 +274,14 @@ pub(super) enum Verb {
   baton apply -f network.yaml --dry-run
   baton apply -f network.yaml --prune --reason 'change 4711'")]
     Apply(Apply),
+    /// Print all that is declared, as a file for `baton apply`
+    #[command(after_help = "Examples:
+  baton export
+  baton export -o json")]
+    Export {
+        #[command(flatten)]
+        view: View,
+    },
     /// Connect two hosts with permanent flows that follow topology changes
     #[command(after_help = "Examples:
   baton connect 10.0.0.1 10.0.0.2

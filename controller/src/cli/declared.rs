@@ -9,6 +9,7 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
+use network::declared::Written;
 use serde::Serialize;
 
 pub(super) async fn execute(
@@ -20,13 +21,13 @@ pub(super) async fn execute(
     match verb {
         ObjectVerb::Add(ObjectAdd { dpid, spec, name, adopt, options }) => {
             let (kind, spec) = (kind.to_string(), Some(spec));
-            let change = Declaration { kind, name, spec, adopts: adopt };
+            let change = Declaration { kind, name, spec, adopts: adopt, permanent: false };
             let done = change_one(&mut client, common, dpid, vec![change], options).await?;
             out::show(common.output, &done, |done| format!("declared: {}\n", done.names.join(", ")))
         }
         ObjectVerb::Delete(ObjectDelete { dpid, names, options }) => {
             let kind = kind.to_string();
-            let change = |name| Declaration { kind: kind.clone(), name, spec: None, adopts: false };
+            let change = |name| Declaration { kind: kind.clone(), name, ..Declaration::default() };
             let changes = names.into_iter().map(change).collect();
             let done = change_one(&mut client, common, dpid, changes, options).await?;
             let text = |done: &DeclareReply| format!("taken back: {}\n", done.names.join(", "));
@@ -35,8 +36,10 @@ pub(super) async fn execute(
         ObjectVerb::Show { dpid, name, view } => {
             let switch = Some(dpid.dpid.to_string());
             let parts = list(&mut client, common, Some(kind), switch, view, true).await?;
-            let mut objects = parts.into_iter().flat_map(|it| it.objects);
-            let object = objects.find(|object| object.name == name).ok_or_else(|| {
+            let objects: Vec<_> = parts.into_iter().flat_map(|it| it.objects).collect();
+            let find = |name: &str| objects.iter().find(|object| object.name == name).cloned();
+            let object = find(&name).or_else(|| find(&Written::name_of_flow(&name)?));
+            let object = object.ok_or_else(|| {
                 let what = format!("no {kind} {name:?} is declared for switch {dpid}");
                 Failure::new(Exit::NotFound, what, "it was never declared, or was deleted")
                     .hint(format!("next: baton {kind} list {}", dpid.dpid))
@@ -78,7 +81,9 @@ pub(super) async fn declare(
 ) -> Result<DeclareReply, Failure> {
     let what = format!("nothing was declared for switch {}", out::named(&asked.dpid));
     let failed = |status| Failure::from_status(what, &status);
-    Ok(client.declare(request(common, asked)).await.map_err(failed)?.into_inner())
+    let reply = client.declare(request(common, asked)).await.map_err(failed)?.into_inner();
+    out::warn_once(&reply.warnings);
+    Ok(reply)
 }
 
 /// Returns what is declared, each switch once.
@@ -109,8 +114,15 @@ fn describe(object: &Declared) -> String {
     let Declared { name, spec, actor, at_ms, state, error, .. } = object;
     let (at, state) = (out::moment(*at_ms), or_dash(Some(state).filter(|state| !state.is_empty())));
     let why = if error.is_empty() { String::new() } else { format!(": {error}") };
+    let end = match object.expires_at_ms {
+        Some(at_ms) => format!("expires   {}\n", out::moment(at_ms)),
+        None if object.permanent => {
+            "expires   never: it is installed again after each timeout\n".to_owned()
+        }
+        None => String::new(),
+    };
     format!(
-        "name      {name}\nspec      {spec}\nstate     {state}{why}\ndeclared  {at} by {actor}\n"
+        "name      {name}\nspec      {spec}\nstate     {state}{why}\ndeclared  {at} by {actor}\n{end}"
     )
 }
 

@@ -47,7 +47,18 @@ pub struct Failure {
 
 impl Failure {
     pub(super) fn new(exit: Exit, what: impl Into<String>, why: impl Into<String>) -> Self {
-        Self { exit, what: what.into(), why: why.into(), hints: Vec::new() }
+        let why = why.into();
+        // The reason for a wrong text may end with that text, and marks under its wrong part.
+        let lines: Vec<&str> = why.rsplitn(3, '\n').collect();
+        let are_marks =
+            |line: &str| line.ends_with('^') && line.trim_matches([' ', '^']).is_empty();
+        let (why, hints) = match lines[..] {
+            [marks, text, why] if exit == Exit::Usage && are_marks(marks) => {
+                (why.to_owned(), vec![text.to_owned(), marks.to_owned()])
+            }
+            _ => (why, Vec::new()),
+        };
+        Self { exit, what: what.into(), why, hints }
     }
 
     pub(super) fn hint(mut self, hint: impl Into<String>) -> Self {

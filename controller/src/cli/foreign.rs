@@ -9,7 +9,7 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
-use network::declared::Spec;
+use network::declared::Written;
 use serde::Serialize;
 
 pub(super) async fn execute(
@@ -27,6 +27,7 @@ pub(super) async fn execute(
                 name: flow.name,
                 spec: Some(flow.what),
                 adopts: true,
+                permanent: false,
             };
             let changes = flows.into_iter().map(change).collect();
             let ChangeOptions { reason, dry_run } = args.options;
@@ -142,9 +143,7 @@ async fn chosen(
 
 /// Returns the canonical name of a flow, given with or without actions and in any field order.
 fn canonical(text: &str) -> Option<String> {
-    let read = |text: &str| Spec::read(ObjectKind::Flow, text).ok();
-    let spec = read(text).or_else(|| read(&format!("{text} actions=drop")))?;
-    Some(spec.usual_name())
+    Written::name_of_flow(text)
 }
 
 #[cfg(test)]

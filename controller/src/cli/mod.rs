@@ -19,6 +19,7 @@ mod doctor;
 mod drain;
 mod events;
 mod exit;
+mod export;
 mod foreign;
 mod group;
 mod guests;
@@ -114,6 +115,7 @@ fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<()
         Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
         Verb::Why(args) => with(client, |it| why::why(it, &common, args)),
         Verb::Apply(args) => with(client, |it| apply::apply(it, &common, args)),
+        Verb::Export { view } => with(client, |it| export::export(it, &common, view)),
         Verb::Connect(args) => with(client, |it| connection::connect(it, &common, args)),
         Verb::Connection(verb) => with(client, |it| connection::execute(it, &common, verb)),
         Verb::Flow(verb) => with(client, |it| foreign::execute(it, &common, verb)),

@@ -8,8 +8,10 @@ use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
+use std::sync::{Mutex, PoisonError};
 
 /// Output format of results.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq, ValueEnum)]
@@ -72,6 +74,15 @@ pub(super) fn data(text: &str) -> Result<(), Failure> {
 pub(super) fn notice(text: impl Display) {
     // A failure here cannot be reported anywhere.
     let _ = writeln!(io::stderr().lock(), "{}", visible(&text.to_string(), Place::Lines));
+}
+
+/// Prints the warnings of a node that this run has not printed yet: a dry run and its change have the same.
+pub(super) fn warn_once(warnings: &[String]) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
+    for warning in warnings.iter().filter(|warning| printed.insert(String::clone(warning))) {
+        notice(format_args!("warning: {}", visible(warning, Place::Line)));
+    }
 }
 
 /// Returns a table without borders, its columns under `header`.

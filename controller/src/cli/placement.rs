@@ -23,6 +23,6 @@ pub(super) async fn ask(
     outlook: bool,
 ) -> Result<ShowPlacementReply, Failure> {
     let failed = |status| Failure::from_status("the placement could not be read", &status);
-    let asked = request(common, ShowPlacementRequest { outlook });
+    let asked = request(common, ShowPlacementRequest { outlook, stale: false });
     Ok(client.show_placement(asked).await.map_err(failed)?.into_inner())
 }

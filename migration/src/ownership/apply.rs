@@ -145,8 +145,12 @@ impl Entry<'_> {
             Op::Connect { changes, reason } => self.connect(changes, &reason),
             Op::Route { name, pair, route } => self.route(name, pair, route),
             Op::Declare { dpid, expects, changes, reason: _ } => {
-                self.declare(dpid, expects, changes)
+                self.declare(dpid, expects, changes, Vec::new())
             }
+            Op::DeclareExpiring { dpid, expects, changes, timeouts, reason: _ } => {
+                self.declare(dpid, expects, changes, timeouts)
+            }
+            Op::Expire { dpid, flows } => self.expire(dpid, flows),
         }
     }
 

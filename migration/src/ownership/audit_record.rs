@@ -132,7 +132,8 @@ impl Op {
             }
             Self::Pin { dpid, certificate: None } => ("switch unpin", format!("switch {dpid}"), ""),
             Self::Forget { dpid, reason } => ("switch forget", format!("switch {dpid}"), reason),
-            Self::Declare { dpid, changes, reason, .. } => {
+            Self::Declare { dpid, changes, reason, .. }
+            | Self::DeclareExpiring { dpid, changes, reason, .. } => {
                 ("declare", objects(*dpid, changes), reason)
             }
             Self::Balance { settings: None, reason } => ("balance off", String::new(), reason),
@@ -153,6 +154,7 @@ impl Op {
             // Nodes ask these by themselves.
             Self::OpenEach(requests) => ("open", format!("{} switches", requests.len()), ""),
             Self::AdvanceGroup { id, .. } => ("advance", format!("group {id}"), ""),
+            Self::Expire { dpid, .. } => ("expire", format!("switch {dpid}"), ""),
             Self::Route { name, .. } => ("route", format!("connection {name}"), ""),
             Self::Register { node, .. } => ("register", format!("node {node}"), ""),
             Self::Connected { node, .. } => ("sessions", format!("node {node}"), ""),

@@ -5,7 +5,7 @@ use super::{
     GroupOrder, GroupStage, KEPT_GROUPS, Level, Link, MAX_AUDIT_RECORDS, MAX_CANDIDATES,
     MAX_CERTIFICATE, MAX_CONNECTION_NAME, MAX_CONNECTIONS, MAX_LINKS, MAX_OBJECT_NAME, MAX_RETIRED,
     MAX_SWITCHES, MAX_TENANT, MigrationId, NodeId, ObjectKind, Origin, Protocol, Rule, Sighting,
-    Token,
+    Timeouts, Token,
 };
 use crate::report::Report;
 use network::connection::{Pair, Route};
@@ -220,6 +220,26 @@ pub enum Op {
         stage: GroupStage,
         /// Why a switch could not move.
         trouble: String,
+    },
+    /// As [`Self::Declare`], and some of the flows end by their timeouts.
+    DeclareExpiring {
+        /// The switch.
+        dpid: Dpid,
+        /// The revision that the changes were made for; nothing if they hold whatever others have declared.
+        expects: Option<u64>,
+        /// What is to change.
+        changes: Vec<Declaration>,
+        /// For each change, the timeouts of a flow that expires.
+        timeouts: Vec<Option<Timeouts>>,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
+    /// Declared flows have expired, and are withdrawn.
+    Expire {
+        /// The switch.
+        dpid: Dpid,
+        /// The name of each flow, and the revision that declared it.
+        flows: Vec<(String, u64)>,
     },
 }
 

@@ -4,10 +4,11 @@
 //! A switch need not have been seen yet: what is declared waits for it.
 
 use super::apply::{Entry, Outcome};
-use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal};
+use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal, Timeouts};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::iter::repeat;
 use std::sync::Arc;
 
 /// Everything that is declared for one switch.
@@ -26,7 +27,7 @@ pub struct Object {
     pub spec: String,
     /// Who declared it last.
     pub actor: String,
-    /// When, in milliseconds since 1970; for people, never compared.
+    /// When, in milliseconds since 1970. A hard timeout counts from here.
     pub at_ms: u64,
     /// Revision that brought this text.
     pub revision: u64,
@@ -34,6 +35,9 @@ pub struct Object {
     pub replaces: bool,
     /// Whether it takes the place of what another program has put at the switch.
     pub adopts: bool,
+    /// The timeouts of a flow that expires. A snapshot has them in a section of their own.
+    #[serde(skip)]
+    pub timeouts: Option<Timeouts>,
 }
 
 /// A change of one declared object.
@@ -99,28 +103,42 @@ impl Ownership {
 }
 
 impl Entry<'_> {
-    /// Changes what is declared for a switch: all of it, or nothing.
+    /// Changes what is declared for a switch: all of it, or nothing. `timeouts` has those of the changes, in order, or is empty.
     pub(super) fn declare(
         &mut self,
         dpid: Dpid,
         expects: Option<u64>,
         changes: Vec<Declaration>,
+        timeouts: Vec<Option<Timeouts>>,
     ) -> Outcome {
         self.state.check_declare(dpid, expects, &changes)?;
-        Ok(Done::Declared { revision: self.put_declared(dpid, changes) })
+        let changes = changes.into_iter().zip(timeouts.into_iter().chain(repeat(None)));
+        Ok(Done::Declared { revision: self.put_expiring(dpid, changes) })
     }
 
     /// Makes changes that were checked; returns the revision after them.
     pub(super) fn put_declared(&mut self, dpid: Dpid, changes: Vec<Declaration>) -> u64 {
+        self.put_expiring(dpid, changes.into_iter().zip(repeat(None)))
+    }
+
+    /// As [`Self::put_declared`], with the timeouts of flows that expire.
+    pub(super) fn put_expiring(
+        &mut self,
+        dpid: Dpid,
+        changes: impl IntoIterator<Item = (Declaration, Option<Timeouts>)>,
+    ) -> u64 {
         let declared = &mut self.state.later.declared;
         let known = declared.get(&dpid);
         let object = |change: &Declaration| {
             known?.objects.get(&(change.kind, change.name.clone())).map(|object| &**object)
         };
-        let differs = |change: &Declaration| {
+        let differs = |(change, timeouts): &(Declaration, Option<Timeouts>)| {
             let object = object(change);
             object.map(|object| &object.spec) != change.spec.as_ref()
                 || change.adopts && object.is_some_and(|object| !object.adopts)
+                // As in OpenFlow, adding a flow again starts its timeouts again.
+                || timeouts.is_some()
+                || object.is_some_and(|object| object.timeouts.is_some())
         };
         let changes: Vec<_> = changes.into_iter().filter(differs).collect();
         if changes.is_empty() {
@@ -131,7 +149,7 @@ impl Entry<'_> {
         declarations.revision += 1;
         let revision = declarations.revision;
         let told = self.changes.declared.entry(dpid).or_default();
-        for Declaration { kind, name, spec, adopts } in changes {
+        for (Declaration { kind, name, spec, adopts }, timeouts) in changes {
             let key = (kind, name);
             told.insert(key.clone());
             let Some(spec) = spec else {
@@ -142,7 +160,7 @@ impl Entry<'_> {
             let (replaces, adopts) =
                 (before.is_some(), adopts || before.is_some_and(|it| it.adopts));
             let (actor, at_ms) = (self.actor.clone(), self.at_ms);
-            let object = Object { spec, actor, at_ms, revision, replaces, adopts };
+            let object = Object { spec, actor, at_ms, revision, replaces, adopts, timeouts };
             declarations.objects.insert(key, Arc::new(object));
         }
         revision

@@ -9,7 +9,7 @@
 //! own: it is missing in older bytes, and then it is empty. A section whose content takes another form gets a new number, and
 //! the old number keeps its reader.
 
-use super::{Level, Ownership, Token};
+use super::{Level, Ownership, Token, timeouts};
 use openflow::Dpid;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -66,6 +66,7 @@ const BALANCER: u32 = 5;
 const CONNECTIONS: u32 = 6;
 const CONSTRAINTS: u32 = 7;
 const GROUPS: u32 = 8;
+const TIMEOUTS: u32 = 10;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -78,6 +79,7 @@ impl Later {
         put(&mut sections, CONNECTIONS, &self.connections)?;
         put(&mut sections, CONSTRAINTS, &self.constraints)?;
         put(&mut sections, GROUPS, &self.groups)?;
+        put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
         Ok(sections)
     }
 
@@ -87,7 +89,10 @@ impl Later {
             alarms: take(&mut sections, ALARMS)?,
             forgotten: take(&mut sections, FORGOTTEN)?,
             paths: take(&mut sections, PATHS)?,
-            declared: take(&mut sections, DECLARED)?,
+            declared: timeouts::restore(
+                take(&mut sections, DECLARED)?,
+                take(&mut sections, TIMEOUTS)?,
+            ),
             balancer: take(&mut sections, BALANCER)?,
             connections: take(&mut sections, CONNECTIONS)?,
             constraints: take(&mut sections, CONSTRAINTS)?,
@@ -202,6 +207,7 @@ mod tests {
             .with::<BTreeSet<super::super::Link>>("paths")
             .with::<BTreeMap<Dpid, Arc<super::super::Declarations>>>("declared")
             .with::<BTreeMap<String, super::super::Connection>>("connections")
+            .with::<timeouts::Section>("timeouts")
             .with::<super::super::Balancer>("balancer")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");

@@ -75,6 +75,7 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
+            Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
             Self::Alarms(change) => change.level(),
         }
     }

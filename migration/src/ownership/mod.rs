@@ -36,6 +36,7 @@ mod switch;
 mod tenancy;
 #[cfg(test)]
 mod tests;
+mod timeouts;
 
 pub use crate::compat::ownership::*;
 pub use crate::protocol::{Protocol, UnknownName};
@@ -65,6 +66,7 @@ pub use restore::RESTORE_JUMP;
 pub use sighting::{Identity, Sighting};
 pub use switch::{Cause, Change, Switch, Token};
 pub use tenancy::{MAX_CERTIFICATE, MAX_TENANT, is_tenant};
+pub use timeouts::Timeouts;
 
 use encoding::Later;
 use openflow::Dpid;

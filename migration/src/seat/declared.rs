@@ -3,6 +3,7 @@
 use super::exit::Sending;
 use super::{Io, Right, Seat, SeatEvent};
 use crate::gate::Mode;
+use crate::ownership::Op;
 use network::App;
 use network::declared::{Reconciler, Sender};
 use openflow::{ErrorMessage, FlowMod, FlowRemoved, Message, MultipartReply, Xid};
@@ -53,6 +54,9 @@ impl<A: App> Seat<A> {
             self.declared.owned(now);
         }
         self.with_reconciler(out, |declared, sender| declared.tick(now, sender));
+        for op in Op::expire(self.dpid, self.declared.take_expired(now)) {
+            out.propose(op);
+        }
         self.make_room_for_declared(out);
     }
 
@@ -83,11 +87,10 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn handle_declared_removed(&mut self, out: &mut impl Io, removed: &FlowRemoved) {
-        if self.gate.mode() == Mode::Process {
-            self.declared.flow_removed(removed, out.now());
-            if out.has_lease() {
-                self.look_after_declared(out);
-            }
+        // A standby notes it too: if it takes over, it must not install an expired flow again.
+        self.declared.flow_removed(removed, out.now());
+        if self.gate.mode() == Mode::Process && out.has_lease() {
+            self.look_after_declared(out);
         }
     }
 

@@ -14,7 +14,7 @@ pub(super) fn masks(version: Version, has_guest: bool) -> AsyncConfig {
     if version >= Version::V1_4 {
         packet_in = newer.into_iter().fold(packet_in, |mask, reason| mask | reason.bit());
     }
-    let later = if has_guest && version >= Version::V1_4 { LATER_REMOVED_REASONS } else { 0 };
+    let later = if version >= Version::V1_4 { LATER_REMOVED_REASONS } else { 0 };
     let removed = ALL_REMOVED_REASONS | later;
     let config = AsyncConfig::default()
         .with(AsyncKind::PACKET_IN_SLAVE, if has_guest { packet_in } else { 0 })

@@ -11,10 +11,10 @@
 //!
 //! The form that the switch reports after accepting an object is remembered as correct, and is not repaired again.
 
-use super::State;
 use super::normal::Form;
-use super::spec::Spec;
-use openflow::{ErrorCode, ErrorMessage};
+use super::spec::{Key, Spec};
+use super::{Expiry, State};
+use openflow::{ErrorCode, ErrorMessage, Message, Version};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +31,9 @@ pub(super) struct Entry {
     pub(super) claims: bool,
     /// The last list of declared objects that contained it.
     pub(super) listed: u64,
+    expiry: Option<Expiry>,
+    /// When to report next that the switch has removed it for being idle.
+    report_at: Option<Duration>,
     stage: Stage,
     failure: Option<Failure>,
     /// Time of the next attempt.
@@ -109,6 +112,8 @@ impl Entry {
             form,
             claims,
             listed: 0,
+            expiry: None,
+            report_at: None,
             stage: Stage::Unseen,
             failure: None,
             not_before: Duration::ZERO,
@@ -139,16 +144,44 @@ impl Entry {
         self.stage = if stays { Stage::Due } else { Stage::Missing };
     }
 
-    /// Forgets what was known of the switch.
+    /// Records when a flow ends. A new declaration starts its timeouts again.
+    pub(super) fn set_expiry(&mut self, expiry: Option<Expiry>) {
+        if self.expiry.map(|it| it.revision) != expiry.map(|it| it.revision) {
+            (self.expiry, self.report_at) = (expiry, None);
+        }
+    }
+
+    /// Records that the switch removed it for being idle; returns whether that ends its declaration.
+    pub(super) fn expire(&mut self, now: Duration) -> bool {
+        let expires = self.expiry.is_some_and(|expiry| expiry.may_be_idle(now));
+        if expires {
+            self.report_at.get_or_insert(now);
+        }
+        expires
+    }
+
+    /// Returns the revision that declared it, if it has expired and a report is due; the next one is due at `again`.
+    pub(super) fn report_expired(&mut self, now: Duration, again: Duration) -> Option<u64> {
+        *self.report_at.as_mut().filter(|at| **at <= now)? = again;
+        self.expiry.map(|expiry| expiry.revision)
+    }
+
+    /// Returns when to report that it has expired, if it has.
+    pub(super) fn report_at(&self) -> Option<Duration> {
+        self.report_at
+    }
+
+    /// Forgets what was known of the switch, except that the flow has expired there.
     pub(super) fn forget(&mut self) {
         (self.stage, self.failure, self.reported) = (Stage::Unseen, None, None);
         (self.not_before, self.failures) = (Duration::ZERO, 0);
         (self.before, self.resent, self.observed) = (None, false, None);
     }
 
-    /// Returns the stage, or `None` during backoff.
+    /// Returns the stage, or `None` during backoff and once it has expired.
     pub(super) fn stage(&self, now: Duration) -> Option<Stage> {
-        (self.not_before <= now).then_some(self.stage)
+        let is_over = self.report_at.is_some() || self.expiry.is_some_and(|it| it.is_over(now));
+        (self.not_before <= now && !is_over).then_some(self.stage)
     }
 
     /// Returns when work is next due, if ever.
@@ -169,15 +202,27 @@ impl Entry {
         self.reported.unwrap_or(self.form)
     }
 
-    /// Returns whether to modify rather than add. A modify keeps a flow's timeouts, so the second attempt adds.
-    pub(super) fn changes(&self) -> bool {
-        let is_in_place = self.before.is_some_and(|before| before.place == self.form.place);
-        is_in_place && !(self.is_flow() && (self.resent || self.has_failed()))
+    /// Returns the message that installs it now.
+    pub(super) fn message(&self, key: Key, version: Version, now: Duration) -> Message {
+        let mut message = self.spec.message(key, self.changes(), version);
+        if let (Message::FlowMod(flow), Some(expiry)) = (&mut message, self.expiry) {
+            flow.hard_timeout = flow.hard_timeout.min(expiry.hard_timeout(now));
+        }
+        message
+    }
+
+    /// Returns whether to modify rather than add. A modify keeps a flow's timeouts and importance, so the second attempt adds.
+    fn changes(&self) -> bool {
+        let is_alike =
+            |it: Form| it.place == self.form.place && it.timeouts() == self.form.timeouts();
+        self.before.is_some_and(is_alike)
+            && !(self.is_flow() && (self.resent || self.has_failed() || self.expiry.is_some()))
     }
 
     /// Returns its state; `no_stats` means that the switch does not report such objects.
     pub(super) fn state(&self, no_stats: bool) -> State {
         match &self.failure {
+            _ if self.report_at.is_some() => State::Expired,
             Some(Failure::Refused(error)) => State::Refused(ErrorMessage::clone(error)),
             Some(Failure::Vanished) => State::Vanished,
             Some(Failure::Taken) => State::Taken,
@@ -263,7 +308,13 @@ impl Entry {
     }
 
     /// Records a reported object with this key; if there are several, keeps the most similar.
-    pub(super) fn see(&mut self, query: u32, observed: Observed) {
+    pub(super) fn see(&mut self, query: u32, mut observed: Observed) {
+        // It was installed with the rest of its hard timeout.
+        if self.expiry.is_some()
+            && (1..self.form.hard_timeout).contains(&observed.form.hard_timeout)
+        {
+            observed.form.hard_timeout = self.form.hard_timeout;
+        }
         let similarity = |observed: &Observed| {
             let is_it = observed.form == self.form || Some(observed.form) == self.reported;
             let is_near = observed.form.place == self.form.place;

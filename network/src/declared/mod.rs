@@ -9,9 +9,11 @@
 
 pub mod cookie;
 mod entry;
+mod expiry;
 mod normal;
 mod notation;
 mod objects;
+mod port_names;
 mod query;
 mod reconciler;
 mod removals;
@@ -20,12 +22,16 @@ mod state;
 mod target;
 #[cfg(test)]
 mod tests;
+mod written;
 
 pub use crate::compat::declared::*;
+pub use expiry::Expiry;
 pub use notation::{NoSpec, Spec};
+pub use port_names::PortNames;
 pub use reconciler::Reconciler;
 pub use state::{Kind, State, Status};
 pub use target::{Claim, Declared, Target};
+pub use written::Written;
 
 use openflow::{Message, Xid};
 

@@ -25,14 +25,19 @@ pub(super) struct Form {
     pub(super) place: u64,
     /// All other significant fields.
     pub(super) content: u64,
-}
-
-/// The fields that decide when a flow is removed.
-#[derive(Clone, Copy, Debug, Hash)]
-pub(super) struct Lifetime {
+    /// A flow's timeouts, which a modification does not change.
     pub(super) idle_timeout: u16,
     pub(super) hard_timeout: u16,
-    pub(super) importance: u16,
+}
+
+impl Form {
+    fn numbered(number: u32, content: u64) -> Self {
+        Self { place: number.into(), content, idle_timeout: 0, hard_timeout: 0 }
+    }
+
+    pub(super) fn timeouts(self) -> (u16, u16) {
+        (self.idle_timeout, self.hard_timeout)
+    }
 }
 
 /// Returns the digest of a flow's place.
@@ -51,11 +56,11 @@ pub(super) fn place(table: TableId, priority: u16, fields: &Match) -> u64 {
     })
 }
 
-/// Returns the digest of what a flow does, and for how long.
-pub(super) fn content(lifetime: Lifetime, instructions: &[Instruction], version: Version) -> u64 {
-    let importance = if version < Version::V1_4 { 0 } else { lifetime.importance };
+/// Returns the digest of what a flow does, and of its importance.
+pub(super) fn content(importance: u16, instructions: &[Instruction], version: Version) -> u64 {
+    let importance = if version < Version::V1_4 { 0 } else { importance };
     digest(|state| {
-        Lifetime { importance, ..lifetime }.hash(state);
+        importance.hash(state);
         hash_instructions(instructions, state);
     })
 }
@@ -71,7 +76,7 @@ pub(super) fn group(number: u32, kind: GroupType, buckets: &[Bucket], version: V
             hash_actions(&bucket.actions, state);
         }
     });
-    Form { place: number.into(), content }
+    Form::numbered(number, content)
 }
 
 pub(super) fn meter(number: u32, flags: MeterFlags, bands: &[MeterBand]) -> Form {
@@ -83,7 +88,7 @@ pub(super) fn meter(number: u32, flags: MeterFlags, bands: &[MeterBand]) -> Form
     bands.sort_unstable();
     let content =
         digest(|state| (flags.contains(MeterFlags::PKTPS), counts_bursts, &bands).hash(state));
-    Form { place: number.into(), content }
+    Form::numbered(number, content)
 }
 
 /// Returns whether a field matches every packet.
@@ -230,8 +235,8 @@ mod tests {
 
     #[test]
     fn instructions_are_the_same_in_any_order_and_actions_are_not() {
-        let lifetime = Lifetime { idle_timeout: 0, hard_timeout: 0, importance: 7 };
-        let of = |list: &[Instruction]| content(lifetime, list, Version::V1_3);
+        let importance = 7;
+        let of = |list: &[Instruction]| content(importance, list, Version::V1_3);
         let out = |port| Action::output(PortNo(port));
         let (apply, goto) =
             (Instruction::apply_actions([out(1), out(2)]), Instruction::GotoTable(TableId(3)));
@@ -244,7 +249,7 @@ mod tests {
         let metered = [apply, Instruction::Meter(MeterId(1))];
         let in_1_5 = Instruction::apply_actions([Action::Meter(MeterId(1)), out(1), out(2)]);
         assert_eq!(of(&metered), of(&[in_1_5]));
-        assert_ne!(of(&[]), content(lifetime, &[], Version::V1_4), "which knows the importance");
+        assert_ne!(of(&[]), content(importance, &[], Version::V1_4), "which knows the importance");
     }
 
     #[test]

@@ -3,10 +3,11 @@
 use super::Kind;
 use crate::policy::vlans::{NoPort, PortVlans, retag};
 use bytes::Bytes;
-use openflow::ofctl::{self, ParseError};
+use openflow::ofctl::{self, ParseError, Ports};
 use openflow::{
     Action, EncodeError, FlowMod, FlowModCommand, FlowStats, GroupMod, GroupModCommand,
-    Instruction, Message, MeterMod, MeterModCommand, PacketOut, PortNo, TableId, Version,
+    Instruction, Message, MeterMod, MeterModCommand, NiciraAction, PacketOut, PortNo, TableId,
+    Version,
 };
 
 /// A flow, a group or a meter that can be declared.
@@ -34,30 +35,39 @@ pub enum NoSpec {
     /// It would change or delete something.
     #[error("expected what is to be there, without a command such as delete or modify")]
     Command,
-    /// It has a cookie.
+    /// It names too many ports.
     #[error(
-        "cookie: Baton identifies declared flows by their cookies; leave it out, and give the flow a name"
+        "an object with names of ports has at most 256 different ones, and 32 KiB; use their numbers"
     )]
-    Cookie,
-    /// It would take every packet from Baton.
-    #[error(
-        "it takes every packet in table 0, so Baton receives none: no discovery, no forwarding; to have that, declare it \
-         with priority=0, in the place of Baton's own flow"
-    )]
-    TakesAll,
+    TooManyPortNames,
+}
+
+impl NoSpec {
+    /// Returns the reason, followed by lines that mark the wrong part of `text` if there is one.
+    pub fn explain(&self, text: &str) -> String {
+        match self {
+            Self::Notation(error) => format!("{error}\n{}", error.marked(text)),
+            Self::Port(_) | Self::Command | Self::TooManyPortNames => self.to_string(),
+        }
+    }
 }
 
 impl Spec {
-    /// Reads an object of a kind.
+    /// Reads an object of a kind whose ports are numbers; [`Written`](super::Written) takes names too.
     pub fn read(kind: Kind, text: &str) -> Result<Self, NoSpec> {
+        Self::read_with(kind, text, &())
+    }
+
+    /// Reads an object of a kind for a switch with these ports.
+    pub fn read_with(kind: Kind, text: &str, ports: &dyn Ports) -> Result<Self, NoSpec> {
         let (spec, adds) = match kind {
             Kind::Flow => {
-                let flow = ofctl::parse_flow(text, &())?;
+                let flow = ofctl::parse_flow(text, ports)?;
                 let adds = flow.command == FlowModCommand::Add;
                 (Self::Flow(flow), adds)
             }
             Kind::Group => {
-                let group = ofctl::parse_group(text, &())?;
+                let group = ofctl::parse_group(text, ports)?;
                 let adds = group.command == GroupModCommand::Add;
                 (Self::Group(group), adds)
             }
@@ -68,12 +78,7 @@ impl Spec {
             }
             Kind::Port => (Self::Port(text.parse()?), true),
         };
-        match &spec {
-            _ if !adds => Err(NoSpec::Command),
-            Self::Flow(flow) if flow.cookie != 0 || flow.cookie_mask != 0 => Err(NoSpec::Cookie),
-            Self::Flow(flow) if takes_all(flow) => Err(NoSpec::TakesAll),
-            Self::Flow(_) | Self::Group(_) | Self::Meter(_) | Self::Port(_) => Ok(spec),
-        }
+        if adds { Ok(spec) } else { Err(NoSpec::Command) }
     }
 
     /// Returns a flow that a switch reports, as it would be declared.
@@ -93,9 +98,13 @@ impl Spec {
 
     /// Returns the text, which [`Self::read`] takes.
     pub fn text(&self) -> String {
+        self.text_with(&())
+    }
+
+    pub(super) fn text_with(&self, ports: &dyn Ports) -> String {
         match self {
-            Self::Flow(flow) => ofctl::flow(flow).to_string(),
-            Self::Group(group) => ofctl::group(group).to_string(),
+            Self::Flow(flow) => ofctl::flow(flow).with_ports(ports).to_string(),
+            Self::Group(group) => ofctl::group(group).with_ports(ports).to_string(),
             Self::Meter(meter) => ofctl::meter(meter).to_string(),
             Self::Port(port) => port.to_string(),
         }
@@ -103,10 +112,15 @@ impl Spec {
 
     /// Returns the default name, which is unique among the objects of a switch.
     pub fn usual_name(&self) -> String {
+        self.usual_name_with(&())
+    }
+
+    pub(super) fn usual_name_with(&self, ports: &dyn Ports) -> String {
         match self {
             Self::Flow(FlowMod { table_id, priority, fields, .. }) => {
                 let place = FlowMod::add().with_table(*table_id).with_priority(*priority);
-                let text = ofctl::flow(&place.with_match(fields.clone())).to_string();
+                let text =
+                    ofctl::flow(&place.with_match(fields.clone())).with_ports(ports).to_string();
                 text.split_once(" actions=").map_or(text.clone(), |(place, _)| place.to_owned())
             }
             Self::Group(group) => group.group_id.0.to_string(),
@@ -126,21 +140,32 @@ impl Spec {
         };
         ofctl::can_say(version, &message)
     }
-}
 
-/// Returns whether a flow shadows all others of table 0, including Baton's.
-fn takes_all(flow: &FlowMod) -> bool {
-    let goes_on = |instruction: &Instruction| match instruction {
-        Instruction::GotoTable(_) => true,
-        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => actions
-            .iter()
-            .any(|action| matches!(action, Action::Output { port: PortNo::CONTROLLER, .. })),
-        _ => false,
-    };
-    flow.table_id == TableId(0)
-        && flow.priority > 0
-        && flow.fields.fields().is_empty()
-        && !flow.instructions.iter().any(goes_on)
+    /// Returns whether it is a flow that keeps every packet from Baton, whose own flows are in `table`.
+    pub fn takes_all(&self, table: TableId) -> bool {
+        let Self::Flow(flow) = self else { return false };
+        let may_reach_baton = |action: &Action| match action {
+            Action::Output { port, .. } => *port == PortNo::CONTROLLER,
+            Action::Nicira(action) => match **action {
+                NiciraAction::Controller { .. } | NiciraAction::Controller2(_) => true,
+                NiciraAction::ResubmitTable { table: next, .. } => {
+                    next > flow.table_id && next <= table
+                }
+                _ => false,
+            },
+            _ => false,
+        };
+        let goes_on = |instruction: &Instruction| match instruction {
+            Instruction::GotoTable(next) => *next <= table,
+            Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
+                actions.iter().any(may_reach_baton)
+            }
+            _ => false,
+        };
+        [TableId(0), table].contains(&flow.table_id)
+            && flow.fields.fields().is_empty()
+            && !flow.instructions.iter().any(goes_on)
+    }
 }
 
 #[cfg(test)]
@@ -155,6 +180,7 @@ mod tests {
     fn a_text_comes_back_and_its_place_is_its_name() {
         for (kind, text, name) in [
             (Kind::Flow, "priority=100,tcp,tp_dst=23 actions=drop", "priority=100,tcp,tp_dst=23"),
+            (Kind::Flow, "cookie=0x7, tcp actions=drop", "tcp"),
             (Kind::Flow, "table=3, priority=0 actions=output:2", "table=3, priority=0"),
             (Kind::Group, "group_id=7,type=select,bucket=actions=output:1", "7"),
             (Kind::Meter, "meter=2 kbps bands=\ntype=drop rate=1000", "2"),
@@ -167,22 +193,24 @@ mod tests {
 
     #[test]
     fn an_invalid_declaration_is_refused_with_its_reason() {
-        assert_eq!(flow("cookie=7,actions=drop"), Err(NoSpec::Cookie));
         assert_eq!(flow("delete,tcp"), Err(NoSpec::Command));
         assert!(matches!(flow("tcp,tp_dts=1,actions=drop"), Err(NoSpec::Notation(_))));
     }
 
     #[test]
-    fn a_flow_that_takes_every_packet_has_baton_s_own_place_or_none() {
-        assert_eq!(flow("actions=normal"), Err(NoSpec::TakesAll));
-        for text in [
-            "priority=0,actions=normal",
-            "priority=9,ip,actions=normal",
-            "table=1,actions=normal",
-            "actions=goto_table:1",
-            "actions=flood,controller",
+    fn a_flow_takes_all_if_no_packet_goes_on_to_baton() {
+        for (text, table, takes_all) in [
+            ("actions=normal", 0, true),
+            ("priority=0,actions=normal", 0, true),
+            ("priority=9,ip,actions=normal", 0, false),
+            ("table=1,actions=normal", 0, false),
+            ("table=1,actions=normal", 1, true),
+            ("actions=goto_table:1", 0, true),
+            ("actions=goto_table:1", 1, false),
+            ("actions=resubmit(,1)", 1, false),
+            ("actions=flood,controller", 0, false),
         ] {
-            assert!(flow(text).is_ok(), "{text}");
+            assert_eq!(flow(text).unwrap().takes_all(TableId(table)), takes_all, "{text} {table}");
         }
     }
 }

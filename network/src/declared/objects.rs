@@ -5,7 +5,7 @@ use super::removals::Removals;
 use super::spec::{Key, Spec, flow_deletion, used_by_group};
 use super::{Claim, Declared, Kind, State, Status, Target, cookie};
 use openflow::{FlowMod, FlowStats, GroupMod, Match, Message, MeterMod, TableId, Version};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -193,6 +193,7 @@ impl Objects {
         let entry = entry.or_insert_with(|| Entry::new(&object.name, spec, form, claims));
         entry.listed = self.lists;
         entry.claims |= claims;
+        entry.set_expiry(object.expiry);
         true
     }
 
@@ -245,6 +246,21 @@ impl Objects {
     pub(super) fn recheck_numbered(&mut self) {
         let entries = self.entries.iter_mut().filter(|(key, _)| key.kind() != Kind::Flow);
         entries.for_each(|(_, entry)| entry.recheck());
+    }
+
+    /// Schedules queries for the flows that use a missing group or meter: the switch deleted them with it (OpenFlow 1.3.5 §6.7).
+    pub(super) fn recheck_users(&mut self, now: Duration) {
+        let numbered = self.entries.range(..Key::Flow(0));
+        let missing = numbered.filter(|(_, entry)| entry.stage(now) == Some(Stage::Due));
+        let missing: BTreeSet<Key> = missing.map(|(key, _)| *key).collect();
+        if missing.is_empty() {
+            return;
+        }
+        for (_, entry) in self.entries.range_mut(Key::Flow(0)..) {
+            if entry.spec.uses().iter().any(|used| missing.contains(used)) {
+                entry.recheck();
+            }
+        }
     }
 
     /// Advances without confirmation for the kinds in `no_stats`.
@@ -363,16 +379,13 @@ impl Objects {
         entries.into_iter().chain(self.removals.wakes_at()).min()
     }
 
-    /// Returns the state of each object, sorted by kind and name; `no_stats` marks kinds that the switch does not report.
+    /// Returns the state of each object; `no_stats` marks kinds that the switch does not report.
     pub(super) fn states(&self, no_stats: [bool; 3]) -> Vec<Status> {
         let entries = self.entries.iter().map(|(key, entry)| Status {
             kind: key.kind(),
             name: Arc::clone(&entry.name),
             state: entry.state(no_stats[key.kind() as usize]),
         });
-        let mut states: Vec<_> =
-            entries.chain(self.rejected.iter().cloned()).chain(self.removals.states()).collect();
-        states.sort_by(|one, other| (one.kind, &one.name).cmp(&(other.kind, &other.name)));
-        states
+        entries.chain(self.rejected.iter().cloned()).chain(self.removals.states()).collect()
     }
 }

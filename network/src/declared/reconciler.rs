@@ -7,6 +7,7 @@
 //!   4  delete groups and meters, once nothing uses them
 //! ```
 
+use super::entry::Entry;
 use super::objects::{Objects, Tally};
 use super::query::{Query, Scope};
 use super::spec::Key;
@@ -38,6 +39,11 @@ pub struct Reconciler {
     no_stats: [bool; 3],
     /// No work is due before this time, unless an event arrives.
     idle_until: Duration,
+    /// When groups or meters are compared next. That may be late, so it needs no tick of its own.
+    poll_at: Duration,
+    /// When expired flows are reported next, if there may be any.
+    report_at: Option<Duration>,
+    reported_at: Duration,
     changes: u64,
 }
 
@@ -70,6 +76,12 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Time between comparisons: at least this, and more for each object.
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 const COMPARE_EVERY_PER_OBJECT: Duration = Duration::from_millis(10);
+/// The least time for groups and meters: a switch does not report their deletion. It is below the second that a seat rests.
+const COMPARE_NUMBERED_EVERY: Duration = Duration::from_millis(900);
+/// Least time between two reports of expired flows, so that those which expire together share one.
+const REPORT_EVERY: Duration = Duration::from_millis(200);
+/// Time after which an expired flow that is still declared is reported again.
+const REPORT_AGAIN: Duration = Duration::from_secs(3);
 /// The pause after a comparison is at least this multiple of its duration.
 const SHARE: u32 = 50;
 /// Time between comparisons if the switch does not reply, or nothing is declared.
@@ -90,13 +102,17 @@ impl Reconciler {
             compare_at: [Duration::ZERO; 3],
             no_stats: [false; 3],
             idle_until: Duration::ZERO,
+            poll_at: Duration::MAX,
+            report_at: None,
+            reported_at: Duration::ZERO,
             changes: 0,
         }
     }
 
     /// Adopts `target` if its revision has changed.
     pub fn declare(&mut self, target: &Arc<Target>, now: Duration) {
-        if self.target.revision == target.revision {
+        let version = |target: &Target| (target.revision, target.ports_revision);
+        if version(&self.target) == version(target) {
             return;
         }
         let was_empty = self.objects.entries.is_empty();
@@ -163,7 +179,7 @@ impl Reconciler {
 
     /// Sends what is due.
     pub fn tick(&mut self, now: Duration, sender: &mut dyn Sender) {
-        if !self.is_owner || self.is_idle_at(now) {
+        if !self.is_owner || self.is_idle_at(now) && now < self.poll_at {
             return;
         }
         if self.batch.is_some() && !self.awaits_barrier(now, sender) {
@@ -245,17 +261,42 @@ impl Reconciler {
             return;
         }
         let Some(entry) = self.objects.entries.get_mut(&Key::Flow(removed.cookie)) else { return };
+        if reason == FlowRemovedReason::IDLE_TIMEOUT && entry.expire(now) {
+            self.report_at = Some(now.max(self.reported_at + REPORT_EVERY));
+            return self.note_change();
+        }
         let place = normal::place(removed.table_id, removed.priority, &removed.fields);
         if entry.shown().place == place {
             let expired = [FlowRemovedReason::IDLE_TIMEOUT, FlowRemovedReason::HARD_TIMEOUT];
             entry.lose(expired.contains(&reason), self.queries, now);
+            // OpenFlow 1.3 has no reason for a deleted meter.
+            if reason == FlowRemovedReason::DELETE && !entry.spec.uses().is_empty() {
+                self.objects.recheck_numbered();
+            }
             self.note_change();
         }
+    }
+
+    /// Returns the names and revisions of idle flows whose declarations are to be withdrawn. One that stays declared comes again.
+    pub fn take_expired(&mut self, now: Duration) -> Vec<(String, u64)> {
+        if self.report_at.is_none_or(|at| now < at) {
+            return Vec::new();
+        }
+        let expired = self.objects.entries.values_mut().filter_map(|entry| {
+            let revision = entry.report_expired(now, now + REPORT_AGAIN)?;
+            Some((entry.name.to_string(), revision))
+        });
+        let expired = expired.collect();
+        self.report_at = self.objects.entries.values().filter_map(Entry::report_at).min();
+        self.reported_at = now;
+        expired
     }
 
     /// Returns the state of each declared object: meters, groups and flows, each sorted by name.
     pub fn states(&self) -> Vec<Status> {
         let mut states = self.objects.states(self.no_stats);
+        states.extend(self.target.unresolved.iter().cloned());
+        states.sort_by(|one, other| (one.kind, &one.name).cmp(&(other.kind, &other.name)));
         // The owner enforces VLANs itself.
         states.extend(self.target.vlans.ports().map(|port| Status {
             kind: Kind::Port,
@@ -285,7 +326,7 @@ impl Reconciler {
             let due = self.objects.due(kind, rank, BATCH, now);
             let due = due.into_iter().filter_map(|key| {
                 let entry = self.objects.entries.get(&key)?;
-                Some((Item::Put(key), entry.spec.message(key, entry.changes(), self.version)))
+                Some((Item::Put(key), entry.message(key, self.version, now)))
             });
             return self.send(due.collect(), now, sender);
         }
@@ -310,11 +351,11 @@ impl Reconciler {
         if !removals.is_empty() {
             return self.send(removals, now, sender);
         }
-        let comparisons = self.compare_at.iter().zip(&tallies).enumerate();
-        let comparisons = comparisons
-            .filter(|(kind, (_, tally))| *kind == Kind::Flow as usize || tally.objects > 0);
-        let next = comparisons.map(|(_, (at, _))| *at).chain(self.objects.wakes_at()).min();
-        self.idle_until = next.unwrap_or(now);
+        let polled = [Kind::Meter, Kind::Group].map(|kind| kind as usize).into_iter();
+        let polls = polled.filter(|kind| tallies[*kind].objects > 0);
+        self.poll_at = polls.map(|kind| self.compare_at[kind]).min().unwrap_or(Duration::MAX);
+        let flows_at = self.compare_at[Kind::Flow as usize];
+        self.idle_until = self.objects.wakes_at().map_or(flows_at, |at| at.min(flows_at));
     }
 
     /// Returns the query that blocks progress, or the comparison that is due.
@@ -352,7 +393,11 @@ impl Reconciler {
 
     fn conclude(&mut self, query: Query, now: Duration) {
         let kind = query.scope.kind() as usize;
+        let is_numbered = query.scope.kind() != Kind::Flow;
         if query.conclude(&mut self.objects, now) || self.no_stats[kind] {
+            if is_numbered {
+                self.objects.recheck_users(now);
+            }
             self.note_change();
         }
         self.no_stats[kind] = false;
@@ -361,7 +406,10 @@ impl Reconciler {
             let by_size = COMPARE_EVERY_PER_OBJECT * query.objects as u32;
             let by_time = (now - query.asked_at) * SHARE;
             let is_empty = self.objects.entries.is_empty();
-            let pause = if is_empty { RARELY } else { COMPARE_EVERY.max(by_size).max(by_time) };
+            let least = if is_numbered { COMPARE_NUMBERED_EVERY } else { COMPARE_EVERY };
+            // Distance makes the reply for a few groups or meters slow, and costs the switch nothing.
+            let by_time = if is_numbered { by_time.min(by_size * SHARE) } else { by_time };
+            let pause = if is_empty { RARELY } else { least.max(by_size).max(by_time) };
             self.compare_at[kind] = now + pause;
         }
     }

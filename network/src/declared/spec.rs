@@ -1,6 +1,6 @@
 //! A declared object, and the messages that install and delete it.
 
-use super::normal::{self, Form, Lifetime};
+use super::normal::{self, Form};
 use super::{Kind, cookie};
 use bytes::Bytes;
 use openflow::{
@@ -127,20 +127,22 @@ impl Spec {
 /// Returns the normal form of a flow in a flow-mod.
 fn flow_form(flow: &FlowMod, version: Version) -> Form {
     let FlowMod { idle_timeout, hard_timeout, importance, .. } = *flow;
-    let lifetime = Lifetime { idle_timeout, hard_timeout, importance };
     Form {
         place: normal::place(flow.table_id, flow.priority, &flow.fields),
-        content: normal::content(lifetime, &flow.instructions, version),
+        content: normal::content(importance, &flow.instructions, version),
+        idle_timeout,
+        hard_timeout,
     }
 }
 
 /// Returns the normal form of a reported flow.
 pub(super) fn reported_form(flow: &FlowStats, version: Version) -> Form {
     let FlowStats { idle_timeout, hard_timeout, importance, .. } = *flow;
-    let lifetime = Lifetime { idle_timeout, hard_timeout, importance };
     Form {
         place: normal::place(flow.table_id, flow.priority, &flow.fields),
-        content: normal::content(lifetime, &flow.instructions, version),
+        content: normal::content(importance, &flow.instructions, version),
+        idle_timeout,
+        hard_timeout,
     }
 }
 

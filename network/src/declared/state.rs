@@ -73,4 +73,8 @@ pub enum State {
     InUse,
     /// It was sent without an error, but the switch does not report what it has.
     Unknown,
+    /// It names this port, which the switch does not have. It is installed when the port appears.
+    NoPort(String),
+    /// Its timeout is over, and its declaration is about to be withdrawn.
+    Expired,
 }

@@ -1,5 +1,6 @@
 //! What is declared for one switch.
 
+use super::{Expiry, Status};
 use crate::Vlans;
 use openflow::{FlowMod, GroupMod, MeterMod};
 use std::sync::Arc;
@@ -11,6 +12,8 @@ use std::sync::Arc;
 pub struct Target {
     /// Changes with the content. It is 0 if nothing was ever declared; then the switch is not queried.
     pub revision: u64,
+    /// Changes when names of ports get other numbers, which changes the content of one revision.
+    pub ports_revision: u64,
     /// Flows. Their command, cookie, buffer and filters are ignored.
     pub flows: Arc<[Declared<FlowMod>]>,
     /// Groups. Their command is ignored.
@@ -19,6 +22,8 @@ pub struct Target {
     pub meters: Arc<[Declared<MeterMod>]>,
     /// VLANs by port, which the switch's owner enforces.
     pub vlans: Arc<Vlans>,
+    /// Objects that are left out, because they name a port that the switch does not have.
+    pub unresolved: Arc<[Status]>,
 }
 
 /// An object that is declared under a name.
@@ -30,6 +35,8 @@ pub struct Declared<T> {
     pub spec: Arc<T>,
     /// What happens if the switch has something else in its place.
     pub claim: Claim,
+    /// When a flow ends. Without this, one with a timeout is installed again whenever the switch removes it.
+    pub expiry: Option<Expiry>,
 }
 
 /// How to treat an existing flow with the same match and priority, or a group or meter with the same number.
@@ -47,7 +54,7 @@ pub enum Claim {
 impl<T> Declared<T> {
     /// Returns the declaration of an object that no owner has installed yet.
     pub fn new(name: &str, spec: T) -> Self {
-        Self { name: name.into(), spec: Arc::new(spec), claim: Claim::Vacant }
+        Self { name: name.into(), spec: Arc::new(spec), claim: Claim::Vacant, expiry: None }
     }
 
     /// Returns the same declaration with another claim.
@@ -66,7 +73,7 @@ impl Target {
         meters: impl IntoIterator<Item = Declared<MeterMod>>,
     ) -> Self {
         let (flows, groups, meters) = (sorted(flows), sorted(groups), sorted(meters));
-        Self { revision, flows, groups, meters, vlans: Arc::default() }
+        Self { revision, flows, groups, meters, ..Self::default() }
     }
 
     /// Returns the same target with these VLANs.

@@ -5,6 +5,7 @@ mod lab;
 mod numbered;
 mod quirks;
 mod random;
+mod timeouts;
 
 use super::*;
 use lab::{Lab, at, drops, flow, group, meter, to};

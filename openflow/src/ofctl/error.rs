@@ -82,6 +82,34 @@ impl ParseError {
         }
         ParseError { span: start..start + part.len(), part: short, reason }
     }
+
+    /// Returns two lines: the text that was read, cut if it is long, and marks under its wrong part.
+    ///
+    /// ```
+    /// let text = "tcp,tp_dts=23,actions=drop";
+    /// let error = openflow::ofctl::parse_flow(text, &()).unwrap_err();
+    /// assert_eq!(error.marked(text), "tcp,tp_dts=23,actions=drop\n    ^^^^^^");
+    /// ```
+    pub fn marked(&self, text: &str) -> String {
+        let end = text.floor_char_boundary(self.span.end);
+        let start = text.floor_char_boundary(self.span.start.min(end));
+        let end = end.min(text.floor_char_boundary(start + LONGEST_PART));
+        let from = text.ceil_char_boundary(start.saturating_sub(CONTEXT));
+        let to = text.floor_char_boundary(end + CONTEXT);
+        // Each character must take one column.
+        let column = |it: char| match it {
+            ' '..='~' => it,
+            '\t' | '\r' | '\n' => ' ',
+            _ => '?',
+        };
+        let [before, wrong, behind] = [from..start, start..end, end..to]
+            .map(|part| text[part].chars().map(column).collect::<String>());
+        let [head, tail] =
+            [from > 0, to < text.len()].map(|is_cut| if is_cut { "..." } else { "" });
+        let (indent, marks) =
+            (" ".repeat(head.len() + before.len()), "^".repeat(wrong.len().max(1)));
+        format!("{head}{before}{wrong}{behind}{tail}\n{indent}{marks}")
+    }
 }
 
 impl fmt::Display for ParseError {
@@ -146,6 +174,8 @@ fn edits(one: &[u8], other: &[u8], bound: usize) -> Option<usize> {
 
 /// How much of a wrong part an error repeats, in bytes.
 const LONGEST_PART: usize = 80;
+/// How much of the text is shown on each side of a marked part, in bytes.
+const CONTEXT: usize = 60;
 
 #[cfg(test)]
 mod tests {

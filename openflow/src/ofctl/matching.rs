@@ -118,7 +118,23 @@ impl<'t, 'p> MatchReader<'t, 'p> {
 
     /// Returns the match, unless packets do not have all that it asks for.
     pub(super) fn finish(&self) -> Result<Match, ParseError> {
-        let (fields, left) = self.asked.to_match();
+        let mut asked = self.asked.clone();
+        // OpenFlow 1.0 has the low 8 bits of ARP's operation in `nw_proto`.
+        let protocol = asked.bits(Place::IpProto);
+        if asked.has(Needs::Arp) && protocol.mask == 0xff {
+            asked.assume(Place::IpProto, Bits { mask: 0xffff, ..protocol });
+        }
+        // It also has the type and the code of ICMP in `tp_src` and `tp_dst`.
+        for place in [Place::TransportSrc, Place::TransportDst] {
+            let Bits { value, mask } = asked.bits(place);
+            if (asked.has(Needs::Icmp) || asked.has(Needs::Icmpv6))
+                && mask == 0xffff
+                && value <= 0xff
+            {
+                asked.assume(place, Bits { value, mask: 0xff });
+            }
+        }
+        let (fields, left) = asked.to_match();
         for Said { name, place, needs } in &self.said {
             if left.contains_key(place) {
                 let reason = match needs {

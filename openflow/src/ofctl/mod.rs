@@ -41,7 +41,7 @@ mod text;
 mod value;
 
 pub use error::{ParseError, Reason};
-pub use ports::Ports;
+pub use ports::{Ports, unquoted};
 pub use shown::Shown;
 
 use text::Piece;

@@ -55,11 +55,16 @@ pub(super) fn port(text: &str, ports: &dyn Ports) -> Option<PortNo> {
         return Some(u16::try_from(number).map_or(PortNo(number), |short| ShortPort(short).into()));
     }
     let reserved = RESERVED.iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
-    let named = || match text.strip_prefix('"') {
-        Some(quoted) => ports.number(&unescaped(quoted.strip_suffix('"')?)?),
-        None => ports.number(text),
+    let named = || match text.starts_with('"') {
+        true => ports.number(&unquoted(text)?),
+        false => ports.number(text),
     };
     reserved.map(|(_, port)| *port).or_else(named)
+}
+
+/// Returns the name of a port that stands in quotes, as `ovs-ofctl --names` prints it: `"s1-eth1"`.
+pub fn unquoted(text: &str) -> Option<String> {
+    unescaped(text.strip_prefix('"')?.strip_suffix('"')?)
 }
 
 /// Prints a port as `ovs-ofctl` does: by its name if it has one.

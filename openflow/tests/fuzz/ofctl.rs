@@ -33,7 +33,11 @@ fn check<T: Clone>(
 ) {
     let read = match parse(text) {
         Ok(read) => read,
-        Err(error) => return assert!(text.get(error.span.clone()).is_some(), "{text}: {error:?}"),
+        Err(error) => {
+            assert!(text.get(error.span.clone()).is_some(), "{text}: {error:?}");
+            let marked = error.marked(text);
+            return assert!(marked.is_ascii() && marked.lines().count() == 2, "{text}: {marked}");
+        }
     };
     let printed = print(&read);
     match parse(&printed) {

@@ -86,7 +86,7 @@ async fn what_no_switch_should_have_is_refused_with_its_reason_and_changes_nothi
     let long = "x".repeat(32 << 10);
     for (arguments, code, why) in [
         (vec!["flow", "add", "s1", "tcp,tp_dts=1,actions=drop"], 2, "did you mean tp_dst?"),
-        (vec!["flow", "add", "s1", "actions=drop"], 2, "priority=0"),
+        (vec!["flow", "add", "s1", "actions=nromal"], 2, "did you mean normal?"),
         (vec!["flow", "add", "s1", "tcp,actions=drop", "--name", &long], 4, "1024 bytes"),
         (vec!["flow", "delete", "s1", "nothing"], 3, "no flow \"nothing\""),
         (vec!["group", "add", "s1", "group_id=1,type=odd,bucket=drop"], 2, "type"),

@@ -47,3 +47,4 @@ mod tenants;
 mod tls;
 mod upgrade;
 mod web;
+mod written;

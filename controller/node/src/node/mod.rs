@@ -34,7 +34,7 @@ use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
 use crate::tasks::load::{self, Load};
 use crate::tasks::presence::{self, Reporter};
-use crate::tasks::{drain, expiry, groups, hosts, reach, routes, topology};
+use crate::tasks::{drain, expiry, groups, hosts, reach, routes, timeouts, topology};
 use crate::transport::grpc;
 use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
@@ -226,6 +226,7 @@ async fn serve(
     tokio::spawn(topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
     let tables = config.flow_tables.clone();
     tokio::spawn(routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables));
+    tokio::spawn(timeouts::run(log.clone()));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
     let mut presence = tokio::spawn(presence::run(Reporter {
         member: member.clone(),

@@ -26,8 +26,8 @@ pub use usage::Usage;
 use migration::gate::Mode;
 use migration::ownership::{Identity, Sighting};
 use migration::seat::{Guarantees, HandOver, SwitchStatus};
-use network::declared::Status;
-use openflow::{Dpid, GenerationId, Port, Role, Version};
+use network::declared::{PortNames, Status};
+use openflow::{Dpid, GenerationId, Port, PortStatus, Role, Version};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -121,6 +121,7 @@ pub struct SharedState {
     pub(crate) status: Mutex<SwitchStatus>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
+    port_names: Mutex<Arc<PortNames>>,
     pub(crate) guest: Option<Mutex<GuestView>>,
 }
 
@@ -142,6 +143,11 @@ impl Registry {
     /// Returns a snapshot of the session with `dpid`.
     pub fn session(&self, dpid: Dpid) -> Option<SessionView> {
         self.lock().get(&dpid).map(|session| session.shared.view(dpid))
+    }
+
+    /// Returns the names of a switch's ports, if this node has a session with it.
+    pub fn port_names(&self, dpid: Dpid) -> Option<Arc<PortNames>> {
+        self.lock().get(&dpid).map(|session| Arc::clone(&session.shared.port_names()))
     }
 
     /// Returns a snapshot of every session, ordered by switch.
@@ -266,6 +272,7 @@ impl SharedState {
             fenced: AtomicU64::new(0),
             status: Mutex::new(status),
             identity: Mutex::new(identity),
+            port_names: Mutex::default(),
             guest: has_guest.then(Mutex::default),
         })
     }
@@ -286,6 +293,20 @@ impl SharedState {
     /// Records a port that the switch has reported.
     pub(crate) fn note_port(&self, port: &Port) {
         self.identity.lock().unwrap_or_else(PoisonError::into_inner).note(port);
+    }
+
+    pub(crate) fn port_names(&self) -> MutexGuard<'_, Arc<PortNames>> {
+        self.port_names.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Records the name of a port that the switch has reported; returns whether a name or number has changed.
+    pub(crate) fn note_port_name(&self, status: &PortStatus) -> bool {
+        let mut names = self.port_names();
+        let changes = names.is_changed_by(status);
+        if changes {
+            Arc::make_mut(&mut names).update(status);
+        }
+        changes
     }
 
     fn sighting(&self, dpid: Dpid) -> Sighting {

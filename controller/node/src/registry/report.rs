@@ -50,6 +50,8 @@ pub fn describe_state(state: &State) -> (&'static str, String) {
         State::Removed => "removed",
         State::InUse => "in-use",
         State::Unknown => "unknown",
+        State::NoPort(port) => return ("no-port", format!("the switch has no port {port:?}")),
+        State::Expired => "expired",
     };
     (name, String::new())
 }

@@ -1,33 +1,61 @@
-//! Parses a switch's declared objects from their text in the log.
+//! Parses a switch's declared objects from their text in the log, and looks up the ports that they name.
 
 use crate::log_target;
 use migration::ownership::{Declarations, Object, ObjectKind};
 use network::Vlans;
-use network::declared::{Claim, Declared, Spec, Target};
+use network::declared::{Claim, Declared, Expiry, PortNames, Spec, State, Status, Target, Written};
 use openflow::Dpid;
+use openflow::ofctl::Ports;
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The declarations that a session has read last.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     source: Arc<Declarations>,
+    ports: Arc<PortNames>,
+    /// The objects that name ports.
+    with_names: BTreeSet<Key>,
     target: Arc<Target>,
 }
 
+/// The same moment on the session's clock and on the wall clock.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Now {
+    pub(super) uptime: Duration,
+    pub(super) unix_ms: u64,
+}
+
+type Key = (ObjectKind, String);
+
 impl Reader {
-    /// Returns the declared state, parsing only new texts.
-    pub(super) fn read(&mut self, dpid: Dpid, now: Option<Arc<Declarations>>) -> Arc<Target> {
-        let now = now.unwrap_or_default();
-        if now.revision == self.source.revision {
+    /// Returns the declared state, parsing only new texts, and those with names of ports if the ports have changed.
+    pub(super) fn read(
+        &mut self,
+        dpid: Dpid,
+        source: Option<Arc<Declarations>>,
+        ports: Arc<PortNames>,
+        now: Now,
+    ) -> Arc<Target> {
+        let source = source.unwrap_or_default();
+        let has_new_ports = !Arc::ptr_eq(&ports, &self.ports) && !self.with_names.is_empty();
+        self.ports = ports;
+        if source.revision == self.source.revision && !has_new_ports {
             return Arc::clone(&self.target);
         }
-        let (mut flows, mut groups, mut meters, mut ports) = (vec![], vec![], vec![], vec![]);
-        for ((kind, name), object) in &now.objects {
-            let is_kept = self.knows(*kind, name, object)
+        self.with_names.retain(|key| source.objects.contains_key(key));
+        let known = Arc::clone(&self.target);
+        let (mut flows, mut groups, mut meters, mut vlans) = (vec![], vec![], vec![], vec![]);
+        let mut unresolved = vec![];
+        for (key @ (kind, name), object) in &source.objects {
+            let is_known = self.source.objects.get(key).is_some_and(|it| Arc::ptr_eq(it, object));
+            let is_kept = is_known
+                && !(has_new_ports && self.with_names.contains(key))
                 && match kind {
-                    ObjectKind::Flow => keep(&self.target.flows, name, &mut flows),
-                    ObjectKind::Group => keep(&self.target.groups, name, &mut groups),
-                    ObjectKind::Meter => keep(&self.target.meters, name, &mut meters),
+                    ObjectKind::Flow => keep(&known.flows, name, &mut flows),
+                    ObjectKind::Group => keep(&known.groups, name, &mut groups),
+                    ObjectKind::Meter => keep(&known.meters, name, &mut meters),
                     // Ports are few, and are combined into one `Vlans`.
                     ObjectKind::Port => false,
                 };
@@ -38,36 +66,74 @@ impl Reader {
             let of_flow = claim(object.adopts);
             // Groups and meters have no cookie: an earlier text was this cluster's too.
             let claim = claim(object.adopts || object.replaces);
-            match Spec::read(*kind, &object.spec) {
-                Ok(Spec::Flow(flow)) => flows.push(Declared::new(name, flow).with_claim(of_flow)),
-                Ok(Spec::Group(it)) => groups.push(Declared::new(name, it).with_claim(claim)),
-                Ok(Spec::Meter(it)) => meters.push(Declared::new(name, it).with_claim(claim)),
-                Ok(Spec::Port(port)) => ports.push(port),
-                Err(error) => {
-                    tracing::warn!(target: log_target::DECLARED, %dpid, %kind, name, %error, "this release cannot parse a declared object");
+            match self.parse(dpid, key, &object.spec) {
+                Ok(Spec::Flow(flow)) => {
+                    let expiry = expiry(object, &flow, now);
+                    let flow = Declared { expiry, claim: of_flow, ..Declared::new(name, flow) };
+                    flows.push(unless_unchanged(flow, &known.flows, is_known));
                 }
+                Ok(Spec::Group(group)) => {
+                    let group = Declared::new(name, group).with_claim(claim);
+                    groups.push(unless_unchanged(group, &known.groups, is_known));
+                }
+                Ok(Spec::Meter(it)) => meters.push(Declared::new(name, it).with_claim(claim)),
+                Ok(Spec::Port(port)) => vlans.push(port),
+                Err(state) => unresolved.push(Status { kind: *kind, name: (**name).into(), state }),
             }
         }
-        let target = Target::new(now.revision, flows, groups, meters);
-        self.target = Arc::new(target.with_vlans(Vlans::new(ports)));
-        self.source = now;
+        self.target = Arc::new(Target {
+            ports_revision: known.ports_revision + u64::from(has_new_ports),
+            unresolved: unresolved.into(),
+            ..Target::new(source.revision, flows, groups, meters).with_vlans(Vlans::new(vlans))
+        });
+        self.source = source;
         Arc::clone(&self.target)
     }
 
-    fn knows(&self, kind: ObjectKind, name: &str, object: &Arc<Object>) -> bool {
-        let known = self.source.objects.get(&(kind, name.to_owned()));
-        known.is_some_and(|known| Arc::ptr_eq(known, object))
+    /// Returns an object with the numbers of its ports, or the state that says why it cannot be installed.
+    fn parse(&mut self, dpid: Dpid, key: &Key, text: &str) -> Result<Spec, State> {
+        let (kind, name) = key;
+        if let Ok(spec) = Spec::read(*kind, text) {
+            self.with_names.remove(key);
+            return Ok(spec);
+        }
+        self.with_names.insert(key.clone());
+        Spec::read_with(*kind, text, &*self.ports).map_err(|error| {
+            let written = Written::read(*kind, text).ok();
+            let mut named = written.iter().flat_map(Written::ports);
+            if let Some(missing) = named.find(|port| self.ports.number(port).is_none()) {
+                return State::NoPort(missing.to_owned());
+            }
+            tracing::warn!(target: log_target::DECLARED, %dpid, %kind, name, %error, "this release cannot parse a declared object");
+            State::Unsupported
+        })
     }
 }
 
+fn expiry(object: &Object, flow: &openflow::FlowMod, now: Now) -> Option<Expiry> {
+    let age = Duration::from_millis(now.unix_ms.saturating_sub(object.at_ms));
+    object.timeouts.map(|_| Expiry::new(flow, object.revision, age, now.uptime))
+}
+
+fn find<'a, T>(objects: &'a [Declared<T>], name: &str) -> Option<&'a Declared<T>> {
+    objects.binary_search_by(|known| (*known.name).cmp(name)).ok().map(|place| &objects[place])
+}
+
 /// Copies an object to the end of `to`; returns whether it was there.
-fn keep<T>(from: &[Declared<T>], name: &str, to: &mut Vec<Declared<T>>) -> bool
-where
-    Declared<T>: Clone,
-{
-    let found = from.binary_search_by(|known| (*known.name).cmp(name)).ok();
-    to.extend(found.map(|place| from[place].clone()));
+fn keep<T: Clone>(from: &[Declared<T>], name: &str, to: &mut Vec<Declared<T>>) -> bool {
+    let found = find(from, name);
+    to.extend(found.cloned());
     found.is_some()
+}
+
+/// Returns the earlier reading of the same declaration if it is equal, so that the object is not sent again.
+fn unless_unchanged<T: Clone + PartialEq>(
+    new: Declared<T>,
+    known: &[Declared<T>],
+    is_same_declaration: bool,
+) -> Declared<T> {
+    let earlier = find(known, &new.name).filter(|it| is_same_declaration && it.spec == new.spec);
+    earlier.cloned().unwrap_or(new)
 }
 
 #[cfg(test)]
@@ -94,7 +160,12 @@ mod tests {
         use ObjectKind::{Flow, Group};
         let (mut state, mut reader) = (Ownership::default(), Reader::default());
         let read = |state: &Ownership, reader: &mut Reader| {
-            reader.read(Dpid(1), state.declared().get(&Dpid(1)).cloned())
+            reader.read(
+                Dpid(1),
+                state.declared().get(&Dpid(1)).cloned(),
+                Arc::default(),
+                Now::default(),
+            )
         };
         assert_eq!(read(&state, &mut reader).revision, 0);
         let group = "group_id=1,type=all,bucket=output:1";
@@ -116,5 +187,25 @@ mod tests {
         let second = read(&state, &mut reader);
         assert_eq!((second.flows.len(), second.groups[0].claim), (1, Claim::Held));
         assert!(Arc::ptr_eq(&first.flows[1].spec, &second.flows[0].spec), "it was not read again");
+    }
+
+    #[test]
+    fn a_flow_follows_the_name_of_its_port() {
+        let (mut state, mut reader) = (Ownership::default(), Reader::default());
+        declare(&mut state, &[(ObjectKind::Flow, "a", Some("ip,actions=output:eth1"))]);
+        let mut read = |ports: &[(&str, u32)]| {
+            let ports = ports.iter().map(|&(name, it)| (name.to_owned(), openflow::PortNo(it)));
+            let source = state.declared().get(&Dpid(1)).cloned();
+            reader.read(Dpid(1), source, Arc::new(ports.collect()), Now::default())
+        };
+        let text = |target: &Target| openflow::ofctl::flow(&target.flows[0].spec).to_string();
+        assert_eq!(read(&[]).unresolved[0].state, State::NoPort("eth1".to_owned()));
+        let first = read(&[("eth1", 1)]);
+        assert_eq!((&*text(&first), first.unresolved.len()), ("ip actions=output:1", 0));
+        let second = read(&[("eth1", 1), ("eth2", 2)]);
+        assert!(Arc::ptr_eq(&first.flows[0].spec, &second.flows[0].spec));
+        let third = read(&[("eth1", 7)]);
+        assert_eq!(text(&third), "ip actions=output:7");
+        assert_ne!(third.ports_revision, second.ports_revision);
     }
 }

@@ -1,10 +1,11 @@
 //! Connects a seat to a real node: the switch's connection, the clock, the lease, the log, other nodes.
 
 use super::anomalies::Anomalies;
-use super::declared::Reader;
+use super::declared::{Now, Reader};
 use super::dependencies::Dependencies;
 use super::task::SwitchIo;
 use super::timers;
+use crate::clock::unix_ms;
 use crate::registry::{Ceiling, HostEvent, SharedState};
 use crate::tasks::links::Kind;
 use migration::NodeId;
@@ -88,8 +89,10 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let now = self.read(|state| state.declared().get(&dpid).cloned());
-        self.state.declared.read(dpid, now)
+        let declared = self.read(|state| state.declared().get(&dpid).cloned());
+        let ports = Arc::clone(&self.state.shared.port_names());
+        let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
+        self.state.declared.read(dpid, declared, ports, now)
     }
 
     fn keys(&self) -> Arc<Keyring> {

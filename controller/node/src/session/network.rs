@@ -50,7 +50,14 @@ impl Driver<'_> {
         let (switch, alarms) = (Subject::Switch(self.state.dpid), &self.io.node.alarms);
         let is_missing = |status: &&Status| {
             let state = &status.state;
-            matches!(state, State::Refused(_) | State::Vanished | State::Taken | State::Unsupported)
+            matches!(
+                state,
+                State::Refused(_)
+                    | State::Vanished
+                    | State::Taken
+                    | State::Unsupported
+                    | State::NoPort(_)
+            )
         };
         let mut missing = states.iter().filter(is_missing);
         let Some(Status { kind, name, state }) = missing.next() else {

@@ -10,7 +10,7 @@ use crate::registry::{Ceiling, Query, SharedState, Smoother, Usage};
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::Forwarding;
-use network::declared::Status;
+use network::declared::{PortNames, Status};
 use openflow::channel::SwitchInfo;
 use openflow::{Dpid, FlowMod, Frame, Message};
 use std::hash::{BuildHasher, RandomState};
@@ -40,6 +40,7 @@ impl Switch {
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid));
         let app = if config.answer_arp { app } else { app.without_answers() };
+        *shared.port_names() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
         let seat = Seat::new(&mut Driver { io, state: &mut state }, info, app, settings);
         Self { seat, state, queries: Queries::default(), guest, checked: 0 }
@@ -62,6 +63,10 @@ impl Switch {
         if let Message::PortStatus(status) = &frame.message {
             self.state.shared.note_port(&status.port);
             io.node.registry.touch(self.state.dpid);
+            if self.state.shared.note_port_name(status) {
+                // Declared objects may name the port.
+                io.node.registry.nudge(self.state.dpid);
+            }
         }
         if self.queries.handle_frame(frame) {
             return;

@@ -8,6 +8,7 @@
 //! | `groups` | at the log's leader: moves the switches of group migrations |
 //! | `links`, `topology` | report links to the log, and compute the spanning tree from the log's links |
 //! | `routes` | at the log's leader: gives connections between hosts their flows |
+//! | `timeouts` | at the log's leader: withdraws declared flows whose hard timeout is over |
 //! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
 //! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
 //! | `load` | measures how busy this node is with packet-ins |
@@ -23,4 +24,5 @@ mod moves;
 pub(crate) mod presence;
 pub(crate) mod reach;
 pub mod routes;
+pub(crate) mod timeouts;
 pub(crate) mod topology;

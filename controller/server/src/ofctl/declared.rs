@@ -97,7 +97,9 @@ impl Scripted {
         };
         match object {
             Some(Object { spec: Spec::Flow(requested), cookie, .. }) => {
-                FlowStats { cookie: *cookie, flags: requested.flags, ..flow }
+                // The switch has only the rest of the hard timeout, if it got the flow late.
+                let FlowMod { flags, hard_timeout, .. } = *requested;
+                FlowStats { cookie: *cookie, flags, hard_timeout, ..flow }
             }
             _ => flow,
         }

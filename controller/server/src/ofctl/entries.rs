@@ -153,12 +153,18 @@ fn addition(spec: &Spec, cookie: u64, scripted: &Scripted) -> Vec<Declaration> {
 fn declaration(spec: &Spec, name: String) -> Declaration {
     // A new flow replaces one with the same match and priority. A group or meter id that is in use is refused.
     let adopts = matches!(spec, Spec::Flow(_));
-    Declaration { kind: kind_of(spec).to_owned(), name, spec: Some(spec.text()), adopts }
+    Declaration {
+        kind: kind_of(spec).to_owned(),
+        name,
+        spec: Some(spec.text()),
+        adopts,
+        permanent: false,
+    }
 }
 
 fn removal(spec: &Spec, name: &str) -> Declaration {
     let (kind, name) = (kind_of(spec).to_owned(), name.to_owned());
-    Declaration { kind, name, spec: None, adopts: false }
+    Declaration { kind, name, ..Declaration::default() }
 }
 
 pub(super) fn kind_of(spec: &Spec) -> &'static str {

@@ -1,6 +1,7 @@
 //! Requests on declared flows, groups, meters and ports.
 
 use super::request::Attributed;
+use super::written::Changes;
 use super::{Operations, parse};
 use crate::Node;
 use crate::convert::declared_of;
@@ -12,7 +13,6 @@ use baton_proto::peer::SessionRequest;
 use consensus::MAX_COMMAND_BYTES;
 use migration::NodeId;
 use migration::ownership::{Declaration, Declarations, Done, ObjectKind, Op};
-use network::declared::Spec;
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,20 +94,7 @@ impl Operations {
         let proto::DeclareRequest { dpid, changes, mut expects, dry_run, .. } =
             call.request.clone();
         let dpid: Dpid = parse(&dpid)?;
-        let version = self.node.registry.session(dpid).map(|session| session.version);
-        let read = |change| {
-            let (change, spec) = read(change)?;
-            if let (Some(version), Some(spec)) = (version, spec) {
-                spec.suits(version).map_err(|error| {
-                    let Declaration { kind, name, .. } = &change;
-                    Status::failed_precondition(format!(
-                        "{kind} {name}: switch {dpid} speaks OpenFlow {version}, which cannot say it: {error}"
-                    ))
-                })?;
-            }
-            Ok(change)
-        };
-        let changes = changes.into_iter().map(read).collect::<Result<Vec<_>, Status>>()?;
+        let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes).await?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
         let checked = self.lookup(|state| {
             state.check_declare(dpid, expects, &changes)?;
@@ -116,57 +103,28 @@ impl Operations {
         let mut revision = checked.await?;
         if !dry_run {
             for batch in batches(changes)? {
-                revision = self.declare_batch(requester.clone(), dpid, expects, batch).await?;
+                let op = Op::declare(dpid, expects, batch, &timeouts, requester.reason.clone());
+                revision = self.declare_batch(requester.clone(), op).await?;
                 expects = expects.map(|_| revision);
             }
         }
-        Ok(proto::DeclareReply { dpid: dpid.to_string(), revision, names })
+        Ok(proto::DeclareReply { dpid: dpid.to_string(), revision, names, warnings })
     }
 
-    async fn declare_batch(
-        &self,
-        requester: Requester,
-        dpid: Dpid,
-        expects: Option<u64>,
-        changes: Vec<Declaration>,
-    ) -> Result<u64, Status> {
-        let reason = requester.reason.clone();
-        match self.propose(requester, Op::Declare { dpid, expects, changes, reason }).await? {
+    async fn declare_batch(&self, requester: Requester, op: Op) -> Result<u64, Status> {
+        match self.propose(requester, op).await? {
             Done::Declared { revision } => Ok(revision),
             done => Err(Status::internal(format!("an unexpected answer: {done:?}"))),
         }
     }
 }
 
-fn kind_of(name: &str) -> Result<ObjectKind, Status> {
+pub(super) fn kind_of(name: &str) -> Result<ObjectKind, Status> {
     let known = ObjectKind::ALL.into_iter().find(|kind| kind.name() == name);
     known.ok_or_else(|| {
         Status::invalid_argument(format!("expected flow, group, meter or port, not {name:?}"))
     })
 }
-
-/// Returns a change with its spec in canonical form, and the parsed spec.
-fn read(change: proto::Declaration) -> Result<(Declaration, Option<Spec>), Status> {
-    let proto::Declaration { kind, name, spec, adopts } = change;
-    let kind = kind_of(&kind)?;
-    let Some(text) = spec else {
-        return Ok((Declaration { kind, name, spec: None, adopts: false }, None));
-    };
-    let spec = Spec::read(kind, &text).map_err(|error| {
-        let shown = if name.is_empty() { &text } else { &name };
-        let shown = shown.chars().take(MAX_SHOWN).collect::<String>();
-        Status::invalid_argument(format!("{kind} {shown:?}: {error}"))
-    })?;
-    if kind == ObjectKind::Port && !name.is_empty() && name != spec.usual_name() {
-        let why = format!("port {name:?}: a port goes by its number, and needs no name");
-        return Err(Status::invalid_argument(why));
-    }
-    let name = if name.is_empty() { spec.usual_name() } else { name };
-    Ok((Declaration { kind, name, spec: Some(spec.text()), adopts }, Some(spec)))
-}
-
-/// Characters of a wrong text that an error repeats.
-const MAX_SHOWN: usize = 80;
 
 /// Splits changes into batches that each fit a log command.
 fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {

@@ -6,6 +6,7 @@
 //! | modules | contents |
 //! |---|---|
 //! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
+//! | `written` | declared objects as users write them: checks against the switch, and warnings |
 //! | `request`, `change`, `audit` | the caller of a change, its proposal to the log, and its audit record |
 //! | `balance`, `placement`, `groups` | the balancer, placement rules, and group migrations |
 //! | `hosts`, `why` | hosts, links, paths, and packet traces |
@@ -37,6 +38,7 @@ mod switches;
 mod unready;
 mod watch;
 mod why;
+mod written;
 
 pub use connections::read as read_connection;
 pub(super) use migrations::Migrations;

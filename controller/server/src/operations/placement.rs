@@ -28,7 +28,7 @@ impl Operations {
         &self,
         request: proto::ShowPlacementRequest,
     ) -> Result<proto::ShowPlacementReply, Status> {
-        self.catch_up().await?;
+        self.catch_up_if(!request.stale).await?;
         let (answered_by, applied) = self.progress();
         let (rules, broken, outlook) = self.node.consensus.read(|state| {
             (

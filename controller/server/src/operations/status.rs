@@ -5,14 +5,14 @@ use super::balance::balancer_of;
 use super::migrations::records;
 use super::remedies;
 use super::unready::unready;
+use super::written::takes_all;
 use crate::convert::alarm_of;
 use baton_node::config::Named;
 use baton_node::health::{Health, Problem, Verdict, judge, unconnected};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{StatusReply, StatusRequest};
 use migration::NodeId;
-use migration::ownership::{Alarm, Declarations, Details, NodeState, Ownership};
-use openflow::{FlowMod, ofctl};
+use migration::ownership::{Alarm, Details, NodeState, Ownership};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use tonic::Status;
@@ -68,22 +68,18 @@ impl Operations {
         Ok(reply)
     }
 
-    /// Returns a note for each switch where a declared flow replaces Baton's table-miss flow.
+    /// Returns a note for each switch where a declared flow takes every packet.
     fn notes(&self, state: &Ownership) -> Vec<String> {
-        let takes_all = |dpid, declared: &Declarations| {
-            let place = FlowMod::add().with_priority(0).with_table(self.node.flow_tables.of(dpid));
-            let place = ofctl::flow(&place.with_actions([])).to_string();
-            let place = place.split("actions=").next().unwrap_or_default();
-            declared.objects.values().any(|object| object.spec.starts_with(place))
-        };
         let note = |dpid| {
             format!(
-                "switch {}: a declared flow has the place of Baton's own, so Baton forwards nothing there and finds no links",
+                "switch {}: a declared flow takes every packet, so Baton forwards nothing there and finds no links",
                 Named(dpid)
             )
         };
         let all = state.declared().iter();
-        all.filter(|(dpid, it)| takes_all(**dpid, it)).map(|(dpid, _)| note(*dpid)).collect()
+        all.filter(|(dpid, it)| takes_all(it, self.node.flow_tables.of(**dpid)))
+            .map(|(dpid, _)| note(*dpid))
+            .collect()
     }
 
     /// Returns the verdict and the problems that this node sees, the worst first.

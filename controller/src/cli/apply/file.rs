@@ -19,14 +19,15 @@
 //!   - hosts: [10.0.0.1, 10.0.0.2]
 //! ```
 
+use super::rules::{self, MAX_RULES};
 use crate::cli::exit::{Exit, Failure};
 use baton_node::config;
-use baton_proto::admin::{ConnectionChange, Placement};
+use baton_proto::admin::{ConnectionChange, Declaration, Declared, Placement};
 use baton_server::read_connection;
 use migration::ownership::ObjectKind;
 use network::connection::Pair;
-use network::declared::Spec;
-use openflow::{Dpid, ofctl};
+use network::declared::{Spec, Written};
+use openflow::Dpid;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -75,17 +76,25 @@ struct Objects {
 macro_rules! named_or_not {
     ($($name:ident: $key:ident),*) => {$(
         #[derive(Debug, Deserialize)]
-        #[serde(untagged)]
+        #[serde(untagged, deny_unknown_fields)]
         enum $name {
             Plain(String),
-            Named { name: String, $key: String },
+            Named {
+                #[serde(default)]
+                name: String,
+                $key: String,
+                #[serde(default)]
+                adopt: bool,
+                #[serde(default)]
+                permanent: bool,
+            },
         }
 
         impl $name {
-            fn parts(self) -> (String, String) {
+            fn parts(self) -> (String, String, Options) {
                 match self {
-                    Self::Plain(spec) => (String::new(), spec),
-                    Self::Named { name, $key } => (name, $key),
+                    Self::Plain(spec) => (String::new(), spec, Options::default()),
+                    Self::Named { name, $key, adopt, permanent } => (name, $key, Options { adopt, permanent }),
                 }
             }
         }
@@ -94,6 +103,13 @@ macro_rules! named_or_not {
 
 named_or_not!(Flow: flow, Group: group, Meter: meter);
 
+/// How an object is declared, besides its text.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Options {
+    adopt: bool,
+    permanent: bool,
+}
+
 /// Texts by kind and name.
 pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
 
@@ -101,6 +117,8 @@ pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Desired {
     texts: Texts,
+    /// By kind and name, for the objects that have any.
+    options: BTreeMap<(String, String), Options>,
     /// Matches, and whether each allows its packets.
     rules: Vec<(String, bool)>,
 }
@@ -122,6 +140,28 @@ pub(super) fn read(file: &Path) -> Result<File, Failure> {
 }
 
 impl Desired {
+    /// Clears the text of each declared object that lacks an option of the file, so that it counts as changed.
+    pub(super) fn mark_lacking_options(&self, known: &mut [Declared]) {
+        for object in known {
+            let Options { adopt, permanent } = self.options_of(&object.kind, &object.name);
+            if adopt && !object.adopts || permanent && !object.permanent {
+                object.spec.clear();
+            }
+        }
+    }
+
+    /// Gives changes the options that the file has for their objects.
+    pub(super) fn add_options(&self, changes: &mut [Declaration]) {
+        for change in changes {
+            let Options { adopt, permanent } = self.options_of(&change.kind, &change.name);
+            (change.adopts, change.permanent) = (adopt, permanent);
+        }
+    }
+
+    fn options_of(&self, kind: &str, name: &str) -> Options {
+        self.options.get(&(kind.to_owned(), name.to_owned())).copied().unwrap_or_default()
+    }
+
     /// Returns all texts, rules as flows of table 0; Baton's own flows are in `table`.
     pub(super) fn texts(&self, table: u32) -> Result<Texts, String> {
         let mut texts = self.texts.clone();
@@ -133,17 +173,9 @@ impl Desired {
                        `table = 1` in the section [openflow] of every node, and restart them one by one";
             return Err(why.to_owned());
         }
-        let goto = format!("goto_table:{table}");
-        let rules = self.rules.iter().zip((0..FIRST_RULE).rev());
-        let rules = rules.map(|((fields, allows), priority)| {
-            let action = if *allows { &goto } else { "drop" };
-            format!("priority={priority},{fields},actions={action}")
-        });
-        let rest = (table > 0).then(|| format!("priority=0,actions={goto}"));
-        for text in rules.chain(rest) {
-            let spec = Spec::read(ObjectKind::Flow, &text).map_err(|error| error.to_string())?;
-            let name = spec.usual_name();
-            if texts.insert((ObjectKind::Flow, name.clone()), spec.text()).is_some() {
+        for flow in rules::flows(&self.rules, table).map_err(|error| error.to_string())? {
+            let name = flow.usual_name();
+            if texts.insert((ObjectKind::Flow, name.clone()), flow.text().to_owned()).is_some() {
                 return Err(format!(
                     "rules: flow {name:?} has the same match and priority as a rule"
                 ));
@@ -153,11 +185,6 @@ impl Desired {
     }
 }
 
-/// The priority above that of the first rule.
-const FIRST_RULE: u16 = 60_000;
-/// Maximum rules per switch, which leaves lower priorities free for other flows.
-const MAX_RULES: usize = 20_000;
-
 /// Returns the match of a rule, and whether it allows its packets.
 fn rule(rule: Rule) -> Result<(String, bool), String> {
     let (text, allows) = match rule {
@@ -165,10 +192,11 @@ fn rule(rule: Rule) -> Result<(String, bool), String> {
         Rule { allow: None, deny: Some(text) } => (text, false),
         _ => return Err("rules: expected either allow or deny, each with a match".to_owned()),
     };
-    let fields = ofctl::parse_match(&text, &()).map_err(|error| {
-        format!("rules: {text:?}: {error}; expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23")
+    let fields = Written::read_match(&text).map_err(|error| {
+        let expected = "expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23";
+        format!("rules: {text:?}: {expected}: {}", error.explain(&text))
     })?;
-    Ok((ofctl::fields(&fields).to_string(), allows))
+    Ok((fields, allows))
 }
 
 pub(super) fn parse(text: &str) -> Result<File, String> {
@@ -195,7 +223,8 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.parts()));
         let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.parts()));
         let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.parts()));
-        let ports = ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it)));
+        let ports =
+            ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it, Options::default())));
         let all = wanted.entry(dpid).or_default();
         all.rules = rules.into_iter().map(rule).collect::<Result<_, _>>()?;
         all.rules.extend(for_all.iter().cloned());
@@ -205,11 +234,17 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
                 all.rules.len()
             ));
         }
-        for (kind, (name, text)) in flows.chain(groups).chain(meters).chain(ports) {
-            let spec = Spec::read(kind, &text)
-                .map_err(|error| format!("switch {switch}: {kind} {text:?}: {error}"))?;
+        for (kind, (name, text, mut options)) in flows.chain(groups).chain(meters).chain(ports) {
+            let spec = Written::read(kind, &text).map_err(|error| {
+                format!("switch {switch}: {kind} {text:?}: {}", error.explain(&text))
+            })?;
             let name = if name.is_empty() { spec.usual_name() } else { name };
-            if all.texts.insert((kind, name.clone()), spec.text()).is_some() {
+            options.permanent &=
+                matches!(spec.spec(), Spec::Flow(it) if it.idle_timeout > 0 || it.hard_timeout > 0);
+            if options != Options::default() {
+                all.options.insert((kind.to_string(), name.clone()), options);
+            }
+            if all.texts.insert((kind, name.clone()), spec.text().to_owned()).is_some() {
                 return Err(format!("switch {switch}: {kind} {name:?} is listed twice"));
             }
         }

@@ -7,7 +7,10 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Monitoring", &["status", "top", "events", "web", "wait", "ready"]),
     ("Moving switches", &["migrate", "migration", "balance", "placement"]),
     ("Network inventory", &["switch", "host", "link", "path"]),
-    ("Declared state", &["apply", "flow", "group", "meter", "port", "connect", "connection"]),
+    (
+        "Declared state",
+        &["apply", "export", "flow", "group", "meter", "port", "connect", "connection"],
+    ),
     ("Cluster administration", &["node", "upgrade", "snapshot", "pki", "audit"]),
     ("Troubleshooting", &["doctor", "why", "decode", "support-bundle"]),
     ("Settings and help", &["config", "context", "completion", "help"]),

@@ -117,3 +117,41 @@ fn the_flows_of_a_connection_come_and_go_with_its_route_and_in_no_other_way() {
     replica.apply(connect(None)).unwrap();
     assert_eq!(replica.apply(connect(None)), Err(Refusal::UnknownConnection("web".to_owned())));
 }
+
+fn declare_expiring(replica: &mut Replica, names: &[&str]) -> Outcome {
+    let changes = names.iter().map(|name| flow(name, Some("hard_timeout=30, actions=drop")));
+    let timeouts = names.iter().map(|it| ((*it).to_owned(), Timeouts { idle_s: 0, hard_s: 30 }));
+    replica.apply(Op::declare(W, None, changes.collect(), &timeouts.collect(), String::new()))
+}
+
+#[test]
+fn only_the_declaration_that_expired_is_withdrawn() {
+    let mut replica = newest();
+    declare(&mut replica, None, &[flow("kept", Some("hard_timeout=30, actions=drop"))]).unwrap();
+    declare_expiring(&mut replica, &["over", "renewed"]).unwrap();
+    assert_eq!(declare_expiring(&mut replica, &["renewed"]), Ok(Done::Declared { revision: 3 }));
+    assert_eq!(Ownership::from_bytes(&replica.0.to_bytes().unwrap()).unwrap(), replica.0);
+
+    let expired = [("kept", 1), ("over", 2), ("renewed", 2), ("unknown", 2)];
+    for op in Op::expire(W, expired.map(|(name, revision)| (name.to_owned(), revision))) {
+        assert_eq!(replica.apply(op), Ok(Done::Applied));
+    }
+    let names: Vec<_> = replica.0.declared()[&W].objects.keys().map(|(_, name)| name).collect();
+    assert_eq!(names, ["kept", "renewed"]);
+}
+
+#[test]
+fn flows_expire_from_the_third_level_on() {
+    let mut replica = Replica::default();
+    replica.apply(Op::Raise(Level::SECOND)).unwrap();
+    let refusal = Refusal::NeedsLevel { needs: Level::THIRD, level: Level::SECOND };
+    assert_eq!(declare_expiring(&mut replica, &["block"]), Err(refusal));
+}
+
+#[test]
+fn many_expired_flows_are_split_into_small_commands() {
+    let ops = Op::expire(W, (0..20_000).map(|n| (format!("priority=100,tcp,tp_dst={n}"), n)));
+    let count = |op: &Op| if let Op::Expire { flows, .. } = op { flows.len() } else { 0 };
+    assert_eq!(ops.iter().map(count).sum::<usize>(), 20_000);
+    assert!(ops.iter().all(|op| postcard::to_stdvec(op).unwrap().len() < 20 << 10));
+}

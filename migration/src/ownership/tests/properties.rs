@@ -185,6 +185,8 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Note(_)
         | Op::Forget { .. }
         | Op::Declare { .. }
+        | Op::DeclareExpiring { .. }
+        | Op::Expire { .. }
         | Op::Balance { .. }
         | Op::Constrain { .. }
         | Op::OpenEach(_)

@@ -115,6 +115,9 @@ impl Lab {
     /// Runs for some seconds of virtual time.
     pub(super) fn pass(&mut self, seconds: u64) {
         for _ in 0..seconds * 10 {
+            let mut out = vec![];
+            self.switch.tick(self.now, &mut out);
+            self.take(out);
             self.step();
             self.now += Duration::from_millis(100);
         }

@@ -75,7 +75,7 @@ fn a_new_owner_finds_groups_and_meters_in_place() {
     lab.pass(1);
     lab.change_owner();
     lab.sent.clear();
-    lab.pass(1);
+    lab.step();
     assert_eq!(lab.changes_and_queries(), (0, 3));
 }
 
@@ -177,4 +177,26 @@ fn a_refused_group_is_tried_with_backoff() {
     assert!(matches!(lab.state("a"), State::Refused(_)));
     let (changes, _) = lab.changes_and_queries();
     assert!((30..50).contains(&changes), "{changes}");
+}
+
+#[test]
+fn a_deleted_meter_or_group_is_repaired_with_its_flows_although_the_switch_reports_nothing() {
+    let deletions = [
+        Message::MeterMod(MeterMod::delete(MeterId::ALL)),
+        Message::GroupMod(GroupMod::delete(GroupId::ALL)),
+    ];
+    for deletion in deletions {
+        let mut lab = Lab::new();
+        lab.reported = |message| !matches!(message, Message::FlowRemoved(_));
+        let metered = drops(2).with_instructions([openflow::Instruction::Meter(MeterId(1))]);
+        let flows = [flow("a", by_group(1, 1)), flow("b", metered)];
+        let meters = [Declared::new("used", meter(1, 10)), Declared::new("spare", meter(2, 10))];
+        lab.declare_all(flows, [Declared::new("a", group(1, out_of(3)))], meters);
+        lab.pass(2);
+        lab.send_foreign([deletion]);
+        assert_eq!(lab.flows().len(), 1);
+        lab.pass(1);
+        let switch = &lab.switch;
+        assert_eq!((switch.meters().len(), switch.groups().len(), switch.flows().len()), (2, 1, 2));
+    }
 }

@@ -101,3 +101,19 @@ fn a_version_says_what_it_lacks() {
         assert_eq!(lacks(version, message), expected);
     }
 }
+
+#[test]
+fn arp_and_icmp_may_be_matched_as_in_openflow_1_0() {
+    for (text, expected) in [
+        ("arp,nw_proto=1,actions=flood", "arp,arp_op=1 actions=FLOOD"),
+        (
+            "nw_proto=2,dl_type=0x806,nw_dst=10.0.0.1,actions=1",
+            "arp,arp_tpa=10.0.0.1,arp_op=2 actions=output:1",
+        ),
+        ("icmp,tp_src=8,tp_dst=0,actions=drop", "icmp,icmp_type=8,icmp_code=0 actions=drop"),
+        ("rarp,nw_proto=3,actions=drop", "rarp,arp_op=3 actions=drop"),
+    ] {
+        let flow = ofctl::parse_flow(text, &()).unwrap_or_else(|error| panic!("{text}: {error}"));
+        assert_eq!(flow, ofctl::parse_flow(expected, &()).unwrap());
+    }
+}

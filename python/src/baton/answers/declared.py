@@ -16,6 +16,8 @@ class Declaration(Answer):
     """The object as `ovs-ofctl` writes it, or none to take the declaration back."""
     adopts: bool = False
     """Whether to replace what another program has put in the same place."""
+    permanent: bool = False
+    """Whether to install a flow again whenever its timeout ends. By default it expires, declaration and all."""
 
 
 class DeclareReply(Answer):
@@ -26,6 +28,8 @@ class DeclareReply(Answer):
     """How often the declarations of the switch have changed."""
     names: list[str]
     """The name of each object, in the order of the request."""
+    warnings: list[str] = []  # noqa: RUF012 (msgspec copies an empty list)
+    """What the caller may not expect of these objects, a sentence each."""
 
 
 class Declared(Answer):
@@ -42,6 +46,12 @@ class Declared(Answer):
     """installed, pending, refused, …; empty if nobody was asked. See docs/flows.md for all."""
     error: str
     """What the switch said, if it refuses the object."""
+    adopts: bool = False
+    """Whether it replaces what another program has put in the same place."""
+    permanent: bool = False
+    """Whether it is a flow that is installed again whenever its timeout ends."""
+    expires_at_ms: Optional[int] = None
+    """When the hard timeout of a flow that expires is over."""
 
 
 class DeclaredObjects(Answer):

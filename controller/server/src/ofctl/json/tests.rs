@@ -139,9 +139,8 @@ fn declared_flows_match_os_ken() {
         }
         assert_eq!(ours, theirs, "{text}");
     }
-    // The first would hide all packets from Baton. The second needs a match on a VLAN tag in the notation, but not in OpenFlow 1.0.
-    let [takes_all, no_tag] = &refused[..] else { panic!("{refused:#?}") };
-    assert!(takes_all.starts_with("it takes every packet in table 0"), "{takes_all}");
+    // It needs a match on a VLAN tag in the notation, but not in OpenFlow 1.0.
+    let [no_tag] = &refused[..] else { panic!("{refused:#?}") };
     assert!(no_tag.starts_with("vlan_vid: needs a VLAN tag"), "{no_tag}");
 }
 

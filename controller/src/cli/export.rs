@@ -1,0 +1,153 @@
+//! `baton export`: prints all that is declared, as a file for `baton apply`.
+
+use super::apply::rules_among;
+use super::args::{Common, View};
+use super::declared::list;
+use super::exit::{Exit, Failure};
+use super::out::{self, Format};
+use super::{connection, request};
+use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
+use baton_proto::admin::{Declared, ListDeclaredReply, ShowPlacementRequest};
+use baton_proto::client::Client;
+use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
+use network::declared::Written;
+use openflow::Dpid;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The sections of the file. Those that the user may not read are left out.
+#[derive(Debug, Serialize)]
+struct File {
+    switches: BTreeMap<String, Objects>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    connections: Option<Vec<Value>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    placement: Option<Value>,
+}
+
+/// The lists of one switch, by their keys in the file.
+type Objects = BTreeMap<String, Vec<Value>>;
+
+pub(super) async fn export(mut client: Client, common: &Common, view: View) -> Result<(), Failure> {
+    let switches = list(&mut client, common, None, None, view, false).await?;
+    let switches = switches.into_iter().map(|switch| (out::short(&switch.dpid), objects(switch)));
+    let file = File {
+        switches: switches.filter(|(_, objects)| !objects.is_empty()).collect(),
+        connections: if_permitted("connections", connections(&mut client, common, view).await)?,
+        placement: if_permitted("placement", placement(&mut client, common, view).await)?,
+    };
+    let format = if common.output == Format::Json { Format::Json } else { Format::Yaml };
+    out::show(format, &file, |_| String::new())
+}
+
+/// Returns a section, unless the user belongs to a tenant and may not read it.
+fn if_permitted<T>(section: &str, read: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match read {
+        Err(Failure { exit: Exit::NotAuthorised, why, .. }) => {
+            out::notice(format!("warning: the section {section} is left out: {why}"));
+            Ok(None)
+        }
+        read => read.map(Some),
+    }
+}
+
+fn objects(switch: ListDeclaredReply) -> Objects {
+    let ListDeclaredReply { mut objects, table, .. } = switch;
+    // A connection gets its flows again.
+    objects.retain(|object| !object.name.starts_with(CONNECTION_FLOWS));
+    let (rules, of_rules) = rules_among(&objects, table);
+    objects.retain(|object| object.kind != "flow" || !of_rules.contains(&object.name));
+    let mut lists = Objects::new();
+    for object in objects {
+        lists.entry(format!("{}s", object.kind)).or_default().push(item(object));
+    }
+    for (fields, allows) in rules {
+        let verdict = if allows { "allow" } else { "deny" };
+        lists.entry("rules".to_owned()).or_default().push(json!({ verdict: fields }));
+    }
+    lists
+}
+
+/// Returns the text of an object, with its name and options unless they are the default.
+fn item(object: Declared) -> Value {
+    let Declared { kind, name, spec, adopts, permanent, .. } = object;
+    let known = ObjectKind::ALL.into_iter().find(|known| known.name() == kind);
+    let usual = known.and_then(|kind| Written::read(kind, &spec).ok()).map(|it| it.usual_name());
+    // A meter has a line for each band.
+    let spec = Value::from(spec.replace('\n', " "));
+    let mut item = Map::new();
+    item.extend((usual.as_ref() != Some(&name)).then(|| ("name".to_owned(), name.into())));
+    item.extend(adopts.then(|| ("adopt".to_owned(), true.into())));
+    item.extend(permanent.then(|| ("permanent".to_owned(), true.into())));
+    if item.is_empty() || known == Some(ObjectKind::Port) {
+        return spec;
+    }
+    item.insert(kind, spec);
+    item.into()
+}
+
+async fn connections(
+    client: &mut Client,
+    common: &Common,
+    view: View,
+) -> Result<Vec<Value>, Failure> {
+    let connections = connection::list(client, common, view).await?.connections.into_iter();
+    let items = connections.map(|it| match it.vlan {
+        Some(vlan) => json!({ "name": it.name, "hosts": it.hosts, "vlan": vlan }),
+        None => json!({ "name": it.name, "hosts": it.hosts }),
+    });
+    Ok(items.collect())
+}
+
+async fn placement(client: &mut Client, common: &Common, view: View) -> Result<Value, Failure> {
+    const WHAT: &str = "the placement could not be read";
+    let asked = request(common, ShowPlacementRequest { outlook: true, stale: view.stale });
+    let reply = client.show_placement(asked).await;
+    let outlook = reply.map_err(|status| Failure::from_status(WHAT, &status))?.into_inner().outlook;
+    let cluster = serde_json::from_str(&outlook);
+    Ok(placement_of(&cluster.map_err(|error| Failure::new(Exit::Failed, WHAT, error.to_string()))?))
+}
+
+/// Returns the section `placement` that gives a cluster its regions and rules.
+fn placement_of(cluster: &Input) -> Value {
+    let mut nodes = BTreeMap::<NodeId, Map<String, Value>>::new();
+    let mut set = |node: NodeId, key: &str, value: Value| {
+        nodes.entry(node).or_default().extend([("id".into(), node.0.into()), (key.into(), value)]);
+    };
+    for (&id, node) in cluster.nodes.iter().filter(|(_, node)| !node.region.is_empty()) {
+        set(id, "region", node.region.clone().into());
+    }
+    let name = |dpid: &Dpid| out::short(&dpid.to_string());
+    let names = |switches: &BTreeSet<Dpid>| switches.iter().map(name).collect::<Vec<_>>();
+    let mut rules = Vec::new();
+    for rule in &cluster.rules {
+        match rule {
+            Rule::Pin { node, .. } | Rule::Room { node, .. } | Rule::Capacity { node, .. }
+                if !cluster.nodes.contains_key(node) =>
+            {
+                out::notice(format!("warning: a rule for a removed node is left out: {rule}"));
+            }
+            Rule::Room { node, most } => set(*node, "max_switches", json!(most)),
+            Rule::Capacity { node, load } => {
+                set(*node, "max_packet_ins", json!(load / LOAD_OF_ONE))
+            }
+            Rule::Pin { dpid, node } => {
+                rules.push(json!({ "switches": [name(dpid)], "node": node.0 }));
+            }
+            Rule::Region { switches, regions } => {
+                rules.push(json!({ "switches": names(switches), "regions": regions }));
+            }
+            Rule::Together { switches } => {
+                rules.push(json!({ "switches": names(switches), "keep": "together" }));
+            }
+            Rule::Apart { switches } => {
+                rules.push(json!({ "switches": names(switches), "keep": "apart" }));
+            }
+            Rule::Spread { tenant, most } => {
+                rules.push(json!({ "tenant": tenant, "max_per_node": most }));
+            }
+        }
+    }
+    json!({ "nodes": nodes.into_values().collect::<Vec<_>>(), "rules": rules })
+}
