@@ -21,7 +21,20 @@ from pathlib import Path
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Line, Net, Ping, add_bridge, kill, lost, metric, ofctl, running_cluster, sh, vsctl
+from harness import (
+    LONG_LEASES,
+    Line,
+    Net,
+    Ping,
+    add_bridge,
+    kill,
+    lost,
+    metric,
+    ofctl,
+    running_cluster,
+    sh,
+    vsctl,
+)
 
 DECLARED = "cookie=0xba01000000000000/0xffff000000000000"
 LONG_S = 300

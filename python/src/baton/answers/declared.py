@@ -2,6 +2,8 @@
 
 from typing import Optional
 
+import msgspec
+
 from .answer import Answer
 
 
@@ -28,7 +30,7 @@ class DeclareReply(Answer):
     """How often the declarations of the switch have changed."""
     names: list[str]
     """The name of each object, in the order of the request."""
-    warnings: list[str] = []  # noqa: RUF012 (msgspec copies an empty list)
+    warnings: list[str] = msgspec.field(default_factory=list)
     """What the caller may not expect of these objects, a sentence each."""
 
 
