@@ -92,7 +92,8 @@ async fn status_and_doctor_name_what_has_no_redundancy_and_switches_that_are_tur
     lab.add_switch(only_node_1);
     expect(&lab.cluster, "wait --for switches=1 --for healthy", DONE).await;
     let [one, two] = [1, 2].map(|node| lab.cluster.openflow(node));
-    let remedy = format!("ovs-vsctl set-controller s1 tcp:{one} tcp:{two}");
+    let remedy =
+        format!("ovs-vsctl set-controller s1 tcp:{one} tcp:{two} -- set-fail-mode s1 secure");
     for (command, code) in [("status", DONE), ("doctor", FAILED)] {
         let said = expect(&lab.cluster, &format!("{command} -o table"), code).await.stdout;
         for part in ["two nodes tolerates no failure", "(s1) has no standby", &remedy] {
