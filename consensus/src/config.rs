@@ -24,8 +24,12 @@ pub struct Config {
     /// Whether an initial member with an empty disk waits for [`crate::Consensus::found`]. The node itself cannot distinguish a
     /// new cluster from a lost disk.
     pub asks_first: bool,
-    /// Intervals and timeouts.
+    /// Intervals and timeouts between near nodes.
     pub timing: Timing,
+    /// Which of them do not follow the round trips.
+    pub fixed: Fixed,
+    /// How long round trips must have been much shorter before leases shrink.
+    pub shrink_after: Duration,
     /// Entries of the log between two snapshots.
     pub snapshot_every: u64,
     /// How peers are reached.
@@ -37,9 +41,19 @@ pub struct Config {
 impl Config {
     /// Returns the configuration of a node with every default.
     pub fn new(node: NodeId, data_dir: PathBuf, members: BTreeMap<NodeId, String>) -> Self {
-        let (timing, dial, vouch) = (Timing::default(), Dial::default(), Authenticator::default());
-        let (address, asks_first, snapshot_every) = (None, false, 5_000);
-        Self { node, data_dir, members, address, asks_first, timing, snapshot_every, dial, vouch }
+        Self {
+            node,
+            data_dir,
+            members,
+            address: None,
+            asks_first: false,
+            timing: Timing::default(),
+            fixed: Fixed::default(),
+            shrink_after: Duration::from_secs(10),
+            snapshot_every: 5_000,
+            dial: Dial::default(),
+            vouch: Authenticator::default(),
+        }
     }
 
     /// Returns an error that names the first invalid key.
@@ -52,16 +66,14 @@ impl Config {
 
     /// Returns openraft's view of this configuration.
     pub(crate) fn for_openraft(&self) -> Result<openraft::Config, openraft::ConfigError> {
-        // openraft's followers grant no vote for `election_timeout_max` after the last heartbeat, and
-        // campaign after a further `election_timeout_min..max`.
-        let vote_lease = self.timing.election_max / 2;
-        let wait_min = self.timing.election_min.saturating_sub(vote_lease);
         openraft::Config {
             cluster_name: "baton".to_owned(),
-            heartbeat_interval: millis(self.timing.heartbeat),
-            election_timeout_min: millis(wait_min),
-            election_timeout_max: millis(vote_lease),
-            enable_pre_vote: Some(true),
+            // `pace` sends heartbeats and `election` starts elections, so openraft's intervals are only deadlines.
+            enable_tick: false,
+            heartbeat_interval: millis(HEARTBEAT_TIMEOUT),
+            election_timeout_min: millis(VOTE_TIMEOUT),
+            // For this long after a heartbeat, openraft votes only if `election` overrides it.
+            election_timeout_max: millis(self.timing.election_max + MAX_VOTE_LEASE),
             // A restarted leader must be elected again, because the proof of a lease counts from the start of a leadership.
             enable_leader_restore: Some(false),
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every),
@@ -75,6 +87,15 @@ impl Config {
         }
         .validate()
     }
+}
+
+/// The parts of [`Timing`] that an operator has set, and that therefore stay as they are.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Fixed {
+    /// The lease and the detection time.
+    pub leases: bool,
+    /// The election timeouts.
+    pub elections: bool,
 }
 
 /// Intervals and timeouts. None depends on the wall clock.
@@ -222,6 +243,12 @@ fn millis(duration: Duration) -> u64 {
 /// Entries in one AppendEntries; with the bound on a command it bounds the message.
 pub(crate) const MAX_ENTRIES_PER_APPEND: u64 = 128;
 const MIN_HEARTBEAT: Duration = Duration::from_millis(10);
+/// Time for the answer to a heartbeat, which waits for the follower's disk.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time for the answer to a request for a vote, which waits for the voter's disk.
+pub(crate) const VOTE_TIMEOUT: Duration = Duration::from_secs(10);
+/// More than round trips can add to the time for which a follower refuses votes.
+const MAX_VOTE_LEASE: Duration = Duration::from_secs(60);
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
@@ -238,8 +265,7 @@ mod tests {
     fn the_defaults_hold_together_and_openraft_takes_them() {
         let config = Config::new(NodeId(1), PathBuf::new(), BTreeMap::new());
         config.validate().unwrap();
-        let openraft = config.for_openraft().unwrap();
-        assert_eq!((openraft.election_timeout_min, openraft.election_timeout_max), (100, 250));
+        config.for_openraft().unwrap();
         assert!(config.timing.lease < config.timing.detection());
     }
 

@@ -2,8 +2,9 @@
 
 use crate::client::{Network, Peers};
 use crate::clock;
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, Fixed, Timing};
 use crate::core::Core;
+use crate::delays::Delays;
 use crate::lease::Lease;
 use crate::membership::Admitted;
 use crate::metrics::Metrics;
@@ -17,7 +18,7 @@ use crate::store::{
 };
 use crate::support::Support;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{pace, renewal};
+use crate::{election, pace, renewal, timing};
 use migration::NodeId;
 use migration::ownership::{Command, Ownership, Reply};
 use openraft::BasicNode;
@@ -40,8 +41,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    renewal: JoinHandle<()>,
-    pace: JoinHandle<()>,
+    tasks: [JoinHandle<()>; 4],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -66,11 +66,17 @@ impl Consensus {
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
         let (dir, counted) = (config.data_dir.clone(), metrics.clone());
+        let inputs = Arc::new(Mutex::new(timing::Inputs::default()));
+        let copy = inputs.clone();
+        let observer: Observer = Box::new(move |state, change, revision| {
+            copy.lock().unwrap_or_else(PoisonError::into_inner).agreed = state.timing();
+            observer(state, change, revision);
+        });
         let opened = tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted));
         let Store { log, replica, writer, space, data_level } =
             opened.await.map_err(StartError::openraft)??;
 
-        let state = replica.state();
+        let (state, resumed) = (replica.state(), log.promise());
         let peers = Peers::new(identity.clone(), data_level, &config);
         let network = Network::new(config.node, peers.clone());
         let id = config.node.0;
@@ -80,7 +86,10 @@ impl Consensus {
                 .map_err(StartError::openraft)?;
         let core = Arc::new(Core {
             node: config.node,
-            timing: config.timing.clone(),
+            configured: config.timing.clone(),
+            fixed: config.fixed,
+            shrink_after: config.shrink_after,
+            inputs,
             identity,
             raft,
             founders: config.members,
@@ -97,6 +106,7 @@ impl Consensus {
             address: config.address,
             leader_seen_at: Mutex::default(),
             beat: Notify::new(),
+            leader_ended: Notify::new(),
             started: clock::Instant::now(),
             waits_for: Mutex::default(),
             too_old: watch::Sender::default(),
@@ -104,9 +114,13 @@ impl Consensus {
         if !core.identity.may_found() {
             core.form().await?;
         }
-        let renewal = tokio::spawn(renewal::run(core.clone()));
-        let pace = tokio::spawn(pace::run(core.clone()));
-        let running = Arc::new(Mutex::new(Some(Running { renewal, pace, writer, lock })));
+        let tasks = [
+            tokio::spawn(renewal::run(core.clone())),
+            tokio::spawn(pace::run(core.clone())),
+            tokio::spawn(election::run(core.clone(), resumed)),
+            tokio::spawn(timing::run(core.clone())),
+        ];
+        let running = Arc::new(Mutex::new(Some(Running { tasks, writer, lock })));
         let service = Service::server(core.clone(), config.vouch);
         Ok((Self { core, running, space }, service))
     }
@@ -190,7 +204,7 @@ impl Consensus {
     /// Waits until [`Self::read`] shows everything that any node acknowledged before this call.
     pub async fn read_linearizable(&self) -> Result<(), ProposeError> {
         let start = Instant::now();
-        let limit = self.core.timing.request;
+        let limit = self.core.timing().request;
         let index = match self.core.ask(Ask::ReadIndex).await? {
             Answer::ReadIndex(index) => index,
             other => return Err(unexpected(&other)),
@@ -222,10 +236,30 @@ impl Consensus {
         self.core.status()
     }
 
+    /// Returns the timing in force.
+    pub fn timing(&self) -> Timing {
+        self.core.timing()
+    }
+
+    /// Returns which parts of the timing do not follow the round trips.
+    pub fn fixed(&self) -> Fixed {
+        self.core.fixed
+    }
+
+    /// Returns what this node and the nodes in contact have measured. Releases before 0.3 report nothing.
+    pub fn delays(&self) -> BTreeMap<NodeId, Delays> {
+        self.core.delays()
+    }
+
+    /// Returns the longest of these round trips and syncs.
+    pub fn worst_delays(&self) -> Delays {
+        self.core.worst_delays()
+    }
+
     /// As the leader, returns those of `nodes` that have been silent for [`crate::Timing::detection`], and denies them leases
     /// until [`Self::resume_leases`] or a leader change. They thus get no lease while the log declares them dead.
     pub fn deny_leases(&self, nodes: &[NodeId]) -> Vec<NodeId> {
-        self.core.deny_leases(nodes, self.core.timing.detection())
+        self.core.deny_leases(nodes)
     }
 
     /// Grants leases again, once the log names the dead nodes. A node that is alive must apply that entry first.
@@ -316,10 +350,9 @@ impl Consensus {
     /// Hands leadership over if this node has it, stops, and releases the data directory.
     pub async fn shutdown(&self) {
         let running = self.running.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let Some(Running { renewal, pace, writer, lock }) = running else { return };
+        let Some(Running { tasks, writer, lock }) = running else { return };
         self.core.resign().await;
-        renewal.abort();
-        pace.abort();
+        tasks.iter().for_each(JoinHandle::abort);
         self.core.lease.renounce();
         if let Err(error) = self.core.raft.shutdown().await {
             tracing::warn!(%error, "openraft did not end in order");

@@ -2,7 +2,8 @@
 
 use crate::client::Peers;
 use crate::clock::Instant;
-use crate::config::Timing;
+use crate::config::{Fixed, Timing};
+use crate::delays::RoundTrips;
 use crate::lease::Lease;
 use crate::metrics::Metrics;
 use crate::runs::Runs;
@@ -10,6 +11,7 @@ use crate::status::{Leader, Member, Status};
 use crate::store::{Identity, Log, Replica, SharedState};
 use crate::support::Support;
 use crate::tenure::{Claimant, Tenure};
+use crate::timing::Inputs;
 use crate::types::{LeaderId, StoredMembership, TypeConfig};
 use crate::wire::{Renew, Renewed};
 use migration::NodeId;
@@ -25,7 +27,11 @@ use tokio::sync::{Notify, Semaphore, watch};
 /// A node's parts.
 pub(crate) struct Core {
     pub(crate) node: NodeId,
-    pub(crate) timing: Timing,
+    /// The timing between near nodes. [`Self::timing`] returns the one in force.
+    pub(crate) configured: Timing,
+    pub(crate) fixed: Fixed,
+    pub(crate) shrink_after: Duration,
+    pub(crate) inputs: Arc<Mutex<Inputs>>,
     pub(crate) identity: Arc<Identity>,
     /// Initial members of the cluster, if configured.
     pub(crate) founders: BTreeMap<NodeId, String>,
@@ -50,6 +56,8 @@ pub(crate) struct Core {
     pub(crate) leader_seen_at: Mutex<Option<Instant>>,
     /// Notified when this node receives a leader's message or sends heartbeats.
     pub(crate) beat: Notify,
+    /// Notified when the leader's process has ended, and this node should stand for election at once.
+    pub(crate) leader_ended: Notify,
     /// When this process began.
     pub(crate) started: Instant,
     /// What this node waits for before it takes part.
@@ -65,13 +73,14 @@ impl Core {
         let known = &server.membership_config.get_node(&self.node.0)?.addr;
         let here = self.address.as_deref().filter(|here| here != known)?;
         let led_for = self.tenure().as_ref().map(|tenure| tenure.since().elapsed());
+        let limit = MOVED_AFTER + 2 * self.worst_delays().commit();
         let is_lost = match led_for {
             // A leader gets a lease only if its followers can reach it.
             Some(led_for) => {
                 only_voter(self.node, &server.membership_config)
-                    || (led_for >= MOVED_AFTER && !self.lease.is_valid())
+                    || (led_for >= limit && !self.lease.is_valid())
             }
-            None => self.is_leaderless_for(MOVED_AFTER),
+            None => self.is_leaderless_for(limit),
         };
         is_lost.then_some(here)
     }
@@ -84,8 +93,13 @@ impl Core {
     /// Returns whether this node may request a lease. Without the log it would act on stale state, so it lets its switches fail
     /// over.
     pub(crate) fn may_ask_for_lease(&self) -> bool {
-        let is_young = self.started.elapsed() < LEADER_TIMEOUT;
-        self.moved_to().is_none() && (is_young || !self.is_leaderless_for(LEADER_TIMEOUT))
+        let limit = LEADER_TIMEOUT.max(self.timing().election_max);
+        self.moved_to().is_none() && self.unled_for() < limit + 2 * self.worst_delays().commit()
+    }
+
+    /// Returns whether this process has ever received a message from a leader.
+    pub(crate) fn has_seen_leader(&self) -> bool {
+        self.leader_seen_at().is_some()
     }
 
     /// Returns the time since the last message from a leader, or since the process started.
@@ -129,11 +143,14 @@ impl Core {
                 None => *tenure = None,
             }
         }
+        if mine.is_some() {
+            self.inputs().round_trips = RoundTrips::default();
+        }
         let alone = only_voter(self.node, &server.membership_config);
         match mine {
             Some(leader) if alone && self.has_applied_own(leader) => self.lease.extend_unlimited(),
             // A second voter cannot win an election alone, so this node's own vote proves its leadership until now.
-            Some(_) => self.lease.limit(now + self.timing.lease),
+            Some(_) => self.lease.limit(now + self.timing().lease),
             None => self.lease.limit(now),
         }
         let members = server.membership_config.nodes();
@@ -186,11 +203,14 @@ impl Core {
         }
         let voters = voters_of(&server.membership_config);
         let own = self.support().of_others(leader);
+        // In this order: the timing then includes every change that a predecessor has made.
+        let (is_settled, timing) = (self.has_applied_own(leader), self.timing());
+        let lapse = if is_settled { timing.detection() } else { Duration::MAX };
         let mut tenure = self.tenure();
         self.enter(&mut tenure, leader, now);
         let Some(tenure) = tenure.as_mut() else { return Renewed::NotLeader(None) };
         let others = tenure.others_until(self.node, own, &voters);
-        let is_holder = tenure.admits(claimant, others, now, self.timing.detection());
+        let is_holder = tenure.admits(claimant, others, now, lapse);
         let echo = ask.echo.filter(|_| is_holder && ask.promise == Some(leader));
         tenure.renewed(from, now, echo.and_then(|stamp| self.lease.instant(stamp)));
         if is_holder && ask.promise == Some(leader) {
@@ -198,8 +218,8 @@ impl Core {
             tenure.released(from, now.checked_sub(ago).unwrap_or(now));
         }
 
-        let until = tenure.majority_at(self.node, &voters, now).map(|at| at + self.timing.lease);
-        let until = until.filter(|_| self.has_applied_own(leader));
+        let until = tenure.majority_at(self.node, &voters, now).map(|at| at + timing.lease);
+        let until = until.filter(|_| is_settled);
         if let Some(until) = until {
             self.lease.extend(until);
         }
@@ -246,7 +266,12 @@ impl Core {
         voters_of(&self.server().membership_config)
     }
 
-    fn server(&self) -> RaftServerMetrics<TypeConfig> {
+    /// Returns this node's leadership, once it has applied everything that its predecessors decided.
+    pub(crate) fn settled_leadership(&self) -> Option<LeaderId> {
+        self.leadership(&self.server()).filter(|&leader| self.has_applied_own(leader))
+    }
+
+    pub(crate) fn server(&self) -> RaftServerMetrics<TypeConfig> {
         self.raft.server_metrics().borrow_watched().clone()
     }
 
@@ -273,11 +298,16 @@ impl Core {
         }
     }
 
-    /// As the leader, denies leases to those of `nodes` that have been silent for `silence`, and returns them.
-    pub(crate) fn deny_leases(&self, nodes: &[NodeId], silence: Duration) -> Vec<NodeId> {
+    /// As the leader, denies leases to those of `nodes` that have been silent for the detection time, and returns them.
+    pub(crate) fn deny_leases(&self, nodes: &[NodeId]) -> Vec<NodeId> {
+        // Until then, a predecessor may have granted longer leases than this node knows of.
+        let Some(leader) = self.settled_leadership() else { return vec![] };
         let membership = self.server().membership_config;
         let mut tenure = self.tenure();
-        let Some(tenure) = tenure.as_mut() else { return vec![] };
+        let Some(tenure) = tenure.as_mut().filter(|it| it.leader() == leader) else {
+            return vec![];
+        };
+        let silence = self.timing().detection();
         let silent = self.silence(tenure, nodes.iter().copied(), &membership, Instant::now());
         let long = silent.into_iter().filter(|(_, it)| *it >= silence);
         let denied: Vec<NodeId> = long.map(|(node, _)| node).collect();

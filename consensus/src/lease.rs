@@ -22,6 +22,10 @@ struct Inner {
     until_ns: AtomicU64,
     /// Whether it has been given up for ever.
     renounced: AtomicBool,
+    /// How often it became valid.
+    began: AtomicU64,
+    /// The highest count of lapses that was reported.
+    lapses: AtomicU64,
 }
 
 impl Lease {
@@ -30,6 +34,8 @@ impl Lease {
             base: Instant::now(),
             until_ns: AtomicU64::new(0),
             renounced: AtomicBool::new(false),
+            began: AtomicU64::new(0),
+            lapses: AtomicU64::new(0),
         }))
     }
 
@@ -68,14 +74,29 @@ impl Lease {
 
     /// Makes the lease last until `instant`, if it does not last longer already.
     pub(crate) fn extend(&self, instant: Instant) {
-        self.0.until_ns.fetch_max(self.stamp(instant), Ordering::SeqCst);
-        self.stay_renounced();
+        self.extend_to(self.stamp(instant));
     }
 
     /// Makes the lease last until [`Self::limit`] or [`Self::renounce`].
     pub(crate) fn extend_unlimited(&self) {
-        self.0.until_ns.store(UNLIMITED, Ordering::SeqCst);
+        self.extend_to(UNLIMITED);
+    }
+
+    fn extend_to(&self, until: u64) {
+        let before = self.0.until_ns.fetch_max(until, Ordering::SeqCst);
+        let now = self.stamp(Instant::now());
+        if before <= now && now < until && !self.0.renounced.load(Ordering::SeqCst) {
+            self.0.began.fetch_add(1, Ordering::SeqCst);
+        }
         self.stay_renounced();
+    }
+
+    /// Returns how often the lease has ended.
+    pub fn lapses(&self) -> u64 {
+        let began = self.0.began.load(Ordering::SeqCst);
+        let ended = began.saturating_sub(u64::from(self.is_valid()));
+        // An extension that is under way is valid before it is counted.
+        self.0.lapses.fetch_max(ended, Ordering::SeqCst).max(ended)
     }
 
     /// Makes an unlimited lease end at `instant`. Any other lease is unchanged.
@@ -116,6 +137,20 @@ mod tests {
         lease.extend(Instant::now() + Duration::from_secs(1));
         assert!(lease.is_valid());
         assert!(lease.remaining() > hour - Duration::from_secs(60));
+    }
+
+    #[test]
+    fn each_lapse_counts_once() {
+        let lease = Lease::lapsed();
+        lease.extend(Instant::now());
+        assert_eq!(lease.lapses(), 0, "it was never valid");
+        for lapses in 0..3 {
+            lease.extend_unlimited();
+            lease.extend_unlimited();
+            assert_eq!(lease.lapses(), lapses);
+            lease.limit(Instant::now());
+            assert_eq!(lease.lapses(), lapses + 1);
+        }
     }
 
     #[test]

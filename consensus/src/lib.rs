@@ -9,6 +9,7 @@
 //! - [`Consensus::read`] sees what this node has applied; [`Consensus::read_linearizable`] catches up first.
 //! - [`Lease`] says whether this node had recent contact with a majority. Without it a node must not write to switches.
 //!   A leader declares a node dead only after [`Timing::detection`] in [`Status::silence`], when its lease has expired.
+//! - [`Consensus::timing`] is the timing in force, which follows the measured [`Delays`] unless it is [`Fixed`].
 //!
 //! A proposal is acknowledged once a majority has it on disk, by fdatasync. Heartbeats and leases never wait
 //! for the disk.
@@ -20,7 +21,9 @@ mod compat;
 mod config;
 mod consensus;
 mod core;
+mod delays;
 mod digest;
+mod election;
 #[cfg(test)]
 mod formats;
 mod lease;
@@ -35,6 +38,7 @@ mod status;
 mod store;
 mod support;
 mod tenure;
+mod timing;
 mod types;
 mod wire;
 
@@ -52,8 +56,9 @@ mod proto {
 pub use audit::Audit;
 pub use clock::Instant;
 pub use compat::*;
-pub use config::{Authenticator, Config, ConfigError, Dial, Timing};
+pub use config::{Authenticator, Config, ConfigError, Dial, Fixed, Timing};
 pub use consensus::{Consensus, Failed, PeerService, StartError};
+pub use delays::Delays;
 pub use digest::digest;
 pub use lease::{Lease, Moment};
 pub use membership::Admitted;

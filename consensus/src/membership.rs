@@ -156,7 +156,8 @@ impl Core {
         }
         let mut leader = self.leader.subscribe();
         let another = leader.wait_for(|leader| leader.node.is_some() && !leader.is_me);
-        let _ = timeout(self.timing.election_min, another).await;
+        let _ =
+            timeout(self.timing().election_min + 2 * self.worst_delays().commit(), another).await;
     }
 
     fn must_lead(&self) -> Result<(), Refusal> {
@@ -185,7 +186,7 @@ impl Core {
 
     /// Returns whether a member's lease may be valid, by the rule of failure detection.
     fn may_have_a_lease(&self, node: NodeId) -> bool {
-        self.is_recent(node, &self.status().silence)
+        self.settled_leadership().is_none() || self.is_recent(node, &self.status().silence)
     }
 
     /// Returns whether a member was in contact recently. A new leader assumes so.
@@ -195,7 +196,7 @@ impl Core {
 
     /// Returns whether `node` is this node, or its entry in `ago` is below the detection time.
     fn is_recent(&self, node: NodeId, ago: &BTreeMap<NodeId, Duration>) -> bool {
-        node == self.node || ago.get(&node).is_some_and(|ago| *ago < self.timing.detection())
+        node == self.node || ago.get(&node).is_some_and(|ago| *ago < self.timing().detection())
     }
 
     /// Waits for a learner to have almost all of the log and to be in contact, so that no lease ends when it votes; returns
@@ -211,7 +212,7 @@ impl Core {
             if matched > 0 && behind <= MAX_LAG && counts && self.in_contact(node) {
                 return None;
             }
-            if started.elapsed() >= self.timing.request / 2 {
+            if started.elapsed() >= self.configured.request / 2 {
                 return Some(behind.max(1));
             }
             sleep(POLL_INTERVAL).await;

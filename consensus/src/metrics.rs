@@ -1,5 +1,6 @@
 //! Counters and histograms, as plain atomics that a driver turns into whatever it exposes.
 
+use crate::delays::DiskActivity;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ pub struct Metrics {
     pub commit: Histogram,
     /// One group commit: handing records to sled, its flush, and the fdatasync.
     pub fsync: Histogram,
+    pub(crate) disk: DiskActivity,
 }
 
 /// A number that only grows.

@@ -12,6 +12,7 @@ use openraft::ReadPolicy;
 use openraft::errors::{
     ChangeMembershipError, ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError,
 };
+use openraft::raft::linearizable_read::LinearizerOption;
 use std::time::{Duration, Instant};
 use tokio::time::{timeout, timeout_at};
 use tonic::Code;
@@ -49,7 +50,7 @@ impl Core {
         {
             return Ok(early);
         }
-        let limit = self.timing.request;
+        let limit = self.timing().request;
         let deadline = Instant::now() + limit;
         let mut leaders = self.leader.subscribe();
         let mut hint = None;
@@ -79,7 +80,7 @@ impl Core {
 
     /// Handles a request at this node, without forwarding or retrying.
     pub(crate) async fn ask_here(&self, ask: Ask) -> Result<Answer, ProposeError> {
-        let limit = self.timing.request;
+        let limit = self.timing().request;
         match self.ask_node(self.node, ask, Instant::now() + limit).await {
             Ok(answer) => Ok(answer),
             Err(Refusal::Never(why)) => Err(ProposeError::Refused(why)),
@@ -148,6 +149,11 @@ impl Core {
             let rule = format!("a command of {size} bytes; at most {MAX_COMMAND_BYTES} are taken");
             return Err(Refusal::Never(rule));
         }
+        // An entry that cannot commit would leave its outcome unknown.
+        let leads = self.leader.borrow().is_me;
+        if leads && !self.reaches_majority() {
+            return Err(Refusal::NotLeader(None));
+        }
         let start = Instant::now();
         let Ok(_permit) = self.in_flight.acquire().await else {
             return Err(Refusal::NotLeader(None));
@@ -159,7 +165,8 @@ impl Core {
     }
 
     async fn read_index(&self) -> Result<Answer, Refusal> {
-        match self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
+        let option = LinearizerOption::from(ReadPolicy::ReadIndex);
+        match self.raft.get_read_linearizer(option.with_wait_timeout(self.timing().request)).await {
             Ok(reader) => Ok(Answer::ReadIndex(reader.read_log_id().index())),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(to))) => {
                 Err(not_leader(&to))

@@ -9,7 +9,7 @@ use crate::config::Timing;
 use crate::core::Core;
 use crate::status::Leader;
 use crate::types::LeaderId;
-use crate::wire::{Renew, Renewed};
+use crate::wire::{self, Renew, Renewed};
 use migration::NodeId;
 use migration::ownership::Level;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -24,9 +24,13 @@ pub(crate) async fn run(core: Arc<Core>) {
     let mut changes = renewer.core.raft.server_metrics();
     loop {
         renewer.core.note_leadership();
-        let pause = renewer.ask().await;
+        // A request may wait long for its answer, but not beyond a change of the leader.
+        let round = async {
+            let pause = renewer.ask().await;
+            renewer.core.rest(pause).await;
+        };
         tokio::select! {
-            () = renewer.core.rest(pause) => {}
+            () = round => {}
             changed = changes.changed() => if changed.is_err() {
                 return renewer.core.lease.limit(Instant::now());
             },
@@ -49,7 +53,7 @@ struct Renewer {
 impl Renewer {
     /// Asks the leader, if it is another node, and returns how long to wait before asking again.
     async fn ask(&mut self) -> Duration {
-        let period = self.core.timing.renewal();
+        let period = self.core.timing().renewal();
         let known = *self.core.leader.borrow();
         let Some(leader) = self.hint.take().or(known.node) else { return period };
         if leader == self.core.node {
@@ -61,9 +65,13 @@ impl Renewer {
         }
         let had_echo = self.echo.is_some();
         let sent = Instant::now();
-        match timeout(period, self.request(leader)).await {
+        match timeout(period.max(ANSWER_TIMEOUT), self.request(leader)).await {
             Ok(Ok(Renewed::Granted { leader, stamp, remaining_ns, committed })) => {
                 self.core.supports(leader);
+                self.core.inputs().round_trips.record(sent.elapsed(), Instant::now());
+                if sent.elapsed() > period {
+                    self.core.metrics.renewals_missed.add_one();
+                }
                 self.echo = Some((leader, stamp));
                 // While the lease is valid, this node cannot have been declared dead, so it need not wait for the log.
                 if self.core.lease.is_valid() || self.catches_up(committed).await {
@@ -71,7 +79,7 @@ impl Renewer {
                 }
                 self.note_lease();
                 // The first answer only brings a stamp to echo.
-                if had_echo { period } else { Duration::ZERO }
+                if had_echo { period.saturating_sub(sent.elapsed()) } else { Duration::ZERO }
             }
             Ok(Ok(Renewed::NotLeader(hint))) => {
                 self.hint = hint.filter(|&hint| hint != leader);
@@ -79,7 +87,7 @@ impl Renewer {
             }
             Ok(Err(error)) if client::is_refused(&error) => {
                 self.missed(leader, &error);
-                self.campaign(known).await
+                self.campaign(known)
             }
             Ok(Err(error)) => self.missed(leader, &error),
             Err(_) => self.missed(leader, &Status::deadline_exceeded("no answer")),
@@ -89,7 +97,7 @@ impl Renewer {
     /// Waits for this node to apply what is committed, but not so long that its next renewal, on which the
     /// leader's own lease may rest, is late.
     async fn catches_up(&mut self, committed: Option<u64>) -> bool {
-        let wait = self.core.raft.wait(Some(self.core.timing.renewal()));
+        let wait = self.core.raft.wait(Some(self.core.timing().renewal()));
         wait.applied_index_at_least(committed, "to hold a lease").await.is_ok()
     }
 
@@ -102,16 +110,22 @@ impl Renewer {
         let echo = self.echo.filter(|&(by, _)| promise == Some(by)).map(|(_, stamp)| stamp);
         let since_others_ns = self.core.since_others_ns(promise);
         let renew = Renew { promise, echo, since_others_ns };
-        if self.core.state.read().state.level() >= Level::SECOND {
-            let (renewed, stream) =
+        peer.delays = Some(self.core.own_delays().to_wire(self.core.node));
+        let answer = if self.core.state.read().state.level() >= Level::SECOND {
+            let (answer, stream) =
                 RequestStream::ask(self.stream.take(), peer, Topic::Renewals, &renew).await?;
             self.stream = Some(stream);
-            return Ok(renewed);
+            answer
+        } else {
+            let sealed = peer.seal(&renew)?;
+            let answer = peer.client.renew(sealed).await;
+            peer.note(answer.as_ref());
+            answer?.into_inner()
+        };
+        if !answer.delays.is_empty() {
+            self.core.inputs().reports.replace(&answer.delays, Instant::now());
         }
-        let sealed = peer.seal(&renew)?;
-        let answer = peer.client.renew(sealed).await;
-        peer.note(answer.as_ref());
-        answer.and_then(client::open)
+        wire::decode(&answer.payload)
     }
 
     /// Marks later messages as coming from a process that has held a lease: see [`crate::tenure`].
@@ -122,16 +136,17 @@ impl Renewer {
     }
 
     /// Stands for election if the leader's process has ended; returns how long to wait before looking again.
-    async fn campaign(&mut self, leader: Leader) -> Duration {
-        let Timing { election_max, heartbeat, .. } = self.core.timing;
-        let (period, silence) = (self.core.timing.renewal(), self.core.unled_for());
+    fn campaign(&mut self, leader: Leader) -> Duration {
+        let Timing { election_max, heartbeat, .. } = self.core.timing();
+        let (period, silence) = (self.core.timing().renewal(), self.core.leader_silence());
         let voters = self.core.configs().pop().unwrap_or_default();
         let before = |id: &&u64| Some(NodeId(**id)) != leader.node && **id < self.core.node.0;
         let rank = u32::try_from(voters.iter().filter(before).count()).unwrap_or(u32::MAX);
-        // openraft's voters grant no vote for half of `election_max` after the last heartbeat.
+        // Voters grant no vote for half of `election_max` after the last heartbeat.
         let delay = election_max / 2 + heartbeat / 5 + heartbeat.saturating_mul(rank);
-        if silence >= 2 * election_max {
-            // A majority is missing. The usual elections go on.
+        let is_electing = self.core.log.promise().is_some_and(|vote| !vote.committed);
+        if is_electing || silence >= 2 * election_max {
+            // An election is under way, or a majority is missing. The usual elections go on.
             return period;
         }
         if silence < delay {
@@ -143,13 +158,16 @@ impl Renewer {
         }
         self.campaigned = Some((leader, Instant::now()));
         tracing::info!(leader = ?leader.node, "the leader's process has ended: standing for election");
-        let _ = self.core.raft.trigger().elect(true).await;
+        self.core.leader_ended.notify_one();
         heartbeat / 5
     }
 
     fn missed(&self, leader: NodeId, error: &Status) -> Duration {
         self.core.metrics.renewals_missed.add_one();
         tracing::debug!(%leader, error = error.message(), "the lease was not renewed");
-        self.core.timing.renewal()
+        self.core.timing().renewal()
     }
 }
+
+/// Time for the leader's answer. A late answer still brings a stamp, and shows the round trip.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(2_500);

@@ -29,6 +29,7 @@ short_and_full! {
     a_barrier_that_is_late_or_refused_doubles_nothing,
     more_faults_at_once_lose_nothing_either,
     naive_loses_under_load_and_the_simulator_sees_it,
+    a_changing_timing_never_allows_two_writers,
 }
 
 fn run(options: Options) -> Outcome {
@@ -113,4 +114,10 @@ fn naive_loses_under_load_and_the_simulator_sees_it(scale: u64) {
         run(Options { runs: 5 * scale, faults: 0, protocol: naive, ..Options::default() });
     assert_faultless(&outcome);
     assert!(outcome.tally.lost > 5 * scale, "{:?}", outcome.tally);
+}
+
+fn a_changing_timing_never_allows_two_writers(scale: u64) {
+    let outcome = run(Options { runs: 10 * scale, distance: true, ..Options::default() });
+    assert_faultless(&outcome);
+    assert!(outcome.tally.retimed > 20 * scale, "the timing hardly changed: {:?}", outcome.tally);
 }

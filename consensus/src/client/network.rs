@@ -104,8 +104,9 @@ impl Client {
             let peer = self.peer(self.lane)?;
             let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
             let answered = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
-            let (answer, stream): (StreamAppendResult<TypeConfig>, _) =
-                answered.map_err(|status| rpc_error(&status))?;
+            let (answer, stream) = answered.map_err(|status| rpc_error(&status))?;
+            let answer: StreamAppendResult<TypeConfig> =
+                wire::decode(&answer.payload).map_err(|status| rpc_error(&status))?;
             // The other node ends the stream after a refusal.
             *kept = answer.is_ok().then_some(stream);
             answers.push(Ok(answer));
@@ -197,15 +198,6 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
         self.within(&peer, RPCTypes::Vote, option, peer.client.clone().vote(sealed)).await
-    }
-
-    async fn pre_vote(
-        &mut self,
-        request: VoteRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let (peer, sealed) = self.prepare(Lane::Urgent, &request)?;
-        self.within(&peer, RPCTypes::Vote, option, peer.client.clone().pre_vote(sealed)).await
     }
 
     async fn full_snapshot(

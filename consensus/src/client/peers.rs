@@ -5,9 +5,9 @@
 
 use super::reach::{self, Reachability};
 use crate::clock::Instant;
-use crate::config::{Config, Dial};
-use crate::proto::Envelope;
+use crate::config::{Config, Dial, VOTE_TIMEOUT};
 use crate::proto::consensus_client::ConsensusClient;
+use crate::proto::{Delays, Envelope};
 use crate::store::{DataLevel, Identity};
 use crate::wire;
 use migration::NodeId;
@@ -64,11 +64,14 @@ pub(crate) struct Peer {
     peers: Peers,
     pub(crate) node: NodeId,
     address: String,
+    /// This node's measurements, if they go with each request.
+    pub(crate) delays: Option<Delays>,
 }
 
 impl Peers {
     pub(crate) fn new(identity: Arc<Identity>, data_level: DataLevel, config: &Config) -> Self {
-        let (dial, connect_timeout) = (config.dial.clone(), config.timing.lease);
+        let (dial, connect_timeout) =
+            (config.dial.clone(), config.timing.lease.max(CONNECT_TIMEOUT));
         Self(Arc::new(Inner {
             identity,
             data_level,
@@ -90,7 +93,7 @@ impl Peers {
         let client = ConsensusClient::new(channel)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES);
-        Ok(Peer { client, peers: self.clone(), node, address: address.to_owned() })
+        Ok(Peer { client, peers: self.clone(), node, address: address.to_owned(), delays: None })
     }
 
     /// Records that this process holds a lease.
@@ -183,6 +186,7 @@ impl Peer {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             run: *run,
             leased: leased.load(Ordering::Relaxed),
+            delays: self.delays,
         }
     }
 
@@ -207,8 +211,8 @@ impl Lane {
     /// Returns the longest that a request may take; most callers allow less.
     fn timeout(self) -> Duration {
         match self {
-            Self::Urgent => Duration::from_secs(2),
-            Self::Log => Duration::from_secs(10),
+            Self::Urgent => VOTE_TIMEOUT,
+            Self::Log => Duration::from_secs(30),
             Self::Snapshot => Duration::from_secs(600),
         }
     }
@@ -242,4 +246,6 @@ pub(crate) fn is_refused(status: &Status) -> bool {
 
 /// Largest message: a full AppendEntries of the largest commands, or a chunk of a snapshot.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 5 << 20;
+/// Time for the handshakes of TCP and TLS between distant sites.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
 const KEEP_ALIVE: Duration = Duration::from_secs(1);

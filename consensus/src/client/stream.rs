@@ -3,9 +3,7 @@
 use super::peers::Peer;
 use crate::proto::consensus_client::ConsensusClient;
 use crate::proto::{Envelope, Payload};
-use crate::wire;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
@@ -31,12 +29,12 @@ pub(crate) enum Topic {
 
 impl RequestStream {
     /// Sends a request on `stream`, or on a new one if it is absent, broken or leads elsewhere. The request may arrive twice.
-    pub(crate) async fn ask<T: DeserializeOwned>(
+    pub(crate) async fn ask(
         stream: Option<Self>,
         mut peer: Peer,
         topic: Topic,
         request: &impl Serialize,
-    ) -> Result<(T, Self), Status> {
+    ) -> Result<(Payload, Self), Status> {
         if let Some(stream) = stream.filter(|stream| stream.peer.is_at(&peer))
             && stream.requests.try_send(peer.seal(request)?).is_ok()
             && let Ok(answered) = stream.answer().await
@@ -50,11 +48,11 @@ impl RequestStream {
         Self { peer, requests, answers }.answer().await
     }
 
-    async fn answer<T: DeserializeOwned>(mut self) -> Result<(T, Self), Status> {
+    async fn answer(mut self) -> Result<(Payload, Self), Status> {
         let ended = || Status::unavailable("the node ended the stream");
         let answer = self.answers.message().await.and_then(|answer| answer.ok_or_else(ended));
         self.peer.note(answer.as_ref());
-        Ok((wire::decode(&answer?.payload)?, self))
+        Ok((answer?, self))
     }
 }
 

@@ -1,13 +1,15 @@
 //! The other nodes' requests to this one.
 
 use crate::client::MAX_MESSAGE_BYTES;
+use crate::clock::Instant;
 use crate::config::Authenticator;
 use crate::core::Core;
+use crate::delays::Delays;
 use crate::proto::consensus_server::{Consensus, ConsensusServer};
 use crate::proto::{Envelope, Payload};
 use crate::tenure::Claimant;
 use crate::types::{Snapshot, TypeConfig, Vote};
-use crate::wire::{self, Ask, Renew, SnapshotHead};
+use crate::wire::{self, Ask, Renew, Renewed, SnapshotHead};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Op};
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -54,7 +56,15 @@ impl Service {
         self.check(connection, envelope)?;
         let ask: Renew = wire::decode(&envelope.payload)?;
         let &Envelope { from, run, leased, .. } = envelope;
-        wire::payload(&self.core.renew(Claimant { node: NodeId(from), run, leased }, ask))
+        let renewed = self.core.renew(Claimant { node: NodeId(from), run, leased }, ask);
+        let mut answer = wire::payload(&renewed)?;
+        if let (Renewed::Granted { .. }, Some(delays)) = (renewed, &envelope.delays) {
+            let delays = Delays::from_wire(delays);
+            self.core.inputs().reports.record(NodeId(from), delays, Instant::now());
+            let all = self.core.delays().into_iter();
+            answer.delays = all.map(|(node, delays)| delays.to_wire(node)).collect();
+        }
+        Ok(answer)
     }
 
     /// Decodes a Raft message, and checks that its vote names the sender.
@@ -170,17 +180,21 @@ impl Consensus for Service {
 
     async fn append(&self, request: Request<Envelope>) -> Answer {
         let request = self.open_raft(request.extensions(), request.get_ref())?;
+        self.core.note_leader_contact();
         reply(self.core.raft.append_entries(request).await)
     }
 
     async fn vote(&self, request: Request<Envelope>) -> Answer {
-        let request = self.open_raft(request.extensions(), request.get_ref())?;
+        let mut request: VoteRequest<TypeConfig> =
+            self.open_raft(request.extensions(), request.get_ref())?;
+        // The flag only lifts openraft's refusal to vote soon after a heartbeat: see `election`.
+        request.leadership_transfer |= !self.core.has_live_leader();
         reply(self.core.raft.vote(request).await)
     }
 
     async fn pre_vote(&self, request: Request<Envelope>) -> Answer {
         let request = self.open_raft(request.extensions(), request.get_ref())?;
-        reply(self.core.raft.pre_vote(request).await)
+        wire::payload(&self.core.answer_pre_vote(&request)).map(Response::new)
     }
 
     async fn transfer(&self, request: Request<Envelope>) -> Answer {

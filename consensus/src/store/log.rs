@@ -37,6 +37,12 @@ impl Log {
         self.read().entries.range(first..).map(|(_, entry)| entry.clone()).collect()
     }
 
+    /// Returns the id of the newest entry, durable or not.
+    pub(crate) fn last_id(&self) -> Option<LogId> {
+        let memory = self.read();
+        memory.entries.last_key_value().map(|(_, entry)| entry.log_id).or(memory.purged)
+    }
+
     fn read(&self) -> RwLockReadGuard<'_, LogData> {
         // Each critical section leaves the memory whole, even if it panics.
         self.memory.read().unwrap_or_else(PoisonError::into_inner)
@@ -64,9 +70,8 @@ impl RaftLogStorage<TypeConfig> for Log {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
-        let memory = self.read();
-        let last = memory.entries.last_key_value().map(|(_, entry)| entry.log_id);
-        Ok(LogState { last_purged_log_id: memory.purged, last_log_id: last.or(memory.purged) })
+        let last_purged_log_id = self.read().purged;
+        Ok(LogState { last_purged_log_id, last_log_id: self.last_id() })
     }
 
     async fn get_log_reader(&mut self) -> Self {

@@ -82,6 +82,7 @@ impl Writer {
             if self.receiver.blocking_recv_many(&mut jobs, GROUP) == 0 {
                 return;
             }
+            self.metrics.disk.set_busy(true);
             for job in jobs.drain(..) {
                 match job {
                     Job::Write(op, done) => {
@@ -100,6 +101,7 @@ impl Writer {
             if failure.is_none() {
                 failure = failed(self.space.guard(0, || self.disk.preallocate()));
             }
+            self.metrics.disk.set_busy(false);
             if stop {
                 return;
             }
@@ -111,6 +113,7 @@ impl Writer {
         let result = self.space.guard(0, || self.disk.commit(ops));
         if ops.iter().any(Op::must_be_durable) {
             self.metrics.fsync.record(start.elapsed());
+            self.metrics.disk.record_sync(start.elapsed());
         }
         result
     }

@@ -5,6 +5,7 @@ mod harness;
 mod kill;
 mod lease;
 mod replication;
+mod timing;
 
 /// Measurements: `cargo test --release -p consensus --test raft manual::NAME -- --ignored --nocapture`.
 mod manual {

@@ -1,8 +1,8 @@
 //! Finding a node that answers.
 
 use crate::MAX_REPLY;
-use crate::admin::StatusRequest;
 use crate::admin::admin_client::AdminClient;
+use crate::admin::{StatusReply, StatusRequest};
 use crate::connector;
 use baton_pki::tls;
 use rustls::ClientConfig;
@@ -59,13 +59,22 @@ pub async fn reach(
     tls: Option<Arc<ClientConfig>>,
     time_limit: Duration,
 ) -> Result<Channel, Unreachable> {
+    reach_with_status(addresses, tls, time_limit).await.map(|(channel, _)| channel)
+}
+
+/// Does the same, and returns the node's brief status too.
+pub async fn reach_with_status(
+    addresses: &[String],
+    tls: Option<Arc<ClientConfig>>,
+    time_limit: Duration,
+) -> Result<(Channel, StatusReply), Unreachable> {
     let mut tried = Vec::new();
     let mut fallback = None;
     let share = time_limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
     for address in addresses {
         match timeout(share.min(PROBE_TIMEOUT), probe(address, tls.clone())).await {
-            Ok(Ok((channel, true))) => return Ok(channel),
-            Ok(Ok((channel, false))) => fallback = fallback.or(Some(channel)),
+            Ok(Ok(node)) if node.1.quorum && node.1.leader.is_some() => return Ok(node),
+            Ok(Ok(node)) => fallback = fallback.or(Some(node)),
             Ok(Err(error)) => tried.push((address.clone(), error)),
             Err(_) => {
                 tried.push((address.clone(), ConnectError::Silent("no answer in time".to_owned())))
@@ -78,7 +87,7 @@ pub async fn reach(
 async fn probe(
     address: &str,
     tls: Option<Arc<ClientConfig>>,
-) -> Result<(Channel, bool), ConnectError> {
+) -> Result<(Channel, StatusReply), ConnectError> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
         .map_err(|_| ConnectError::Silent("not a HOST:PORT".to_owned()))?
         .http2_keep_alive_interval(KEEP_ALIVE)
@@ -98,11 +107,11 @@ async fn probe(
             return Err(ConnectError::Silent(why));
         }
     };
-    let has_quorum = status.quorum && status.leader.is_some();
-    Ok((channel, has_quorum))
+    Ok((channel, status))
 }
 
-fn client(channel: Channel) -> Client {
+/// Returns the admin client on `channel`.
+pub fn client(channel: Channel) -> Client {
     AdminClient::new(channel).max_decoding_message_size(MAX_REPLY)
 }
 
@@ -129,5 +138,5 @@ async fn speaks_tls(address: &str) -> bool {
 /// Content type of an alert.
 const ALERT: u8 = 21;
 /// How long one address may take.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+pub const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const KEEP_ALIVE: Duration = Duration::from_secs(5);

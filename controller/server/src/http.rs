@@ -115,6 +115,8 @@ async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderM
     metrics.loads(&own_loads(node.id, &node.registry).loads);
     let health = Health::of(&node.consensus);
     metrics.refresh(&health, node.consensus.metrics());
+    let own = node.consensus.delays().remove(&node.id).unwrap_or_default();
+    metrics.timing(&node.consensus.timing(), own);
     metrics.disk(node.consensus.free_bytes(), node.consensus.is_disk_full());
     metrics.certificates(expiry::left(&node.security.certificates()));
     let operations = Operations::new(node.clone());

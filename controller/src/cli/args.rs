@@ -127,15 +127,23 @@ pub(super) struct Common {
     /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t)]
     pub(super) output: Format,
-    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 1m for node drain, node add and groups]
+    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 1m for node drain, node add and groups; more if the cluster is slow]
     #[arg(long, global = true, value_parser = duration)]
     pub(super) timeout: Option<Duration>,
+    /// What the cluster's round trips and disks add to default time limits, once a node has answered.
+    #[arg(skip)]
+    pub(super) allowance: std::sync::Arc<std::sync::OnceLock<Duration>>,
 }
 
 impl Common {
     /// Returns the time limit for an answer.
     pub(super) fn timeout(&self) -> Duration {
-        self.timeout.unwrap_or(DEFAULT_TIMEOUT)
+        self.timeout_or(DEFAULT_TIMEOUT)
+    }
+
+    /// Returns the user's time limit, or else `default` and what a slow cluster needs beyond it.
+    pub(super) fn timeout_or(&self, default: Duration) -> Duration {
+        self.timeout.unwrap_or(default + self.allowance.get().copied().unwrap_or_default())
     }
 }
 

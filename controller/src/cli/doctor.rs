@@ -8,7 +8,7 @@ mod checks;
 
 use super::args::Common;
 use super::exit::{Exit, Failure};
-use super::{connect, node, out, status, switch};
+use super::{connect, node, out, status, switch, timing};
 use baton_pki::certificate::files::CERTIFICATE;
 use baton_pki::issuer;
 use baton_pki::utc::unix_ms;
@@ -39,6 +39,7 @@ pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
         switches: status.switches,
         findings,
         not_checked,
+        timing: status.timing,
     };
     out::show(common.output, &report, Report::describe)?;
     match report.findings.len() {
@@ -111,6 +112,7 @@ struct Report {
     findings: Vec<Finding>,
     /// Skipped checks, with the reason.
     not_checked: Vec<String>,
+    timing: Option<baton_proto::admin::Timing>,
 }
 
 impl Report {
@@ -123,6 +125,7 @@ impl Report {
         for what in not_checked {
             text += &format!("- not checked: {what}\n");
         }
+        text.extend(self.timing.iter().filter(|it| timing::matters(it)).map(timing::describe));
         let verdict = if findings.is_empty() { "all is well" } else { "looked at" };
         text + &format!("{verdict}: nodes {nodes}, switches {switches}\n")
     }

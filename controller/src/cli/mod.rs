@@ -40,6 +40,7 @@ mod status;
 mod summary;
 mod support;
 mod switch;
+mod timing;
 mod top;
 mod upgrade;
 mod wait;
@@ -140,14 +141,21 @@ fn with<F: Future<Output = Result<(), Failure>>>(
 }
 
 async fn connect(common: &Common) -> Result<Client, Failure> {
-    let (admin, tls) = endpoints(common)?;
-    client::connect(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
+    reach(common).await.map(client::client)
 }
 
 /// Connects as [`connect`] does, for other requests than those of gRPC.
 async fn reach(common: &Common) -> Result<Channel, Failure> {
     let (admin, tls) = endpoints(common)?;
-    client::reach(&admin, tls, common.timeout()).await.map_err(|error| unreachable(&error))
+    // Each address needs time for three round trips.
+    let least = client::PROBE_TIMEOUT / 2 * admin.len() as u32;
+    let limit = common.timeout.unwrap_or_else(|| common.timeout().max(least));
+    let reached = client::reach_with_status(&admin, tls, limit).await;
+    let (channel, status) = reached.map_err(|error| unreachable(&error))?;
+    common
+        .allowance
+        .get_or_init(|| status.timing.as_ref().map(timing::allowance).unwrap_or_default());
+    Ok(channel)
 }
 
 /// Returns the admin addresses and the TLS settings.

@@ -168,7 +168,7 @@ async fn remove(mut client: Client, common: &Common, args: &NodeRemove) -> Resul
         actor: actor(),
         dry_run: args.dry_run,
     };
-    let limit = common.timeout.unwrap_or(REQUEST_TIMEOUT);
+    let limit = common.timeout_or(REQUEST_TIMEOUT);
     let answer = client.remove_node(request_within(limit, message)).await;
     let what = format!("node {node} was not removed");
     let reply = answer.map_err(|status| membership(node, what, &status))?.into_inner();

@@ -103,6 +103,7 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     for note in &reply.notes {
         text += &format!("note: {note}\n");
     }
+    text.extend(reply.timing.as_ref().map(super::timing::describe));
     text += "\n";
     text += &node::table(&reply.nodes, common.output);
     text += &guests::table(&reply.guests);

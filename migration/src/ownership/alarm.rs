@@ -68,11 +68,13 @@ pub enum AlarmKind {
     SessionsFull,
     /// A node cannot save its periodic snapshots.
     BackupFails,
+    /// A node's timing is too tight for the round trips, and cannot follow them.
+    TimingTight,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -84,6 +86,7 @@ impl AlarmKind {
         Self::Oversized,
         Self::SessionsFull,
         Self::BackupFails,
+        Self::TimingTight,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -105,6 +108,7 @@ impl AlarmKind {
             Self::Oversized => "oversized",
             Self::SessionsFull => "sessions-full",
             Self::BackupFails => "backup-fails",
+            Self::TimingTight => "timing-tight",
         }
     }
 }

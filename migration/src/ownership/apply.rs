@@ -131,6 +131,7 @@ impl Entry<'_> {
             Op::Label { dpid, tenant } => self.label(dpid, tenant),
             Op::Pin { dpid, certificate } => self.pin(dpid, certificate),
             Op::Note(records) => self.note_records(records),
+            Op::Retime(timing) => self.retime(timing),
             Op::Raise(level) => self.raise(level),
             Op::Alarms(change) => self.alarms(change),
             Op::Forget { dpid, reason: _ } => self.forget(dpid),

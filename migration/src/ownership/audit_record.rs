@@ -165,6 +165,7 @@ impl Op {
             Self::Assign { dpid, .. } => ("assign", format!("switch {dpid}"), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
             Self::Finish { id, .. } => ("finish", format!("migration {id}"), ""),
+            Self::Retime(_) => ("retime", String::new(), ""),
             Self::Links(_) => ("links", String::new(), ""),
             Self::EndDrain { node, .. } => ("end drain", format!("node {node}"), ""),
             Self::Leave { node, .. } => ("leave", format!("node {node}"), ""),

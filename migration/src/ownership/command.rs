@@ -241,6 +241,8 @@ pub enum Op {
         /// The name of each flow, and the revision that declared it.
         flows: Vec<(String, u64)>,
     },
+    /// The leader changes the lease or the detection time.
+    Retime(super::LeaseTiming),
 }
 
 /// A request to move a switch.

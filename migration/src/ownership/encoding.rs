@@ -22,6 +22,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub(super) struct Later {
     pub(super) level: Level,
+    pub(super) timing: super::LeaseTiming,
     pub(super) alarms: BTreeMap<super::Alarm, super::Details>,
     /// The newest token of each switch that was forgotten.
     pub(super) forgotten: BTreeMap<Dpid, Token>,
@@ -66,6 +67,7 @@ const BALANCER: u32 = 5;
 const CONNECTIONS: u32 = 6;
 const CONSTRAINTS: u32 = 7;
 const GROUPS: u32 = 8;
+const TIMING: u32 = 9;
 const TIMEOUTS: u32 = 10;
 
 impl Later {
@@ -79,6 +81,7 @@ impl Later {
         put(&mut sections, CONNECTIONS, &self.connections)?;
         put(&mut sections, CONSTRAINTS, &self.constraints)?;
         put(&mut sections, GROUPS, &self.groups)?;
+        put(&mut sections, TIMING, &self.timing)?;
         put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
         Ok(sections)
     }
@@ -97,6 +100,7 @@ impl Later {
             connections: take(&mut sections, CONNECTIONS)?,
             constraints: take(&mut sections, CONSTRAINTS)?,
             groups: take(&mut sections, GROUPS)?,
+            timing: take(&mut sections, TIMING)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -209,6 +213,7 @@ mod tests {
             .with::<BTreeMap<String, super::super::Connection>>("connections")
             .with::<timeouts::Section>("timeouts")
             .with::<super::super::Balancer>("balancer")
+            .with::<super::super::LeaseTiming>("timing")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

@@ -76,6 +76,7 @@ impl Op {
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
             Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
+            Self::Retime(_) => Level::THIRD,
             Self::Alarms(change) => change.level(),
         }
     }

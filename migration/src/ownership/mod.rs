@@ -37,6 +37,7 @@ mod tenancy;
 #[cfg(test)]
 mod tests;
 mod timeouts;
+mod timing;
 
 pub use crate::compat::ownership::*;
 pub use crate::protocol::{Protocol, UnknownName};
@@ -67,6 +68,7 @@ pub use sighting::{Identity, Sighting};
 pub use switch::{Cause, Change, Switch, Token};
 pub use tenancy::{MAX_CERTIFICATE, MAX_TENANT, is_tenant};
 pub use timeouts::Timeouts;
+pub use timing::{LeaseTiming, LeaseTuner};
 
 use encoding::Later;
 use openflow::Dpid;

@@ -36,6 +36,9 @@ pub struct Options {
     /// Also injects foreign controllers, departing switches, and late or refused barriers.
     #[arg(long)]
     pub everyday: bool,
+    /// Also changes the round trips between nodes, so that leases and detection grow and shrink.
+    #[arg(long)]
+    pub distance: bool,
     /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
@@ -72,6 +75,7 @@ impl Default for Options {
             protocol,
             power_cuts,
             everyday,
+            distance: scenario.distance,
             only,
             level: level.0,
             mutant,
@@ -220,6 +224,7 @@ impl Options {
             faults,
             power_cuts,
             everyday,
+            distance: self.distance,
             only,
             protocol,
             level: Level(self.level),
@@ -242,6 +247,9 @@ impl Options {
         }
         if self.level != Level::NEWEST.0 {
             command += &format!(" --level {}", self.level);
+        }
+        if self.distance {
+            command += " --distance";
         }
         if self.everyday {
             command += " --everyday";

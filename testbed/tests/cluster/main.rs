@@ -14,6 +14,7 @@ mod chaos;
 mod common;
 mod declared;
 mod disk;
+mod distance;
 mod drain;
 mod failover;
 mod failures;

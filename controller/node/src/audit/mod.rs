@@ -237,7 +237,7 @@ pub async fn close(audit: &Audit, consensus: &Consensus) {
             }
         }
     };
-    if tokio::time::timeout(FLUSH_TIMEOUT, all).await.is_err() {
+    if tokio::time::timeout(FLUSH_TIMEOUT + consensus.worst_delays().commit(), all).await.is_err() {
         tracing::warn!(target: log_target::AUDIT, "no leader has taken the last refusals: they are not in the audit trail");
     }
 }

@@ -220,8 +220,10 @@ fn is_permanent(status: &Status) -> bool {
 }
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-const REPLY_TIMEOUT: Duration = Duration::from_secs(8);
+/// Time for the handshakes of TCP and TLS between distant sites.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Joining takes three entries of the log, and waits for the new node to catch up.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[cfg(test)]
 mod tests {

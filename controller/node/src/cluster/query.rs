@@ -86,7 +86,7 @@ pub async fn loads(
     reply
 }
 
-/// Time limit for a reply.
-const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
+/// Time limit for the connection to a distant site, and again for its reply.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(1_200);
 /// Bytes of an answer: 100,000 switches need a third of it.
 const MAX_ANSWER: usize = 16 << 20;

@@ -143,6 +143,9 @@ pub struct TimingSection {
     pub drain_ms: u64,
     /// Time that the balancer counts packet-ins for before it moves a switch.
     pub balance_ms: u64,
+    /// The values that are written, and so do not follow the round trips.
+    #[serde(skip)]
+    pub fixed: consensus::Fixed,
 }
 
 impl Default for TimingSection {
@@ -157,6 +160,7 @@ impl Default for TimingSection {
             grace_ms: 300,
             drain_ms: 20_000,
             balance_ms: 60_000,
+            fixed: consensus::Fixed::default(),
         }
     }
 }

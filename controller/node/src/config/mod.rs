@@ -15,6 +15,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 pub mod text;
+mod timing;
 
 pub use backup::Backup;
 pub use baton_pki::port::Port;
@@ -115,6 +116,8 @@ pub struct Timing {
     pub drain: Duration,
     /// Time that the balancer counts packet-ins for before it moves a switch.
     pub balance: Duration,
+    /// Which values do not follow the round trips.
+    pub fixed: consensus::Fixed,
 }
 
 /// Resource limits.
@@ -221,9 +224,11 @@ impl Config {
         let mut table: toml::Table =
             text.parse().map_err(|error| mistakes::syntax_error(text, &error).at(origin))?;
         let overrides = env::override_with(&mut table, variables)?;
+        let timing = table.get("timing").cloned();
         let checked = table
             .try_into::<File>()
             .map_err(|error| ConfigError::from_toml(&error))
+            .map(|file| File { timing: file.timing.completed(timing.as_ref()), ..file })
             .and_then(File::expand_home)
             .and_then(|file| Ok((file.clone(), Self::try_from(file)?)))
             .and_then(|(file, config)| check(&config).map(|()| (file, config)));
@@ -446,6 +451,7 @@ impl TryFrom<&file::TimingSection> for Timing {
             grace: Duration::from_millis(section.grace_ms),
             drain: Duration::from_millis(section.drain_ms),
             balance: Duration::from_millis(section.balance_ms),
+            fixed: section.fixed,
         })
     }
 }

@@ -49,7 +49,9 @@ fn the_example_is_the_defaults_in_full() {
 fn the_example_names_every_key_and_says_what_it_is() {
     let (example, _) = Config::parse("example", Config::example(), []).unwrap();
     let every_key = toml::Table::try_from(&example).unwrap();
-    assert_eq!(Config::example().parse::<toml::Table>().unwrap(), every_key);
+    // Keys that would fix the timing are commented out, without a space.
+    let all = Config::example().replace("\n# ", "\n## ").replace("\n#", "\n");
+    assert_eq!(all.parse::<toml::Table>().unwrap(), every_key);
 
     // Keys that belong together may share a comment.
     let mut before = "";

@@ -14,6 +14,7 @@ mod raft;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod traffic;
 
 use crate::config::Port;
@@ -54,6 +55,7 @@ struct Inner {
     migrations: Migrations,
     switches: Switches,
     raft: Raft,
+    timing: timing::Timing,
     disk: Disk,
     access: Access,
     alarms: alarms::Alarms,
@@ -90,6 +92,7 @@ impl Metrics {
             migrations: Migrations::register(registry),
             switches: Switches::register(registry),
             raft: Raft::register(registry),
+            timing: timing::Timing::register(registry),
             disk: Disk::register(registry),
             access: Access::register(registry),
             alarms: alarms::Alarms::register(registry),
@@ -208,6 +211,11 @@ impl Metrics {
     /// by its source if it was aborted.
     pub fn migration_finished(&self, migration: &Migration) {
         self.0.migrations.finished(migration);
+    }
+
+    /// Updates the timing in force and this node's delays for a scrape.
+    pub fn timing(&self, timing: &consensus::Timing, own: consensus::Delays) {
+        self.0.timing.refresh(timing, own);
     }
 
     /// Updates the Raft metrics for a scrape.

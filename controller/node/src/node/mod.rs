@@ -262,6 +262,7 @@ async fn serve(
     }
     tokio::spawn(expiry::run(security.clone(), alarms.clone()));
     tokio::spawn(releases::run(log.clone(), releases));
+    tokio::spawn(crate::tasks::timing::run(log.clone(), alarms.clone()));
     tokio::spawn(reach::run(log.clone(), alarms.clone()));
     tokio::spawn(monitor.clone().run(consensus.clone()));
     tokio::spawn(audit::run(audit.clone(), consensus.clone()));
@@ -360,11 +361,17 @@ pub fn consensus_config(config: &Config) -> consensus::Config {
         election_max: config.timing.election_max,
         lease: config.timing.lease,
         margin: config.timing.detect.saturating_sub(config.timing.lease),
-        ..consensus::Timing::default()
+        request: consensus::Timing::default().request.max(2 * config.timing.election_max),
     };
     let address = Some(config.advertised.peer.clone());
-    let asks_first = true;
-    consensus::Config { timing, address, asks_first, ..consensus::Config::new(node, dir, members) }
+    let (asks_first, fixed) = (true, config.timing.fixed);
+    consensus::Config {
+        timing,
+        fixed,
+        address,
+        asks_first,
+        ..consensus::Config::new(node, dir, members)
+    }
 }
 
 pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {

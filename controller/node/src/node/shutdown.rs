@@ -27,7 +27,8 @@ pub(crate) async fn run(log: &Log, monitor: &Monitor, within: Duration) {
     if known != Some(boot) {
         return;
     }
-    match timeout(LEAVE_TIMEOUT, log.propose(Op::Leave { node: log.id, boot })).await {
+    let limit = LEAVE_TIMEOUT + 2 * log.consensus.worst_delays().commit();
+    match timeout(limit, log.propose(Op::Leave { node: log.id, boot })).await {
         Ok(Ok(_)) => {
             tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves")
         }
@@ -116,7 +117,8 @@ async fn wait_while(log: &Log, goes_on: impl Fn() -> bool) {
         if log.lease.is_valid() {
             in_contact = Instant::now();
         }
-        if !goes_on() || in_contact.elapsed() > QUORUM_TIMEOUT {
+        let limit = QUORUM_TIMEOUT + 3 * log.consensus.worst_delays().commit();
+        if !goes_on() || in_contact.elapsed() > limit {
             return;
         }
         let _ = timeout(CHECK_INTERVAL, feed.next()).await;

@@ -136,6 +136,14 @@ impl Io for Driver<'_> {
     }
 
     fn set_timer(&mut self, timer: Timer, after: Duration) {
+        use migration::engine::Timer::{Answer, Forward, Proposal};
+        // These wait for the log, here and at another node.
+        let after = match timer {
+            Timer::Early | Timer::Engine(Answer | Forward | Proposal) => {
+                after + 2 * self.io.node.log.consensus.worst_delays().commit()
+            }
+            _ => after,
+        };
         self.io.timers.set(timers::Timer::Seat(timer), after);
     }
 

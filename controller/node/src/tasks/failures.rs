@@ -14,7 +14,7 @@ use crate::config::Timing;
 use crate::log_target;
 use crate::metrics::Metrics;
 use consensus::{StateChange, Status};
-use migration::ownership::{AbortReason, NodeId, Op, Ownership, State};
+use migration::ownership::{AbortReason, LeaseTiming, NodeId, Op, Ownership, State};
 use migration::{MigrationId, Token};
 use openflow::Dpid;
 use std::collections::{BTreeMap, VecDeque};
@@ -28,7 +28,7 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(160);
 /// A round this late means that the process stalled, and may have missed messages.
 const STALL_THRESHOLD: Duration = Duration::from_millis(50);
 /// How long pauses are remembered: longer than any relevant silence.
-const PAUSE_HISTORY: Duration = Duration::from_secs(10);
+const PAUSE_HISTORY: Duration = Duration::from_secs(20);
 /// Decisions that one round carries out.
 const MAX_DECISIONS: usize = 16;
 /// How long after startup previous owners are waited for: Open vSwitch reconnects at least every 8 s.
@@ -81,7 +81,7 @@ pub(crate) async fn run(leader: Leader) {
         let change = feed.take();
         if change.is_none() && !detector.is_waiting() {
             // After this sleep, no node can have been silent for a whole lease.
-            let half = leader.timing.lease / 2;
+            let half = log.consensus.timing().lease / 2;
             detector.rest =
                 status.contact.values().all(|ago| *ago < half).then_some(half.min(IDLE_INTERVAL));
             continue;
@@ -149,9 +149,15 @@ impl Detector {
         let now = Instant::now();
         self.note_pause(now);
         let watched_for = now - *self.since.get_or_insert(now);
-        let timing = &leader.timing;
-        let (lease, detect) = (timing.lease, timing.detect);
-        let detector = Silence { status, watched_for, lease, detect, now, pauses: &self.pauses };
+        let consensus = &leader.log.consensus;
+        let (timing, delays) = (consensus.timing(), consensus.worst_delays());
+        let (lease, mut detect) = (timing.lease, timing.detection());
+        if !consensus.fixed().leases {
+            // The entry that lengthens the timing may still be on its way.
+            detect = detect.max(LeaseTiming::lease_needed(delays.round_trip));
+        }
+        let (commit, pauses) = (delays.commit(), &self.pauses);
+        let detector = Silence { status, watched_for, lease, detect, commit, now, pauses };
         let up = || state.nodes().iter().filter(|(id, it)| it.is_up() && **id != leader.log.id);
         let dead: Vec<_> = up().filter(|(id, _)| detector.is_dead(**id)).collect();
         if dead.is_empty() {
@@ -160,7 +166,7 @@ impl Detector {
         }
         let waited = now - *self.found_dead_at.get_or_insert(now);
         let any_suspect = up().any(|(id, _)| !detector.is_dead(*id) && detector.is_suspect(*id));
-        if any_suspect && waited < timing.lease / 2 {
+        if any_suspect && waited < lease / 2 {
             return vec![];
         }
         dead.into_iter().map(|(&id, record)| (id, record.boot)).collect()
@@ -213,15 +219,16 @@ impl Detector {
 
 /// Returns how long a switch may go without an owner that serves it.
 fn orphan_timeout(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {
-    let timing = &leader.timing;
+    // The log learns of a session only with a commit.
+    let (timing, commit) = (&leader.timing, leader.log.consensus.worst_delays().commit());
     let owner = state.switches().get(&dpid).and_then(|switch| switch.owner);
     match owner.and_then(|owner| state.nodes().get(&owner)) {
         // Time for the other nodes to connect, so that the switches are spread evenly.
-        None => timing.settle,
+        None => timing.settle + 2 * commit,
         Some(owner) if !owner.is_up() => Duration::ZERO,
         // After a cold start the old owner is likely to return, but its switches reconnect slowly.
         Some(_) if leader.clock.elapsed() < COLD_START => COLD_START,
-        Some(_) => timing.grace,
+        Some(_) => timing.grace + commit,
     }
 }
 
@@ -232,6 +239,8 @@ struct Silence<'a> {
     watched_for: Duration,
     lease: Duration,
     detect: Duration,
+    /// How long a commit takes at the slowest node.
+    commit: Duration,
     now: Instant,
     pauses: &'a VecDeque<(Instant, Duration)>,
 }
@@ -263,9 +272,9 @@ impl Silence<'_> {
         self.status.contact.get(&id).is_none_or(|&it| it > self.lease / 2)
     }
 
-    /// An election is followed by a heartbeat at once, and that by a renewal.
+    /// An election is followed by a heartbeat at once, and that by a renewal once the follower has stored its vote.
     fn first_contact_timeout(&self) -> Duration {
-        self.lease * 5 / 8
+        (self.lease * 5 / 8).max(self.commit * 3 / 2)
     }
 }
 
@@ -313,7 +322,8 @@ mod tests {
         };
         let (watched_for, lease, detect) = (ms(watched), ms(320), ms(400));
         let status = &status;
-        Silence { status, watched_for, lease, detect, now, pauses: &pauses }.is_dead(ID)
+        let commit = ms(2);
+        Silence { status, watched_for, lease, detect, commit, now, pauses: &pauses }.is_dead(ID)
     }
 
     #[test]

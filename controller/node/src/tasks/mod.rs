@@ -11,6 +11,7 @@
 //! | `timeouts` | at the log's leader: withdraws declared flows whose hard timeout is over |
 //! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
 //! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
+//! | `timing` | raises an alarm if fixed timing is too tight for the round trips |
 //! | `load` | measures how busy this node is with packet-ins |
 
 pub(crate) mod drain;
@@ -25,4 +26,5 @@ pub(crate) mod presence;
 pub(crate) mod reach;
 pub mod routes;
 pub(crate) mod timeouts;
+pub(crate) mod timing;
 pub(crate) mod topology;

@@ -20,6 +20,8 @@ pub(super) async fn open(
     moves: Vec<GroupMove>,
     within: Duration,
 ) -> Vec<MigrationId> {
+    // The parties must read of the migration, and then commit it.
+    let within = within + 2 * log.consensus.worst_delays().commit();
     let request = |GroupMove { dpid, to, reason }| {
         let (deadline_ms, nonce) = (millis(within), getrandom::u64().ok()?);
         Some(MoveRequest {

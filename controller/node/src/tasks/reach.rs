@@ -16,7 +16,7 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
     let mut raised = BTreeMap::new();
     loop {
         next_round(CHECK_INTERVAL).await;
-        let mut silent = unreached(&log.consensus.status());
+        let mut silent = unreached(&log.consensus.status(), leader_timeout(&log));
         // A graceful stop raises no alarm.
         log.consensus.read(|state| {
             silent.retain(|id, _| state.nodes().get(id).is_none_or(|it| it.life != Life::Left));
@@ -31,15 +31,21 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
     }
 }
 
+/// Returns a time that is longer than an election, and than the leader takes to raise the same alarm.
+fn leader_timeout(log: &Log) -> Duration {
+    let (timing, delays) = (log.consensus.timing(), log.consensus.worst_delays());
+    MIN_LEADER_TIMEOUT.max(timing.election_max) + 2 * delays.commit()
+}
+
 /// Returns the alarm text for each member known to receive no log entries.
-fn unreached(status: &Status) -> BTreeMap<NodeId, String> {
+fn unreached(status: &Status, leader_timeout: Duration) -> BTreeMap<NodeId, String> {
     if status.leader.is_me {
         let remedy = "start it, or open the way from the leader to it";
         let text = |why: &String| format!("gets no log: {why}; {remedy}");
         return status.unreachable.iter().map(|(&id, why)| (id, text(why))).collect();
     }
     let votes = status.members.get(&status.node).is_some_and(|member| member.voter);
-    let leader = status.leader.node.filter(|_| votes && status.unled_for >= LEADER_TIMEOUT);
+    let leader = status.leader.node.filter(|_| votes && status.unled_for >= leader_timeout);
     let text = leader.map(|leader| {
         let at = status.members.get(&status.node).map_or("", |member| &member.address);
         format!("gets no log: node {leader}, the leader, does not reach it at {at}; open the way from the leader to it")
@@ -48,5 +54,4 @@ fn unreached(status: &Status) -> BTreeMap<NodeId, String> {
 }
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Longer than an election, and than the leader takes to raise the same alarm.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
+const MIN_LEADER_TIMEOUT: Duration = Duration::from_secs(3);

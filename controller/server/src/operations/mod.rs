@@ -35,6 +35,7 @@ mod seats;
 mod snapshot;
 mod status;
 mod switches;
+mod timing;
 mod unready;
 mod watch;
 mod why;

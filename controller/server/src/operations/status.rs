@@ -26,6 +26,7 @@ impl Operations {
             answered_by: self.node.id.0,
             quorum: health.lease_valid,
             leader: health.leader.map(|leader| leader.0),
+            timing: Some(self.timing()),
             ..StatusReply::default()
         };
         if brief {
@@ -129,7 +130,9 @@ impl Operations {
             let down = state.nodes().iter().filter(|(_, record)| record.state() == NodeState::Down);
             down.map(|(&id, record)| (id, record.addresses.http.clone())).collect::<Vec<_>>()
         });
-        let queries = down.into_iter().map(|(id, http)| (id, tokio::spawn(unready(http))));
+        let round_trip = self.node.consensus.worst_delays().round_trip;
+        let queries =
+            down.into_iter().map(|(id, http)| (id, tokio::spawn(unready(http, round_trip))));
         let mut why = BTreeMap::new();
         for (id, query) in queries.collect::<Vec<_>>() {
             why.extend(query.await.ok().flatten().map(|why| (id, why)));

@@ -5,8 +5,9 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// Returns the first reason in `/readyz` at `http` (`host:port`), or `None` if the node is ready or does not answer.
-pub(super) async fn unready(http: String) -> Option<String> {
-    let answer = timeout(TIMEOUT, get(&http, "/readyz", MAX_ANSWER)).await.ok()?.ok()?;
+pub(super) async fn unready(http: String, round_trip: Duration) -> Option<String> {
+    let answer =
+        timeout(TIMEOUT + 2 * round_trip, get(&http, "/readyz", MAX_ANSWER)).await.ok()?.ok()?;
     reason(answer.status().as_u16(), answer.body())
 }
 
@@ -32,7 +33,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_unreachable_node_has_no_reason() {
-        assert_eq!(unready("127.0.0.1:1".to_owned()).await, None);
-        assert_eq!(unready(String::new()).await, None);
+        assert_eq!(unready("127.0.0.1:1".to_owned(), Duration::ZERO).await, None);
+        assert_eq!(unready(String::new(), Duration::ZERO).await, None);
     }
 }

@@ -177,6 +177,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Open(_)
         | Op::Links(_)
         | Op::Paths(_)
+        | Op::Retime(_)
         | Op::Cordon { .. }
         | Op::Uncordon { .. }
         | Op::Retire { .. }

@@ -46,6 +46,30 @@ class Balancer(Answer):
     quiet: list[QuietHours]
 
 
+class NodeDelays(Answer):
+    """What one node has measured."""
+
+    node: int
+    round_trip_us: int
+    """To the leader; 0 at the leader."""
+    sync_us: int
+    leases_lapsed: int
+
+
+class Timing(Answer):
+    """The timing in force. Unless it is fixed, it follows the round trips."""
+
+    lease_ms: int
+    detect_ms: int
+    election_min_ms: int
+    election_max_ms: int
+    leases_fixed: bool
+    elections_fixed: bool
+    commit_ms: int
+    """How long a write may take with the longest round trip and the slowest disk."""
+    nodes: list[NodeDelays]
+
+
 class Status(Answer):
     """The cluster on one screen."""
 
@@ -82,6 +106,8 @@ class Status(Answer):
     """Nothing while the cluster does not balance itself."""
     guests: list[Guest] = msgspec.field(default_factory=list)
     """The guests of the nodes that answer."""
+    timing: Optional[Timing] = None
+    """Nothing from releases before 0.3."""
 
 
 class LinkCount(Answer):

@@ -4,7 +4,9 @@ use super::Kind;
 use super::check::packets::Verdict;
 use super::history::Event;
 use super::injector::{Injected, Injector};
+use super::lease_watch::{LeaseWatch, TimingChanges};
 use super::schedule::Schedule;
+use super::sites::{Conditions, Sites};
 use super::workload::{self, Settled, Workload};
 use crate::harness::{Failure, Percentiles};
 use serde::Serialize;
@@ -12,6 +14,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::Instant;
+use worlds::seeded::Seeded;
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
@@ -63,6 +66,8 @@ pub struct Outcome {
     pub changes: BTreeMap<String, u64>,
     /// From the end of a batch's last fault to recovery, in milliseconds.
     pub calm_ms: Percentiles,
+    /// How the timing changed.
+    pub timing: TimingChanges,
     /// Packet-in counts and violations.
     #[serde(flatten)]
     pub verdict: Verdict,
@@ -79,7 +84,16 @@ impl Outcome {
 
 /// Runs a plan; ends at the first violation. `say` reports every batch.
 pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> {
-    let mut campaign = Campaign::start(plan).await?;
+    run_under(plan, Conditions::default(), say).await
+}
+
+/// Runs a plan while round trips and syncs alternate between random values of `conditions` and the shortest ones.
+pub async fn run_under(
+    plan: &Plan,
+    conditions: Conditions,
+    say: impl Fn(String),
+) -> Result<Outcome, Failure> {
+    let mut campaign = Campaign::start(plan, conditions).await?;
     let started = Instant::now();
     let mut schedule = Schedule::new(&plan.kinds, plan.seed);
     while campaign.outcome.verdict.wrong.is_empty()
@@ -101,18 +115,27 @@ pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> 
 /// A run while it lasts.
 struct Campaign {
     workload: Workload,
+    leases: LeaseWatch,
+    conditions: Conditions,
+    /// The number of the present conditions, and since when they hold.
+    phase: (u64, Instant),
     calm_ms: Vec<u64>,
     outcome: Outcome,
 }
 
 impl Campaign {
-    async fn start(plan: &Plan) -> Result<Self, Failure> {
+    async fn start(plan: &Plan, conditions: Conditions) -> Result<Self, Failure> {
         let &Plan { nodes, switches, rate, seed, .. } = plan;
         let (baton, small_disk) = (plan.baton.clone(), plan.kinds.contains(&Kind::DiskFull));
-        let base = workload::Options::default();
+        let slow_disks = plan.kinds.contains(&Kind::SlowDisk) || conditions.sync_ms.1 > 0;
+        let sites = sites_of(plan, conditions, 0);
+        let base = workload::Options { slow_disks, sites, ..workload::Options::default() };
         let options = workload::Options { nodes, switches, rate, seed, baton, small_disk, ..base };
         let workload = Workload::start(options).await?;
         Ok(Self {
+            leases: LeaseWatch::start(&workload.operator, &workload.history, nodes),
+            conditions,
+            phase: (0, Instant::now()),
             workload,
             calm_ms: vec![],
             outcome: Outcome { nodes, seed, ..Outcome::default() },
@@ -126,6 +149,7 @@ impl Campaign {
     async fn batch(&mut self, schedule: &mut Schedule, plan: &Plan) -> Result<(), Failure> {
         self.workload.start_traffic().await?;
         let first_faults = self.workload.clocks();
+        self.change_conditions(plan)?;
         let injector = Injector::new(&mut self.workload);
         let Injected { affected, begun } = injector.inject(&schedule.batch(plan.at_once)).await?;
         for (kind, times) in begun {
@@ -137,7 +161,21 @@ impl Campaign {
         let batch = self.outcome.batches;
         self.workload.history.note(Event::Calm { batch, took_ms });
         self.outcome.verdict.add(verdict);
+        self.outcome.verdict.wrong.extend(self.leases.take_wrong());
         Ok(())
+    }
+
+    /// Begins the next phase if it is due, so that the timing changes during the faults that follow.
+    fn change_conditions(&mut self, plan: &Plan) -> Result<(), Failure> {
+        let (number, since) = self.phase;
+        if since.elapsed() < PHASE || self.conditions == self.conditions.least() {
+            return Ok(());
+        }
+        self.phase = (number + 1, Instant::now());
+        let sites = sites_of(plan, self.conditions, number + 1);
+        self.workload.history.note(Event::Fault { fault: sites.to_string(), begins: true });
+        self.workload.sites = sites;
+        self.workload.sites.apply(&self.workload.lab.cluster)
     }
 
     fn line(&self) -> String {
@@ -160,6 +198,7 @@ impl Campaign {
             refused: reported.refused,
             unknown: reported.unknown,
             changes: reported.changes,
+            timing: self.leases.changes(),
             calm_ms: Percentiles::of(self.calm_ms),
             ..self.outcome
         };
@@ -175,3 +214,14 @@ impl Campaign {
         outcome
     }
 }
+
+/// Returns the round trips and syncs of a phase. Every third has the shortest, so that the timing shrinks too.
+fn sites_of(plan: &Plan, conditions: Conditions, phase: u64) -> Sites {
+    let conditions = if phase % 3 == 2 { conditions.least() } else { conditions };
+    Sites::draw(plan.nodes, conditions, &mut Seeded::of(plan.seed, &[SITES, phase]))
+}
+
+/// Separates this random stream from the others of the same seed.
+const SITES: u64 = 0x517e;
+/// The least time for which round trips and syncs stay: enough for the timing to shrink.
+const PHASE: Duration = Duration::from_secs(25);

@@ -7,6 +7,7 @@ use super::history::{Event, History};
 use super::network::{Delivery, NetworkFault, delivery};
 use super::operator::Operator;
 use super::schedule::{PlannedFault, short_ms};
+use super::sites::{Conditions, Sites, Span};
 use super::workload::Workload;
 use crate::harness::proxy::Mode;
 use crate::harness::{Cluster, Failure, Lab, Proxy, Recipients, SmallDisk, VirtualSwitch};
@@ -25,6 +26,8 @@ pub(super) struct Injector<'a> {
     operator: &'a Operator,
     history: &'a History,
     small_disk: Option<&'a SmallDisk>,
+    /// Round trips and syncs while no fault is active.
+    sites: &'a Sites,
     rng: Seeded,
     active: Vec<Active>,
     /// The affected nodes, for each switch.
@@ -53,6 +56,7 @@ enum What {
     /// Something has been done to a switch.
     Switch(usize),
     Full(u64),
+    Slow(Sites),
 }
 
 /// What has happened in a batch.
@@ -67,7 +71,7 @@ pub(super) struct Injected {
 impl<'a> Injector<'a> {
     /// Returns an injector without active faults.
     pub(super) fn new(workload: &'a mut Workload) -> Self {
-        let Workload { lab, operator, history, small_disk, .. } = workload;
+        let Workload { lab, operator, history, small_disk, sites, .. } = workload;
         let (Lab { cluster, switches, links, .. }, small_disk) = (lab, small_disk.as_ref());
         let affected = vec![Recipients::default(); switches.len()];
         let (active, begun) = (vec![], BTreeMap::new());
@@ -79,6 +83,7 @@ impl<'a> Injector<'a> {
             operator,
             history,
             small_disk,
+            sites,
             rng,
             active,
             affected,
@@ -111,6 +116,7 @@ impl<'a> Injector<'a> {
             sleep_until(next.min(now + PERIOD)).await;
         }
         self.cluster.heal();
+        self.sites.apply(self.cluster)?;
         self.cluster.run_all()?;
         Ok(Injected { affected: self.affected, begun: self.begun })
     }
@@ -122,6 +128,7 @@ impl<'a> Injector<'a> {
             What::Down(nodes) => format!("{} {nodes:?}", fault.kind),
             What::Frozen(node) => format!("{} {node} for {} ms", fault.kind, fault.lasts_ms),
             What::NetworkFault(network) => format!("{}: {network}", fault.kind),
+            What::Slow(sites) => format!("{}: {sites}", fault.kind),
             What::Full(node) => format!("{} {node}", fault.kind),
             What::Switch(switch) => {
                 format!("{}: {}", fault.kind, self.switches[*switch].dpid())
@@ -194,6 +201,13 @@ impl<'a> Injector<'a> {
                 disk.fill()?;
                 nodes.last().copied().map(What::Full)
             }
+            (Kind::Distance | Kind::SlowDisk, _) => {
+                let conditions = match fault.kind {
+                    Kind::Distance => Conditions { round_trip_ms: FAR, ..Conditions::default() },
+                    _ => Conditions { sync_ms: SLOW, ..Conditions::default() },
+                };
+                Some(What::Slow(Sites::draw(nodes.len() as u64, conditions, &mut self.rng)))
+            }
             (kind, one) => self.network(kind, one, nodes).map(What::NetworkFault),
         })
     }
@@ -246,6 +260,8 @@ impl<'a> Injector<'a> {
         let nodes = match what {
             What::Down(nodes) => nodes.clone(),
             What::Frozen(_) if fault.lasts_ms <= short_ms() => vec![],
+            // The cluster must work under these conditions.
+            What::Slow(_) => vec![],
             What::Frozen(node) | What::Full(node) => vec![*node],
             What::NetworkFault(network) => network.strikes(self.cluster.ids().count() as u64),
             What::Channel { switch, node } => {
@@ -277,20 +293,25 @@ impl<'a> Injector<'a> {
             What::Full(_) => self.small_disk.map_or(Ok(()), SmallDisk::free)?,
             // It may have been killed meanwhile.
             What::Frozen(node) => drop(self.cluster.resume(node)),
-            What::NetworkFault(_) | What::Channel { .. } => self.apply_network()?,
+            What::NetworkFault(_) | What::Channel { .. } | What::Slow(_) => self.apply_network()?,
             What::Switch(_) => {}
         }
         self.history.note(Event::Fault { fault: description, begins: false });
         Ok(())
     }
 
-    /// Sets all proxies according to the active faults.
+    /// Sets all proxies and disks according to the active faults.
     fn apply_network(&mut self) -> Result<(), Failure> {
         let network: Vec<NetworkFault> = self.network_faults().cloned().collect();
         let pairs: Vec<(u64, u64)> = self.pairs().collect();
+        let sites = self.active.iter().fold(self.sites.clone(), |sites, it| match &it.what {
+            What::Slow(slow) => sites.and(slow),
+            _ => sites,
+        });
+        sites.apply_syncs(self.cluster)?;
         for (from, to) in pairs {
             let mode = match delivery(&network, from, to) {
-                Delivery::Arrives => Mode::Forward,
+                Delivery::Arrives => sites.mode(from, to),
                 Delivery::Late => {
                     Mode::Delay(Duration::from_millis(25 + self.rng.below(101) as u64))
                 }
@@ -342,3 +363,7 @@ impl<'a> Injector<'a> {
 const PERIOD: Duration = Duration::from_millis(100);
 /// Share of the links that are reset in each period.
 const RESETS: f64 = 0.15;
+/// Round trips of the fault `distance`.
+const FAR: Span = Span(20, 300);
+/// Syncs of the fault `slow-disk`.
+const SLOW: Span = Span(0, 500);

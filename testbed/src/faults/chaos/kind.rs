@@ -50,11 +50,15 @@ pub enum Kind {
     Usurper,
     /// The disk of one node, always the last, is full. That one is small, and mounted, which needs root.
     DiskFull,
+    /// Each pair of nodes has a round trip of 20 to 300 ms, with jitter.
+    Distance,
+    /// Each node's syncs take up to 500 ms. It needs a C compiler.
+    SlowDisk,
 }
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 23] = [
         Self::Kill,
         Self::KillLeader,
         Self::KillAll,
@@ -76,6 +80,8 @@ impl Kind {
         Self::FlowsDeleted,
         Self::Usurper,
         Self::DiskFull,
+        Self::Distance,
+        Self::SlowDisk,
     ];
 
     /// Returns how long it lasts, in milliseconds: from, and up to.
@@ -94,6 +100,7 @@ impl Kind {
             // The moment passes; what follows from it does not.
             Self::SwitchRestart | Self::FlowsDeleted | Self::Usurper => (0, 500),
             Self::DiskFull => (200, 5_000),
+            Self::Distance | Self::SlowDisk => (2_000, 8_000),
         }
     }
 

@@ -7,6 +7,7 @@ use super::clients::Clients;
 use super::history::{self, Event, History};
 use super::operator::Operator;
 use super::recovery::{self, Recovered};
+use super::sites::Sites;
 use crate::faults::responsible::{Commit, Parties};
 use crate::harness::{
     Cluster, Context, Failure, Lab, Recipients, SmallDisk, VirtualSwitch, cluster,
@@ -32,6 +33,10 @@ pub(super) struct Options {
     pub(super) baton: Option<PathBuf>,
     /// Whether the last node's disk can be filled.
     pub(super) small_disk: bool,
+    /// Whether disks can be slowed down.
+    pub(super) slow_disks: bool,
+    /// Round trips and syncs from the start.
+    pub(super) sites: Sites,
 }
 
 impl Default for Options {
@@ -45,6 +50,8 @@ impl Default for Options {
             clients: (3, 2),
             baton: None,
             small_disk: false,
+            slow_disks: false,
+            sites: Sites::default(),
         }
     }
 }
@@ -57,7 +64,8 @@ pub(super) struct Workload {
     pub(super) history: History,
     trails: BTreeMap<Dpid, Trail>,
     rate: u64,
-
+    /// Round trips and syncs while no fault is active.
+    pub(super) sites: Sites,
     /// The last node's, if it can be filled.
     pub(super) small_disk: Option<SmallDisk>,
 }
@@ -89,12 +97,18 @@ pub(super) struct Totals {
 impl Workload {
     /// Starts the lab and the clients, and runs the checks once.
     pub(super) async fn start(options: Options) -> Result<Self, Failure> {
-        let Options { nodes, joiners, switches, rate, seed, clients, baton, small_disk } = options;
+        let Options { nodes, joiners, switches, rate, seed, clients, baton, small_disk, .. } =
+            options;
+        let Options { slow_disks, sites, .. } = options;
         let base = cluster::Options::default();
         let options = cluster::Options { nodes, joiners, proxied: true, baton, ..base };
         let mut cluster = Cluster::prepare(options).await?;
         let small_disk = small_disk.then(|| SmallDisk::mount(cluster.data(nodes), DISK_MIB));
         let small_disk = small_disk.transpose()?;
+        if slow_disks {
+            cluster.allow_slow_disks().await?;
+        }
+        sites.apply(&cluster)?;
         cluster.form().await?;
         let directory = cluster.directory().ok_or_else(|| Failure("no directory".to_owned()))?;
         let path = directory.join("history.jsonl");
@@ -104,7 +118,8 @@ impl Workload {
         let dpids: Vec<Dpid> = lab.switches.iter().map(VirtualSwitch::dpid).collect();
         let clients = Clients::start(&operator, &history, nodes + joiners, &dpids, clients, seed);
         let trails = dpids.iter().map(|&dpid| (dpid, Trail::default())).collect();
-        let mut workload = Self { clients, lab, operator, history, trails, rate, small_disk };
+        let mut workload =
+            Self { clients, lab, operator, history, trails, rate, sites, small_disk };
         match workload.settle(&[], None).await?.verdict.wrong {
             wrong if wrong.is_empty() => Ok(workload),
             wrong => Err(Failure(format!("wrong from the start: {}", wrong.join("; ")))),

@@ -19,6 +19,7 @@ mod node;
 mod ownership;
 mod pki;
 
+mod slow_disk;
 mod small_disk;
 
 pub use cli::Call;

@@ -22,6 +22,8 @@ pub(super) struct Node {
     pub(super) baton: Option<PathBuf>,
     /// What `baton run` is told beside the configuration.
     pub(super) arguments: Vec<String>,
+    /// Variables that name files, for its next start.
+    pub(super) environment: Vec<(&'static str, PathBuf)>,
     child: Option<Child>,
 }
 
@@ -31,8 +33,8 @@ impl Node {
         let listen = listen.ok_or_else(|| Failure("too many nodes for a port block".to_owned()))?;
         fs::create_dir_all(directory).context(directory.display())?;
         let directory = directory.to_owned();
-        let (baton, arguments, child) = Default::default();
-        Ok(Self { id, directory, listen, is_member: false, baton, arguments, child })
+        let (baton, arguments, environment, child) = Default::default();
+        Ok(Self { id, directory, listen, is_member: false, baton, arguments, environment, child })
     }
 
     pub(super) fn write_configuration(
@@ -93,6 +95,7 @@ impl Node {
             .args(["run", "--config"])
             .arg(self.configuration())
             .args(&self.arguments)
+            .envs(self.environment.clone())
             .stdin(Stdio::null())
             .stdout(log)
             .stderr(errors)

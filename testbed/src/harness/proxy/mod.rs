@@ -53,6 +53,13 @@ pub enum Mode {
     Forward,
     /// They pass, this much later.
     Delay(Duration),
+    /// They pass in order, each chunk after a random time.
+    Jitter {
+        /// The shortest time.
+        least: Duration,
+        /// The longest time.
+        most: Duration,
+    },
     /// They are held back, and connections stay: half-open, as behind a router that died.
     Blackhole,
     /// Connections are reset, and new ones are too.

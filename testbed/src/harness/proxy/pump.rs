@@ -3,6 +3,7 @@
 use super::route::{Line, Way};
 use super::timer::PreciseTimer;
 use super::{Mode, Modes};
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -94,14 +95,19 @@ pub(super) async fn passes(modes: &mut watch::Receiver<Modes>, way: Way, stamp: 
         if now.cuts() {
             return false;
         }
-        let changed = match now.of(way) {
+        let delay = match now.of(way) {
             Mode::Forward => return true,
             Mode::Cut => return false,
-            Mode::Delay(delay) => tokio::select! {
-                () = sleep_until(stamp + delay) => return true,
-                changed = modes.changed() => changed,
-            },
-            Mode::Blackhole => modes.changed().await,
+            Mode::Delay(delay) => Some(delay),
+            Mode::Jitter { least, most } => {
+                let share = RandomState::new().hash_one(stamp) as f64 / u64::MAX as f64;
+                Some(least + most.saturating_sub(least).mul_f64(share))
+            }
+            Mode::Blackhole => None,
+        };
+        let changed = tokio::select! {
+            () = sleep_until(stamp + delay.unwrap_or_default()), if delay.is_some() => return true,
+            changed = modes.changed() => changed,
         };
         if changed.is_err() {
             return false;

@@ -1,6 +1,6 @@
 //! `testbed faults cluster`: randomised faults, and everything that must hold whatever fails.
 
-use crate::faults::chaos::{self, Kind, Outcome, Plan};
+use crate::faults::chaos::{self, Conditions, Kind, Outcome, Plan, Span};
 use crate::harness::{Failure, Form, SmallDisk};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,6 +35,12 @@ pub struct Options {
     /// Packet-ins a second that each switch raises.
     #[arg(long, default_value_t = 100)]
     pub rate: u64,
+    /// Round trips between nodes throughout the run, like 20..250; drawn anew every half minute.
+    #[arg(long, default_value_t)]
+    pub round_trip_ms: Span,
+    /// Time that each sync takes throughout the run, like 0..500; drawn anew with the round trips.
+    #[arg(long, default_value_t)]
+    pub sync_ms: Span,
     /// The `baton` executable; the one beside this executable if not given.
     #[arg(long)]
     pub baton: Option<PathBuf>,
@@ -46,7 +52,8 @@ pub struct Options {
 /// Runs the campaign.
 pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     let form = options.output;
-    let outcome = chaos::run(&options.plan(), |line| form.say(line)).await?;
+    let conditions = Conditions { round_trip_ms: options.round_trip_ms, sync_ms: options.sync_ms };
+    let outcome = chaos::run_under(&options.plan(), conditions, |line| form.say(line)).await?;
     if let Some(kept) = &outcome.kept {
         form.say(format!("kept {}", kept.display()));
         form.say(format!("replay: {}", options.replay()));
@@ -89,6 +96,11 @@ impl Options {
             "testbed faults cluster --nodes {nodes} --faults {faults} --minutes {minutes} --seed {seed} \
              --at-once {at_once} --switches {switches} --rate {rate}"
         );
+        for (flag, span) in [("round-trip-ms", self.round_trip_ms), ("sync-ms", self.sync_ms)] {
+            if span != Span::default() {
+                command += &format!(" --{flag} {span}");
+            }
+        }
         if !self.kinds.is_empty() {
             let kinds: Vec<String> = self.kinds.iter().map(|kind| kind.name()).collect();
             command += &format!(" --kinds {}", kinds.join(","));
@@ -113,11 +125,12 @@ mod tests {
 
     #[test]
     fn the_replay_is_the_same_plan() {
-        let words = "x --nodes 5 --seed 9 --kinds kill,one-way --at-once 2 --baton /x/baton";
+        let words = "x --nodes 5 --seed 9 --kinds kill,one-way --at-once 2 --baton /x/baton --round-trip-ms 20..250";
         let line = Line::parse_from(words.split(' '));
         let replay = line.options.replay();
         let again = Line::parse_from(replay.split(' ').skip(2));
         assert_eq!(again.options.replay(), replay);
+        assert_eq!(again.options.round_trip_ms, Span(20, 250));
         assert_eq!(format!("{:?}", again.options.plan()), format!("{:?}", line.options.plan()));
     }
 

@@ -7,7 +7,7 @@
 
 use super::event_queue::Micros;
 use crate::seeded::Seeded;
-use migration::ownership::{Applied, Command, Op, Origin, Ownership};
+use migration::ownership::{Applied, Command, LeaseTuner, Op, Origin, Ownership};
 use migration::{MigrationId, NodeId};
 use std::collections::BTreeMap;
 
@@ -54,6 +54,8 @@ pub(super) enum Proposer {
     Operator,
     Presence,
     Placement,
+    /// The leader, for a change of the timing. It proposes again until the log shows it.
+    Timing,
 }
 
 const REQUEST_LIMIT: Micros = 5_000_000;
@@ -138,11 +140,14 @@ pub(super) struct Tenure {
     pub(super) term: u64,
     pub(super) since: Micros,
     pub(super) contact: BTreeMap<NodeId, Micros>,
+    /// Entries that the log had at the election.
+    pub(super) inherited: usize,
+    pub(super) tuner: Option<LeaseTuner>,
 }
 
 impl Tenure {
     pub(super) fn new(term: u64, since: Micros) -> Self {
-        Self { term, since, contact: BTreeMap::new() }
+        Self { term, since, contact: BTreeMap::new(), inherited: 0, tuner: None }
     }
 
     /// Returns the latest instant at which a majority of `n` nodes, this leader included, was heard.

@@ -13,7 +13,7 @@
 //!
 //! | | property | with faults |
 //! |---|---|---|
-//! | P1 | no change of a switch out of token order, none without a lease | the same |
+//! | P1 | no change of a switch out of token order, none without a lease, no lease of a node found dead | the same |
 //! | P2 | each packet-in is answered exactly once | at least once, if a node that was not hit heard it |
 //! | P3 | in the switch's order | not asserted |
 //! | P4 | no packet-in waits longer than the window | window, detection, and the log's outage |
@@ -57,6 +57,8 @@ pub struct Scenario {
     /// Whether there may be other controllers, switches that leave, and barriers that are answered late or with an
     /// error, too.
     pub everyday: bool,
+    /// Whether round trips change during the run, and the timing with them.
+    pub distance: bool,
     /// The only fault that strikes, whatever the rest says; any if not given.
     pub only: Option<Fault>,
     /// The protocol of every migration that is not a preparation; any exact one if not given.
@@ -77,6 +79,7 @@ impl Default for Scenario {
             faults: 2,
             power_cuts: false,
             everyday: false,
+            distance: false,
             only: None,
             protocol: None,
             level: Level::NEWEST,
@@ -111,6 +114,8 @@ pub struct Tally {
     pub protocols: BTreeMap<&'static str, Ends>,
     /// Faults that have struck.
     pub faults: u64,
+    /// Changes of the timing.
+    pub retimed: u64,
     /// Packet-ins raised.
     pub raised: u64,
     /// Packet-ins never answered.
@@ -151,6 +156,7 @@ impl Tally {
     pub fn add(&mut self, other: &Self) {
         self.migrations += other.migrations;
         self.faults += other.faults;
+        self.retimed += other.retimed;
         self.raised += other.raised;
         self.lost += other.lost;
         self.twice += other.twice;

@@ -95,6 +95,15 @@ impl Node {
         self.runs(now) && self.cut_off_until <= now
     }
 
+    /// Returns the lease in force, as far as this node knows.
+    pub(super) fn lease(&self) -> Micros {
+        LEASE.max(self.view.timing().lease_ms * 1_000)
+    }
+
+    fn detection(&self) -> Micros {
+        DETECT.max(self.view.timing().detect_ms * 1_000)
+    }
+
     /// Its process dies, with all that it remembers.
     pub(super) fn die(&mut self) {
         self.up = false;
@@ -171,7 +180,7 @@ impl Node {
             |id: &NodeId| tenure.contact.get(id).map_or(led_for, |&at| now - at).min(led_for);
         let up = self.view.nodes().iter().filter(|(_, record)| record.is_up());
         let dead: Vec<(NodeId, u64)> = up
-            .filter(|(id, _)| **id != self.id && silence(id) >= DETECT)
+            .filter(|(id, _)| **id != self.id && silence(id) >= self.detection())
             .map(|(&id, record)| (id, record.boot))
             .collect();
         if !dead.is_empty() {

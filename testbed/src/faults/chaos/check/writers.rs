@@ -5,7 +5,8 @@
 //! write as `EQUAL` before it claims. Such a write has the token that the audit trail gives its writer between the previous
 //! claim and the next.
 //!
-//! A controller that is none of ours makes up its token; the log then takes that for its own.
+//! A controller that is none of ours makes up its token; the log then takes that for its own. Its claim does not demote
+//! the winner of a hand-over that is still `EQUAL`, so writes are compared with the tokens of our nodes only.
 
 use super::trail::Trail;
 use crate::harness::switches::{Act, WriteRecord};
@@ -15,7 +16,20 @@ use vswitch::FOREIGN_MASTER;
 pub fn check(records: &[WriteRecord], trail: &Trail) -> Vec<String> {
     let mut wrong = vec![];
     let mut newest: Option<(u64, u64)> = None;
+    // The newest token of our nodes, while a foreign controller has a newer one.
+    let mut ours: Option<(u64, u64)> = None;
     for (place, record) in records.iter().enumerate() {
+        let is_usurped = newest.is_some_and(|(by, _)| by == FOREIGN_MASTER.0);
+        let writer = if is_usurped { &mut ours } else { &mut newest };
+        if record.what == Act::Wrote {
+            let Some((by, known)) = writer.filter(|&(by, _)| by != record.by) else { continue };
+            match token_of(record.by, known, &records[place..], trail) {
+                Some(token) => *writer = Some((record.by, token)),
+                None => wrong.push(format!("{record:?} came after token {known} of node {by}")),
+            }
+            continue;
+        }
+        ours = *writer;
         match (record.what, newest) {
             (Act::Restarted, _) => newest = None,
             (Act::Claimed(token), Some((by, known))) if token < known => {
@@ -27,12 +41,6 @@ pub fn check(records: &[WriteRecord], trail: &Trail) -> Vec<String> {
                 wrong.push(format!("{record:?}, and node {by} has that token"));
             }
             (Act::Claimed(token), _) => newest = Some((record.by, token)),
-            (Act::Wrote, Some((by, known))) if by != record.by => {
-                match token_of(record.by, known, &records[place..], trail) {
-                    Some(token) => newest = Some((record.by, token)),
-                    None => wrong.push(format!("{record:?} came after token {known} of node {by}")),
-                }
-            }
             (Act::Wrote, _) => {}
         }
     }
@@ -87,6 +95,13 @@ mod tests {
             1,
             "its time is yet to come"
         );
+    }
+
+    #[test]
+    fn a_foreign_claim_neither_stops_the_winner_nor_lets_the_source_write_again() {
+        let usurped = [(1, Claimed(1)), (FOREIGN_MASTER.0, Claimed(9)), (2, Wrote)];
+        assert_eq!(wrong(&usurped), 0);
+        assert_eq!(wrong(&[&usurped[..], &[(1, Wrote)]].concat()), 1);
     }
 
     #[test]

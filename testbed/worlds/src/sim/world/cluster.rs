@@ -41,7 +41,7 @@ impl World {
         let (by, run, late) = (proposal.by, proposal.run, now >= proposal.deadline);
         proposal.tries += 1;
         let first = proposal.tries == 1;
-        let decision = proposal.proposer == Proposer::Placement;
+        let decision = matches!(proposal.proposer, Proposer::Placement | Proposer::Timing);
         let lives = self.is_run(by, run);
         // What a leader decides nobody else carries out; mirrors `propose_as_leader`.
         let void = decision && self.log.leader != Some(by);
@@ -93,6 +93,7 @@ impl World {
             _ => None,
         };
         let applied = self.log.append(command);
+        self.tally.retimed = self.log.truth.timing().version;
         self.trace.mix(&[now, self.log.entries.len() as u64, u64::from(applied.result.is_ok())]);
         self.trace.say(now, || format!("log: {line} of {by}: {:?}", applied.result));
         if let Some(node) = restarted {
@@ -142,7 +143,7 @@ impl World {
             return;
         }
         match proposer {
-            Proposer::Nobody | Proposer::Operator => {}
+            Proposer::Nobody | Proposer::Operator | Proposer::Timing => {}
             Proposer::Presence => {
                 let presence = &mut self.node_mut(node).presence;
                 presence.waits_for_log = false;
@@ -199,7 +200,8 @@ impl World {
         self.log.elect(leader);
         let term = self.log.term;
         self.trace.say(now, || format!("log: node {leader} leads term {term}"));
-        self.node_mut(leader).tenure = Some(Tenure::new(term, now));
+        let inherited = self.log.entries.len();
+        self.node_mut(leader).tenure = Some(Tenure { inherited, ..Tenure::new(term, now) });
         self.node_mut(leader).watch = Watch::default();
         self.queue.after(PLACEMENT_EVERY, Event::Placement { node: leader, term });
     }
@@ -211,7 +213,8 @@ impl World {
             return;
         }
         let (now, n, term) = (self.now(), self.nodes.len(), self.log.term);
-        self.queue.after(RENEW_EVERY, Event::Renew { node: id, run });
+        let period = (self.node(id).lease() / 4).max(self.round_trip());
+        self.queue.after(period, Event::Renew { node: id, run });
         if self.node(id).cut_off_until > now {
             return;
         }
@@ -227,11 +230,16 @@ impl World {
         let Some(tenure) = &mut self.node_mut(leader).tenure else { return };
         tenure.contact.insert(id, now);
         let Some(majority_at) = tenure.majority_at(leader, n, now) else { return };
-        let entries = self.log.entries.len();
+        if !self.is_settled(leader) {
+            return;
+        }
+        let (entries, lease) = (self.log.entries.len(), self.node(leader).lease());
+        // The majority's proof is a round trip older than its arrival.
+        let until = majority_at + lease - self.round_trip();
         let node = self.node_mut(id);
         // After a gap a lease waits for the node to have applied what was decided over its head.
         if node.lease_until > now || node.applied == entries {
-            node.lease_until = node.lease_until.max(majority_at + LEASE);
+            node.lease_until = node.lease_until.max(until);
         }
     }
 
@@ -274,10 +282,15 @@ impl World {
             return;
         }
         self.queue.after(PLACEMENT_EVERY, Event::Placement { node: id, term });
+        if !self.is_settled(id) {
+            return;
+        }
+        self.tune(id);
         if self.node(id).watch.waits_for_log {
             return;
         }
         let mut ops = self.node_mut(id).decide(now);
+        self.check_deaths(id, &ops);
         ops.reverse();
         let watch = &mut self.node_mut(id).watch;
         (watch.queue, watch.decided_at) = (ops, now);

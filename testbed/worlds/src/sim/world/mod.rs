@@ -6,10 +6,11 @@
 //!                                    faults occur at the boundaries between effects
 //! ```
 //!
-//! `wires` carries messages, `cluster` is the log and the leases, `inject` injects faults, `operator` is the
-//! administrator, `verdict` looks whether all is well in the end.
+//! `wires` carries messages, `cluster` is the log and the leases, `distance` changes the timing, `inject` injects faults,
+//! `operator` is the administrator, `verdict` looks whether all is well in the end.
 
 mod cluster;
+mod distance;
 mod inject;
 mod operator;
 mod verdict;
@@ -64,6 +65,7 @@ pub(super) struct World {
     /// For each switch, the first packet-in of the last trial, and when its result is looked at.
     trial: Option<(Vec<u64>, Micros)>,
     over: bool,
+    flaw: Option<distance::Flaw>,
 }
 
 /// Something that happens.
@@ -196,6 +198,7 @@ impl World {
             progress_since: BEGINNING,
             trial: None,
             over: false,
+            flaw: None,
             scenario: scenario.clone(),
             rng,
         };

@@ -1,0 +1,55 @@
+//! The timing in force, and the delays that it follows, copied from `consensus` at each scrape.
+
+use consensus::Delays;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Registry, Unit};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+type Seconds = Gauge<f64, AtomicU64>;
+
+/// Metrics of the timing.
+#[derive(Debug, Default)]
+pub(super) struct Timing {
+    round_trip: Seconds,
+    sync: Seconds,
+    lease: Seconds,
+    detect: Seconds,
+    election_min: Seconds,
+    election_max: Seconds,
+    leases_lapsed: Counter,
+}
+
+impl Timing {
+    pub(super) fn register(registry: &mut Registry) -> Self {
+        let metrics = Self::default();
+        for (name, help, gauge) in [
+            ("round_trip", "Recent round trip to the leader; 0 at the leader", &metrics.round_trip),
+            ("sync", "Median of the last syncs of this node's log", &metrics.sync),
+            ("lease", "Duration of a lease in force", &metrics.lease),
+            ("detect", "Silence in force after which a node counts as dead", &metrics.detect),
+            ("election_min", "Shortest election timeout in force", &metrics.election_min),
+            ("election_max", "Longest election timeout in force", &metrics.election_max),
+        ] {
+            registry.register_with_unit(
+                format!("timing_{name}"),
+                help,
+                Unit::Seconds,
+                gauge.clone(),
+            );
+        }
+        let help = "Times that this node's lease ended before it was renewed";
+        registry.register("leases_lapsed", help, metrics.leases_lapsed.clone());
+        metrics
+    }
+
+    pub(super) fn refresh(&self, timing: &consensus::Timing, own: Delays) {
+        self.round_trip.set(own.round_trip.as_secs_f64());
+        self.sync.set(own.sync.as_secs_f64());
+        self.lease.set(timing.lease.as_secs_f64());
+        self.detect.set(timing.detection().as_secs_f64());
+        self.election_min.set(timing.election_min.as_secs_f64());
+        self.election_max.set(timing.election_max.as_secs_f64());
+        self.leases_lapsed.inner().store(own.leases_lapsed, Relaxed);
+    }
+}

@@ -1,0 +1,110 @@
+//! Distances between nodes and the speed of their disks, drawn from a seed.
+
+use crate::harness::proxy::Mode;
+use crate::harness::{Cluster, Failure};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+use worlds::seeded::Seeded;
+
+/// The ranges from which a run draws its round trips and syncs, again and again.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Conditions {
+    /// Round trips between nodes.
+    pub round_trip_ms: Span,
+    /// Time that each sync takes.
+    pub sync_ms: Span,
+}
+
+/// Milliseconds from the first value to the second, written `20..250`.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Span(pub u64, pub u64);
+
+/// The round trip of each pair of nodes, and the sync of each node, in milliseconds.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Sites {
+    round_trips: BTreeMap<(u64, u64), u64>,
+    syncs: BTreeMap<u64, u64>,
+}
+
+impl Sites {
+    /// Draws a value for each pair and each node, so that they are uneven.
+    pub fn draw(nodes: u64, conditions: Conditions, rng: &mut Seeded) -> Self {
+        let mut draw = |Span(least, most)| least + rng.number_below(most - least + 1);
+        let pairs = (1..=nodes).flat_map(|one| (one + 1..=nodes).map(move |other| (one, other)));
+        let round_trips = pairs.map(|pair| (pair, draw(conditions.round_trip_ms))).collect();
+        let syncs = (1..=nodes).map(|node| (node, draw(conditions.sync_ms))).collect();
+        Self { round_trips, syncs }
+    }
+
+    /// Returns the longer of both values for each pair and each node.
+    pub(super) fn and(mut self, other: &Self) -> Self {
+        for (&pair, &ms) in &other.round_trips {
+            self.round_trips.entry(pair).and_modify(|known| *known = ms.max(*known)).or_insert(ms);
+        }
+        for (&node, &ms) in &other.syncs {
+            self.syncs.entry(node).and_modify(|known| *known = ms.max(*known)).or_insert(ms);
+        }
+        self
+    }
+
+    /// Returns what becomes of bytes between two nodes: they take 70 to 100 % of half their round trip.
+    pub(super) fn mode(&self, from: u64, to: u64) -> Mode {
+        match self.round_trips.get(&(from.min(to), from.max(to))) {
+            None | Some(0) => Mode::Forward,
+            Some(&ms) => {
+                let most = Duration::from_millis(ms) / 2;
+                Mode::Jitter { least: most * 7 / 10, most }
+            }
+        }
+    }
+
+    /// Sets all links and disks of `cluster`.
+    pub fn apply(&self, cluster: &Cluster) -> Result<(), Failure> {
+        for &(one, other) in self.round_trips.keys() {
+            cluster.direct(one, other, self.mode(one, other))?;
+            cluster.direct(other, one, self.mode(other, one))?;
+        }
+        self.apply_syncs(cluster)
+    }
+
+    pub(super) fn apply_syncs(&self, cluster: &Cluster) -> Result<(), Failure> {
+        let mut syncs = self.syncs.iter();
+        syncs.try_for_each(|(&node, &ms)| cluster.set_sync(node, Duration::from_millis(ms)))
+    }
+}
+
+impl Conditions {
+    /// Returns the shortest values.
+    pub(super) fn least(self) -> Self {
+        let least = |Span(least, _)| Span(least, least);
+        Self { round_trip_ms: least(self.round_trip_ms), sync_ms: least(self.sync_ms) }
+    }
+}
+
+impl fmt::Display for Sites {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let round_trips: Vec<_> = self.round_trips.values().collect();
+        let syncs: Vec<_> = self.syncs.values().collect();
+        write!(f, "round trips {round_trips:?} ms, syncs {syncs:?} ms")
+    }
+}
+
+impl fmt::Display for Span {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}..{}", self.0, self.1)
+    }
+}
+
+impl FromStr for Span {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (least, most) = text.split_once("..").unwrap_or((text, text));
+        match (least.parse::<u16>(), most.parse::<u16>()) {
+            (Ok(least), Ok(most)) if least <= most => Ok(Self(least.into(), most.into())),
+            _ => Err("expected milliseconds, like 100 or 20..250".to_owned()),
+        }
+    }
+}

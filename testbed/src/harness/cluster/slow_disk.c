@@ -1,0 +1,29 @@
+/* Preloaded into a node: each sync waits for as many milliseconds as the file SLOW_DISK_FILE holds at that moment. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static void delay(void) {
+    const char *path = getenv("SLOW_DISK_FILE");
+    FILE *file = path ? fopen(path, "re") : NULL;
+    long ms = 0;
+    if (!file) return;
+    if (fscanf(file, "%ld", &ms) != 1) ms = 0;
+    fclose(file);
+    struct timespec left = {ms / 1000, ms % 1000 * 1000000};
+    while (ms > 0 && nanosleep(&left, &left) != 0 && errno == EINTR) {}
+}
+
+int fsync(int fd) {
+    delay();
+    return syscall(SYS_fsync, fd);
+}
+
+int fdatasync(int fd) {
+    delay();
+    return syscall(SYS_fdatasync, fd);
+}

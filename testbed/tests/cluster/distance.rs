@@ -1,0 +1,138 @@
+//! Nodes that are far apart, or have slow disks.
+
+use super::common::*;
+use serde_json::Value;
+use std::time::Duration;
+use testbed::faults::chaos::{self, Conditions, Kind, Plan, Sites, Span};
+use worlds::seeded::Seeded;
+
+fn set(cluster: &Cluster, round_trip_ms: u64, sync_ms: u64) {
+    let (round_trip_ms, sync_ms) = (Span(round_trip_ms, round_trip_ms), Span(sync_ms, sync_ms));
+    let conditions = Conditions { round_trip_ms, sync_ms };
+    Sites::draw(3, conditions, &mut Seeded::new(1)).apply(cluster).unwrap();
+}
+
+/// Founds a cluster under these conditions.
+async fn found(extra: &str, round_trip_ms: u64, sync_ms: u64) -> Cluster {
+    let options = Options { proxied: true, extra: extra.to_owned(), ..Options::default() };
+    admit(3).await;
+    let mut cluster = Cluster::prepare(options).await.unwrap();
+    cluster.allow_slow_disks().await.unwrap();
+    set(&cluster, round_trip_ms, sync_ms);
+    cluster.run_all().unwrap();
+    cluster
+}
+
+/// Like [`until_status`], with time for many slow commits.
+async fn until_slow(cluster: &Cluster, what: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+    let polled = wait_until(what, 4 * LONG, async || {
+        let call = cluster.baton(&["status"]).await?;
+        ensure(wanted(&call.json), format_args!("{call}")).map(|()| call.json)
+    });
+    polled.await.unwrap()
+}
+
+fn is_healthy(status: &Value) -> bool {
+    status["verdict"] == "healthy" && status["level"] == 3
+}
+
+fn longest(status: &Value, field: &str) -> u64 {
+    items(&status["timing"]["nodes"]).filter_map(|it| it[field].as_u64()).max().unwrap_or(0)
+}
+
+fn lease_ms(status: &Value) -> u64 {
+    status["timing"]["lease_ms"].as_u64().unwrap_or(0)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn distant_nodes_with_slow_disks_become_healthy_and_show_why_their_timing_is_long() {
+    let cluster = found("", 120, 120).await;
+    let is_adapted = |status: &Value| is_healthy(status) && lease_ms(status) > 320;
+    let status = until_slow(&cluster, "health", is_adapted).await;
+    assert!(longest(&status, "sync_us") >= 120_000, "{status}");
+    let is_far = |status: &Value| longest(status, "round_trip_us") >= 84_000;
+    until_status(&cluster, "round trips", is_far).await;
+    let doctor = cluster.baton(&["doctor"]).await.unwrap().json;
+    assert!(lease_ms(&doctor) > 320 && longest(&doctor, "sync_us") >= 120_000, "{doctor}");
+    assert!(cluster.metric(1, "baton_timing_sync_seconds").await.unwrap() >= 0.12);
+    expect(&cluster, "node cordon 2", DONE).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_longest_round_trips_and_syncs_allow_a_migration_and_an_election() {
+    let cluster = found("", 300, 500).await;
+    until_slow(&cluster, "health", is_healthy).await;
+    let mut lab = Lab::new(cluster);
+    lab.add_switch(|switch| switch);
+    lab.settled().await.unwrap();
+    lab.set_rate(50);
+    let (switch, cluster) = (&lab.switches[0], &lab.cluster);
+    let leader = until_slow(cluster, "health", is_healthy).await["leader"].as_u64().unwrap();
+    let owner = lab.owner(switch).await.unwrap();
+    let target = if owner == leader { lab.another(leader) } else { leader };
+    expect(cluster, &format!("migrate {} --to {target}", switch.dpid()), DONE).await;
+    exactly_once(&lab).await;
+    lab.cluster.kill(leader).await.unwrap();
+    let has_failed_over = |status: &Value| {
+        let is_down = items(&status["nodes"]).any(|it| it["id"] == leader && it["state"] == "down");
+        is_down && status["verdict"] == "degraded"
+    };
+    until_slow(&lab.cluster, "another leader", has_failed_over).await;
+    master_but(&lab.switches[0], leader).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_timing_follows_the_distance_there_and_back() {
+    let cluster = found("", 0, 0).await;
+    until_slow(&cluster, "health", is_healthy).await;
+    set(&cluster, 300, 0);
+    let is_long = |status: &Value| is_healthy(status) && lease_ms(status) > 1_500;
+    let long = lease_ms(&until_slow(&cluster, "long leases", is_long).await);
+    set(&cluster, 0, 0);
+    // A busy machine has delays of its own, so the timing need not return to its default.
+    let status = until_slow(&cluster, "shorter leases", |status| lease_ms(status) < long).await;
+    assert!(status["timing"]["detect_ms"].as_u64().unwrap() > lease_ms(&status), "{status}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn fixed_timing_that_is_too_tight_is_a_problem_with_the_values_to_set() {
+    let cluster = found("[timing]\nlease_ms = 320\n", 200, 0).await;
+    let names_values = |it: &Value| {
+        it.as_str().is_some_and(|it| it.contains("too tight") && it.contains("set lease_ms = "))
+    };
+    let has_problem =
+        |status: &Value| items(&status["problems"]).any(names_values) && status["level"] == 3;
+    let status = until_slow(&cluster, "the problem", has_problem).await;
+    assert_eq!((lease_ms(&status), &status["timing"]["leases_fixed"]), (320, &true.into()));
+    let doctor = expect(&cluster, "doctor", FAILED).await.json;
+    let advises = |it: &Value| it["next"].as_str().unwrap().starts_with("set lease_ms = ");
+    assert!(items(&doctor["findings"]).any(advises), "{doctor}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_election_timeout_needs_no_other_setting() {
+    let cluster = found("[timing]\nelection_max_ms = 6000\n", 0, 0).await;
+    let status = until_slow(&cluster, "health", is_healthy).await;
+    assert_eq!(status["timing"]["election_max_ms"], 6_000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn faults_while_the_timing_changes_break_no_promise() {
+    admit(6).await;
+    let plan = Plan {
+        nodes: 3,
+        faults: 3,
+        lasts: Duration::ZERO,
+        seed: 1,
+        kinds: vec![Kind::Distance, Kind::SlowDisk, Kind::Isolate],
+        at_once: 3,
+        switches: 2,
+        rate: 50,
+        baton: None,
+    };
+    let outcome = chaos::run(&plan, |line| println!("{line}")).await.unwrap();
+    assert!(outcome.is_good() && outcome.faults.len() == plan.kinds.len(), "{outcome:#?}");
+}
