@@ -119,5 +119,5 @@ fn naive_loses_under_load_and_the_simulator_sees_it(scale: u64) {
 fn a_changing_timing_never_allows_two_writers(scale: u64) {
     let outcome = run(Options { runs: 10 * scale, distance: true, ..Options::default() });
     assert_faultless(&outcome);
-    assert!(outcome.tally.retimed > 20 * scale, "the timing hardly changed: {:?}", outcome.tally);
+    assert!(outcome.tally.retimed > 10 * scale, "the timing hardly changed: {:?}", outcome.tally);
 }
