@@ -4,7 +4,7 @@ use crate::client::{Network, Peers};
 use crate::clock;
 use crate::config::{Config, ConfigError, Fixed, Timing};
 use crate::core::Core;
-use crate::delays::Delays;
+use crate::delays::{Delays, Inputs};
 use crate::lease::Lease;
 use crate::membership::Admitted;
 use crate::metrics::Metrics;
@@ -66,7 +66,7 @@ impl Consensus {
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
         let (dir, counted) = (config.data_dir.clone(), metrics.clone());
-        let inputs = Arc::new(Mutex::new(timing::Inputs::default()));
+        let inputs = Arc::new(Mutex::new(Inputs::default()));
         let copy = inputs.clone();
         let observer: Observer = Box::new(move |state, change, revision| {
             copy.lock().unwrap_or_else(PoisonError::into_inner).agreed = state.timing();

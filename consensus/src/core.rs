@@ -3,7 +3,7 @@
 use crate::client::Peers;
 use crate::clock::Instant;
 use crate::config::{Fixed, Timing};
-use crate::delays::RoundTrips;
+use crate::delays::{Inputs, RoundTrips};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
 use crate::runs::Runs;
@@ -11,7 +11,6 @@ use crate::status::{Leader, Member, Status};
 use crate::store::{Identity, Log, Replica, SharedState};
 use crate::support::Support;
 use crate::tenure::{Claimant, Tenure};
-use crate::timing::Inputs;
 use crate::types::{LeaderId, StoredMembership, TypeConfig};
 use crate::wire::{Renew, Renewed};
 use migration::NodeId;

@@ -6,6 +6,7 @@
 use crate::clock::Instant;
 use crate::proto;
 use migration::NodeId;
+use migration::ownership::LeaseTiming;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -53,6 +54,15 @@ impl Delays {
             leases_lapsed: wire.leases_lapsed,
         }
     }
+}
+
+/// What the timing in force depends on.
+#[derive(Debug, Default)]
+pub(crate) struct Inputs {
+    /// A copy of the applied state's, so that it can be read while the state is locked.
+    pub(crate) agreed: LeaseTiming,
+    pub(crate) round_trips: RoundTrips,
+    pub(crate) reports: Reports,
 }
 
 /// The figures of the other nodes.

@@ -7,22 +7,13 @@
 use crate::clock::Instant;
 use crate::config::Timing;
 use crate::core::Core;
-use crate::delays::{Delays, Reports, RoundTrips};
+use crate::delays::{Delays, Inputs};
 use crate::wire::Ask;
 use migration::NodeId;
 use migration::ownership::{Command, LeaseTiming, LeaseTuner, Level, Op};
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
-/// What the timing in force depends on.
-#[derive(Debug, Default)]
-pub(crate) struct Inputs {
-    /// A copy of the applied state's, so that it can be read while the state is locked.
-    pub(crate) agreed: LeaseTiming,
-    pub(crate) round_trips: RoundTrips,
-    pub(crate) reports: Reports,
-}
 
 impl Timing {
     /// Returns this timing with elections that allow for `round_trip`. Heartbeats are at least a round trip apart.

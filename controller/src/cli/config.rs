@@ -16,10 +16,25 @@ pub(super) fn execute(verb: ConfigVerb, format: Format) -> Result<(), Failure> {
                     error.to_string(),
                 )
             })?;
-            out::show(format, &effective, |_| text)
+            out::show(format, &effective, |_| comment_out_unset(text, effective.timing.fixed))
         }
         ConfigVerb::Example => out::data(Config::example()),
     }
+}
+
+/// Comments out the keys that follow the round trips: in a copy of the text they would fix the timing.
+fn comment_out_unset(mut text: String, fixed: consensus::Fixed) -> String {
+    for (key, is_fixed) in [
+        ("election_min_ms", fixed.elections),
+        ("election_max_ms", fixed.elections),
+        ("lease_ms", fixed.leases),
+        ("detect_ms", fixed.leases),
+    ] {
+        if !is_fixed {
+            text = text.replace(&format!("\n{key} = "), &format!("\n#{key} = "));
+        }
+    }
+    text
 }
 
 /// Returns the failure for an invalid configuration, as one line.
