@@ -8,8 +8,10 @@ use std::path::PathBuf;
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_source_info(true).include_imports(true);
-    let descriptors = compiler.open_files(["admin.proto", "peer.proto"])?.file_descriptor_set();
+    let admin = compiler.open_file("admin.proto")?.encode_file_descriptor_set();
+    let descriptors = compiler.open_file("peer.proto")?.file_descriptor_set();
     let out = PathBuf::from(std::env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
+    std::fs::write(out.join("admin.bin"), admin)?;
     std::fs::write(out.join("admin.json"), schemas::of(&descriptors).to_string())?;
     tonic_prost_build::configure()
         // `-o json` and REST use the admin messages as JSON.

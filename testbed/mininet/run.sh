@@ -32,6 +32,7 @@ testbed/mininet/acceptance.py --protocols OpenFlow10 --rounds 12 --frames 1000
 testbed/mininet/strangers.py
 testbed/mininet/acceptance.py --protocols OpenFlow15 --rounds 12 --frames 1000
 env MININET_TLS=0 testbed/mininet/newcomer.sh
+testbed/mininet/tables.py --flows 1500
 testbed/mininet/declared.py corpus --flows 100
 env MININET_TLS=0 testbed/mininet/declared.py written
 testbed/mininet/pingall.sh torus,3,3

@@ -36,9 +36,11 @@ const DEPENDENCIES: [(&str, &str); 15] = [
         baton-proto aws-lc-rs bytes getrandom procfs-core prometheus-client prost rustls serde
         serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
+    // `postcard` measures log commands. `rustix` gives the host name.
     ("controller/server", "openflow network migration balance consensus baton-pki baton-proto
-        baton-node axum base64 bytes form_urlencoded getrandom hyper-util prost rustls serde
-        serde_json serde_norway strsim thiserror tokio-stream tokio tonic tracing"),
+        baton-node axum base64 bytes form_urlencoded getrandom hyper-util postcard prost rustix
+        rustls serde serde_json serde_norway strsim thiserror tokio-stream tokio tonic-health
+        tonic-reflection tonic tracing"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network migration balance consensus vswitch baton-pki baton-proto
         baton-node baton-server axum bytes clap clap_complete clap_mangen comfy-table platform prost

@@ -157,7 +157,7 @@ impl Disk {
                 }
             }
             Op::Truncate(from) => {
-                for index in (*from..self.range.end).rev() {
+                for index in (self.range.start.max(*from)..self.range.end).rev() {
                     self.db.remove(log_key(index))?;
                 }
                 self.range.end = self.range.end.min(*from);
@@ -173,8 +173,12 @@ impl Disk {
 
     /// Removes purged entries; if that gets lost, the mark at which they were purged is still there.
     fn remove(&self, purged: std::ops::Range<u64>) -> io::Result<()> {
-        for index in purged {
-            self.db.remove(log_key(index))?;
+        if purged.is_empty() {
+            return Ok(());
+        }
+        // A restore skips billions of indices, so only the keys that exist are visited.
+        for key in self.db.range(log_key(purged.start)..log_key(purged.end)).keys() {
+            self.db.remove(key?)?;
         }
         Ok(())
     }

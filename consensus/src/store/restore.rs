@@ -1,7 +1,7 @@
 //! A data directory for a node of a new cluster, made of an [`Archive`].
 //!
 //! All members of the new cluster are made of the same archive, each on its own machine, and so must come to the
-//! same state without asking each other. The state becomes a snapshot with the archive's index and term 0: terms
+//! same state without asking each other. The state becomes a snapshot with a far higher index and term 0: terms
 //! count anew, and the first leader's entries follow it. The cluster's id is computed from the archive, the
 //! members and a label, so that nodes of the old cluster, or of another restore, are refused.
 //!
@@ -13,6 +13,7 @@ use super::disk::{Disk, Op};
 use super::identity::{self, DirLock};
 use super::{DataLevel, IdentityError, SnapshotFile, Space, StoreError};
 use crate::config::Config;
+use crate::digest::crc64;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 use migration::NodeId;
 use openraft::BasicNode;
@@ -29,7 +30,10 @@ pub fn restore(config: &Config, archive: Archive, label: &str) -> Result<(), Res
     let dir = &config.data_dir;
     let lock = DirLock::take(dir)?;
     let digest = archive.digest();
-    let id = LogId::new(LeaderId { term: 0, node_id: 0 }, archive.origin.applied);
+    // Releases that start at another index compute another cluster id, so their nodes are refused.
+    let index = first_index(archive.origin.applied, digest, label);
+    let (id, label) =
+        (LogId::new(LeaderId { term: 0, node_id: 0 }, index), &format!("{label} at {index}"));
     let members: BTreeSet<NodeId> = config.members.keys().copied().collect();
     let state = archive.state.restored(&members);
     let level = state.level();
@@ -67,6 +71,15 @@ pub fn check(config: &Config) -> Result<(), RestoreError> {
 pub fn check_members(config: &Config, archive: &Archive) -> Result<(), RestoreError> {
     let removed = config.members.keys().find(|node| archive.state.retired().contains_key(node));
     removed.map_or(Ok(()), |&node| Err(RestoreError::Removed(node)))
+}
+
+/// Returns the index at which the new log starts.
+///
+/// Watchers resume by index, and the old cluster may have gone on after `applied`. The gap keeps its indices, and almost always
+/// those of other restores, from being valid in the new log. Even 2,000 restores in a row stay within a JSON number.
+fn first_index(applied: u64, digest: u64, label: &str) -> u64 {
+    let gaps = 1 + (digest ^ crc64(label.as_bytes())) % 1_024;
+    applied.saturating_add(gaps << 32)
 }
 
 fn membership(id: LogId, members: &BTreeMap<NodeId, String>) -> Result<StoredMembership, String> {
@@ -195,6 +208,7 @@ mod tests {
         restore(&config(dir.path(), 1), archive(), "").unwrap();
         std::fs::remove_file(dir.path().join("snapshot")).unwrap();
         let refused = opened(dir.path()).err().expect("refused").to_string();
-        assert!(refused.contains("snapshot up to entry 17"), "{refused}");
+        let index = first_index(17, archive().digest(), "");
+        assert!(refused.contains(&format!("snapshot up to entry {index}")), "{refused}");
     }
 }

@@ -10,8 +10,12 @@ use std::fmt;
 
 /// The admin service's methods and the JSON schemas of its messages, for the OpenAPI document.
 pub const ADMIN_SCHEMAS: &str = include_str!(concat!(env!("OUT_DIR"), "/admin.json"));
-/// Bytes of one request.
+/// `admin.proto` as an encoded `FileDescriptorSet`, for gRPC reflection.
+pub const ADMIN_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/admin.bin"));
+/// Bytes of a request that lists no objects. Releases before 0.3 accept no larger request of any kind.
 pub const MAX_REQUEST: usize = 64 << 10;
+/// Bytes of a request that lists objects: about 50,000 flows.
+pub const MAX_BULK_REQUEST: usize = 8 << 20;
 /// Bytes of one reply: every switch of the largest cluster.
 pub const MAX_REPLY: usize = 64 << 20;
 

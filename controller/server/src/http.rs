@@ -11,7 +11,7 @@
 //! A node that waits for disk space reports only that ([`serve_waiting`]).
 
 use crate::operations::Operations;
-use crate::{Node, page, traffic};
+use crate::{HostNames, Node, page, traffic};
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -37,7 +37,8 @@ use tokio::net::{TcpListener, TcpStream};
 /// Serves `listener` forever.
 pub async fn serve(listener: TcpListener, node: Node, metrics: Metrics) -> io::Result<()> {
     let runtime = node.doors.clone();
-    let served = runtime.spawn(accept(listener, router(node, metrics.clone()), metrics, BOUNDS));
+    let router = node.host_names.clone().protect(router(node, metrics.clone()));
+    let served = runtime.spawn(accept(listener, router, metrics, BOUNDS));
     served.await.map_err(io::Error::other)
 }
 
@@ -46,6 +47,16 @@ pub async fn serve_waiting(
     listener: TcpListener,
     dir: PathBuf,
     metrics: Metrics,
+) -> io::Result<()> {
+    serve_waiting_as(listener, dir, metrics, HostNames::new([])).await
+}
+
+/// The same, under these host names.
+pub(crate) async fn serve_waiting_as(
+    listener: TcpListener,
+    dir: PathBuf,
+    metrics: Metrics,
+    names: HostNames,
 ) -> io::Result<()> {
     let (probed, scraped) = (dir.clone(), dir);
     let ready =
@@ -58,7 +69,7 @@ pub async fn serve_waiting(
         .route("/livez", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/metrics", get(expose));
-    accept(listener, router, Metrics::new(), BOUNDS).await;
+    accept(listener, names.protect(router), Metrics::new(), BOUNDS).await;
     Ok(())
 }
 
@@ -146,7 +157,7 @@ async fn ready(State((node, _)): State<(Node, Metrics)>) -> Response {
 }
 
 /// Returns the reasons why the node is not ready.
-fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
+pub(crate) fn unready(node: &Node, health: &Health, state: &Ownership) -> Vec<String> {
     let mut reasons = Vec::new();
     if let Some(what) = &health.waits_for {
         reasons.push(what.clone());
@@ -198,7 +209,7 @@ mod tests {
         let server = tokio::spawn(serve(listener, bench.node.clone(), Metrics::new()));
         let mut stream = TcpStream::connect(address).await.unwrap();
         let request =
-            format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n");
+            format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n{headers}\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut response = String::new();
         stream.read_to_string(&mut response).await.unwrap();

@@ -6,12 +6,15 @@ mod compat;
 mod convert;
 mod events;
 mod grpc;
+mod host_names;
 pub mod http;
+mod limits;
 mod log_target;
 mod ofctl;
 mod operations;
 pub mod page;
 mod port;
+mod probes;
 mod rest;
 mod server;
 mod tenancy;
@@ -22,6 +25,7 @@ mod traffic;
 pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
 pub use events::{EventBuffer, log_observer};
+pub use host_names::HostNames;
 pub use operations::read_connection;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};
@@ -68,6 +72,10 @@ pub struct Node {
     pub unsafe_protocols: bool,
     /// The tables for Baton's own flows.
     pub flow_tables: FlowTables,
+    /// The names by which clients may address its plain-text ports.
+    pub host_names: HostNames,
+    /// Bytes of declared objects, beyond which it refuses more.
+    pub declared_bytes: usize,
     /// The changes of each log entry, once it is applied here.
     pub feed: Feed,
     /// Recent events.

@@ -8,10 +8,10 @@
 //!
 //! `baton web` serves the same page to one user, with the permissions of that user's certificate.
 
-use super::Node;
 use super::grpc::Service;
 use super::operations::Operations;
 use super::rest::{self, Rest};
+use super::{Node, limits};
 use axum::Router;
 use axum::extract::Request;
 use axum::http::{HeaderValue, Method, StatusCode, header};
@@ -62,7 +62,7 @@ pub(super) fn read_only(node: Node) -> Router {
     }
     let audit = node.audit.clone();
     let rest = rest::router(Rest { service: Arc::new(Service(Operations::new(node))), audit });
-    files(Permissions::default()).nest("/ui", rest.layer(from_fn(as_viewer)))
+    files(Permissions::default()).nest("/ui", limits::apply(rest).layer(from_fn(as_viewer)))
 }
 
 /// Answers GET only, with the rights of a viewer.

@@ -8,7 +8,7 @@
 use super::ofctl::{self, Ofctl};
 use super::operations::Operations;
 use super::rest::{self, Rest};
-use super::{Node, grpc as service};
+use super::{Node, grpc as service, limits, probes};
 use baton_node::config::Port;
 use baton_node::transport::grpc::{self, Accepted};
 use baton_node::transport::listener::{Bounds, Listener};
@@ -29,21 +29,24 @@ pub async fn serve(
     node: Node,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
-    let security = node.security.clone();
+    let (security, is_plain) = (node.security.clone(), node.security.people().is_none());
     let bounds = Bounds::with_capacity(MAX_CONNECTIONS);
     let port = Listener::new(Port::Admin, bounds, node.metrics.clone(), Some(node.audit.clone()));
     let incoming = grpc::incoming(port, listener, move || security.people(), &node.doors);
     let audit = node.audit.clone();
-    let service = Arc::new(service::Service(Operations::new(node)));
+    let service = Arc::new(service::Service(Operations::new(node.clone())));
     let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });
     let ofctl = ofctl::router(Ofctl { service: Arc::clone(&service), audit: audit.clone() });
     let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
+    // Reflection streams its requests, so it comes after the layer that reads them whole.
+    let routes = probes::add(limits::apply(routes.into_axum_router()).into(), node.clone());
+    let routes =
+        if is_plain { node.host_names.protect(routes.into_axum_router()).into() } else { routes };
 
     let (stopping, _) = watch::channel(());
     let run = |connections: mpsc::Receiver<Accepted>, accepts_http1: bool| {
         let mut stopped = stopping.subscribe();
         grpc::server(MAX_STREAMS)
-            .timeout(REQUEST_TIMEOUT)
             .concurrency_limit_per_connection(MAX_STREAMS as usize)
             .accept_http1(accepts_http1)
             .add_routes(routes.clone())
@@ -88,4 +91,3 @@ const GRACE: Duration = Duration::from_millis(500);
 /// Concurrent client connections.
 const MAX_CONNECTIONS: usize = 256;
 const MAX_STREAMS: u32 = 64;
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);

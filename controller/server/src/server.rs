@@ -1,11 +1,11 @@
 //! Connects the servers of this crate to a running node.
 
-use crate::{EventBuffer, Node, http, port};
+use crate::{EventBuffer, HostNames, Node, http, port};
+use baton_node::config::Config;
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
 use consensus::{Revision, StateChange};
 use migration::ownership::Ownership;
-use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -18,7 +18,10 @@ pub struct Server {
 
 impl Server {
     fn node(&self, handles: Handles) -> Node {
+        let certified = handles.security.certificates().into_iter().flat_map(|it| it.hosts);
         Node {
+            host_names: HostNames::new(certified.chain(handles.config.host_names)),
+            declared_bytes: handles.config.limits.declared_bytes,
             id: handles.config.node,
             consensus: handles.consensus,
             registry: handles.registry,
@@ -57,7 +60,8 @@ impl Api for Server {
         Box::pin(async { Ok(http::serve(listener, node, metrics).await?) })
     }
 
-    fn serve_waiting(&self, listener: TcpListener, dir: PathBuf, metrics: Metrics) -> Serving {
-        Box::pin(async { Ok(http::serve_waiting(listener, dir, metrics).await?) })
+    fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving {
+        let (dir, names) = (config.data_dir.clone(), HostNames::new(config.host_names.clone()));
+        Box::pin(async { Ok(http::serve_waiting_as(listener, dir, metrics, names).await?) })
     }
 }

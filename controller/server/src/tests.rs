@@ -1,9 +1,13 @@
 //! The service and its client over loopback, on a real log of one node.
 
 mod audit;
+mod bulk;
 mod hostile;
+mod probes;
+mod refusals;
 mod rest;
 mod secured;
+mod watch;
 
 use super::*;
 use baton_node::registry::SharedState;
@@ -73,6 +77,8 @@ impl Bench {
             monitor: Monitor::new(Duration::ZERO),
             unsafe_protocols: false,
             flow_tables: FlowTables::default(),
+            host_names: HostNames::new(["node1.example".to_owned()]),
+            declared_bytes: 128 << 20,
             feed,
             chronicle,
         };
@@ -265,8 +271,9 @@ async fn refusals_keep_their_kind() {
             assert_eq!(status.code(), code, "{request:?}: {status}");
         }
     }
-    let huge = proto::MigrateRequest { reason: "x".repeat(1 << 20), ..to_node_2() };
-    assert_eq!(client.migrate(huge).await.unwrap_err().code(), Code::OutOfRange);
+    let huge =
+        proto::MigrateRequest { reason: "x".repeat(baton_proto::MAX_BULK_REQUEST), ..to_node_2() };
+    assert_eq!(client.migrate(huge).await.unwrap_err().code(), Code::ResourceExhausted);
     assert!(bench.node.consensus.read(|state| state.migrations().is_empty()));
 
     let unknown = proto::ShowMigrationRequest { id: 7, linearizable: true };

@@ -1,6 +1,8 @@
 //! `baton apply`: changes what differs between a file and the cluster.
 
 mod file;
+mod json;
+mod limits;
 mod rules;
 #[cfg(test)]
 mod tests;
@@ -8,20 +10,18 @@ mod tests;
 pub(super) use rules::rules_among;
 
 use super::args::{Apply, ChangeOptions, Common, View};
-use super::declared::{declare, list};
+use super::declared::{BATCH_BYTES, Room, declare, list, requests};
 use super::exit::{Exit, Failure};
 use super::{actor, connection, out, request};
-use baton_proto::MAX_REQUEST;
 use baton_proto::admin::{
     ConnectionChange, Declaration, DeclareRequest, GroupMove, ListDeclaredReply, Placement,
     SetPlacementReply, SetPlacementRequest,
 };
 use baton_proto::client::Client;
 use file::{Desired, File, Texts};
-use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
+use migration::ownership::{CONNECTION_FLOWS, MAX_CONNECTIONS, ObjectKind};
 use network::connection::Pair;
 use openflow::Dpid;
-use prost::Message;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -45,13 +45,21 @@ struct Pass<'a> {
     options: ChangeOptions,
     prune: bool,
     has_changed: bool,
+    room: Room,
 }
 
 pub(super) async fn apply(client: Client, common: &Common, args: Apply) -> Result<(), Failure> {
     let file = file::read(&args.file)?;
     // The first pass is a dry run, so that a mistake anywhere in the file changes nothing.
     let options = ChangeOptions { dry_run: true, ..args.options };
-    let mut pass = Pass { client, common, options, prune: args.prune, has_changed: false };
+    let mut pass = Pass {
+        client,
+        common,
+        options,
+        prune: args.prune,
+        has_changed: false,
+        room: Room::default(),
+    };
     let mut done = pass.over(&file).await?;
     if !args.options.dry_run {
         pass.options.dry_run = false;
@@ -98,10 +106,13 @@ impl Pass<'_> {
         // Only what is pruned depends on what others declare.
         let mut expects =
             (!self.options.dry_run && !difference.removed.is_empty()).then_some(known.revision);
-        for changes in requests(changes, MAX_REQUEST / 2) {
+        for changes in requests(changes, BATCH_BYTES) {
             let (ChangeOptions { reason, dry_run }, dpid) = (self.options.clone(), dpid.clone());
             let asked = DeclareRequest { dpid, changes, expects, actor: actor(), reason, dry_run };
             let reply = declare(&mut self.client, self.common, asked).await?;
+            if dry_run {
+                self.room.reserve(&reply)?;
+            }
             expects = expects.map(|_| reply.revision);
             self.has_changed |= !dry_run;
         }
@@ -113,11 +124,20 @@ impl Pass<'_> {
         wanted: &BTreeMap<String, Pair>,
     ) -> Result<Difference, Failure> {
         let known = connection::list(&mut self.client, self.common, View::default()).await?;
+        let count = known.connections.len();
         let known = known.connections.into_iter().map(|it| (it.name, (it.hosts, it.vlan)));
         let to_wire =
             |pair: &Pair| (pair.hosts.map(|it| it.to_string()).to_vec(), pair.vlan.map(u32::from));
         let wanted = wanted.iter().map(|(name, pair)| (name.clone(), to_wire(pair)));
         let (difference, changes) = compare(wanted, known.collect(), self.prune, String::clone);
+        if count + difference.added.len() > MAX_CONNECTIONS {
+            let why = format!(
+                "{count} exist, {} are new, and the cluster keeps at most {MAX_CONNECTIONS}",
+                difference.added.len()
+            );
+            return Err(Failure::new(Exit::Refused, "the connections were refused", why)
+                .hint("nothing has changed"));
+        }
         let changes = changes.into_iter().map(|(name, pair)| {
             let (hosts, vlan) = pair.unwrap_or_default();
             ConnectionChange { name, hosts, vlan }
@@ -203,23 +223,6 @@ fn compare<K: Ord, V: PartialEq>(
         changes.push((key, None));
     }
     (difference, changes)
-}
-
-/// Splits changes into requests of at most `bytes`; a longer change is a request by itself.
-fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
-    let (mut requests, mut bytes_left) = (Vec::<Vec<T>>::new(), 0);
-    for change in changes {
-        let size = change.encoded_len();
-        match requests.last_mut().filter(|_| size <= bytes_left) {
-            Some(request) => request.push(change),
-            None => {
-                requests.push(vec![change]);
-                bytes_left = bytes;
-            }
-        }
-        bytes_left = bytes_left.saturating_sub(size);
-    }
-    requests
 }
 
 fn describe(done: &[Difference], dry_run: bool) -> String {

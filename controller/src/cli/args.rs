@@ -127,7 +127,7 @@ pub(super) struct Common {
     /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t)]
     pub(super) output: Format,
-    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 1m for node drain, node add and groups; more if the cluster is slow]
+    /// Time limit, such as 500ms or 5s [default: 5s; 15s for node remove; 30s to read flows; 1m for node drain, node add and groups; more if the cluster is slow]
     #[arg(long, global = true, value_parser = duration)]
     pub(super) timeout: Option<Duration>,
     /// What the cluster's round trips and disks add to default time limits, once a node has answered.

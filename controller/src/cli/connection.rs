@@ -1,9 +1,10 @@
 //! `baton connect` and `baton connection`: permanent flows between two hosts.
 
 use super::args::{ChangeOptions, Common, Connect, ConnectionVerb, View};
+use super::declared::outcome;
 use super::exit::Failure;
 use super::out::{self, or_dash};
-use super::{actor, hosts, read_failure, request};
+use super::{actor, hosts, read_failure, request, table_request};
 use baton_proto::admin::{
     ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
     ListConnectionsRequest,
@@ -18,7 +19,7 @@ pub(super) async fn connect(
     let Connect { one, other, vlan, name, options } = args;
     let wanted = ConnectionChange { name, hosts: vec![one.to_string(), other.to_string()], vlan };
     let done = change(&mut client, common, vec![wanted], &options).await?;
-    out::show(common.output, &done, |done| describe("declared", done, &options))
+    out::show(common.output, &done, |done| describe(["declared", "would declare"], done, &options))
 }
 
 pub(super) async fn execute(
@@ -34,7 +35,9 @@ pub(super) async fn execute(
             let gone = |name| ConnectionChange { name, ..ConnectionChange::default() };
             let done = change(&mut client, common, names.into_iter().map(gone).collect(), &options)
                 .await?;
-            out::show(common.output, &done, |done| describe("taken back", done, &options))
+            out::show(common.output, &done, |done| {
+                describe(["taken back", "would take back"], done, &options)
+            })
         }
     }
 }
@@ -59,17 +62,14 @@ pub(super) async fn list(
     common: &Common,
     view: View,
 ) -> Result<ListConnectionsReply, Failure> {
-    let asked = request(common, ListConnectionsRequest { linearizable: view.is_linearizable() });
+    let asked =
+        table_request(common, ListConnectionsRequest { linearizable: view.is_linearizable() });
     let failed = |status| read_failure("the connections could not be listed", view, &status);
     Ok(client.list_connections(asked).await.map_err(failed)?.into_inner())
 }
 
-fn describe(action: &str, done: &ConnectHostsReply, options: &ChangeOptions) -> String {
-    format!(
-        "{}{action}: {}\n",
-        if options.dry_run { "could be " } else { "" },
-        done.names.join(", ")
-    )
+fn describe(verbs: [&str; 2], done: &ConnectHostsReply, options: &ChangeOptions) -> String {
+    outcome(verbs, options.dry_run, &done.names.join(", "))
 }
 
 fn table(reply: &ListConnectionsReply) -> String {

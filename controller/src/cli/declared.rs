@@ -3,13 +3,14 @@
 use super::args::{ChangeOptions, Common, ObjectAdd, ObjectDelete, ObjectVerb, Switch, View};
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
-use super::{actor, read_failure, request};
+use super::{actor, read_failure, request, table_request};
 use baton_proto::admin::{
     Declaration, DeclareReply, DeclareRequest, Declared, ListDeclaredReply, ListDeclaredRequest,
 };
 use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
 use network::declared::Written;
+use prost::Message;
 use serde::Serialize;
 
 pub(super) async fn execute(
@@ -22,16 +23,21 @@ pub(super) async fn execute(
         ObjectVerb::Add(ObjectAdd { dpid, spec, name, adopt, options }) => {
             let (kind, spec) = (kind.to_string(), Some(spec));
             let change = Declaration { kind, name, spec, adopts: adopt, permanent: false };
-            let done = change_one(&mut client, common, dpid, vec![change], options).await?;
-            out::show(common.output, &done, |done| format!("declared: {}\n", done.names.join(", ")))
+            let done = change_all(&mut client, common, dpid, vec![change], &options).await?;
+            let verbs = ["declared", "would declare"];
+            out::show(common.output, &done, |done| {
+                outcome(verbs, options.dry_run, &done.names.join(", "))
+            })
         }
         ObjectVerb::Delete(ObjectDelete { dpid, names, options }) => {
             let kind = kind.to_string();
             let change = |name| Declaration { kind: kind.clone(), name, ..Declaration::default() };
             let changes = names.into_iter().map(change).collect();
-            let done = change_one(&mut client, common, dpid, changes, options).await?;
-            let text = |done: &DeclareReply| format!("taken back: {}\n", done.names.join(", "));
-            out::show(common.output, &done, text)
+            let done = change_all(&mut client, common, dpid, changes, &options).await?;
+            let verbs = ["taken back", "would take back"];
+            out::show(common.output, &done, |done| {
+                outcome(verbs, options.dry_run, &done.names.join(", "))
+            })
         }
         ObjectVerb::Show { dpid, name, view } => {
             let switch = Some(dpid.dpid.to_string());
@@ -61,17 +67,99 @@ struct All {
     switches: Vec<ListDeclaredReply>,
 }
 
-async fn change_one(
+/// Returns the report of a change, with the first of `verbs`, or of a dry run, with the second.
+pub(super) fn outcome([did, would]: [&str; 2], dry_run: bool, objects: &str) -> String {
+    if dry_run {
+        format!("{would}: {objects}\nnothing was changed\n")
+    } else {
+        format!("{did}: {objects}\n")
+    }
+}
+
+/// Makes any number of changes at one switch. If they need several requests, all are checked before the first is made.
+pub(super) async fn change_all(
     client: &mut Client,
     common: &Common,
     dpid: Switch,
     changes: Vec<Declaration>,
-    options: ChangeOptions,
+    options: &ChangeOptions,
 ) -> Result<DeclareReply, Failure> {
-    let (ChangeOptions { reason, dry_run }, dpid) = (options, dpid.dpid.to_string());
-    let asked = DeclareRequest { dpid, changes, expects: None, actor: actor(), reason, dry_run };
-    declare(client, common, asked).await
+    let mut batches = requests(changes, BATCH_BYTES);
+    if batches.is_empty() {
+        batches.push(Vec::new());
+    }
+    let mut pass = async |dry_run: bool| {
+        let (mut all, mut room) = (None::<DeclareReply>, Room::default());
+        for changes in batches.iter().cloned() {
+            let (dpid, reason) = (dpid.dpid.to_string(), options.reason.clone());
+            let asked =
+                DeclareRequest { dpid, changes, expects: None, actor: actor(), reason, dry_run };
+            let reply = declare(client, common, asked).await.map_err(|failure| match &all {
+                Some(all) if !dry_run => {
+                    let what = format!("only {} changes are confirmed", all.names.len());
+                    Failure::new(Exit::Partly, what, failure.why)
+                        .hint("see what is declared: baton flow list")
+                }
+                _ => failure,
+            })?;
+            if dry_run {
+                room.reserve(&reply)?;
+            }
+            match &mut all {
+                None => all = Some(reply),
+                Some(all) => {
+                    (all.revision, all.growth_bytes) =
+                        (reply.revision, all.growth_bytes + reply.growth_bytes);
+                    all.names.extend(reply.names);
+                    all.warnings.extend(reply.warnings);
+                }
+            }
+        }
+        Ok::<_, Failure>(all.unwrap_or_default())
+    };
+    if batches.len() > 1 && !options.dry_run {
+        pass(true).await?;
+    }
+    pass(options.dry_run).await
 }
+
+/// The bytes of the quota that several dry runs would take together.
+#[derive(Debug, Default)]
+pub(super) struct Room(i64);
+
+impl Room {
+    /// Adds a dry run, and refuses if the quota has no room for it after the earlier ones.
+    pub(super) fn reserve(&mut self, reply: &DeclareReply) -> Result<(), Failure> {
+        self.0 += reply.growth_bytes;
+        let Some(free) = reply.free_bytes.filter(|free| self.0 > *free as i64) else {
+            return Ok(());
+        };
+        let why = format!("they need more than the {free} bytes that are free in the quota");
+        Err(Failure::new(Exit::Refused, "the objects were refused", why)
+            .hint("nothing has changed")
+            .hint("next: delete some, or raise limits.declared_bytes at every node"))
+    }
+}
+
+/// Splits changes into requests of at most `bytes`; a longer change is a request by itself.
+pub(super) fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
+    let (mut requests, mut bytes_left) = (Vec::<Vec<T>>::new(), 0);
+    for change in changes {
+        let size = change.encoded_len();
+        match requests.last_mut().filter(|_| size <= bytes_left) {
+            Some(request) => request.push(change),
+            None => {
+                requests.push(vec![change]);
+                bytes_left = bytes;
+            }
+        }
+        bytes_left = bytes_left.saturating_sub(size);
+    }
+    requests
+}
+
+/// Bytes of declarations in one request: one log entry, so that each request is atomic and has a time limit of its own.
+pub(super) const BATCH_BYTES: usize = consensus::MAX_COMMAND_BYTES / 2;
 
 /// Asks for a change of what is declared for one switch.
 pub(super) async fn declare(
@@ -99,7 +187,7 @@ pub(super) async fn list(
     let asked = ListDeclaredRequest { dpid, kind, states, linearizable };
     let failed = |status| read_failure("the declarations could not be read", view, &status);
     let mut parts =
-        client.list_declared(request(common, asked)).await.map_err(failed)?.into_inner();
+        client.list_declared(table_request(common, asked)).await.map_err(failed)?.into_inner();
     let mut switches: Vec<ListDeclaredReply> = Vec::new();
     while let Some(part) = parts.message().await.map_err(failed)? {
         match switches.last_mut() {

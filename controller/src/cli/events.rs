@@ -52,9 +52,9 @@ async fn stream_events(
     let mut client = connect(common).await?;
     let asked = WatchRequest { since: *since, declared: true, ..WatchRequest::default() };
     let mut events = client.watch(asked).await.map_err(failed)?.into_inner();
+    *lost = None;
     while let Some(event) = events.next().await {
         let event = event.map_err(failed)?;
-        *lost = None;
         let is_new = since.is_none_or(|since| event.revision > since);
         *since = Some(event.revision);
         let text = known.apply(&event);

@@ -1,16 +1,16 @@
 //! `baton flow diff`, `adopt` and `remove`: flows of other programs beside those that are declared.
 
 use super::args::{ChangeOptions, Common, FlowVerb, ForeignFlows, Switch, View};
-use super::declared::{declare, execute as execute_declared, list};
+use super::declared::{change_all, execute as execute_declared, list, outcome};
 use super::exit::{Exit, Failure};
-use super::{actor, out, request};
-use baton_proto::admin::{
-    Counted, Declaration, DeclareRequest, Declared, DumpSwitchRequest, RemoveFlowsRequest,
-};
+use super::{actor, out, request_within, table_request};
+use baton_proto::admin::{Counted, Declaration, Declared, DumpSwitchRequest, RemoveFlowsRequest};
 use baton_proto::client::Client;
 use migration::ownership::ObjectKind;
 use network::declared::Written;
 use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 pub(super) async fn execute(
     mut client: Client,
@@ -30,12 +30,9 @@ pub(super) async fn execute(
                 permanent: false,
             };
             let changes = flows.into_iter().map(change).collect();
-            let ChangeOptions { reason, dry_run } = args.options;
-            let dpid = args.dpid.dpid.to_string();
-            let asked =
-                DeclareRequest { dpid, changes, expects: None, actor: actor(), reason, dry_run };
-            let done = declare(&mut client, common, asked).await?;
-            out::show(common.output, &done, |done| format!("declared: {}\n", done.names.join("; ")))
+            let done = change_all(&mut client, common, args.dpid, changes, &args.options).await?;
+            let (verbs, dry_run) = (["declared", "would declare"], args.options.dry_run);
+            out::show(common.output, &done, |done| outcome(verbs, dry_run, &done.names.join("; ")))
         }
         FlowVerb::Remove(args) => {
             let names = chosen(&mut client, common, &args).await?;
@@ -49,9 +46,10 @@ pub(super) async fn execute(
                     &status,
                 )
             };
-            let done = client.remove_flows(request(common, asked)).await.map_err(failed)?;
-            let done = done.into_inner();
-            out::show(common.output, &done, |done| format!("removed: {}\n", done.names.join("; ")))
+            let asked = request_within(common.timeout.unwrap_or(REMOVE_TIMEOUT), asked);
+            let done = client.remove_flows(asked).await.map_err(failed)?.into_inner();
+            let verbs = ["removed", "would remove"];
+            out::show(common.output, &done, |done| outcome(verbs, dry_run, &done.names.join("; ")))
         }
     }
 }
@@ -84,7 +82,11 @@ fn describe(difference: &Difference) -> String {
     }
     let mut text = String::new();
     for Declared { spec, state, error, .. } in missing {
-        let why = if error.is_empty() { state.clone() } else { format!("{state}: {error}") };
+        let why = match (state.as_str(), error.as_str()) {
+            ("", _) => "not confirmed: the owner has not reported its state".to_owned(),
+            (state, "") => state.to_owned(),
+            (state, error) => format!("{state}: {error}"),
+        };
         text += &format!("- {spec}  ({why})\n");
     }
     text.extend(foreign.iter().map(|flow| format!("+ {}  (cookie {})\n", flow.what, flow.cookie)));
@@ -108,7 +110,7 @@ async fn foreign(
     let failed =
         |status| Failure::from_status(format!("switch {switch} could not be queried"), &status);
     let mut flows =
-        client.dump_switch(request(common, asked)).await.map_err(failed)?.into_inner().rows;
+        client.dump_switch(table_request(common, asked)).await.map_err(failed)?.into_inner().rows;
     flows.retain(|flow| flow.whose == "foreign");
     Ok(flows)
 }
@@ -123,12 +125,10 @@ async fn chosen(
     if args.all {
         return Ok(foreign);
     }
+    let by_name: BTreeMap<_, _> = foreign.iter().map(|flow| (&flow.name, flow)).collect();
     let find = |name: &String| {
-        let canonical = canonical(name);
-        let flow = foreign
-            .iter()
-            .find(|flow| flow.name == *name || Some(&flow.name) == canonical.as_ref());
-        flow.cloned().ok_or_else(|| {
+        let flow = by_name.get(name).or_else(|| by_name.get(&canonical(name)?));
+        flow.copied().cloned().ok_or_else(|| {
             let what = format!("nothing has changed at switch {}", args.dpid);
             Failure::new(
                 Exit::NotFound,
@@ -145,6 +145,9 @@ async fn chosen(
 fn canonical(text: &str) -> Option<String> {
     Written::name_of_flow(text)
 }
+
+/// Time to list the flows of a switch, delete some, and list them again.
+const REMOVE_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[cfg(test)]
 mod tests {

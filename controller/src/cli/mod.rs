@@ -208,6 +208,11 @@ fn request<T>(common: &Common, message: T) -> tonic::Request<T> {
     request_within(common.timeout(), message)
 }
 
+/// Returns a request whose work grows with the tables of a switch: unless `--timeout` is given, it has 30 s.
+fn table_request<T>(common: &Common, message: T) -> tonic::Request<T> {
+    request_within(common.timeout.unwrap_or(std::time::Duration::from_secs(30)), message)
+}
+
 /// Returns a request with this time limit.
 fn request_within<T>(limit: std::time::Duration, message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);

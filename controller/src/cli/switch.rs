@@ -5,7 +5,7 @@ use super::args::{
 };
 use super::exit::Failure;
 use super::out::{self, Format, list, or_dash};
-use super::{actor, footer, read_failure, request};
+use super::{actor, footer, read_failure, request, table_request};
 use baton_node::config::Named;
 use baton_proto::admin::{
     Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchRequest, HistoryReply,
@@ -201,7 +201,8 @@ async fn dump(
     let failed =
         |status| Failure::from_status(format!("switch {dpid} could not be queried"), &status);
     let asked = DumpSwitchRequest { dpid: dpid.dpid.to_string(), what };
-    let reply = client.dump_switch(request(common, asked)).await.map_err(failed)?.into_inner();
+    let reply =
+        client.dump_switch(table_request(common, asked)).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |DumpSwitchReply { rows, .. }| {
         let row = |row: &Counted| {
             let counters = row.counters.iter().map(|(name, count)| format!("{name}={count}"));

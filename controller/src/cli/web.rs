@@ -16,7 +16,7 @@ use axum::response::Response;
 use axum::routing::any;
 use baton_pki::certificate::Identity;
 use baton_server::page::{Permissions, files};
-use baton_server::{is_same_origin, problem};
+use baton_server::{HostNames, is_same_origin, problem};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -43,9 +43,10 @@ pub(super) async fn web(common: Common, args: Web) -> Result<(), Failure> {
         }
         _ => Permissions { controls: true, name: Some(actor()), role: None },
     };
-    let proxy = Proxy { common, address, channel: Arc::new(Mutex::new(Some(channel))) };
+    let proxy = Proxy { common, channel: Arc::new(Mutex::new(Some(channel))) };
     let router = files(powers)
         .merge(Router::new().route("/ui/v1/{*path}", any(forward)).with_state(Arc::new(proxy)));
+    let router = HostNames::new([]).protect(router);
     out::notice(format!("the page is at http://{address}/ui/ until you press Ctrl+C"));
     tokio::select! {
         served = axum::serve(listener, router) => served.map_err(failed),
@@ -56,8 +57,6 @@ pub(super) async fn web(common: Common, args: Web) -> Result<(), Failure> {
 /// Forwards the page's requests to the cluster.
 struct Proxy {
     common: Common,
-    /// Where the page is served.
-    address: SocketAddr,
     /// Connection to a node; dropped when it fails.
     channel: Arc<Mutex<Option<Channel>>>,
 }
@@ -72,7 +71,9 @@ async fn forward(State(proxy): State<Arc<Proxy>>, request: Request) -> Response 
 impl Proxy {
     /// Forwards a request. A GET is retried at another node if the first one fails; other requests are sent once.
     async fn ask(&self, request: Request) -> Result<Response, Status> {
-        self.check(&request)?;
+        if !is_same_origin(&request) {
+            return Err(Status::permission_denied("cross-origin requests are refused"));
+        }
         let (mut parts, body) = request.into_parts();
         for name in OWN_HEADERS {
             parts.headers.remove(name);
@@ -87,19 +88,6 @@ impl Proxy {
             Err(status) if status.code() == Code::Unavailable => self.send(attempt()).await,
             answer => answer,
         }
-    }
-
-    /// Refuses cross-origin requests, including those through DNS rebinding.
-    fn check(&self, request: &Request) -> Result<(), Status> {
-        let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-        let port = self.address.port();
-        let is_here = host.is_some_and(|host| {
-            [self.address.to_string(), format!("localhost:{port}")].contains(&host.to_owned())
-        });
-        if is_here && is_same_origin(request) {
-            return Ok(());
-        }
-        Err(Status::permission_denied("cross-origin requests are refused"))
     }
 
     async fn send(&self, request: Request) -> Result<Response, Status> {

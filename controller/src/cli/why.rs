@@ -2,14 +2,14 @@
 
 use super::args::{Common, Why};
 use super::exit::Failure;
-use super::{out, request};
+use super::{out, table_request};
 use baton_proto::admin::{Decision, Visit, WhyReply, WhyRequest};
 use baton_proto::client::Client;
 use openflow::PortNo;
 
 pub(super) async fn why(mut client: Client, common: &Common, args: Why) -> Result<(), Failure> {
     let dpid = args.at.map(|switch| switch.dpid.to_string());
-    let asked = request(common, WhyRequest { packet: args.packet, dpid });
+    let asked = table_request(common, WhyRequest { packet: args.packet, dpid });
     let failed = |status| Failure::from_status("the packet could not be traced", &status);
     let reply = client.why(asked).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |WhyReply { packet, visits, .. }| {

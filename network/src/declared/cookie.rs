@@ -33,7 +33,7 @@ pub fn find<'a>(cookie: u64, names: impl Iterator<Item = &'a str> + Clone) -> Op
 }
 
 /// Returns the cookie of each name; `names` must be sorted.
-pub(super) fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<u64> {
+pub fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<u64> {
     // Without a secret: every node and every release has to find the same cookies.
     let hash = SipHasher13::new();
     of_hashes(names.into_iter().map(|name| hash.hash(name.as_bytes())))

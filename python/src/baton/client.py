@@ -41,6 +41,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+# The slowest rate at which a cluster takes declarations: about one log entry a second.
+CHANGES_PER_S = 200
+
 
 class Client:
     """Asks a cluster.
@@ -314,7 +317,8 @@ class Client:
         """
         changes = [Declaration(spec=wish) if isinstance(wish, str) else wish for wish in wishes]
         body = {"changes": changes, "expects": expects}
-        return self._change("POST", _path(switch, "declared"), DeclareReply, reason, dry_run, body)
+        patience = len(changes) / CHANGES_PER_S
+        return self._change("POST", _path(switch, "declared"), DeclareReply, reason, dry_run, body, patience)
 
     def withdraw(
         self, switch: str | int, *names: str, kind: str = "flow", reason: str = "", dry_run: bool = False

@@ -28,6 +28,7 @@ ERRORS: dict[int, type[BatonError]] = {
     HTTPStatus.NOT_FOUND: NotFoundError,
     HTTPStatus.CONFLICT: RefusedError,
     HTTPStatus.GONE: GoneError,
+    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: InvalidRequestError,
     HTTPStatus.SERVICE_UNAVAILABLE: OutcomeUnknownError,
     HTTPStatus.GATEWAY_TIMEOUT: OutcomeUnknownError,
 }

@@ -26,6 +26,7 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     // The old cluster goes on after the picture was taken.
     lab.cluster.migrate(dpid, source).await.unwrap();
     let before = lab.cluster.switch(dpid).await.unwrap();
+    let revision = lab.cluster.call(&["status"]).await.unwrap()["applied"].as_u64().unwrap();
     for node in lab.cluster.ids() {
         lab.cluster.stop(node).await.unwrap();
         fs::rename(lab.cluster.data(node), old(&lab, node)).unwrap();
@@ -46,6 +47,11 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     assert!(history.stdout.contains("\"migrated\""), "{history}");
     let next = lab.cluster.migrate(dpid, lab.another(after.owner.unwrap())).await.unwrap();
     assert!(next.id > moved.id);
+    // The new log has had as many entries by now, but they are other ones.
+    for since in [saved["applied"].as_u64().unwrap(), revision] {
+        let resumed = expect(&lab.cluster, &format!("events --since {since}"), FAILED).await;
+        assert!(resumed.stderr.contains("precedes a restore"), "{resumed}");
+    }
     lab.set_rate(200);
     lab.answers(100).await.unwrap();
 

@@ -23,6 +23,11 @@ async fn the_page_moves_a_switch_in_the_name_of_its_user() {
         (code, &about["name"], &about["role"]),
         (200, &"operator".into(), &"operator".into())
     );
+    for path in ["", "page.json", "v1/status"] {
+        let renamed =
+            curl_as(None, &format!("{page}{path}"), &["-H", "Host: elsewhere.example"]).await;
+        assert_eq!(renamed.0, 403, "{path}");
+    }
     let next = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
     let request =
         format!(r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "dragged"}}"#);

@@ -39,12 +39,8 @@ where
         let (security, ask) = (security.clone(), ask.clone());
         let asking = (other != id).then(|| {
             tokio::spawn(async move {
-                let peer = dial(&security, Some(other), &address, REPLY_TIMEOUT).await;
-                let peer = peer.map_err(|status| {
-                    let why = status.message();
-                    Status::unavailable(format!("no answer from {address}: {why}"))
-                })?;
-                ask(peer.max_decoding_message_size(MAX_ANSWER)).await.map(Response::into_inner)
+                let peer = connect(&security, &(other, address), REPLY_TIMEOUT).await?;
+                ask(peer).await.map(Response::into_inner)
             })
         });
         (other, asking)
@@ -61,6 +57,19 @@ where
         answers.push((other, answer));
     }
     answers
+}
+
+/// Connects to another node, for replies that may be large and may take `answer_within`.
+pub async fn connect(
+    security: &Security,
+    (node, address): &(NodeId, String),
+    answer_within: Duration,
+) -> Result<Peer, Status> {
+    let peer = dial(security, Some(*node), address, answer_within).await;
+    let silent = |status: Status| {
+        Status::unavailable(format!("no answer from {address}: {}", status.message()))
+    };
+    Ok(peer.map_err(silent)?.max_decoding_message_size(MAX_ANSWER))
 }
 
 /// Returns the packet-in counts of all nodes that are up, and names those that do not answer.
@@ -88,5 +97,5 @@ pub async fn loads(
 
 /// Time limit for the connection to a distant site, and again for its reply.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1_200);
-/// Bytes of an answer: 100,000 switches need a third of it.
-const MAX_ANSWER: usize = 16 << 20;
+/// Bytes of an answer: above the largest reply of a switch that a session accepts.
+const MAX_ANSWER: usize = 320 << 20;

@@ -92,13 +92,15 @@ pub struct ListenSection {
     /// Host that is advertised for a wildcard address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advertise: Option<String>,
+    /// More host names by which clients may address the plain-text ports.
+    pub names: Vec<String>,
 }
 
 impl Default for ListenSection {
     fn default() -> Self {
         let [openflow, peer, admin, http] =
             [6653, 6654, 6655, 6656].map(|port| format!("127.0.0.1:{port}"));
-        Self { openflow, peer, admin, http, advertise: None }
+        Self { openflow, peer, admin, http, advertise: None, names: Vec::new() }
     }
 }
 
@@ -177,6 +179,8 @@ pub struct LimitsSection {
     pub inbound_migrations: usize,
     /// Sessions with switches.
     pub sessions: usize,
+    /// Bytes of the cluster's declared objects, beyond which this node refuses more.
+    pub declared_bytes: usize,
 }
 
 impl Default for LimitsSection {
@@ -187,6 +191,7 @@ impl Default for LimitsSection {
             held_bytes: held.bytes,
             inbound_migrations: 16,
             sessions: 1_024,
+            declared_bytes: 128 << 20,
         }
     }
 }

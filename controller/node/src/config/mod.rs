@@ -49,6 +49,8 @@ pub struct Config {
     pub tls: Tls,
     /// Addresses advertised to others.
     pub advertised: Addresses,
+    /// Host names by which clients may address the plain-text ports, besides those of the machine and the certificate.
+    pub host_names: Vec<String>,
     /// Initial members, this node included, with their peer addresses (`host:port`); empty for a node that joins later.
     pub members: BTreeMap<NodeId, String>,
     /// Intervals and timeouts.
@@ -129,6 +131,8 @@ pub struct Limits {
     pub inbound_migrations: usize,
     /// Sessions with switches.
     pub sessions: usize,
+    /// Bytes of the cluster's declared objects, beyond which this node refuses more.
+    pub declared_bytes: usize,
 }
 
 /// Packet-in rate limits.
@@ -274,6 +278,7 @@ impl TryFrom<File> for Config {
             listen,
             tls,
             advertised: listen.advertised(&own),
+            host_names: host_names(&file.listen, &own)?,
             members,
             timing: Timing::try_from(&file.timing)?,
             limits: Limits::try_from(&file.limits)?,
@@ -498,6 +503,13 @@ impl TryFrom<&file::LimitsSection> for Limits {
                 65_536,
             )?,
             sessions: within("limits.sessions", section.sessions, 1, 65_536)?,
+            // Half of the largest snapshot that a node accepts.
+            declared_bytes: within(
+                "limits.declared_bytes",
+                section.declared_bytes,
+                1 << 16,
+                1 << 29,
+            )?,
         })
     }
 }
@@ -510,6 +522,19 @@ impl TryFrom<file::LogSection> for Log {
         let level = directives(&level).map_err(|why| ConfigError::new("log.level", why))?;
         Ok(Self { format, level })
     }
+}
+
+/// Returns `listen.names`, `listen.advertise`, and the host of the node's `own` peer address.
+fn host_names(listen: &file::ListenSection, own: &str) -> Result<Vec<String>, ConfigError> {
+    let is_allowed = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
+    if let Some(name) = listen.names.iter().find(|it| it.is_empty() || !it.chars().all(is_allowed))
+    {
+        let problem =
+            format!("expected a host name without a port, like baton.example.org, not {name:?}");
+        return Err(ConfigError::new("listen.names", problem));
+    }
+    let own = own.rsplit_once(':').map(|(host, _)| host.to_owned());
+    Ok(listen.names.iter().chain(&listen.advertise).cloned().chain(own).collect())
 }
 
 fn within(key: &str, value: usize, min: usize, max: usize) -> Result<usize, ConfigError> {

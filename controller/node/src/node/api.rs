@@ -11,7 +11,6 @@ use crate::registry::Registry;
 use crate::transport::security::Security;
 use consensus::{Consensus, Revision, StateChange};
 use migration::ownership::Ownership;
-use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -34,8 +33,8 @@ pub trait Api: Send + Sync {
     /// Serves metrics and health.
     fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving;
 
-    /// Serves metrics and health while the node waits for disk space under `dir`.
-    fn serve_waiting(&self, listener: TcpListener, dir: PathBuf, metrics: Metrics) -> Serving;
+    /// Serves metrics and health while the node waits for disk space.
+    fn serve_waiting(&self, listener: TcpListener, config: &Config, metrics: Metrics) -> Serving;
 }
 
 /// A running server. Its error stops the node.

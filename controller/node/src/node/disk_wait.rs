@@ -21,7 +21,7 @@ pub(super) async fn wait_for_space(
     // Otherwise the service manager's start timeout would expire.
     service::notify(service::State::Ready);
     let metrics = Metrics::of(config.node, &config.data_dir);
-    let server = api.serve_waiting(listener, config.data_dir.clone(), metrics);
+    let server = api.serve_waiting(listener, config, metrics);
     tokio::select! {
         error = server => Err(RunError::Server { what: "the HTTP server", error: ended(error) }),
         () = stop => Ok(false),

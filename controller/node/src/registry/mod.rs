@@ -16,8 +16,12 @@ pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
 pub(crate) use mailbox::{Mail, Mailbox};
+pub(crate) use query::refused_with;
+pub use query::{
+    QUERY_TIMEOUT, decode_reply, encode_deletions, encode_query, is_refused_with, query_switch,
+    remove, run_query,
+};
 pub(crate) use query::{Query, QueryResult, Removal};
-pub use query::{decode_reply, encode_deletions, encode_query, query_switch, remove, run_query};
 pub use report::{describe_state, own_loads, own_session, own_states};
 use unplugged::Unplugged;
 pub(crate) use usage::Smoother;

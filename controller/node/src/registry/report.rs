@@ -57,7 +57,7 @@ pub fn describe_state(state: &State) -> (&'static str, String) {
 }
 
 /// How long a session has to answer.
-const REPLY_TIMEOUT: Duration = Duration::from_millis(400);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Returns the load of the switches whose packet-ins this node answers.
 pub fn own_loads(node: NodeId, registry: &Registry) -> Loads {

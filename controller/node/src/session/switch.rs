@@ -42,8 +42,9 @@ impl Switch {
         let app = if config.answer_arp { app } else { app.without_answers() };
         *shared.port_names() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
+        let queries = Queries::new(info.version);
         let seat = Seat::new(&mut Driver { io, state: &mut state }, info, app, settings);
-        Self { seat, state, queries: Queries::default(), guest, checked: 0 }
+        Self { seat, state, queries, guest, checked: 0 }
     }
 
     pub(crate) fn dpid(&self) -> Dpid {
@@ -69,7 +70,7 @@ impl Switch {
             }
         }
         if self.queries.handle_frame(frame) {
-            return;
+            return self.queries.advance(|message| io.send(message));
         }
         if self.with_guest(io, |guest, ctx| guest.handle_frame(ctx, frame)) == Some(true) {
             return;
@@ -131,7 +132,8 @@ impl Switch {
 
     /// Sends a multipart request.
     pub(crate) fn query(&mut self, io: &mut SwitchIo, query: Query) {
-        self.queries.send(&mut Driver { io, state: &mut self.state }, query);
+        self.queries.add(query);
+        self.queries.advance(|message| io.send(message));
     }
 
     /// Deletes flows; returns whether this node is allowed to.

@@ -8,13 +8,10 @@ use crate::tenancy::TENANT_METHODS;
 use baton_node::audit::{Audit, Principal};
 use baton_node::transport::grpc::Caller;
 use baton_pki::tls::{Identity, Role};
-use baton_proto::MAX_REQUEST;
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
-use tokio::time::timeout;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
@@ -65,19 +62,12 @@ impl<S: NamedService> NamedService for Guard<S> {
     const NAME: &'static str = S::NAME;
 }
 
-/// Summarizes a refused request. The timeout keeps the caller from holding resources.
+/// Summarizes a refused request, which [`crate::limits`] has read whole.
 async fn read(method: &str, mut body: Body) -> Summary {
     let mut bytes = Vec::new();
-    let all = async {
-        while let Some(Ok(frame)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-            bytes.extend_from_slice(frame.data_ref().map_or(&[][..], |data| &data[..]));
-            if bytes.len() > MAX_REQUEST {
-                return;
-            }
-        }
-    };
-    // A partial body may be enough.
-    let _ = timeout(TIMEOUT, all).await;
+    while let Some(Ok(frame)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
+        bytes.extend_from_slice(frame.data_ref().map_or(&[][..], |data| &data[..]));
+    }
     // A message has a flag and its length before it (gRPC over HTTP/2, Length-Prefixed-Message).
     bytes.get(5..).and_then(|message| summarize(method, message)).unwrap_or_default()
 }
@@ -145,9 +135,6 @@ fn article(role: Role) -> &'static str {
         Role::Operator | Role::Admin => "an",
     }
 }
-
-/// Time to read the body of a refused request.
-const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Every method, its minimum role, and its name on the command line.
 const METHODS: [(&str, Role, &str); 39] = [

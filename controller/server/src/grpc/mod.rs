@@ -7,7 +7,7 @@ use super::tenancy::Scope;
 use baton_node::audit::Audit;
 use baton_proto::admin::admin_server::{Admin, AdminServer};
 use baton_proto::admin::*;
-use baton_proto::{MAX_REPLY, MAX_REQUEST};
+use baton_proto::{MAX_BULK_REQUEST, MAX_REPLY};
 use guard::Guard;
 pub(super) use guard::permit;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status};
 /// Returns the service behind its role check.
 pub(super) fn guarded(service: Arc<Service>, audit: Audit) -> Guard<AdminServer<Service>> {
     let service = AdminServer::from_arc(service)
-        .max_decoding_message_size(MAX_REQUEST)
+        .max_decoding_message_size(MAX_BULK_REQUEST)
         .max_encoding_message_size(MAX_REPLY);
     Guard { audit, service }
 }

@@ -27,6 +27,7 @@ impl Ofctl {
         self.permit(&incoming, "Declare", summarize(&incoming, dpid.as_ref()))?;
         let (what, command) = command_in(&incoming.path)?;
         let body = incoming.body.clone()?;
+        check_nothing_is_ignored(&incoming, command, &body)?;
         let dpid =
             dpid.ok_or_else(|| Refusal::invalid("the body: the field \"dpid\" is missing"))?;
         let switch = self.switch(&incoming, &dpid).await?;
@@ -77,11 +78,33 @@ impl Ofctl {
     }
 }
 
+/// Refuses a query, and a body for `clear`. Ryu ignores both, so a change would do more than its author meant.
+fn check_nothing_is_ignored(
+    incoming: &Incoming,
+    command: &str,
+    body: &Value,
+) -> Result<(), Refusal> {
+    if incoming.parts.uri.query().is_some_and(|query| !query.is_empty()) {
+        let why = "changes under /stats/ take no query: nothing was changed; for a dry run, use /v1/switches/{dpid}/declared";
+        return Err(Refusal::invalid(why));
+    }
+    let dpid = |value: &Value| super::json::read_number::<u64>("dpid", value).ok();
+    let in_path = incoming.part(2).and_then(|part| dpid(&part));
+    let repeats_path = |(name, value): (&String, &Value)| name == "dpid" && dpid(value) == in_path;
+    let is_empty = body.is_null() || body.as_object().is_some_and(|it| it.iter().all(repeats_path));
+    if command == "clear" && !is_empty {
+        let why = "clear deletes all flows of scripts, and takes no body: nothing was changed; to delete some, use /stats/flowentry/delete";
+        return Err(Refusal::invalid(why));
+    }
+    Ok(())
+}
+
 /// Returns the entry type and the command in a path.
 fn command_in(path: &[String]) -> Result<(&str, &str), Refusal> {
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     match path[..] {
         ["flowentry", "clear", _] => Ok(("flowentry", "clear")),
+        ["groupentry" | "meterentry", "clear"] => Err(refusal(&path.join("/"))),
         [what @ ("flowentry" | "groupentry" | "meterentry"), command] => Ok((what, command)),
         ["portdesc", _] => Err(Refusal::unsupported("Baton does not change the settings of ports")),
         _ => Err(refusal(path.first().unwrap_or(&""))),

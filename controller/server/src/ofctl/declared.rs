@@ -32,8 +32,8 @@ pub(super) struct Scripted {
     pub(super) objects: Vec<Object>,
     /// Indices of flows by default name: table, priority and match.
     by_default_name: BTreeMap<String, usize>,
-    /// The names of all declared flows, in their order.
-    names: Vec<String>,
+    /// Indices of flows by their cookie at the switch.
+    by_cookie: BTreeMap<u64, usize>,
 }
 
 /// Returns the name under which a script's object is declared.
@@ -67,15 +67,17 @@ impl Scripted {
         all: impl Iterator<Item = (ObjectKind, &'o str, &'o str)>,
     ) -> Self {
         let mut scripted = Self { revision, ..Self::default() };
+        let all: Vec<_> = all.collect();
+        let flows = all.iter().filter(|(kind, ..)| *kind == ObjectKind::Flow);
+        let mut cookies = cookie::of_names(flows.map(|(_, name, _)| *name)).into_iter();
         for (kind, name, text) in all {
-            if kind == ObjectKind::Flow {
-                scripted.names.push(name.to_owned());
-            }
+            let at_switch = if kind == ObjectKind::Flow { cookies.next() } else { None };
             // Specs in the log are valid.
             let Some((cookie, spec)) = cookie_in(name).zip(Spec::read(kind, text).ok()) else {
                 continue;
             };
-            if kind == ObjectKind::Flow {
+            if let Some(at_switch) = at_switch {
+                scripted.by_cookie.insert(at_switch, scripted.objects.len());
                 scripted.by_default_name.insert(spec.usual_name(), scripted.objects.len());
             }
             scripted.objects.push(Object { name: name.to_owned(), spec, cookie });
@@ -89,13 +91,9 @@ impl Scripted {
             return flow;
         }
         let place = Spec::reported(&flow).usual_name();
-        let object = match self.by_default_name.get(&place) {
-            Some(at) => self.objects.get(*at),
-            // The switch describes the flow in another way.
-            None => cookie::find(flow.cookie, self.names.iter().map(String::as_str))
-                .and_then(|name| self.objects.iter().find(|object| object.name == name)),
-        };
-        match object {
+        // The switch may describe the flow in another way.
+        let index = self.by_default_name.get(&place).or_else(|| self.by_cookie.get(&flow.cookie));
+        match index.and_then(|index| self.objects.get(*index)) {
             Some(Object { spec: Spec::Flow(requested), cookie, .. }) => {
                 // The switch has only the rest of the hard timeout, if it got the flow late.
                 let FlowMod { flags, hard_timeout, .. } = *requested;

@@ -20,6 +20,7 @@ mod select;
 mod settle;
 
 use super::grpc::{Service, permit};
+use super::limits::too_large;
 use super::operations::Summary;
 use axum::Router;
 use axum::body::to_bytes;
@@ -77,9 +78,7 @@ impl Incoming {
         let path = parts.uri.path().split('/').skip(2).map(str::to_owned).collect();
         let body = match to_bytes(body, MAX_REQUEST).await {
             Ok(bytes) => python::read(&bytes).map_err(Refusal::from),
-            Err(_) => Err(Refusal::invalid(format!(
-                "the body has more than {MAX_REQUEST} bytes, or ended early"
-            ))),
+            Err(_) => Err(too_large(MAX_REQUEST).into()),
         };
         Self { parts, path, body }
     }

@@ -2,11 +2,9 @@
 
 use super::{Incoming, Ofctl, Refusal, Switch};
 use crate::tenancy::Scope;
-use baton_proto::admin::ShowSwitchRequest;
-use baton_proto::admin::admin_server::Admin;
-use openflow::{Dpid, MultipartReplyBody, MultipartRequestBody};
+use baton_node::registry::is_refused_with;
+use openflow::{Dpid, ErrorCode, MultipartReplyBody, MultipartRequestBody};
 use serde_json::Value;
-use tonic::Code;
 
 impl Ofctl {
     /// Finds a connected switch by its datapath id in Ryu's notation.
@@ -17,30 +15,41 @@ impl Ofctl {
     ) -> Result<Switch, Refusal> {
         let dpid = Dpid(super::json::read_number("dpid", dpid)?);
         Scope::of(&incoming.request(()), &self.service.0.node).check(&dpid.to_string())?;
-        if let Some(session) = self.service.0.node.registry.session(dpid) {
-            return Ok(Switch { dpid, version: session.version });
-        }
-        let query =
-            incoming.request(ShowSwitchRequest { dpid: dpid.to_string(), linearizable: false });
-        let shown = self.service.show_switch(query).await?.into_inner();
-        let version =
-            shown.seats.iter().find_map(|seat| seat.session.as_ref()?.version.parse().ok());
+        let version = self.service.0.version_of(dpid).await?;
         let version = version.ok_or_else(|| {
             Refusal::not_found(format!("no node has a session with switch {}", dpid.0))
         })?;
         Ok(Switch { dpid, version })
     }
 
-    /// Queries a switch. A refusal gives an empty reply, as with Ryu.
+    /// Queries a switch. If it refuses because it has no such objects, the reply is empty, as with Ryu.
     pub(super) async fn ask(
         &self,
         dpid: Dpid,
         body: MultipartRequestBody,
     ) -> Result<Vec<MultipartReplyBody>, Refusal> {
-        let answer = self.service.0.ask_switch(dpid, body).await;
-        match answer {
-            Err(status) if status.code() == Code::FailedPrecondition => Ok(vec![]),
+        let absent = codes_of_absence(&body);
+        match self.service.0.ask_switch(dpid, body).await {
+            Err(status) if absent.iter().any(|code| is_refused_with(&status, *code)) => Ok(vec![]),
             answer => Ok(answer?),
         }
+    }
+}
+
+/// Returns the errors by which a switch says that it has none of the requested objects.
+fn codes_of_absence(body: &MultipartRequestBody) -> &'static [ErrorCode] {
+    use MultipartRequestBody as Body;
+    match body {
+        Body::PortStats(_) => &[ErrorCode::BAD_REQUEST_PORT],
+        Body::Queue(_) => {
+            &[ErrorCode::BAD_REQUEST_MULTIPART, ErrorCode::QUEUE_OP_PORT, ErrorCode::QUEUE_OP_QUEUE]
+        }
+        Body::Group(_)
+        | Body::GroupDesc(_)
+        | Body::GroupFeatures
+        | Body::Meter(_)
+        | Body::MeterConfig(_)
+        | Body::MeterFeatures => &[ErrorCode::BAD_REQUEST_MULTIPART, ErrorCode::BAD_REQUEST_TYPE],
+        _ => &[],
     }
 }

@@ -43,6 +43,7 @@ impl From<Status> for Refusal {
             Code::NotFound => StatusCode::NOT_FOUND,
             Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
             Code::FailedPrecondition | Code::Aborted => StatusCode::CONFLICT,
+            Code::ResourceExhausted => StatusCode::PAYLOAD_TOO_LARGE,
             Code::Unimplemented => StatusCode::NOT_IMPLEMENTED,
             Code::Unavailable | Code::DeadlineExceeded => StatusCode::SERVICE_UNAVAILABLE,
             _ => StatusCode::INTERNAL_SERVER_ERROR,

@@ -3,7 +3,7 @@
 use super::declared::{States, states};
 use super::hosts::{transit_of, vlan_of};
 use super::request::Attributed;
-use super::{Operations, parse};
+use super::{Operations, batches, parse};
 use baton_node::cluster::query::peer_of;
 use baton_node::config::Named;
 use baton_node::tasks::routes::{Routed, plan};
@@ -25,10 +25,15 @@ impl Operations {
             let changes: Vec<_> =
                 call.request.changes.iter().map(read).collect::<Result<_, _>>()?;
             let names = changes.iter().map(|(name, _)| name.clone()).collect();
+            let changes = batches::last_of_each(changes, |(name, _)| name.clone());
             self.lookup(|state| state.check_connect(&changes)).await?;
-            if !call.request.dry_run && !changes.is_empty() {
-                let reason = requester.reason.clone();
-                self.propose(requester, Op::Connect { changes, reason }).await?;
+            let (mut done, all) = (0, changes.len());
+            for changes in batches::split(changes).into_iter().filter(|_| !call.request.dry_run) {
+                let (count, reason) = (changes.len(), requester.reason.clone());
+                let proposed =
+                    self.propose(requester.clone(), Op::Connect { changes, reason }).await;
+                proposed.map_err(|status| batches::failure(status, done, all))?;
+                done += count;
             }
             Ok(proto::ConnectHostsReply { names })
         };

@@ -2,20 +2,20 @@
 
 use super::request::Attributed;
 use super::written::Changes;
-use super::{Operations, parse};
+use super::{Operations, batches, clip, parse};
 use crate::Node;
 use crate::convert::declared_of;
 use baton_node::cluster::proposal::Requester;
-use baton_node::cluster::query::{Peer, ask_each, peer_of};
+use baton_node::cluster::query::{connect, peer_of};
 use baton_node::registry::own_states;
 use baton_proto::admin as proto;
 use baton_proto::peer::SessionRequest;
-use consensus::MAX_COMMAND_BYTES;
 use migration::NodeId;
-use migration::ownership::{Declaration, Declarations, Done, ObjectKind, Op};
+use migration::ownership::{Declarations, Done, ObjectKind, Op};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -27,10 +27,8 @@ pub(crate) type Objects = ReceiverStream<Result<proto::ListDeclaredReply, Status
 const MAX_IN_REPLY: usize = 1_000;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 4;
-/// Bytes of names and specs in one log command. The rest is for the reason and other fields.
-const MAX_IN_COMMAND: usize = MAX_COMMAND_BYTES - (4 << 10);
-/// Bytes that an object takes besides its name and text.
-const OBJECT_OVERHEAD: usize = 16;
+/// Time that the owner of a switch has to report the states of its objects.
+const STATES_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Operations {
     /// Declares or withdraws flows, groups and meters of a switch.
@@ -94,21 +92,58 @@ impl Operations {
         let proto::DeclareRequest { dpid, changes, mut expects, dry_run, .. } =
             call.request.clone();
         let dpid: Dpid = parse(&dpid)?;
+        if let Some(change) = changes.iter().find(|it| it.adopts && it.spec.is_none()) {
+            let name = clip(&change.name);
+            let why =
+                format!("{name:?}: `adopts` needs a `spec`; without one it would be withdrawn");
+            return Err(Status::invalid_argument(why));
+        }
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes).await?;
+        for change in &changes {
+            let what = format!("{} {:?}", change.kind, clip(&change.name));
+            batches::check_fits(&what, change, "shorten it")?;
+        }
         let names = changes.iter().map(|it| it.name.clone()).collect();
+        let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
+        let room = match self.check_quota(dpid, &changes, &requester.actor) {
+            Ok(room) => room,
+            Err(_) => {
+                // The local state may be stale.
+                self.catch_up().await?;
+                self.check_quota(dpid, &changes, &requester.actor)?
+            }
+        };
         let checked = self.lookup(|state| {
             state.check_declare(dpid, expects, &changes)?;
             Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
         });
         let mut revision = checked.await?;
         if !dry_run {
-            for batch in batches(changes)? {
-                let op = Op::declare(dpid, expects, batch, &timeouts, requester.reason.clone());
-                revision = self.declare_batch(requester.clone(), op).await?;
-                expects = expects.map(|_| revision);
+            let (mut done, all) = (0, changes.len());
+            // A request that frees as much as it adds may exceed the quota on its way.
+            let only_adds = changes.iter().all(|it| it.spec.is_some());
+            for batch in batches::split(changes) {
+                let count = batch.len();
+                let declared = async {
+                    if done > 0 && only_adds {
+                        self.check_quota(dpid, &batch, &requester.actor)?;
+                    }
+                    let op = Op::declare(dpid, expects, batch, &timeouts, requester.reason.clone());
+                    self.declare_batch(requester.clone(), op).await
+                };
+                revision = declared.await.map_err(|status| batches::failure(status, done, all))?;
+                (expects, done) = (expects.map(|_| revision), done + count);
             }
         }
-        Ok(proto::DeclareReply { dpid: dpid.to_string(), revision, names, warnings })
+        let (growth_bytes, free_bytes) = (room.growth, Some(room.free));
+        Ok(proto::DeclareReply {
+            dpid: dpid.to_string(),
+            revision,
+            names,
+            warnings,
+            growth_bytes,
+            free_bytes,
+        })
     }
 
     async fn declare_batch(&self, requester: Requester, op: Op) -> Result<u64, Status> {
@@ -126,44 +161,22 @@ pub(super) fn kind_of(name: &str) -> Result<ObjectKind, Status> {
     })
 }
 
-/// Splits changes into batches that each fit a log command.
-fn batches(changes: Vec<Declaration>) -> Result<Vec<Vec<Declaration>>, Status> {
-    let mut batches = Vec::new();
-    let (mut batch, mut bytes) = (Vec::new(), 0);
-    for change in changes {
-        let spec = change.spec.as_ref().map_or(0, String::len);
-        let size = change.name.len() + spec + OBJECT_OVERHEAD;
-        if size > MAX_IN_COMMAND {
-            let why = format!(
-                "{} {}: {size} bytes, and {MAX_IN_COMMAND} are the most; nothing has changed",
-                change.kind, change.name
-            );
-            return Err(Status::invalid_argument(why));
-        }
-        if bytes + size > MAX_IN_COMMAND {
-            batches.push(std::mem::take(&mut batch));
-            bytes = 0;
-        }
-        bytes += size;
-        batch.push(change);
-    }
-    if !batch.is_empty() {
-        batches.push(batch);
-    }
-    Ok(batches)
-}
-
 pub(super) type States = BTreeMap<(String, String), (String, String)>;
 
 /// Asks the owner of a switch for the state of each object.
 pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
-    let own = || own_states(&node.registry, dpid);
-    let ask = move |mut peer: Peer| async move {
-        peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await
+    let answer = async {
+        match owner? {
+            (owner, _) if owner == node.id => own_states(&node.registry, dpid).await.ok(),
+            owner => {
+                let mut peer = connect(&node.security, &owner, STATES_TIMEOUT).await.ok()?;
+                let reply = peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await;
+                Some(reply.ok()?.into_inner())
+            }
+        }
     };
-    let answers =
-        ask_each(node.id, &node.security, Vec::from_iter(owner), own, ask).await.into_iter();
-    let states = answers.filter_map(|(_, answer)| answer.ok()).flat_map(|reply| reply.states);
+    // The API reports an object without a state as such.
+    let states = answer.await.into_iter().flat_map(|reply| reply.states);
     states.map(|it| ((it.kind, it.name), (it.state, it.error))).collect()
 }
 

@@ -1,18 +1,20 @@
 //! Reads the tables and counters of a switch.
 
-use super::{Operations, parse};
-use baton_node::cluster::query::{Peer, ask_each, peer_of};
-use baton_node::registry::{decode_reply, encode_query, run_query};
+use super::{Operations, offload, parse};
+use baton_node::cluster::query::{connect, peer_of};
+use baton_node::registry::{QUERY_TIMEOUT, decode_reply, encode_query, query_switch};
 use baton_proto::admin as proto;
-use baton_proto::peer::SwitchQuestion;
+use baton_proto::peer::{SessionRequest, SwitchQuestion};
+use migration::NodeId;
 use migration::ownership::Refusal;
 use network::declared::{Spec, cookie};
 use openflow::{
     Dpid, FlowStats, FlowStatsRequest, GroupId, MeterId, MultipartReplyBody, MultipartRequestBody,
-    PortNo, QueueId, QueueRequest,
+    PortNo, QueueId, QueueRequest, Version,
 };
 use std::collections::BTreeMap;
-use tonic::Status;
+use std::time::Duration;
+use tonic::{Code, Status};
 
 impl Operations {
     /// Returns flows, ports, tables, groups, meters or queues of a switch, with their counters.
@@ -22,7 +24,7 @@ impl Operations {
     ) -> Result<proto::DumpSwitchReply, Status> {
         let dpid: Dpid = parse(&request.dpid)?;
         let answer = self.ask_switch(dpid, body_of(&request.what)?).await?;
-        let rows = answer.iter().flat_map(rows).collect();
+        let rows = offload(move || answer.iter().flat_map(rows).collect()).await?;
         Ok(proto::DumpSwitchReply { answered_by: self.node.id.0, dpid: dpid.to_string(), rows })
     }
 
@@ -54,17 +56,53 @@ impl Operations {
                 None => return no_session(),
             },
         };
-        let question = encode_query(body);
-        let own = || run_query(&self.node.registry, dpid, question.clone());
-        let others = question.clone();
-        let ask = move |mut peer: Peer| {
-            let (dpid, question) = (dpid.to_string(), others.clone());
-            async move { peer.ask_switch(SwitchQuestion { dpid, question }).await }
-        };
-        let mut answers = ask_each(self.node.id, &self.node.security, vec![target], own, ask).await;
-        answers.pop().map_or_else(no_session, |(_, answer)| answer.and_then(decode_reply))
+        self.ask_through(&target, dpid, body).await
+    }
+
+    /// Returns the OpenFlow version of a switch, or `None` if no node has a session with it. A silent node is an error.
+    pub(crate) async fn version_of(&self, dpid: Dpid) -> Result<Option<Version>, Status> {
+        if let Some(session) = self.node.registry.session(dpid) {
+            return Ok(Some(session.version));
+        }
+        let connected = self.lookup(|state| {
+            let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
+            let nodes = switch.connected.keys().filter(|node| **node != self.node.id);
+            Ok(nodes.filter_map(|node| peer_of(state, *node)).collect::<Vec<_>>())
+        });
+        let mut outcome = Ok(None);
+        for node in connected.await? {
+            let session = async {
+                let mut peer = connect(&self.node.security, &node, PEER_TIMEOUT).await?;
+                peer.show_session(SessionRequest { dpid: dpid.to_string() }).await
+            };
+            match session.await {
+                Ok(session) => return Ok(session.get_ref().version.parse().ok()),
+                Err(status) if status.code() == Code::NotFound => {}
+                Err(status) => outcome = Err(status),
+            }
+        }
+        outcome
+    }
+
+    /// Asks a switch over the session of one node.
+    pub(super) async fn ask_through(
+        &self,
+        node: &(NodeId, String),
+        dpid: Dpid,
+        body: MultipartRequestBody,
+    ) -> Result<Vec<MultipartReplyBody>, Status> {
+        if node.0 == self.node.id {
+            return query_switch(&self.node.registry, dpid, body).await;
+        }
+        let question = SwitchQuestion { dpid: dpid.to_string(), question: encode_query(body) };
+        let mut peer = connect(&self.node.security, node, PEER_TIMEOUT).await?;
+        let answer = peer.ask_switch(question).await?.into_inner();
+        offload(|| decode_reply(answer)).await?
     }
 }
+
+/// Time that another node has to pass on a switch's reply.
+pub(super) const PEER_TIMEOUT: Duration = QUERY_TIMEOUT.saturating_add(Duration::from_secs(2));
 
 fn body_of(what: &str) -> Result<MultipartRequestBody, Status> {
     Ok(match what {

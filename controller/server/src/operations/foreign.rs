@@ -1,17 +1,17 @@
 //! Removes flows that other programs installed.
 
-use super::dump::{FOREIGN, whose};
+use super::dump::{FOREIGN, PEER_TIMEOUT, whose};
 use super::request::Attributed;
-use super::{Operations, parse};
-use baton_node::cluster::query::{Peer, ask_each, peer_of};
+use super::{Operations, batches, offload, parse};
+use baton_node::cluster::query::{connect, peer_of};
 use baton_node::registry::{encode_deletions, remove};
 use baton_proto::admin as proto;
-use baton_proto::peer::{Ack, FlowRemoval};
+use baton_proto::peer::FlowRemoval;
 use migration::ownership::Refusal;
 use network::declared::Spec;
-use openflow::{Dpid, FlowStats};
+use openflow::{Dpid, FlowStats, MultipartRequestBody};
 use std::collections::BTreeMap;
-use tonic::Status;
+use tonic::{Code, Status};
 
 impl Operations {
     /// Deletes undeclared flows from a switch.
@@ -41,13 +41,26 @@ impl Operations {
         };
         let flows = request.names.iter().map(find).collect::<Result<Vec<_>, Status>>()?;
         if !request.dry_run && !flows.is_empty() {
-            self.delete(dpid, encode_deletions(&flows)).await?;
-            let left = self.foreign_flows(dpid).await?;
-            if let Some(name) = request.names.iter().find(|name| left.contains_key(*name)) {
+            self.delete(dpid, &flows).await?;
+            let unconfirmed = |status: Status| {
+                let why = status.message();
+                Status::unavailable(format!(
+                    "the deletions were sent, but not confirmed ({why}); next: baton flow diff {dpid}"
+                ))
+            };
+            let left = self.foreign_flows(dpid).await.map_err(unconfirmed)?;
+            let kept: Vec<_> =
+                request.names.iter().filter(|name| left.contains_key(*name)).collect();
+            if let Some(name) = kept.first() {
                 let why = format!(
                     "switch {dpid} still has {name:?}: it refuses to delete it, or somebody puts it back"
                 );
-                return Err(Status::failed_precondition(why));
+                let removed = flows.len() - kept.len();
+                return Err(batches::failure(
+                    Status::failed_precondition(why),
+                    removed,
+                    flows.len(),
+                ));
             }
         }
         Ok(proto::RemoveFlowsReply { dpid: dpid.to_string(), names: request.names.clone() })
@@ -57,25 +70,39 @@ impl Operations {
     async fn foreign_flows(&self, dpid: Dpid) -> Result<BTreeMap<String, FlowStats>, Status> {
         let flows = self.flows(dpid).await?.into_iter();
         let named = |flow: FlowStats| (Spec::reported(&flow).usual_name(), flow);
-        Ok(flows.filter(|flow| whose(flow) == FOREIGN).map(named).collect())
+        offload(move || flows.filter(|flow| whose(flow) == FOREIGN).map(named).collect()).await
     }
 
     /// Deletes flows through the owner of a switch.
-    async fn delete(&self, dpid: Dpid, flows: Vec<Vec<u8>>) -> Result<(), Status> {
+    async fn delete(&self, dpid: Dpid, flows: &[FlowStats]) -> Result<(), Status> {
         let owner = self.lookup(|state| {
             let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
             Ok(switch.owner.and_then(|owner| peer_of(state, owner)))
         });
         let no_owner = || Status::unavailable(format!("no node owns switch {dpid} now"));
         let owner = owner.await?.ok_or_else(no_owner)?;
-        let own =
-            || async { remove(&self.node.registry, dpid, flows.clone()).await.map(|()| Ack {}) };
-        let others = flows.clone();
-        let ask = move |mut peer: Peer| {
-            let (dpid, flows) = (dpid.to_string(), others.clone());
-            async move { peer.remove_flows(FlowRemoval { dpid, flows }).await }
-        };
-        let mut answers = ask_each(self.node.id, &self.node.security, vec![owner], own, ask).await;
-        answers.pop().map_or_else(|| Err(no_owner()), |(_, answer)| answer.map(|_| ()))
+        let mut done = 0;
+        for batch in flows.chunks(MAX_DELETIONS) {
+            let deleted = async {
+                let flows = encode_deletions(batch);
+                if owner.0 == self.node.id {
+                    remove(&self.node.registry, dpid, flows).await?;
+                } else {
+                    let mut peer = connect(&self.node.security, &owner, PEER_TIMEOUT).await?;
+                    peer.remove_flows(FlowRemoval { dpid: dpid.to_string(), flows }).await?;
+                }
+                // The switch answers this after the barrier that follows the deletions. A refusal is an answer too.
+                match self.ask_through(&owner, dpid, MultipartRequestBody::Desc).await {
+                    Err(status) if status.code() != Code::FailedPrecondition => Err(status),
+                    Ok(_) | Err(_) => Ok(()),
+                }
+            };
+            deleted.await.map_err(|status| batches::failure(status, done, flows.len()))?;
+            done += batch.len();
+        }
+        Ok(())
     }
 }
+
+/// Deletions that a switch gets at once. With the longest matches they still fit a message between nodes.
+const MAX_DELETIONS: usize = 500;

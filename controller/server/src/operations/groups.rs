@@ -2,7 +2,7 @@
 
 use super::audit::MAX_REASON;
 use super::request::Attributed;
-use super::{Operations, parse, text};
+use super::{Operations, batches, parse, text};
 use balance::Links;
 use baton_proto::admin as proto;
 use migration::NodeId;
@@ -39,6 +39,7 @@ impl Operations {
     ) -> Result<proto::GroupMigration, Status> {
         let requester = self.requester(call)?;
         let (order, reason) = (self.order_of(&call.request).await?, requester.reason.clone());
+        batches::check_fits("the list of moves", &order, "move the switches in several groups")?;
         if call.request.dry_run {
             let note = Note { actor: requester.actor, reason, at_ms: 0 };
             let plan = |state: &Ownership| {

@@ -71,7 +71,14 @@ impl Operations {
         if let Some(id) = only {
             self.record(id).await?;
         }
-        Ok(self.follow(only))
+        let ((client, updates), operations) = (mpsc::channel(UPDATES), self.clone());
+        tokio::spawn(async move {
+            tokio::select! {
+                () = Follower::new(only).run(operations.node.clone(), client.clone()) => {}
+                status = operations.cut_off() => drop(client.send(Err(status)).await),
+            }
+        });
+        Ok(ReceiverStream::new(updates))
     }
 
     /// Ends a migration that has not committed.

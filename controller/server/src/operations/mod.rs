@@ -8,6 +8,7 @@
 //! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
 //! | `written` | declared objects as users write them: checks against the switch, and warnings |
 //! | `request`, `change`, `audit` | the caller of a change, its proposal to the log, and its audit record |
+//! | `batches`, `quota` | changes that need several log entries, and the room for declared objects |
 //! | `balance`, `placement`, `groups` | the balancer, placement rules, and group migrations |
 //! | `hosts`, `why` | hosts, links, paths, and packet traces |
 //! | `dump`, `foreign`, `guests`, `seats`, `loads`, `unready` | queries to other nodes |
@@ -16,6 +17,7 @@
 
 mod audit;
 mod balance;
+mod batches;
 mod change;
 mod connections;
 mod declared;
@@ -29,6 +31,7 @@ mod loads;
 mod migrations;
 mod nodes;
 mod placement;
+mod quota;
 mod remedies;
 mod request;
 mod seats;
@@ -52,18 +55,21 @@ use baton_node::health::Health;
 use migration::ownership::{Kind, Ownership, Refusal};
 use std::fmt::Display;
 use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
 use tonic::Status;
 
 /// The admin API, with one function for each request. Callers are authorized before they get here.
 #[derive(Clone)]
 pub(crate) struct Operations {
     pub(super) node: Node,
+    usage: Arc<quota::Usage>,
 }
 
 impl Operations {
     /// Returns the operations of `node`.
     pub(crate) fn new(node: Node) -> Self {
-        Self { node }
+        Self { node, usage: Arc::default() }
     }
 
     /// Returns this node's id and its last applied log index.
@@ -91,10 +97,32 @@ impl Operations {
         self.node.consensus.read_linearizable().await.map_err(unavailable)
     }
 
+    /// Waits until this node can no longer follow the log, and returns the error that ends a stream of events.
+    ///
+    /// A node that is cut off applies nothing, which a watcher cannot tell from a quiet cluster.
+    async fn cut_off(&self) -> Status {
+        loop {
+            tokio::time::sleep(CONTACT_INTERVAL).await;
+            if self.node.consensus.read_linearizable().await.is_err() {
+                return Status::unavailable(format!(
+                    "node {} has lost contact with a majority, and may miss events; next: watch at another node",
+                    self.node.id
+                ));
+            }
+        }
+    }
+
     /// Catches up for a linearizable read. Without a majority, that read fails instead of returning stale data.
     async fn catch_up_if(&self, linearizable: bool) -> Result<(), Status> {
         if linearizable { self.catch_up().await } else { Ok(()) }
     }
+}
+
+/// Runs a long computation on a blocking thread, so that other requests and the node's tasks do not wait.
+pub(super) async fn offload<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Status> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))
 }
 
 fn parse<T: FromStr<Err: Display>>(text: &str) -> Result<T, Status> {
@@ -118,5 +146,7 @@ pub(super) fn clip(text: &str) -> &str {
     &text[..text.floor_char_boundary(64)]
 }
 
+/// How often a stream of events checks that its node follows the log.
+const CONTACT_INTERVAL: Duration = Duration::from_secs(2);
 pub(super) const MAX_ACTOR: usize = 256;
 pub(super) const MAX_DEADLINE_MS: u64 = 600_000;

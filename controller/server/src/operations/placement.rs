@@ -1,7 +1,7 @@
 //! Requests on the rules that say which nodes may own which switches.
 
 use super::request::Attributed;
-use super::{Operations, clip, text};
+use super::{Operations, batches, clip, offload, text};
 use balance::{Constraints, Input, LOAD_OF_ONE, Move, NodeState, Plan, Rule};
 use baton_node::config;
 use baton_pki::utc::unix_ms;
@@ -58,7 +58,7 @@ impl Operations {
             return Ok(());
         }
         input.nodes.entry(node).or_default().state = NodeState::Draining;
-        let plan = solve(move || Plan::change(&input, &input.owned_by(node))).await?;
+        let plan = offload(move || Plan::change(&input, &input.owned_by(node))).await?;
         plan.map(drop).map_err(|why| {
             Status::failed_precondition(format!(
                 "without node {node}, {why}; next: change the placement"
@@ -75,6 +75,7 @@ impl Operations {
             || Status::invalid_argument("expected a placement; an empty one takes all rules back");
         let placement = call.request.placement.as_ref().ok_or_else(missing)?;
         let constraints = read(placement)?;
+        batches::check_fits("the placement", &constraints, "name fewer switches")?;
         self.catch_up().await?;
         let now = |state: &Ownership| {
             let pins = placement.rules.iter().filter_map(|rule| rule.node);
@@ -85,7 +86,7 @@ impl Operations {
             }
         };
         let (before, input) = self.lookup(now).await?;
-        let plan = solve(|| input.clone().check().map(|()| Plan::repair(input))).await?;
+        let plan = offload(|| input.clone().check().map(|()| Plan::repair(input))).await?;
         let plan = plan.map_err(|why| Status::failed_precondition(why.to_string()))?;
         let (added, removed) = (
             describe(&difference(&constraints, &before)),
@@ -103,11 +104,6 @@ impl Operations {
             moves: plan.moves.into_iter().map(move_of).collect(),
         })
     }
-}
-
-/// Runs the solver on a blocking thread, so that other requests do not wait.
-async fn solve<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))
 }
 
 fn move_of(Move { dpid, from, to, reason }: Move) -> proto::GroupMove {

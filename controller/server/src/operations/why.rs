@@ -8,8 +8,8 @@ use network::declared::{Spec, cookie};
 use network::trace::{Exit, Packet, Step, Trace, trace};
 use network::{HostRecord, Station, Topology, next_ports};
 use openflow::{
-    Dpid, FlowStats, GroupDesc, GroupId, MacAddr, MultipartReplyBody, MultipartRequestBody, PortNo,
-    TableId, key, ofctl,
+    Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MacAddr, MultipartReplyBody,
+    MultipartRequestBody, PortNo, TableId, key, ofctl,
 };
 use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -83,10 +83,13 @@ impl Operations {
         packet: Packet,
     ) -> Result<(proto::Visit, Vec<(Dpid, Packet)>), Status> {
         let flows = self.flows(dpid).await?;
-        // OpenFlow 1.0 has no groups.
-        let groups = self.ask_switch(dpid, MultipartRequestBody::GroupDesc(GroupId::ALL)).await;
-        let groups: Vec<GroupDesc> =
-            groups.unwrap_or_default().into_iter().flat_map(groups_of).collect();
+        let mut groups = Vec::new();
+        // A switch without groups may refuse the request.
+        if flows.iter().any(uses_group) {
+            let parts =
+                self.ask_switch(dpid, MultipartRequestBody::GroupDesc(GroupId::ALL)).await?;
+            groups.extend(parts.into_iter().flat_map(groups_of));
+        }
         let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
         let mut traced = trace(&flows, &groups, packet, TableId(0));
         let last = traced.steps.last().and_then(|step| flows.get(step.flow?));
@@ -235,6 +238,15 @@ fn dropped(trace: &Trace) -> String {
         }
         _ => "dropped: no action sends it anywhere".to_owned(),
     }
+}
+
+fn uses_group(flow: &FlowStats) -> bool {
+    flow.instructions.iter().any(|instruction| match instruction {
+        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
+            actions.iter().any(|action| matches!(action, Action::Group(_)))
+        }
+        _ => false,
+    })
 }
 
 fn groups_of(part: MultipartReplyBody) -> Vec<GroupDesc> {

@@ -2,6 +2,7 @@
 
 use super::{Route, openapi};
 use crate::operations::clip;
+use baton_node::config;
 use serde::Serialize;
 use serde_json::Value;
 use tonic::Status;
@@ -12,16 +13,17 @@ pub(super) struct Page {
     offset: usize,
     limit: Option<usize>,
     /// Fields of the items, and the values that they must have.
-    filters: Vec<(String, String)>,
+    filters: Vec<(String, Value)>,
 }
 
 impl Page {
     /// Parses the query parameters other than the request's `fields`, and refuses unknown ones.
     pub(super) fn parse(route: Route, query: &str, fields: &[&str]) -> Result<Self, Status> {
         let mut known = fields.to_vec();
-        if let Some(filters) = openapi::item_fields(route) {
+        let filters = openapi::item_fields(route);
+        if let Some(filters) = filters {
             known.extend_from_slice(&["offset", "limit"]);
-            known.extend_from_slice(&filters);
+            known.extend(filters.keys().map(String::as_str));
         }
         let mut page = Self::default();
         for (name, value) in form_urlencoded::parse(query.as_bytes()) {
@@ -34,7 +36,10 @@ impl Page {
                 name if !known.contains(&name) => return Err(unknown(clip(name), &known)),
                 "offset" => page.offset = number()?,
                 "limit" => page.limit = Some(number()?),
-                name => page.filters.push((name.to_owned(), value.to_string())),
+                name => {
+                    let schema = filters.and_then(|it| it.get(name)).unwrap_or(&Value::Null);
+                    page.filters.push((name.to_owned(), filter(name, schema, &value)?));
+                }
             }
         }
         Ok(page)
@@ -48,7 +53,9 @@ impl Page {
         let mut reply = serde_json::to_value(reply)?;
         let fields = reply.as_object_mut();
         if let Some(list) = fields.and_then(|it| it.values_mut().find_map(Value::as_array_mut)) {
-            list.retain(|item| self.filters.iter().all(|(name, text)| equals(&item[name], text)));
+            list.retain(|item| {
+                self.filters.iter().all(|(name, value)| matches(&item[name], value))
+            });
             list.drain(..self.offset.min(list.len()));
             list.truncate(self.limit.unwrap_or(usize::MAX));
         }
@@ -64,14 +71,35 @@ fn unknown(name: &str, known: &[&str]) -> Status {
     Status::invalid_argument(format!("unknown query parameter `{name}`; {hint}"))
 }
 
-/// Returns whether a field has the value that a query gives as `text`.
-fn equals(field: &Value, text: &str) -> bool {
-    match field {
-        Value::String(string) => string == text,
-        Value::Null => text.is_empty(),
-        float if float.is_f64() => float.as_f64() == text.parse::<f64>().ok(),
-        other => text.parse::<Value>().is_ok_and(|value| value == *other),
+/// Reads the value of a filter. One that the field can never have is an error, since it would give an empty list.
+fn filter(name: &str, schema: &Value, text: &str) -> Result<Value, Status> {
+    let (required, json) = (openapi::without_null(schema), text.parse::<Value>().ok());
+    let is_null = text.is_empty() || text == "null" && required["type"] != "string";
+    if is_null && required != schema {
+        return Ok(Value::Null);
     }
+    let (value, expected) = match required["type"].as_str() {
+        Some("array") => match json.filter(Value::is_array) {
+            Some(whole) => return Ok(whole),
+            None => return filter(name, &required["items"], text),
+        },
+        Some("string") if ["dpid", "from", "to"].contains(&name) => {
+            (config::switch(text).map(|dpid| dpid.to_string().into()), "a switch")
+        }
+        Some("string") if name == "mac" => return Ok(text.to_ascii_lowercase().into()),
+        Some("string") => return Ok(text.into()),
+        Some("boolean") => (json.filter(Value::is_boolean), "true or false"),
+        Some("integer") => (text.parse::<u64>().ok().map(Value::from), "a whole number"),
+        Some("number") => (text.parse::<f64>().ok().map(Value::from), "a number"),
+        _ => (json.filter(Value::is_object), "a JSON object"),
+    };
+    let why = || format!("query parameter `{name}`: expected {expected}, not {:?}", clip(text));
+    value.ok_or_else(|| Status::invalid_argument(why()))
+}
+
+/// Returns whether a field is `value`, or is a list that contains it.
+fn matches(field: &Value, value: &Value) -> bool {
+    field == value || field.as_array().is_some_and(|list| list.contains(value))
 }
 
 #[cfg(test)]
@@ -100,6 +128,29 @@ mod tests {
             let text = page.render(&reply((1..=5).collect())).unwrap();
             assert_eq!(text, reply(expected).to_string(), "{query}");
         }
-        assert!(equals(&json!(2.0), "2") && equals(&Value::Null, ""));
+    }
+
+    #[test]
+    fn a_filter_has_the_type_of_its_field() {
+        let finds = |method, query: &str, item: Value| {
+            let page = Page::parse(Route { verb: "get", path: "", method }, query, &[]);
+            page.map(|page| page.render(&json!({ "list": [item] })).unwrap() != r#"{"list":[]}"#)
+        };
+        for (method, query, item) in [
+            ("ListSwitches", "connected=2", json!({ "connected": [1, 2] })),
+            ("ListSwitches", "connected=[1,2]", json!({ "connected": [1, 2] })),
+            ("ListSwitches", "dpid=s16", json!({ "dpid": "0000000000000010" })),
+            ("ListSwitches", "migration=", json!({ "migration": null })),
+            ("ListHosts", "addresses=10.0.0.1", json!({ "addresses": ["10.0.0.1"] })),
+            ("ListHosts", "mac=0A:00:00:00:00:01", json!({ "mac": "0a:00:00:00:00:01" })),
+            ("ListLoads", "processor=2", json!({ "processor": 2.0 })),
+        ] {
+            assert!(finds(method, query, item).unwrap(), "{query}");
+        }
+        assert!(!finds("ListSwitches", "connected=3", json!({ "connected": [1, 2] })).unwrap());
+        for query in ["id=two", "id=", "cordoned=yes", "drain=1"] {
+            let error = finds("ListNodes", query, json!({})).unwrap_err();
+            assert!(error.message().contains("expected"), "{query}: {error}");
+        }
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! [`routes`] has every route. Errors are `application/problem+json` (RFC 9457).
 
+mod body;
 mod list;
 mod openapi;
 mod origin;
@@ -14,6 +15,8 @@ mod request;
 mod routes;
 mod streams;
 
+#[cfg(test)]
+pub(super) use openapi::document;
 pub use origin::is_same_origin;
 pub use problem::of as problem;
 pub(super) use routes::router;
@@ -24,6 +27,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use baton_node::audit::Audit;
 use baton_node::transport::grpc::Caller;
+use baton_proto::{MAX_BULK_REQUEST, MAX_REQUEST};
 use list::Page;
 use prost::Message;
 use serde::Serialize;
@@ -39,6 +43,16 @@ impl Route {
             "MigrateGroup" => &[("parallel", "4")],
             "DrainNode" => &[("parallel", "4"), ("deadline_ms", "60000")],
             _ => &[],
+        }
+    }
+
+    /// Returns the maximum size of a request's body.
+    fn max_body(self) -> usize {
+        match self.method {
+            "Declare" | "RemoveFlows" | "ConnectHosts" | "MigrateGroup" | "SetPlacement" => {
+                MAX_BULK_REQUEST
+            }
+            _ => MAX_REQUEST,
         }
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 
 /// Returns the document, in OpenAPI 3.1.
-pub(super) fn document() -> &'static str {
+pub(crate) fn document() -> &'static str {
     static DOCUMENT: LazyLock<String> = LazyLock::new(|| describe(ROUTES).to_string());
     &DOCUMENT
 }
@@ -16,20 +16,37 @@ static SERVICE: LazyLock<Value> = LazyLock::new(|| {
     serde_json::from_str(baton_proto::ADMIN_SCHEMAS).expect("the build writes valid JSON")
 });
 
-/// Returns the fields of the items that a route lists, or `None` if it has no pages and filters.
-pub(super) fn item_fields(route: Route) -> Option<Vec<&'static str>> {
-    let service: &'static Value = &SERVICE;
-    let fields = |message: &str| service["schemas"][message]["properties"].as_object();
-    let reply = service["methods"][route.method]["output"].as_str()?;
-    let item = match (route.verb, route.method) {
-        ("get", "ListDeclared") => reply,
+/// Returns the schemas of the fields of a route's request.
+pub(super) fn request_fields(route: Route) -> Option<&'static Map<String, Value>> {
+    fields(SERVICE["methods"][route.method]["input"].as_str()?)
+}
+
+/// Returns the schemas of the fields of the message that `schema` refers to, if it refers to one.
+pub(super) fn referred_fields(schema: &Value) -> Option<&'static Map<String, Value>> {
+    fields(schema["$ref"].as_str()?.rsplit('/').next()?)
+}
+
+/// Returns the schemas of the fields of the items that a route lists, or `None` if it has no pages and filters.
+pub(super) fn item_fields(route: Route) -> Option<&'static Map<String, Value>> {
+    static NONE: LazyLock<Map<String, Value>> = LazyLock::new(Map::new);
+    let reply = fields(SERVICE["methods"][route.method]["output"].as_str()?)?;
+    match (route.verb, route.method) {
+        ("get", "ListDeclared") => Some(reply),
         ("get", method) if method != "Watch" => {
-            let list = fields(reply)?.values().find(|field| field["type"] == "array")?;
-            list["items"]["$ref"].as_str().unwrap_or_default().rsplit('/').next()?
+            let list = reply.values().find(|field| field["type"] == "array")?;
+            Some(referred_fields(&list["items"]).unwrap_or(&NONE))
         }
-        _ => return None,
-    };
-    Some(fields(item).into_iter().flatten().map(|(name, _)| name.as_str()).collect())
+        _ => None,
+    }
+}
+
+/// Returns the schema of a field's value if it is not null.
+pub(super) fn without_null(schema: &Value) -> &Value {
+    schema["oneOf"].get(0).unwrap_or(schema)
+}
+
+fn fields(message: &str) -> Option<&'static Map<String, Value>> {
+    SERVICE["schemas"][message]["properties"].as_object()
 }
 
 fn describe(routes: &[Route]) -> Value {

@@ -29,7 +29,7 @@ fn http_code(code: Code) -> StatusCode {
         Code::FailedPrecondition | Code::Aborted | Code::AlreadyExists => StatusCode::CONFLICT,
         // Events that are no longer kept.
         Code::OutOfRange => StatusCode::GONE,
-        Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
+        Code::ResourceExhausted => StatusCode::PAYLOAD_TOO_LARGE,
         Code::Unimplemented => StatusCode::NOT_IMPLEMENTED,
         Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         Code::DeadlineExceeded | Code::Cancelled => StatusCode::GATEWAY_TIMEOUT,

@@ -1,12 +1,13 @@
 //! A request's message, from the path, the query and the body.
 
-use super::Route;
 use super::list::Page;
+use super::{Route, body};
+use crate::limits::too_large;
+use crate::operations::clip;
 use axum::body::to_bytes;
 use axum::extract::{FromRequestParts, Query, RawPathParams, Request};
 use axum::http::Uri;
 use baton_node::config;
-use baton_proto::MAX_REQUEST;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -20,9 +21,8 @@ pub(super) async fn read<Q: DeserializeOwned + Serialize>(
     let (mut parts, body) = request.into_parts();
     let path = RawPathParams::from_request_parts(&mut parts, &()).await;
     let path = path.map_err(|error| invalid("path", error))?;
-    let body = to_bytes(body, MAX_REQUEST).await;
-    let body =
-        body.map_err(|_| invalid("body", format!("truncated, or over {MAX_REQUEST} bytes")))?;
+    // The body has arrived whole, so only its size can fail.
+    let body = to_bytes(body, route.max_body()).await.map_err(|_| too_large(route.max_body()))?;
     parse(route, &Vec::from_iter(&path), parts.uri.query().unwrap_or_default(), &body)
 }
 
@@ -41,14 +41,19 @@ fn parse<Q: DeserializeOwned + Serialize>(
         return Ok((message, page));
     }
     let malformed = |error: serde_json::Error| invalid("body", error);
+    body::check(route, body).map_err(malformed)?;
     let body: Map<String, Value> = serde_json::from_slice(body).map_err(malformed)?;
-    for (name, value) in &body {
-        let Some(known) = fields.get(name) else {
-            let why = format!("there is no field {name:?}; expected {}", names.join(", "));
-            return Err(invalid("body", why));
-        };
-        if path.iter().any(|(field, _)| *field == name.as_str()) && known != value {
-            return Err(invalid("body", format!("{name} is {value}, and {known} in the path")));
+    let in_path = path.iter().map(|&(name, _)| (name.into(), "path"));
+    let in_query = form_urlencoded::parse(query.as_bytes()).map(|(name, _)| (name, "query"));
+    for (name, place) in in_path.chain(in_query) {
+        if let (Some(known), Some(value)) = (fields.get(&*name), body.get(&*name))
+            && known != value
+        {
+            let value = value.to_string();
+            return Err(invalid(
+                "body",
+                format!("{name} is {}, and {known} in the {place}", clip(&value)),
+            ));
         }
     }
     fields.extend(body);
@@ -108,6 +113,7 @@ mod tests {
             ("2", "{", "EOF"),
             ("2", "[]", "expected a map"),
             ("2", r#"{"raeson": "x"}"#, "no field \"raeson\"; expected"),
+            ("2", r#"{"dry_run": true, "dry_run": false}"#, "given twice"),
             ("2", r#"{"node": 3}"#, "node is 3, and 2 in the path"),
             ("2", r#"{"reason": 3}"#, "expected a string"),
         ] {

@@ -11,7 +11,7 @@ use baton_proto::admin::{self as proto};
 use serde::Serialize;
 use std::convert::Infallible;
 use tokio_stream::{Stream, StreamExt};
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// Everything that is declared.
 #[derive(Serialize)]
@@ -99,7 +99,12 @@ fn to_sse(
                 Event::default().id(event.revision.to_string()).data(text)
             }
             Err(status) => {
-                Event::default().event("error").data(status.message().replace(['\n', '\r'], " "))
+                let why = status.message().replace(['\n', '\r'], " ");
+                match status.code() {
+                    Code::OutOfRange => Event::default().event("error").data(why),
+                    // Clients take an error event for a gap, and start again. After a plain end they resume.
+                    _ => Event::default().comment(why),
+                }
             }
         };
         Ok(event)

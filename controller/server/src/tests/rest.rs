@@ -1,4 +1,4 @@
-//! REST queries at a real admin port.
+//! REST queries and headers at a real admin port.
 
 use super::Bench;
 use baton_proto::http::{Request, send};
@@ -6,10 +6,18 @@ use serde_json::Value;
 
 /// Sends a request like `GET /v1/nodes`, and returns the status and the body.
 async fn call(bench: &Bench, line: &str) -> (u16, Value) {
+    call_with(bench, line, String::new()).await
+}
+
+/// The same with a body. An answer that is not JSON becomes a string.
+pub(super) async fn call_with(bench: &Bench, line: &str, body: String) -> (u16, Value) {
     let (verb, uri) = line.split_once(' ').unwrap();
-    let request = Request::builder().method(verb).uri(uri).body(String::new()).unwrap();
-    let response = send(&bench.address, request, 1 << 20).await.unwrap();
-    (response.status().as_u16(), response.body().parse().unwrap())
+    let request = Request::builder().method(verb).uri(uri).body(body).unwrap();
+    let response = send(&bench.address, request, 64 << 20).await.unwrap();
+    (
+        response.status().as_u16(),
+        response.body().parse().unwrap_or_else(|_| response.body().as_str().into()),
+    )
 }
 
 #[tokio::test]
@@ -33,4 +41,38 @@ async fn an_invalid_query_is_refused_before_the_operation_runs() {
     let (_, list) = call(&bench, "GET /v1/nodes?id=2&cordoned=false&peer=127.0.0.1%3A1").await;
     assert_eq!(list["nodes"][0]["id"], 2, "{list}");
     assert_eq!(call(&bench, "GET /v1/switches/dec%3A10/history").await.0, 200);
+}
+
+#[tokio::test]
+async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
+    let bench = Bench::with_switch().await;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let http = listener.local_addr().unwrap().to_string();
+    tokio::spawn(crate::http::serve(listener, bench.node.clone(), bench.node.metrics.clone()));
+    let admin = &bench.address;
+    for (address, path) in [
+        (admin, "/v1/nodes"),
+        (admin, "/stats/switches"),
+        (&http, "/ui/v1/nodes"),
+        (&http, "/metrics"),
+    ] {
+        for (host, status) in [
+            ("node1.example:1", 200),
+            ("localhost", 200),
+            ("[::1]:1", 200),
+            ("other.example:1", 403),
+        ] {
+            let request = Request::get(path).header("host", host).body(String::new()).unwrap();
+            assert_eq!(
+                send(address, request, 1 << 20).await.unwrap().status(),
+                status,
+                "{host}{path}"
+            );
+        }
+    }
+    for (name, value) in [("host", "other.example"), ("origin", "http://other.example")] {
+        let request = Request::post("/baton.admin.v1.Admin/Status").header(name, value);
+        let response = send(admin, request.body("\0".repeat(5)).unwrap(), 1 << 20).await.unwrap();
+        assert_eq!(response.status(), 403, "{name}");
+    }
 }

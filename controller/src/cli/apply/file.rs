@@ -20,17 +20,20 @@
 //! ```
 
 use super::rules::{self, MAX_RULES};
+use super::{json, limits};
 use crate::cli::exit::{Exit, Failure};
 use baton_node::config;
 use baton_proto::admin::{ConnectionChange, Declaration, Declared, Placement};
 use baton_server::read_connection;
-use migration::ownership::ObjectKind;
+use migration::ownership::{MAX_OBJECTS, MAX_SWITCHES, ObjectKind};
 use network::connection::Pair;
 use network::declared::{Spec, Written};
 use openflow::Dpid;
 use serde::Deserialize;
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, Deserializer, MapAccess, Visitor};
 use std::collections::BTreeMap;
-use std::io::Read as _;
+use std::fmt;
 use std::path::Path;
 
 /// A file, read and checked.
@@ -47,12 +50,45 @@ pub(super) struct File {
 #[serde(deny_unknown_fields)]
 struct RawFile {
     #[serde(default)]
-    switches: BTreeMap<String, Option<Objects>>,
+    switches: Switches,
     /// For every switch of the file, after its own.
     #[serde(default)]
     rules: Vec<Rule>,
     connections: Option<Vec<ConnectionChange>>,
     placement: Option<Placement>,
+}
+
+/// The section `switches`. A plain map would drop the objects of a switch that is listed twice.
+#[derive(Debug, Default)]
+struct Switches(BTreeMap<String, Option<Objects>>);
+
+impl<'de> Deserialize<'de> for Switches {
+    fn deserialize<D: Deserializer<'de>>(section: D) -> Result<Self, D::Error> {
+        section.deserialize_map(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for Switches {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some(switch) = map.next_key::<String>()? {
+            if self.0.contains_key(&switch) {
+                return Err(de::Error::custom(format!("{switch} is listed twice")));
+            }
+            if self.0.len() == MAX_SWITCHES {
+                return Err(de::Error::custom(format!(
+                    "more than {MAX_SWITCHES} switches, which is the maximum"
+                )));
+            }
+            self.0.insert(switch, map.next_value()?);
+        }
+        Ok(self)
+    }
 }
 
 /// An access rule. The first rule that matches a packet decides.
@@ -75,27 +111,47 @@ struct Objects {
 
 macro_rules! named_or_not {
     ($($name:ident: $key:ident),*) => {$(
-        #[derive(Debug, Deserialize)]
-        #[serde(untagged, deny_unknown_fields)]
-        enum $name {
-            Plain(String),
-            Named {
-                #[serde(default)]
-                name: String,
-                $key: String,
-                #[serde(default)]
-                adopt: bool,
-                #[serde(default)]
-                permanent: bool,
-            },
-        }
+        /// A name, which may be empty, a text and options. The file has the text alone, or a map.
+        #[derive(Debug, Default)]
+        struct $name(String, String, Options);
 
         impl $name {
             fn parts(self) -> (String, String, Options) {
-                match self {
-                    Self::Plain(spec) => (String::new(), spec, Options::default()),
-                    Self::Named { name, $key, adopt, permanent } => (name, $key, Options { adopt, permanent }),
+                (self.0, self.1, self.2)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(object: D) -> Result<Self, D::Error> {
+                object.deserialize_any(Self::default())
+            }
+        }
+
+        impl<'de> Visitor<'de> for $name {
+            type Value = Self;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, "a text, or a map with `name` and `{}`", stringify!($key))
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Self, E> {
+                Ok(Self(String::new(), text.to_owned(), Options::default()))
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self, A::Error> {
+                #[derive(Deserialize)]
+                #[serde(deny_unknown_fields)]
+                struct Named {
+                    #[serde(default)]
+                    name: String,
+                    $key: String,
+                    #[serde(default)]
+                    adopt: bool,
+                    #[serde(default)]
+                    permanent: bool,
                 }
+                let Named { name, $key, adopt, permanent } = Named::deserialize(MapAccessDeserializer::new(map))?;
+                Ok(Self(name, $key, Options { adopt, permanent }))
             }
         }
     )*};
@@ -128,14 +184,7 @@ pub(super) fn read(file: &Path) -> Result<File, Failure> {
         let what = format!("{}", file.display());
         Failure::new(Exit::Usage, what, why).hint("nothing has changed")
     };
-    let bytes = if file == Path::new("-") {
-        let mut bytes = Vec::new();
-        std::io::stdin().read_to_end(&mut bytes).map(|_| bytes)
-    } else {
-        std::fs::read(file)
-    };
-    let text =
-        bytes.map_err(|error| error.to_string()).and_then(|bytes| config::text::decode(&bytes));
+    let text = limits::read(file).and_then(|bytes| config::text::decode(&bytes));
     text.and_then(|text| parse(&text)).map_err(wrong)
 }
 
@@ -200,10 +249,15 @@ fn rule(rule: Rule) -> Result<(String, bool), String> {
 }
 
 pub(super) fn parse(text: &str) -> Result<File, String> {
-    // JSON is YAML too.
-    let text = &config::text::tidy(text);
+    limits::check_shape(text)?;
+    let text = &json::as_yaml(text).unwrap_or_else(|| {
+        let text = config::text::tidy(text);
+        json::as_yaml(&text).unwrap_or(text)
+    });
+    limits::check_aliases(text)?;
     let written: RawFile = serde_norway::from_str(text).map_err(|error| error.to_string())?;
-    if written.switches.is_empty()
+    let switches = written.switches.0;
+    if switches.is_empty()
         && written.connections.is_none()
         && written.placement.is_none()
         && written.rules.is_empty()
@@ -211,11 +265,17 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         return Err("it declares nothing; expected switches, connections or placement".to_owned());
     }
     let for_all = written.rules.into_iter().map(rule).collect::<Result<Vec<_>, _>>()?;
-    if written.switches.is_empty() && !for_all.is_empty() {
+    if switches.is_empty() && !for_all.is_empty() {
         return Err("rules: they apply to the switches of the file, and it names none".to_owned());
     }
+    if for_all.len() * switches.len() > MAX_OBJECTS {
+        let (rules, switches) = (for_all.len(), switches.len());
+        return Err(format!(
+            "rules: {rules} rules at {switches} switches; a cluster keeps at most {MAX_OBJECTS} objects"
+        ));
+    }
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
-    for (switch, objects) in written.switches {
+    for (switch, objects) in switches {
         let dpid = config::switch(&switch).ok_or_else(|| {
             format!("switches: {switch:?} is not a switch; expected s1, or a datapath id")
         })?;
@@ -226,8 +286,13 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         let ports =
             ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it, Options::default())));
         let all = wanted.entry(dpid).or_default();
-        all.rules = rules.into_iter().map(rule).collect::<Result<_, _>>()?;
-        all.rules.extend(for_all.iter().cloned());
+        // The same switch may appear under two spellings.
+        if all.rules.len() <= for_all.len() {
+            all.rules = rules.into_iter().map(rule).collect::<Result<_, _>>()?;
+            all.rules.extend(for_all.iter().cloned());
+        } else if !rules.is_empty() {
+            return Err(format!("switch {switch}: its rules are listed twice"));
+        }
         if all.rules.len() > MAX_RULES {
             return Err(format!(
                 "switch {switch}: {} rules; the maximum is {MAX_RULES}",

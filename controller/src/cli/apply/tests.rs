@@ -34,6 +34,13 @@ fn yaml_and_json_declare_the_same() {
 }
 
 #[test]
+fn json_escapes_and_yaml_aliases_are_read() {
+    let json = r#"{"switches": {"s1": {"flows": [{"name": "\u00e9\ud83d\ude00", "flow": "tcp,actions=drop"}]}}}"#;
+    let yaml = "switches: {s2: &all {flows: [{name: \u{e9}\u{1f600}, flow: 'tcp,actions=drop'}]}, s1: *all}";
+    assert_eq!(parse(json).unwrap()[&Dpid(1)], parse(yaml).unwrap()[&Dpid(1)]);
+}
+
+#[test]
 fn errors_name_the_place_and_what_is_wrong() {
     for (text, part) in [
         ("switches: {s1: {flow: []}}", "unknown field `flow`"),
@@ -43,6 +50,17 @@ fn errors_name_the_place_and_what_is_wrong() {
         ("connections: [{hosts: [10.0.0.1]}]", "two different hosts"),
         ("connections: [{hosts: [h1, h2]}]", "expected an address"),
         ("connections: [{host: [10.0.0.1, 10.0.0.2]}]", "unknown field `host`"),
+        (
+            "switches: {s1: {flows: [{name: a, flow: 'tcp,actions=drop', table: 1}]}}",
+            "unknown field `table`",
+        ),
+        ("switches: {s1: {groups: [{name: a, flow: b}]}}", "unknown field `flow`"),
+        ("switches: {s1: {flows: []}, s1: {}}", "s1 is listed twice"),
+        (
+            "switches: {s1: {rules: [{deny: tcp}]}, '1': {rules: [{deny: udp}]}}",
+            "rules are listed twice",
+        ),
+        (&"[".repeat(200_000), "levels of nesting"),
         ("rules: [{deny: tcp}]", "names none"),
         ("", "declares nothing"),
     ] {

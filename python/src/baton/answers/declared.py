@@ -32,6 +32,10 @@ class DeclareReply(Answer):
     """The name of each object, in the order of the request."""
     warnings: list[str] = msgspec.field(default_factory=list)
     """What the caller may not expect of these objects, a sentence each."""
+    growth_bytes: int = 0
+    """Bytes of the quota for declared objects that the request takes; negative if it frees some."""
+    free_bytes: Optional[int] = None
+    """Bytes of the quota that were free before it; `None` from releases without a quota."""
 
 
 class Declared(Answer):

@@ -52,7 +52,8 @@ impl Operations {
     /// Streams events from now on, or after a revision, until the client disconnects.
     ///
     /// # Errors
-    /// Fails if the events after that revision have left the buffer, or the log has not reached it.
+    /// Fails if the events after that revision have left the buffer, or the log has not reached it. The stream ends
+    /// with an error if this node loses contact with a majority.
     pub(crate) async fn watch(&self, request: proto::WatchRequest) -> Result<Events, Status> {
         if let Some(since) = request.since {
             self.await_revision(since).await?;
@@ -61,26 +62,28 @@ impl Operations {
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         let client = Client { sender, request, revision: request.since.unwrap_or_default() };
         let operations = self.clone();
-        tokio::spawn(async move { operations.stream(client).await });
+        tokio::spawn(async move {
+            let sender = client.sender.clone();
+            tokio::select! {
+                _ = operations.stream(client) => {}
+                status = operations.cut_off() => drop(sender.send(Err(status)).await),
+            }
+        });
         Ok(ReceiverStream::new(receiver))
     }
 
-    /// Waits until this node has applied a revision that the client saw at another node.
+    /// Waits until this node has applied a revision that the client saw at another node. A node that is cut off refuses.
     async fn await_revision(&self, revision: u64) -> Result<(), Status> {
-        let is_there = || self.progress().1 >= revision;
-        if is_there() {
-            return Ok(());
-        }
         self.catch_up().await?;
         let restored = || {
             Status::out_of_range(format!(
                 "the log has not reached revision {revision}: it was restored, or is another cluster's; watch from now on"
             ))
         };
-        is_there().then_some(()).ok_or_else(restored)
+        (self.progress().1 >= revision).then_some(()).ok_or_else(restored)
     }
 
-    async fn stream(self, mut client: Client) -> Result<(), Closed> {
+    async fn stream(&self, mut client: Client) -> Result<(), Closed> {
         let mut newest = self.node.chronicle.newest();
         let (wants_hosts, wants_loads) = (client.request.hosts, client.request.loads);
         let mut loads_due = interval(LOADS_INTERVAL);
@@ -114,7 +117,7 @@ impl Operations {
 
     fn gap(&self, revision: u64, gap: TooOld) -> Status {
         Status::out_of_range(format!(
-            "node {} keeps events after revision {}, not after {revision}: watch from now on",
+            "node {} keeps events after revision {}, not after {revision}, which is too old or precedes a restore: watch from now on",
             self.node.id, gap.after
         ))
     }

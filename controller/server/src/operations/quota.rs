@@ -1,0 +1,81 @@
+//! The quota of declared objects, which keeps the state small enough for a snapshot.
+//!
+//! The node that takes a request checks it, and the log does not. Replicas of all releases thus apply the same entries, and a
+//! larger state still opens. Concurrent requests can exceed the quota by one log entry each.
+
+use super::Operations;
+use migration::ownership::{Declaration, Declarations, MAX_OBJECTS};
+use openflow::Dpid;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use tonic::Status;
+
+/// For each switch, the revision that was measured last, and its bytes.
+#[derive(Debug, Default)]
+pub(super) struct Usage(Mutex<BTreeMap<Dpid, (u64, usize)>>);
+
+/// How a request changes the use of the quota, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Room {
+    pub(super) growth: i64,
+    /// What was free before.
+    pub(super) free: u64,
+}
+
+impl Operations {
+    /// Refuses changes that make the declared objects grow beyond the quota. No object may appear twice in `changes`.
+    pub(super) fn check_quota(
+        &self,
+        dpid: Dpid,
+        changes: &[Declaration],
+        actor: &str,
+    ) -> Result<Room, Status> {
+        let all = self.node.consensus.read(|state| state.declared().clone());
+        let (mut added, mut freed, mut declared) = (0, 0, 0);
+        for Declaration { kind, name, spec, .. } in changes {
+            let before = all.get(&dpid).and_then(|it| it.objects.get(&(*kind, name.clone())));
+            declared += usize::from(spec.is_some());
+            if before.map(|it| &it.spec) != spec.as_ref() {
+                freed += before.map_or(0, |it| size(name, &it.spec, &it.actor));
+                added += spec.as_ref().map_or(0, |spec| size(name, spec, actor));
+            }
+        }
+        let count: usize = all.values().map(|it| it.objects.len()).sum();
+        if count + declared > MAX_OBJECTS {
+            return Err(Status::failed_precondition(format!(
+                "the cluster has {count} declared objects, and keeps at most {MAX_OBJECTS}; next: delete some"
+            )));
+        }
+        let used: usize = all.iter().map(|(dpid, it)| self.usage.of(*dpid, it)).sum();
+        let quota = self.node.declared_bytes;
+        let (growth, free) = (added as i64 - freed as i64, quota.saturating_sub(used));
+        if growth <= free as i64 {
+            return Ok(Room { growth, free: free as u64 });
+        }
+        Err(Status::failed_precondition(format!(
+            "declared objects take {used} bytes, this adds {growth}, and the quota is {quota}; next: delete some, or raise \
+             limits.declared_bytes at every node"
+        )))
+    }
+}
+
+impl Usage {
+    fn of(&self, dpid: Dpid, declared: &Declarations) -> usize {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (revision, bytes) = known.entry(dpid).or_default();
+        if *revision != declared.revision {
+            let sizes =
+                declared.objects.iter().map(|((_, name), it)| size(name, &it.spec, &it.actor));
+            (*revision, *bytes) = (declared.revision, sizes.sum());
+        }
+        *bytes
+    }
+}
+
+/// Returns at least the bytes that an object takes in a snapshot.
+fn size(name: &str, spec: &str, actor: &str) -> usize {
+    name.len() + spec.len() + actor.len() + OVERHEAD
+}
+
+/// Bytes for an object's kind, lengths, time, revision and flags.
+const OVERHEAD: usize = 32;

@@ -1,0 +1,37 @@
+//! Watches at a node without a majority.
+
+use super::rest::call_with;
+use super::*;
+
+#[tokio::test]
+async fn every_watch_at_a_node_without_a_majority_ends() {
+    let bench = Bench::alone_of_two().await;
+    let mut client = bench.client().await;
+    let mut events = client.watch(proto::WatchRequest::default()).await.unwrap().into_inner();
+    let mut migrations = client
+        .watch_migrations(proto::WatchMigrationsRequest::default())
+        .await
+        .unwrap()
+        .into_inner();
+    assert!(events.message().await.unwrap().unwrap().is_present);
+    let rest = async |line| call_with(&bench, line, String::new()).await;
+    let ends = async {
+        tokio::join!(
+            events.message(),
+            migrations.message(),
+            rest("GET /v1/watch"),
+            rest("GET /v1/watch?since=0")
+        )
+    };
+    let (events, migrations, (_, stream), (resumed, _)) = timeout(TIMEOUT, ends).await.unwrap();
+    assert_eq!(
+        [events.unwrap_err().code(), migrations.unwrap_err().code()],
+        [Code::Unavailable; 2]
+    );
+    let stream = stream.as_str().unwrap();
+    assert!(
+        stream.contains(": node 1 has lost contact") && !stream.contains("event: error"),
+        "{stream}"
+    );
+    assert_eq!(resumed, 503);
+}
