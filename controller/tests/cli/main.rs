@@ -16,7 +16,7 @@ use baton_node::config::FlowTables;
 use baton_node::health::Monitor;
 use baton_node::metrics::Metrics;
 use baton_node::transport::security::Security;
-use baton_server::{Node, log_observer, serve};
+use baton_server::{HostNames, Node, log_observer, serve};
 use consensus::{Config, Consensus};
 use migration::NodeId;
 use migration::ownership::{Addresses, Command as Entry, Level, MigrationId, Op, Protocol};
@@ -309,6 +309,8 @@ impl Cluster {
             releases: Releases::default(),
             monitor: Monitor::new(std::time::Duration::ZERO),
             unsafe_protocols,
+            host_names: HostNames::new([]),
+            declared_bytes: 128 << 20,
             flow_tables: FlowTables::default(),
             feed,
             chronicle,

@@ -2,6 +2,7 @@
 
 use super::common::*;
 use serde_json::Value;
+use std::time::Duration;
 use testbed::harness::proxy::Mode;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,4 +114,20 @@ async fn status_and_doctor_name_what_has_no_redundancy_and_switches_that_are_tur
 
 fn says(texts: &Value, part: &str) -> bool {
     items(texts).any(|text| text.as_str().is_some_and(|text| text.contains(part)))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn writes_that_do_not_commit_are_a_problem_until_the_disks_answer() {
+    let mut cluster = prepare_cluster(long_leases()).await;
+    cluster.allow_slow_disks().await.unwrap();
+    cluster.form().await.unwrap();
+    let set_sync = |delay| cluster.ids().for_each(|node| cluster.set_sync(node, delay).unwrap());
+    set_sync(Duration::from_secs(8));
+    expect(&cluster, "node cordon 2 --timeout 500ms", UNHEALTHY).await;
+    let is_named = |status: &Value| says(&status["problems"], "writes do not commit");
+    let status = until_json(&cluster, "status", "the problem", is_named).await;
+    assert_eq!(status["verdict"], "unhealthy");
+    set_sync(Duration::ZERO);
+    expect(&cluster, "wait --for healthy", DONE).await;
 }
