@@ -42,6 +42,7 @@ class Table:
 
     def check(self, version):
         add_bridge(self.name, f"{self.number:016x}", version)
+        # The bridge has fail mode secure.
         vsctl("set-controller", self.name, f"tcp:127.0.0.1:{self.cluster.openflow_port(1)}")
         self.baton("wait", "--for", f"{self.name}@1", "--timeout", "50s")
         seconds = {}

@@ -1,6 +1,6 @@
 //! Limits of the requests at the admin port: their size, their number if they are large, and their time.
 
-use crate::rest::{is_same_origin, problem};
+use crate::rest::{is_same_origin, problem, too_large};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -18,13 +18,6 @@ use tonic::Status;
 /// Makes a router read each request whole before it handles it, and answer in time.
 pub(crate) fn apply(router: Router) -> Router {
     router.layer(from_fn_with_state(Arc::new(Semaphore::new(MAX_BULK_REQUESTS)), limit))
-}
-
-/// Returns the error for a body of more than `limit` bytes.
-pub(crate) fn too_large(limit: usize) -> Status {
-    Status::resource_exhausted(format!(
-        "the request has more than {limit} bytes: nothing was changed; next: send fewer objects at once"
-    ))
 }
 
 async fn limit(State(bulk): State<Arc<Semaphore>>, request: Request, next: Next) -> Response {

@@ -51,6 +51,11 @@ pub struct File {
 }
 
 impl File {
+    /// Returns a file with every key that has the same effect as this one.
+    pub fn to_text(&self) -> Result<String, toml::ser::Error> {
+        toml::to_string(self).map(|text| self.timing.comment_out_unset(text))
+    }
+
     /// Expands `~` in all paths.
     pub(super) fn expand_home(mut self) -> Result<Self, ConfigError> {
         let paths = [

@@ -96,7 +96,7 @@ fn lab_settings_and_limits_have_safe_defaults() {
 #[test]
 fn the_effective_file_round_trips() {
     let (file, config) = Config::parse("node.toml", MINIMAL, []).unwrap();
-    let written = toml::to_string(&file).unwrap();
+    let written = file.to_text().unwrap();
     assert_eq!(parse(&written), Ok(config));
 }
 

@@ -23,6 +23,22 @@ impl TimingSection {
         }
         self
     }
+
+    /// Comments out the keys that follow the round trips: in a copy of `text` they would fix the timing.
+    pub(super) fn comment_out_unset(&self, mut text: String) -> String {
+        let Fixed { leases, elections } = self.fixed;
+        for (key, is_fixed) in [
+            ("election_min_ms", elections),
+            ("election_max_ms", elections),
+            ("lease_ms", leases),
+            ("detect_ms", leases),
+        ] {
+            if !is_fixed {
+                text = text.replace(&format!("\n{key} = "), &format!("\n#{key} = "));
+            }
+        }
+        text
+    }
 }
 
 #[cfg(test)]

@@ -20,8 +20,8 @@ mod select;
 mod settle;
 
 use super::grpc::{Service, permit};
-use super::limits::too_large;
 use super::operations::Summary;
+use super::rest::too_large;
 use axum::Router;
 use axum::body::to_bytes;
 use axum::extract::{Request, State};

@@ -19,6 +19,7 @@ mod streams;
 pub(super) use openapi::document;
 pub use origin::is_same_origin;
 pub use problem::of as problem;
+pub(crate) use problem::too_large;
 pub(super) use routes::router;
 
 use super::grpc::{Service, permit};

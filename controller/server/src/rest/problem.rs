@@ -18,6 +18,13 @@ pub fn of(status: &Status) -> Response {
     (code, content, problem.to_string()).into_response()
 }
 
+/// Returns the error for a body of more than `limit` bytes.
+pub(crate) fn too_large(limit: usize) -> Status {
+    Status::resource_exhausted(format!(
+        "the request has more than {limit} bytes: nothing was changed; next: send fewer objects at once"
+    ))
+}
+
 fn http_code(code: Code) -> StatusCode {
     match code {
         Code::Ok => StatusCode::OK,

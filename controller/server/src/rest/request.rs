@@ -1,8 +1,8 @@
 //! A request's message, from the path, the query and the body.
 
 use super::list::Page;
+use super::too_large;
 use super::{Route, body};
-use crate::limits::too_large;
 use crate::operations::clip;
 use axum::body::to_bytes;
 use axum::extract::{FromRequestParts, Query, RawPathParams, Request};

@@ -24,6 +24,7 @@ async fn health_follows_readiness() {
         async || timeout(TIMEOUT, changes.message()).await.unwrap().unwrap().unwrap().status();
     assert_eq!(next().await, ServingStatus::NotServing);
     bench.propose(Op::Register { node: SOURCE, boot: 1, addresses: Addresses::default() }).await;
+    bench.propose(Op::Raise(Level::NEWEST)).await;
     assert_eq!(next().await, ServingStatus::Serving);
     assert!(client.check(of("baton.admin.v1.Admin")).await.is_ok());
     assert_eq!(client.check(of("other")).await.unwrap_err().code(), Code::NotFound);
