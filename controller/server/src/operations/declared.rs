@@ -99,10 +99,6 @@ impl Operations {
             return Err(Status::invalid_argument(why));
         }
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes).await?;
-        for change in &changes {
-            let what = format!("{} {:?}", change.kind, clip(&change.name));
-            batches::check_fits(&what, change, "shorten it")?;
-        }
         let names = changes.iter().map(|it| it.name.clone()).collect();
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
         let room = match self.check_quota(dpid, &changes, &requester.actor) {
@@ -118,6 +114,10 @@ impl Operations {
             Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
         });
         let mut revision = checked.await?;
+        for change in &changes {
+            let what = format!("{} {:?}", change.kind, clip(&change.name));
+            batches::check_fits(&what, change, "shorten it")?;
+        }
         if !dry_run {
             let (mut done, all) = (0, changes.len());
             // A request that frees as much as it adds may exceed the quota on its way.
