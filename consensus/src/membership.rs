@@ -189,9 +189,12 @@ impl Core {
         self.settled_leadership().is_none() || self.is_recent(node, &self.status().silence)
     }
 
-    /// Returns whether a member was in contact recently. A new leader assumes so.
+    /// Returns whether a member was in contact recently. A new leader assumes so, unless it knows better.
     fn in_contact(&self, node: NodeId) -> bool {
-        self.is_recent(node, &self.status().contact)
+        let status = self.status();
+        self.is_recent(node, &status.contact)
+            && self.is_recent(node, &status.silence)
+            && !status.unreachable.contains_key(&node)
     }
 
     /// Returns whether `node` is this node, or its entry in `ago` is below the detection time.

@@ -109,9 +109,10 @@ async fn a_first_member_that_lost_its_disk_does_not_found_the_cluster_again() {
 async fn what_would_cost_the_quorum_or_a_switch_is_refused_and_changes_nothing() {
     let options = Options { joiners: 2, ..long_leases() };
     let mut lab = start_with(1, options).await;
-    let owner = lab.owner(&lab.switches[0]).await.unwrap();
-    let others: Vec<u64> = lab.cluster.ids().filter(|node| *node != owner).collect();
-    let [first, second] = others[..] else { unreachable!("there are three nodes") };
+    // The first is killed later. If it led, its successor has no record of its own that it is silent.
+    let first = lab.cluster.leader().await.unwrap();
+    let (owner, second) = (lab.another(first), lab.another(lab.another(first)));
+    place(&lab, &lab.switches[0], owner).await;
     let address = lab.cluster.peer(4).to_string();
     for (call, code) in [
         (format!("node remove {owner}"), REFUSED),
