@@ -6,7 +6,7 @@ from .declared import Declaration, Declared, DeclaredChange, DeclaredObjects, De
 from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
-from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Status, Timing
+from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
 from .switches import Change, Counted, Guest, Lack, Load, Seat, Session, Switch, SwitchDetails
 
 __all__ = [
@@ -47,6 +47,7 @@ __all__ = [
     "Phases",
     "PlannedMove",
     "QuietHours",
+    "Remedy",
     "Seat",
     "Session",
     "Status",

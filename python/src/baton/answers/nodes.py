@@ -43,7 +43,7 @@ class Node(Answer):
 
     id: int
     state: str
-    """up, cordoned, draining, left (stopped in order), down, or unknown (never registered)."""
+    """up, cordoned, draining, left (stopped in order), down, unknown (never registered), or unreachable."""
     raft: str
     """leader, follower, learner (no vote yet), or none for a node that is no member."""
     owned: int
@@ -67,6 +67,8 @@ class Node(Answer):
     """Release that it runs, or empty if the answering node does not know."""
     supports: int
     """Highest cluster level that this release supports, or 0 if the answering node does not know."""
+    awaited: int = 0
+    """Switches that it had before its restart, and that are expected to connect to it again."""
 
 
 class Cordon(Answer):

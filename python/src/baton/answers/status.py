@@ -70,6 +70,13 @@ class Timing(Answer):
     nodes: list[NodeDelays]
 
 
+class Remedy(Answer):
+    """Something that needs attention, and the next step."""
+
+    what: str
+    next: str
+
+
 class Status(Answer):
     """The cluster on one screen."""
 
@@ -108,6 +115,8 @@ class Status(Answer):
     """The guests of the nodes that answer."""
     timing: Optional[Timing] = None
     """Nothing from releases before 0.3."""
+    remedies: list[Remedy] = msgspec.field(default_factory=list)
+    """What to do about some of the problems, and about each lack of redundancy."""
 
 
 class LinkCount(Answer):
