@@ -1,6 +1,6 @@
 //! The public handle of a running node.
 
-use crate::client::{Network, Peers};
+use crate::client::{Confirmations, Network, Peers};
 use crate::clock;
 use crate::config::{Config, ConfigError, Fixed, Timing};
 use crate::core::Core;
@@ -78,7 +78,8 @@ impl Consensus {
 
         let (state, resumed) = (replica.state(), log.promise());
         let peers = Peers::new(identity.clone(), data_level, &config);
-        let network = Network::new(config.node, peers.clone());
+        let confirmations = Confirmations::default();
+        let network = Network::new(config.node, peers.clone(), confirmations.clone());
         let id = config.node.0;
         let raft =
             openraft::Raft::new(id, Arc::new(openraft_config), network, log.clone(), replica)
@@ -96,6 +97,7 @@ impl Consensus {
             log,
             state,
             peers,
+            confirmations,
             lease: Lease::lapsed(),
             metrics,
             in_flight: Semaphore::new(MAX_IN_FLIGHT),

@@ -1,6 +1,6 @@
 //! State shared by the tasks of a running node.
 
-use crate::client::Peers;
+use crate::client::{Confirmations, Peers};
 use crate::clock::Instant;
 use crate::config::{Fixed, Timing};
 use crate::delays::{Inputs, RoundTrips};
@@ -38,6 +38,7 @@ pub(crate) struct Core {
     pub(crate) log: Log,
     pub(crate) state: SharedState,
     pub(crate) peers: Peers,
+    pub(crate) confirmations: Confirmations,
     pub(crate) lease: Lease,
     pub(crate) metrics: Arc<Metrics>,
     /// Limits the proposals in flight.

@@ -3,6 +3,7 @@
 //! A request is retried only if it certainly had no effect, or is a read. Otherwise its outcome is reported as unknown.
 
 use crate::client::{self, Lane};
+use crate::clock;
 use crate::core::Core;
 use crate::types::{Proposal, TypeConfig};
 use crate::wire::{Answer, Ask, Refusal};
@@ -164,14 +165,28 @@ impl Core {
         written.data.map(Answer::Applied).ok_or_else(|| Refusal::Unknown("no reply".to_owned()))
     }
 
+    /// Returns an index that covers all acknowledged entries, once a majority has confirmed that this node still leads.
     async fn read_index(&self) -> Result<Answer, Refusal> {
-        let option = LinearizerOption::from(ReadPolicy::ReadIndex);
-        match self.raft.get_read_linearizer(option.with_wait_timeout(self.timing().request)).await {
-            Ok(reader) => Ok(Answer::ReadIndex(reader.read_log_id().index())),
+        let (began, vote, limit) =
+            (clock::Instant::now(), self.log.promise(), self.timing().request);
+        let mut changes = self.leader.subscribe();
+        // This also sends heartbeats at once.
+        let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(limit);
+        let index = match self.raft.get_read_linearizer(option).await {
+            Ok(reader) => reader.read_log_id().index(),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(to))) => {
-                Err(not_leader(&to))
+                return Err(not_leader(&to));
             }
-            Err(other) => Err(Refusal::Unknown(other.to_string())),
+            Err(other) => return Err(Refusal::Unknown(other.to_string())),
+        };
+        let leader = vote.map(|vote| vote.leader_id).filter(|it| it.node_id == self.node.0);
+        let (leader, configs) = (leader.ok_or(Refusal::NotLeader(None))?, self.configs());
+        tokio::select! {
+            biased;
+            confirmed = timeout(limit, self.confirmations.wait(leader, began, &configs)) => {
+                confirmed.map(|()| Answer::ReadIndex(index)).map_err(|_| Refusal::NotLeader(None))
+            }
+            _ = changes.changed() => Err(Refusal::NotLeader(None)),
         }
     }
 }

@@ -1,8 +1,10 @@
 //! openraft's requests to the other nodes.
 
+use super::Confirmations;
 use super::peers::{self, Lane, Peer, Peers};
 use super::revocable::revocable;
 use super::stream::{RequestStream, Topic};
+use crate::clock::Instant;
 use crate::proto::{Envelope, Payload};
 use crate::types::{Snapshot, TypeConfig, Vote};
 use crate::wire::{self, SnapshotHead};
@@ -12,6 +14,7 @@ use openraft::errors::{
     NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
 };
 use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use openraft::raft::StreamAppendError;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
@@ -33,11 +36,12 @@ type Appended<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RpcErro
 pub(crate) struct Network {
     node: NodeId,
     peers: Peers,
+    confirmations: Confirmations,
 }
 
 impl Network {
-    pub(crate) fn new(node: NodeId, peers: Peers) -> Self {
-        Self { node, peers }
+    pub(crate) fn new(node: NodeId, peers: Peers, confirmations: Confirmations) -> Self {
+        Self { node, peers, confirmations }
     }
 
     fn client(&self, target: u64, node: &BasicNode, lane: Lane) -> Client {
@@ -48,6 +52,7 @@ impl Network {
             address,
             lane,
             peers,
+            confirmations: self.confirmations.clone(),
             stream: Mutex::default(),
         }
     }
@@ -77,6 +82,7 @@ pub(crate) struct Client {
     address: String,
     lane: Lane,
     peers: Peers,
+    confirmations: Confirmations,
     /// For heartbeats. The mutex is never locked: it only makes the client `Sync`, as openraft requires.
     stream: Mutex<Option<RequestStream>>,
 }
@@ -103,10 +109,14 @@ impl Client {
         while let Some(request) = requests.next().await {
             let peer = self.peer(self.lane)?;
             let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
+            let sent = Instant::now();
             let answered = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
             let (answer, stream) = answered.map_err(|status| rpc_error(&status))?;
             let answer: StreamAppendResult<TypeConfig> =
                 wire::decode(&answer.payload).map_err(|status| rpc_error(&status))?;
+            if !matches!(answer, Err(StreamAppendError::HigherVote(_))) {
+                self.confirmations.record(self.target.0, request.vote.leader_id, sent);
+            }
             // The other node ends the stream after a refusal.
             *kept = answer.is_ok().then_some(stream);
             answers.push(Ok(answer));
