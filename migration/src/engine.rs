@@ -15,8 +15,9 @@
 //!   probe; the rule says which answer decides. The others learn from the log that they have lost.
 //!
 //! This file passes each event on. What follows is decided by role: in `candidates` and `keeper` for the source, in
-//! `winner` for whoever takes over; in `log` and `steps` for all.
+//! `winner` for whoever takes over, in `backup` for the other candidates; in `log` and `steps` for all.
 
+mod backup;
 mod candidates;
 mod cost;
 mod event;
@@ -74,6 +75,10 @@ pub struct Engine {
     told: bool,
     /// Whether the flow whose removal is the marker is on the switch.
     planted: bool,
+    /// Whether it has sent a marker that other candidates recognise.
+    sent_marker: bool,
+    /// Whether candidates that lose give the winner what it has not received.
+    has_backups: bool,
     over: bool,
 }
 
@@ -176,6 +181,8 @@ impl Engine {
             waited: 0,
             told: false,
             planted: false,
+            sent_marker: false,
+            has_backups: false,
             over: false,
         }
     }
@@ -281,6 +288,8 @@ impl Engine {
             PeerMessage::End if self.side == Side::Heir => {}
             PeerMessage::End | PeerMessage::Rest => self.learn(Fact::Ended, actions),
             PeerMessage::Nothing => self.hear_nothing(actions),
+            // The driver takes the packet-ins, and nobody waits for them.
+            PeerMessage::Earlier => {}
             PeerMessage::Collect => self.hear_collect(from, actions),
             PeerMessage::Refuse(reason) => self.hear_refusal(from, reason, actions),
         }
@@ -291,12 +300,16 @@ impl Engine {
             SwitchEvent::Marker { of } => match self.side {
                 Side::Source => self.hear_marker(of, actions),
                 Side::Target if of == self.me => self.learn(Fact::Marked, actions),
-                Side::Target | Side::Heir | Side::Keeper => {}
+                Side::Target | Side::Backup if of != self.me => self.hear_other_marker(of, actions),
+                Side::Target | Side::Heir | Side::Keeper | Side::Backup => {}
             },
             SwitchEvent::BarrierReply(Barrier::Fence) => self.learn(Fact::Fenced, actions),
             // Sent before it was a keeper: what the switch had raised since is still to come.
             SwitchEvent::BarrierReply(Barrier::Drain)
                 if self.side == Side::Keeper && !self.knows(Fact::Collected) => {}
+            SwitchEvent::BarrierReply(Barrier::Drain) if self.side == Side::Backup => {
+                self.leave_as_loser(self.token, actions);
+            }
             SwitchEvent::BarrierReply(Barrier::Drain) => self.learn(Fact::Drained, actions),
             SwitchEvent::RoleReply(Role::Equal) => {
                 self.learn(Fact::Joined, actions);
@@ -342,7 +355,7 @@ impl Engine {
                 self.learn(Fact::Demoted, actions);
                 self.give_up(AbortReason::ChannelLost(self.me), actions);
             }
-            Side::Source | Side::Target | Side::Heir | Side::Keeper => {
+            Side::Source | Side::Target | Side::Heir | Side::Keeper | Side::Backup => {
                 self.learn(Fact::Demoted, actions);
             }
         }

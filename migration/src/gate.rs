@@ -143,6 +143,17 @@ impl<P> Gate<P> {
         }
     }
 
+    /// Removes and returns what came before `candidate`'s marker: nothing, if that has not come.
+    pub fn take_before(&mut self, candidate: NodeId) -> VecDeque<P> {
+        let marked = self.marks.iter().position(|(marked, _)| *marked == candidate);
+        let count = marked.map_or(0, |place| self.marks.remove(place).1);
+        for before in self.marks.iter_mut().map(|(_, before)| before).chain([&mut self.early]) {
+            *before = before.saturating_sub(count);
+        }
+        self.bytes -= self.held.iter().take(count).map(|(_, bytes)| bytes).sum::<usize>();
+        self.held.drain(..count).map(|(packet, _)| packet).collect()
+    }
+
     /// Decides what becomes of `packet`, which takes `bytes` bytes of memory.
     pub fn offer(&mut self, packet: P, bytes: usize) -> Verdict<P> {
         match self.mode {
@@ -174,11 +185,9 @@ impl<P> Gate<P> {
                 }
             }
             Order::Choose(candidate) => {
-                let chosen = self.marks.iter().find(|(marked, _)| *marked == candidate);
-                let before = chosen.map_or(0, |(_, before)| *before);
+                let before = self.take_before(candidate);
                 self.marks.clear();
-                self.bytes -= self.held.iter().take(before).map(|(_, bytes)| bytes).sum::<usize>();
-                return self.held.drain(..before).map(|(packet, _)| packet).collect();
+                return before;
             }
             Order::Release => {
                 self.held.drain(..self.early);
@@ -255,6 +264,20 @@ mod tests {
         assert_eq!(gate.order(Order::Choose(NodeId(2))), [1]);
         assert_eq!((gate.mode(), gate.held()), (Mode::Shadow, 1));
         assert_eq!(gate.order(Order::Release), [2]);
+    }
+
+    #[test]
+    fn a_backup_gives_up_what_came_before_the_winner_s_marker_once() {
+        let mut gate = gate_with(&[Order::Buffer]);
+        let _ = gate.offer(1, 10);
+        assert!(gate.order(Order::Cut).is_empty());
+        let _ = gate.offer(2, 10);
+        assert!(gate.take_before(NodeId(1)).is_empty(), "its marker has not come");
+        assert!(gate.order(Order::Mark(NodeId(1))).is_empty());
+        let _ = gate.offer(3, 10);
+        assert_eq!(gate.take_before(NodeId(1)), [1, 2]);
+        assert!(gate.take_before(NodeId(1)).is_empty());
+        assert!(gate.kept().eq(&[3]));
     }
 
     #[test]

@@ -187,6 +187,8 @@ pub enum Side {
     Heir,
     /// Owner at the start, whose switch goes to another than it had chosen.
     Keeper,
+    /// Candidate that has lost a race which lost a party.
+    Backup,
 }
 
 /// What a barrier waits for.

@@ -1,5 +1,6 @@
 //! The messages of Baton's gRPC services, and a [`client`] of the admin API.
 
+pub mod batch;
 pub mod client;
 pub mod connector;
 pub mod http;

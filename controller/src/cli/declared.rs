@@ -143,19 +143,7 @@ impl Room {
 
 /// Splits changes into requests of at most `bytes`; a longer change is a request by itself.
 pub(super) fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
-    let (mut requests, mut bytes_left) = (Vec::<Vec<T>>::new(), 0);
-    for change in changes {
-        let size = change.encoded_len();
-        match requests.last_mut().filter(|_| size <= bytes_left) {
-            Some(request) => request.push(change),
-            None => {
-                requests.push(vec![change]);
-                bytes_left = bytes;
-            }
-        }
-        bytes_left = bytes_left.saturating_sub(size);
-    }
-    requests
+    baton_proto::batch::split(changes, bytes, T::encoded_len)
 }
 
 /// Bytes of declarations in one request: one log entry, so that each request is atomic and has a time limit of its own.

@@ -95,6 +95,8 @@ pub enum PeerMessage {
     Collect,
     /// Candidate to source: no, and why.
     Refuse(String),
+    /// Backup to winner: the packet-ins that came before your marker, if there are any.
+    Earlier,
 }
 
 /// A message from the switch that means something to a hand-over.
@@ -269,7 +271,7 @@ impl PeerMessage {
             Self::LocalState => Message::LocalState,
             Self::Taken => Message::Taken,
             Self::End => Message::EndMigration,
-            Self::Rest | Self::Nothing => Message::Rest,
+            Self::Rest | Self::Nothing | Self::Earlier => Message::Rest,
             Self::Collect => Message::Collect,
             Self::Refuse(_) => Message::Refuse,
         }

@@ -34,7 +34,7 @@ impl Engine {
             }
             Side::Keeper if from == self.target => self.learn(Fact::Collected, actions),
             Side::Source | Side::Keeper => self.asked_by = Some(from),
-            Side::Target | Side::Heir => {}
+            Side::Target | Side::Heir | Side::Backup => {}
         }
     }
 

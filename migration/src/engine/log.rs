@@ -34,6 +34,10 @@ impl Engine {
 
     fn handle_done(&mut self, winner: NodeId, token: Token, actions: &mut Vec<Action>) {
         self.settle_proposal(actions);
+        if winner != self.me && self.is_backup() {
+            self.back_up(winner, token, actions);
+            return self.finish_backup(actions);
+        }
         let may_end_well = matches!(self.side, Side::Source | Side::Keeper);
         if !may_end_well && winner != self.me {
             return self.leave_as_loser(token, actions);
@@ -68,7 +72,8 @@ impl Engine {
                 }
                 Side::Keeper if token == self.token => {}
                 Side::Source | Side::Keeper => self.keep_for(winner, token, actions),
-                Side::Target | Side::Heir => self.leave_as_loser(token, actions),
+                _ if self.is_backup() => self.back_up(winner, token, actions),
+                Side::Target | Side::Heir | Side::Backup => self.leave_as_loser(token, actions),
             };
         }
         match self.side {
@@ -90,7 +95,7 @@ impl Engine {
                     self.learn(Fact::Ended, actions);
                 }
             }
-            Side::Source | Side::Target | Side::Heir | Side::Keeper => {
+            Side::Source | Side::Target | Side::Heir | Side::Keeper | Side::Backup => {
                 self.inherit(token, keeper, actions);
             }
         }

@@ -17,6 +17,7 @@ impl Engine {
             Side::Target => self.table.target,
             Side::Heir => HEIR,
             Side::Keeper => KEEPER,
+            Side::Backup => &[],
         };
         for (number, rule) in rules.iter().enumerate() {
             let ready = rule.needs.iter().all(|need| self.knows(*need));
@@ -57,7 +58,10 @@ impl Engine {
                 ask(Role::Master)
             }
             Step::MarkByRole if self.told => return,
-            Step::MarkByRole | Step::SendMarker => Action::SendMarker { of: self.target },
+            Step::MarkByRole | Step::SendMarker => {
+                self.sent_marker = true;
+                Action::SendMarker { of: self.target }
+            }
             Step::PlantFlow => {
                 self.planted = true;
                 Action::PlantFlow
@@ -110,7 +114,8 @@ impl Engine {
         self.cut_flow(actions);
         actions.push(Action::Gate(Order::Drop));
         // A hot peer that was the winner for a while is one no more: the log has taken it off the list.
-        let was_peer = self.side == Side::Target && self.table.exchange.target_was_equal;
+        let was_candidate = matches!(self.side, Side::Target | Side::Backup);
+        let was_peer = was_candidate && self.table.exchange.target_was_equal;
         let stays = was_peer && !self.knows(Fact::Committed);
         let role = if stays { Role::Equal } else { Role::Slave };
         actions.push(Action::AskRole { role, token: newest.max(self.token) });

@@ -32,7 +32,7 @@ impl Engine {
                 }
             }
             Side::Heir => self.learn(Fact::Ended, actions),
-            Side::Source | Side::Keeper => {}
+            Side::Source | Side::Keeper | Side::Backup => {}
         }
     }
 
@@ -66,7 +66,7 @@ impl Engine {
                 self.go_on_alone(actions);
             }
             Side::Heir => self.learn(Fact::Ended, actions),
-            Side::Source | Side::Keeper => {}
+            Side::Source | Side::Keeper | Side::Backup => {}
         }
     }
 
@@ -84,6 +84,7 @@ impl Engine {
         keeper: Option<NodeId>,
         actions: &mut Vec<Action>,
     ) {
+        self.mark_for_backups(actions);
         self.start_anew(Side::Heir, self.me, token, actions);
         match keeper {
             Some(keeper) => {

@@ -4,7 +4,7 @@ use super::{
     Account, Body, Forger, HandOver, Held, Io, Marker, Party, Refused, Right, Seat, SeatEvent,
     Timer,
 };
-use crate::engine::{self, Engine, Outcome, PeerMessage, Proposal, Side, Standing, Terms};
+use crate::engine::{self, Engine, Outcome, PeerMessage, Proposal, Side, Terms};
 use crate::gate::{Mode, Order};
 use crate::ownership::{AbortReason, Migration, Op, Protocol, State};
 use crate::protocol::Probe;
@@ -72,7 +72,7 @@ impl<A: App> Seat<A> {
             State::Open | State::Committed | State::Done | State::Aborted(_) => return,
         };
         self.join(out, Party::new(engine, me, migration.nonce));
-        self.drive(out, engine::Event::Log(Standing::of(&migration)));
+        self.follow_migration(out, &migration);
         self.hear_waiting(out);
         if self.is_source() && self.marker_waits() {
             // Up to the marker it is this node's as before; the engine hears of the marker in its place. A keeper hands all of
@@ -192,7 +192,7 @@ impl<A: App> Seat<A> {
         if Marker::is_cut(party.nonce, removed) {
             let of = match party.engine.side() {
                 Side::Source => party.engine.target_node(),
-                Side::Target | Side::Heir | Side::Keeper => out.me(),
+                Side::Target | Side::Heir | Side::Keeper | Side::Backup => out.me(),
             };
             let marker = party.marker(of);
             self.handle_marker(out, marker);
@@ -248,6 +248,9 @@ impl<A: App> Seat<A> {
                 }
                 Some(_) | None => self.take_part(out, Terms { id, source: from, ..terms }, nonce),
             };
+        }
+        if let Body::Earlier(frames) = body {
+            return self.take_earlier(out, id, frames);
         }
         if ours != Some(id) {
             return self.keep_word(out, HandOver { dpid, migration: id, from, body });
@@ -312,7 +315,11 @@ impl<A: App> Seat<A> {
         let party = self.party.as_mut().filter(|party| party.id() == id)?;
         match body {
             // These are dealt with before they get here.
-            Body::Start { .. } | Body::Unplugged(_) | Body::Late(_) | Body::Guest(_) => None,
+            Body::Start { .. }
+            | Body::Unplugged(_)
+            | Body::Late(_)
+            | Body::Guest(_)
+            | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
                 let probe_us = party.probe_us(from, out.unix_us());
@@ -358,11 +365,8 @@ impl<A: App> Seat<A> {
     /// Takes in what another party could not finish.
     fn keep(&mut self, out: &mut impl Io, id: MigrationId, frames: Vec<Vec<u8>>) {
         let Some(party) = &mut self.party else { return };
-        for bytes in frames {
-            match Frame::decode(&bytes.into()).map(|frame| frame.message) {
-                Ok(message) => party.keep(message),
-                Err(refusal) => out.report(SeatEvent::Unreadable(id, &refusal)),
-            }
+        for message in decode(out, id, frames) {
+            party.keep(message);
         }
     }
 
@@ -467,6 +471,7 @@ impl<A: App> Seat<A> {
             PeerMessage::Start => Body::Start { terms: *party.engine.terms(), nonce: party.nonce },
             PeerMessage::Ready { .. } => Body::Ready { load: out.load() },
             PeerMessage::LocalState => return self.tell_state(out, to, id),
+            PeerMessage::Earlier => return self.tell_earlier(out, to, id),
             PeerMessage::Taken => Body::Taken,
             PeerMessage::End => {
                 // Another controller may have taken the switch before all answers were there: the target sends them again.
@@ -475,7 +480,7 @@ impl<A: App> Seat<A> {
                     self.tell_state(out, to, id);
                 }
                 if !refused.is_empty() {
-                    self.tell_frames(out, to, id, refused);
+                    self.tell_frames(out, to, id, refused, Body::Kept);
                 }
                 Body::End(self.account())
             }
@@ -512,19 +517,17 @@ impl<A: App> Seat<A> {
     /// Hands over what this node could not finish, in as many messages as it takes.
     fn tell_kept(&self, out: &mut impl Io, to: NodeId, id: MigrationId) {
         let refused = self.party.iter().flat_map(|party| party.refused.iter().cloned());
-        let held = self.overdue.iter().chain(self.gate.kept()).filter_map(|held| match held {
-            Held::Packet(packet) => Some(Message::PacketIn(packet.clone())),
-            Held::Marker(_) => None,
-        });
-        self.tell_frames(out, to, id, refused.chain(held));
+        let held = self.overdue.iter().chain(self.gate.kept()).filter_map(Held::message);
+        self.tell_frames(out, to, id, refused.chain(held), Body::Kept);
     }
 
-    fn tell_frames(
+    pub(super) fn tell_frames(
         &self,
         out: &mut impl Io,
         to: NodeId,
         id: MigrationId,
         messages: impl IntoIterator<Item = Message>,
+        body: fn(Vec<Vec<u8>>) -> Body,
     ) {
         let (mut frames, mut bytes) = (Vec::new(), 0);
         for message in messages {
@@ -536,11 +539,11 @@ impl<A: App> Seat<A> {
             bytes += encoded.len();
             frames.push(encoded);
             if bytes >= CHUNK {
-                self.tell(out, to, id, Body::Kept(std::mem::take(&mut frames)));
+                self.tell(out, to, id, body(std::mem::take(&mut frames)));
                 bytes = 0;
             }
         }
-        self.tell(out, to, id, Body::Kept(frames));
+        self.tell(out, to, id, body(frames));
     }
 
     /// Tells the winner not to wait: a source whose session has ended holds nothing, and nothing of what it sent by
@@ -601,6 +604,15 @@ impl<A: App> Seat<A> {
         // which would be a cut of its own.
         out.nudge();
     }
+}
+
+/// Returns the messages that another party has handed over, and reports those that cannot be read.
+pub(super) fn decode(out: &mut impl Io, id: MigrationId, frames: Vec<Vec<u8>>) -> Vec<Message> {
+    let read = |bytes: Vec<u8>| {
+        let frame = Frame::decode(&bytes.into());
+        frame.inspect_err(|refusal| out.report(SeatEvent::Unreadable(id, refusal))).ok()
+    };
+    frames.into_iter().filter_map(read).map(|frame| frame.message).collect()
 }
 
 /// How long a node with this probe and load would take, as in a queue that is so busy; less is better.

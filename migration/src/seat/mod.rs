@@ -19,6 +19,7 @@
 //! A seat knows no socket and no clock: it acts through [`Io`]. A node's session, the simulator and the model checker all
 //! run this code, with any [`App`].
 
+mod backup;
 mod declared;
 mod exit;
 mod fence;
@@ -53,7 +54,7 @@ pub use party::Party;
 pub use state_key::StateKey;
 pub use wire::{Account, Body, HandOver, WireError};
 
-use crate::engine::{self, Standing, SwitchEvent};
+use crate::engine::{self, SwitchEvent};
 use crate::gate::{Gate, Limit, Mode, Order};
 use crate::ownership::Ownership;
 use crate::reconcile::{self, Reconciler, Wanted};
@@ -153,6 +154,16 @@ enum Held {
     /// A marker whose time has not come: of a migration that is not in this node's log yet, or without a lease.
     /// What comes after it may be another's.
     Marker(Marker),
+}
+
+impl Held {
+    /// Returns the message by which a packet-in is handed to another node.
+    fn message(&self) -> Option<Message> {
+        match self {
+            Self::Packet(packet) => Some(Message::PacketIn(packet.clone())),
+            Self::Marker(_) => None,
+        }
+    }
 }
 
 /// Time between looks at the role that the switch gives this node.
@@ -273,9 +284,8 @@ impl<A: App> Seat<A> {
         self.stood_by |= !owns;
         self.follow_declared(out);
         out.report(SeatEvent::Owns(owns.then_some(self.log.token)));
-        if let Some(migration) = &self.log.ours {
-            let standing = Standing::of(migration);
-            self.drive(out, engine::Event::Log(standing));
+        if let Some(migration) = self.log.ours.clone() {
+            self.follow_migration(out, &migration);
         }
         if self.party.is_none() {
             self.join_running(out);

@@ -42,7 +42,7 @@ impl<A: App> Seat<A> {
                 out.tell(source, word);
             }
             // It is past its marker.
-            Side::Heir | Side::Keeper => {}
+            Side::Heir | Side::Keeper | Side::Backup => {}
         }
         true
     }

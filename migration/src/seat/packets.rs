@@ -199,7 +199,7 @@ impl<A: App> Seat<A> {
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker
     /// that has waited in the midst of it closes the gate for what comes after.
-    fn pass_all(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
+    pub(super) fn pass_all(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
         while let Some(held) = released.pop_front() {
             if let Held::Marker(marker) = held {
                 self.handle_marker(out, marker);

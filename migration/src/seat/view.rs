@@ -1,6 +1,6 @@
 //! What the log says of one switch.
 
-use crate::ownership::{Migration, Ownership};
+use crate::ownership::{Level, Migration, Ownership};
 use crate::{MigrationId, NodeId, Token};
 use openflow::Dpid;
 use std::collections::BTreeSet;
@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 /// What the log said of one switch, when last looked at.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogView {
+    pub(super) level: Level,
     pub(super) owner: Option<NodeId>,
     /// Whether the owner is up and connected.
     pub(super) is_served: bool,
@@ -31,6 +32,7 @@ impl LogView {
         let running = switch.and_then(|switch| switch.migration);
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         Self {
+            level: state.level(),
             owner,
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),

@@ -66,6 +66,9 @@ pub enum Body {
     Late(Vec<u8>),
     /// Between nodes with guests, outside of migrations. From the third level of the cluster on.
     Guest(GuestNote),
+    /// Backup to winner: packet-ins that came before the winner's marker, each an OpenFlow message. From the third level of
+    /// the cluster on.
+    Earlier(Vec<Vec<u8>>),
 }
 
 /// The source's part of a migration's report.

@@ -32,19 +32,7 @@ pub(super) fn last_of_each<T, K: Ord>(mut changes: Vec<T>, key: impl Fn(&T) -> K
 
 /// Splits changes into batches that each fit a log command.
 pub(super) fn split<T: Serialize>(changes: Vec<T>) -> Vec<Vec<T>> {
-    let (mut batches, mut bytes_left) = (Vec::<Vec<T>>::new(), 0);
-    for change in changes {
-        let size = size(&change);
-        match batches.last_mut().filter(|_| size <= bytes_left) {
-            Some(batch) => batch.push(change),
-            None => {
-                batches.push(vec![change]);
-                bytes_left = MAX_BYTES;
-            }
-        }
-        bytes_left = bytes_left.saturating_sub(size);
-    }
-    batches
+    baton_proto::batch::split(changes, MAX_BYTES, size)
 }
 
 /// Returns the error for a failure after `done` of `all` changes.

@@ -148,7 +148,7 @@ fn candidates_say_that_they_are_ready_only_where_it_is_asked_for() {
 #[test]
 fn a_candidate_takes_no_other_candidates_marker_for_its_own() {
     let mut target = target_after(&[START]);
-    assert_eq!(handle(&mut target, marker_of(OTHER)), []);
+    assert_eq!(handle(&mut target, marker_of(OTHER)), [gate(Order::Mark(OTHER))]);
     assert_eq!(handle(&mut target, MARKER), [gate(Order::Cut)]);
 }
 
@@ -157,4 +157,25 @@ fn a_second_marker_of_the_same_candidate_cuts_nothing() {
     let mut source = race(Protocol::Erc, Choice::Score);
     assert!(handle(&mut source, MARKER).contains(&gate(Order::Mark(T))));
     assert_eq!(handle(&mut source, MARKER), []);
+}
+
+#[test]
+fn a_backup_sends_what_came_before_the_winner_s_marker_and_stays_until_the_end() {
+    let earlier = tell(OTHER, PeerMessage::Earlier);
+    let mut backup = target_after(&[START, MARKER]);
+    backup.use_backups(true);
+    assert_eq!(handle(&mut backup, committed(OTHER, NEWER, None)), std::slice::from_ref(&earlier));
+    assert_eq!(handle(&mut backup, marker_of(OTHER)), [gate(Order::Mark(OTHER)), earlier]);
+    assert_eq!(handle(&mut backup, done(OTHER)), [DRAIN]);
+    assert_eq!(handle(&mut backup, DRAINED).last(), Some(&Over(Outcome::Lost)));
+}
+
+#[test]
+fn a_winner_that_was_no_party_sends_a_marker_for_the_backups() {
+    let sends_marker = |mut winner: Engine| {
+        winner.use_backups(true);
+        handle(&mut winner, TO_HEIR).contains(&SendMarker { of: T })
+    };
+    assert!(sends_marker(Engine::heir(terms(Protocol::Erc, Choice::First), T)));
+    assert!(!sends_marker(target_after(&[START])), "it has sent one as a candidate");
 }

@@ -106,6 +106,13 @@ impl Log {
         self.ownership.switches()[&SWITCH].owner
     }
 
+    /// Returns whether no entry is the source's commit.
+    pub(crate) fn skipped_commit(&self) -> bool {
+        let is_commit =
+            |view: &View| matches!(view.standing, Standing::Committed { planned: true, .. });
+        !self.entries.iter().any(is_commit)
+    }
+
     pub(crate) fn entries(&self) -> &[View] {
         &self.entries
     }

@@ -154,6 +154,8 @@ pub(crate) struct Setting<'a> {
     pub(crate) flaw: Option<Flaw>,
     /// Whether another controller than ours may become master.
     pub(crate) has_foreign_master: bool,
+    /// Whether the source may be lost, so that candidates need each other's markers.
+    pub(crate) may_lose_source: bool,
 }
 
 impl Setting<'_> {
@@ -174,7 +176,7 @@ impl Setting<'_> {
     /// Returns whether `node` would do anything on hearing `reply`, now or ever.
     pub(crate) fn concerns(&self, node: NodeId, reply: Reply) -> bool {
         match reply {
-            Reply::Marker { of } => node == self.terms.source || node == of,
+            Reply::Marker { of } => node == self.terms.source || node == of || self.may_lose_source,
             Reply::RoleStatus => self.has_foreign_master || self.needs(Fact::Demoted),
             _ => true,
         }
@@ -206,6 +208,8 @@ pub enum Flaw {
     SlowSourceIsGivenUp,
     /// Nobody tells the log of a newer election that the switch has heard of.
     NewerElectionIsIgnored,
+    /// The winner drops what a backup sends it.
+    BackupIsIgnored,
 }
 
 /// More than a gate holds: how a bound is reached.
@@ -433,6 +437,12 @@ impl Node {
                     continue;
                 }
                 self.took_over |= !self.engine().is_some_and(Engine::has_all);
+            }
+            if matches!(body, Body::Earlier(_)) {
+                if setting.flaw == Some(Flaw::BackupIsIgnored) {
+                    continue;
+                }
+                self.took_over = true;
             }
             // Time passes until an answer comes; who is named later serves better, so that being preferred is not all that
             // counts.

@@ -59,6 +59,7 @@ fn nothing_lost(scenario: &Scenario, world: &World) -> bool {
         // A source that is back in time goes on as if nothing had happened: so must all that a candidate heard.
         (true, true) if source.alive => !1,
         (true, true) => 0,
+        (true, false) if world.has_backups(scenario) => !1,
         (true, false) => owner,
         (false, _) => owner | 1,
     };

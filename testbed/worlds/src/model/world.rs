@@ -17,7 +17,7 @@ use super::scenario::{Fault, Scenario};
 use super::switch::Switch;
 use migration::engine::{Side, Terms, Timer};
 use migration::gate::Mode;
-use migration::ownership::{AbortReason, Op, State};
+use migration::ownership::{AbortReason, Level, Op, State};
 use migration::report::Report;
 use migration::seat::{self, Body};
 use openflow::{GenerationId, Role};
@@ -402,6 +402,7 @@ impl World {
         let source_answers = !aborted || !source.broke || !source.alive;
         if n > 0
             && source_answers
+            && !self.has_backups(scenario)
             && self.nodes[n].kept.over
             && self.nodes[n].mode() == Mode::Discard
         {
@@ -567,6 +568,13 @@ impl World {
         }
     }
 
+    /// Returns whether the source of a race died before its commit, so that every candidate owes what it has received.
+    pub(crate) fn has_backups(&self, scenario: &Scenario) -> bool {
+        let has_winner = matches!(self.log.state(), State::Committed | State::Done);
+        let is_race = scenario.candidates > 1 && scenario.level >= Level::THIRD;
+        is_race && !self.nodes[0].alive && has_winner && self.log.skipped_commit()
+    }
+
     fn forget_what_was_heard(&mut self, n: usize) {
         for heard_by in &mut self.switch.raised {
             *heard_by &= !(1 << n);
@@ -597,6 +605,10 @@ fn setting<'a>(log: &'a Log, scenario: &Scenario, read: usize) -> Setting<'a> {
         is_draft: scenario.draft.is_some(),
         flaw: scenario.flaw,
         has_foreign_master: scenario.mishaps.contains(&Fault::Usurped),
+        may_lose_source: scenario
+            .mishaps
+            .iter()
+            .any(|fault| matches!(fault, Fault::Killed(0) | Fault::PowerCut(0))),
     }
 }
 
