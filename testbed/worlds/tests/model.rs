@@ -19,9 +19,7 @@ fn assert_good(scenario: &Scenario, states: usize) {
     let trace = found.broken.first().map(|broken| broken.trace.join("\n")).unwrap_or_default();
     let name = format!("{}, {} candidates", scenario.protocol, scenario.candidates);
     assert!(found.is_good(), "{name}: {:?} {:?}\n{trace}", broken(&found), found.missing);
-    if found.states != states {
-        println!("REPIN {states} {}", found.states);
-    }
+    assert_eq!(found.states, states, "{name}: states");
 }
 
 /// Protocols that promise something, with the states of two packet-ins and no fault, and of one and one.
@@ -125,8 +123,8 @@ fn every_loser_of_a_race_of_three_ends_a_slave() {
 #[ignore = "test-all: slow"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
-    assert_good(&killed(Protocol::Erc), 650_658);
-    assert_good(&killed(Protocol::Elasticon), 380_490);
+    assert_good(&killed(Protocol::Erc), 1_236_209);
+    assert_good(&killed(Protocol::Elasticon), 841_153);
     let lost =
         Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
     assert_good(&lost, 536_202);
@@ -147,7 +145,7 @@ fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
 #[ignore = "test-all: slow"]
 fn a_race_of_two_survives_a_lost_session() {
     let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-    assert_good(&lost, 627_163);
+    assert_good(&lost, 718_693);
 }
 
 #[test]
