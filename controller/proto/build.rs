@@ -19,6 +19,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .message_attribute(".baton.admin.v1", "#[derive(serde::Deserialize)] #[serde(default)]")
         // Files for `baton apply` are read into these.
         .message_attribute(".baton.admin.v1.ConnectionChange", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.Gateway", "#[serde(deny_unknown_fields)]")
+        .message_attribute(".baton.admin.v1.StaticRoute", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")

@@ -1,10 +1,13 @@
 //! The interface between a node and the application of one switch.
 
+use crate::declared::Setup;
+use crate::pipeline::Stage;
 use crate::{
     Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Topology,
     Vlans,
 };
-use openflow::{Dpid, Message, PacketIn, PortStatus};
+use openflow::{Dpid, ErrorCode, Message, PacketIn, PortNo, PortStatus, Xid};
+use std::net::IpAddr;
 use std::time::Duration;
 
 /// The inputs of each call to an application.
@@ -24,6 +27,8 @@ pub struct Context<'a> {
     pub directory: Option<&'a Directory>,
     /// VLANs by port.
     pub vlans: &'a Vlans,
+    /// The policy, and what the switch can do.
+    pub setup: &'a Setup,
     /// Keys that sign and verify discovery frames.
     pub keys: &'a Keyring,
 }
@@ -32,6 +37,11 @@ pub struct Context<'a> {
 pub trait Out {
     /// Sends a message to the switch.
     fn send(&mut self, message: &Message);
+
+    /// Sends a message as it is, whose reply or error goes to [`App::reply`]; `None` if it may not be sent now.
+    fn request(&mut self, _message: &Message) -> Option<Xid> {
+        None
+    }
 
     /// Reports an event to the cluster.
     fn tell(&mut self, event: AppEvent);
@@ -58,6 +68,25 @@ pub enum AppEvent {
     Thefts(Vec<MacFlap>),
     /// All ports that are currently blocked for a loop.
     Loops(Vec<Loop>),
+    /// A host no longer answers for an address.
+    AddressGone(Station, IpAddr),
+    /// All addresses that a host at this switch shares with another.
+    Duplicates(Vec<Duplicate>),
+    /// Whether the switch forwards by itself. This is repeated now and then.
+    Switching(bool),
+    /// The stage of a flow of the pipeline that the switch refuses, and its error; `None` once it takes all.
+    Refused(Option<(Stage, ErrorCode)>),
+}
+
+/// An IP address that two hosts answer for.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Duplicate {
+    /// The address.
+    pub address: IpAddr,
+    /// The host at this switch, and its port.
+    pub here: (Station, PortNo),
+    /// The other host, and its switch and port.
+    pub there: (Station, Dpid, PortNo),
 }
 
 /// An application, for one switch.
@@ -76,6 +105,19 @@ pub trait App: Send {
 
     /// Some time has passed: called every 100 ms or so while this node is master, and every second while it [is calm](Self::is_calm).
     fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out);
+
+    /// Takes in a reply, an error or a removed flow; returns whether it concerns the application. [`Self::advance`] follows.
+    fn reply(&mut self, _xid: Xid, _message: &Message, _now: Duration) -> bool {
+        false
+    }
+
+    /// The log, the hosts or the switch have changed: does what need not wait for a tick.
+    fn advance(&mut self, _cx: &Context<'_>, _out: &mut dyn Out) {}
+
+    /// Returns whether declared objects must wait, because the switch may not have the rules of this setup yet.
+    fn is_preparing(&self, _setup: &Setup, _dpid: Dpid) -> bool {
+        false
+    }
 
     /// Returns whether the next tick can wait for a second, unless something happens.
     fn is_calm(&self) -> bool {

@@ -3,7 +3,7 @@
 //! An [`App`] serves one switch and keeps only that switch's state. The crate has no sockets, clock, randomness or logging, and
 //! does not know which node owns a switch.
 //!
-//! Each module imports only those before it: `packet`, `discovery`, `hosts`, `policy`, `app`, `forwarding`, `declared`.
+//! Each module imports only those before it: `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
 
 mod app;
 mod compat;
@@ -12,11 +12,12 @@ mod discovery;
 mod forwarding;
 mod hosts;
 mod packet;
+pub mod pipeline;
 mod policy;
 #[cfg(test)]
 mod tests;
 
-pub use app::{App, AppEvent, Context, Out};
+pub use app::{App, AppEvent, Context, Duplicate, Out};
 pub use compat::*;
 pub use discovery::keyring::{Key, Keyring, Secret, Signer, Tag};
 pub use discovery::link::Link;
@@ -27,13 +28,17 @@ pub use forwarding::flows::miss;
 pub use forwarding::stats::{DropReason, Stats};
 pub use forwarding::{Forwarding, trace};
 pub use hosts::directory::{
-    Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Names, NoHost, NoHostName,
-    Sighting,
+    Claim, Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Names, NoHost,
+    NoHostName, Sighting,
 };
 pub use hosts::flapping::MacFlap;
 pub use hosts::state::ImportError;
 pub use hosts::transit::{MAX_PATHS, NoPath, Transit, next_ports, paths_between};
 pub use packet::ethernet::Station;
-pub use policy::connection;
+pub use policy::gateways::{
+    GATEWAY_MAC, Gateway, MAX_GATEWAYS, MAX_ROUTES, NoRouting, Routing, StaticRoute,
+};
+pub use policy::site::{Assigned, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Policy, PolicyChange};
 pub use policy::token_bucket::TokenBucket;
-pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, Vlans};
+pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans};
+pub use policy::{connection, reach, rules};

@@ -129,7 +129,17 @@ impl Bench {
         let Self { ports, topology, directory, probed, now, keys, vlans, .. } = self;
         let (dpid, now, probed) = (Dpid(SELF), *now, *probed);
         let directory = directory.as_ref();
-        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, keys };
+        let cx = Context {
+            dpid,
+            now,
+            ports,
+            probed,
+            topology,
+            directory,
+            vlans,
+            setup: declared::Setup::none(),
+            keys,
+        };
         let mut out = Vec::new();
         what(&mut self.app, &cx, &mut out);
         out

@@ -23,6 +23,7 @@ BRIDGE = "floods"
 DPID = "00000000000000f1"
 RATE = 300
 EXTRA = f"[admission]\nswitch_rate = {RATE}\nswitch_burst = 100\nwaiting_packets = 200\n"
+EXTRA += '[openflow]\nforwarding = "reactive"\n'
 
 
 def main():

@@ -9,6 +9,7 @@ import time
 import urllib.request
 from contextlib import contextmanager
 from functools import partial
+from pathlib import Path
 
 from baton import BatonCluster, BatonSwitch, Cluster, start_open_vswitch, wait_until
 from mininet.log import setLogLevel
@@ -140,6 +141,43 @@ class Ping:
         newest = max(answered, default=0)
         # The last ones may be on their way.
         return newest - len(answered) + max(0, self.sent - newest - self.ON_THE_WAY)
+
+
+class Datagrams:
+    """A stream of numbered datagrams. `listeners` have a socket for it, and `watchers` count at their interfaces."""
+
+    def __init__(self, sender, address, listeners, watchers=(), every_s=0.01, count="inf", port=5004, is_ready=lambda: True):
+        def start(host, verb, *more):
+            command = [sys.executable, Path(__file__).with_name("datagrams.py"), verb, address, port, *more]
+            process = host.popen([*map(str, command)], stdin=subprocess.PIPE, stderr=None, text=True)
+            assert process.stdout.readline() == "ready\n"
+            return process
+
+        self.receivers = [start(host, "listen") for host in listeners] + [start(host, "watch") for host in watchers]
+        wait_until("the receivers", is_ready)
+        self.sender = start(sender, "send", every_s, count)
+
+    def wait(self):
+        """Waits for the last datagram; returns how many were sent, and how many each receiver has got."""
+        sent = int(self.sender.stdout.readline())
+        self.sender.wait()
+        return sent, [int(receiver.communicate()[0]) for receiver in self.receivers]
+
+    def stop(self):
+        self.sender.stdin.close()
+        return self.wait()
+
+
+def run_scenarios(names):
+    """Runs the functions `try_…` among `names` that the command line asks for, or all, and prints their results."""
+    scenarios = {name.removeprefix("try_"): what for name, what in names.items() if name.startswith("try_")}
+    result = {}
+    for name in sys.argv[1:] or scenarios:
+        started = time.monotonic()
+        print(f"== {scenarios[name].__doc__}", flush=True)
+        result[name] = scenarios[name]() or "ok"
+        print(f"   {time.monotonic() - started:.0f} s", flush=True)
+    print(json.dumps(result), flush=True)
 
 
 @contextmanager

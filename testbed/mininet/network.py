@@ -6,28 +6,13 @@
 Each scenario has a network of its own, with three nodes of Baton. Ends with one JSON object; exits 0 only if all is well.
 """
 
-import json
-import sys
 import time
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, sh
+from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, run_scenarios, sh
 
 BRIDGE = "plain"
-
-
-def main():
-    sandbox.enter()
-    scenarios = {name: what for name, what in globals().items() if name.startswith("try_")}
-    wanted = [f"try_{name}" for name in sys.argv[1:]] or scenarios
-    result = {}
-    for name in wanted:
-        started = time.monotonic()
-        print(f"== {scenarios[name].__doc__}", flush=True)
-        result[name.removeprefix("try_")] = scenarios[name]() or "ok"
-        print(f"   {time.monotonic() - started:.0f} s", flush=True)
-    print(json.dumps(result), flush=True)
 
 
 def try_plain_bridge():
@@ -119,4 +104,5 @@ def plug_into_vlan(switch, host, vlan):
 
 
 if __name__ == "__main__":
-    main()
+    sandbox.enter()
+    run_scenarios(globals())

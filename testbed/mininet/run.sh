@@ -21,6 +21,11 @@ at_a_time() {
 # These mostly wait for timers of Open vSwitch and of the nodes. The longest come first.
 [ "${MININET_PART-}" = timed ] || at_a_time 3 <<LIST
 env MININET_TLS=0 testbed/mininet/harmless.py
+env MININET_TLS=0 testbed/mininet/sites.py --sites 5
+testbed/mininet/policy.py edits
+testbed/mininet/policy.py addresses growth
+testbed/mininet/policy.py stateful expectations routing
+testbed/mininet/policy.py upgrade
 testbed/mininet/site.py
 env MININET_TLS=0 testbed/mininet/flows.py
 env MININET_TLS=0 testbed/readme.sh
@@ -45,6 +50,7 @@ LIST
 
 # These kill nodes that have the default timing, so each needs a processor.
 at_a_time 2 <<LIST
+testbed/mininet/campus.py --migrations 20 --alone-s 10
 testbed/mininet/floods.py
 testbed/mininet/failover.py --times 3
 testbed/mininet/crashes.py
@@ -54,6 +60,8 @@ LIST
 # These count lost pings, and need the machine to themselves.
 at_a_time 1 <<LIST
 testbed/mininet/network.py silent_move mends
+testbed/mininet/policy.py protection
+env MININET_TLS=0 testbed/mininet/policy.py speed
 testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
 testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1
 LIST

@@ -19,7 +19,7 @@ const DEPENDENCIES: [(&str, &str); 15] = [
     ("platform", "rustix tokio uzers"),
     ("vswitch", "openflow bytes"),
     // The hashes are pure: the caller supplies their seeds.
-    ("network", "openflow bytes foldhash postcard serde siphasher thiserror"),
+    ("network", "openflow bytes foldhash ipnet postcard serde siphasher thiserror"),
     ("balance", "openflow good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
     ("migration", "openflow network balance bytes postcard serde sha2 thiserror"),

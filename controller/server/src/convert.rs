@@ -145,6 +145,12 @@ pub(super) fn switch_of(state: &Ownership, dpid: Dpid, switch: &Switch) -> proto
         tenant: switch.tenant.clone(),
         pinned: state.pins().get(&dpid).cloned(),
         name: bridge(dpid),
+        forwarding: if state.switching().contains(&dpid) {
+            network::Mode::Switched
+        } else {
+            network::Mode::Reactive
+        }
+        .to_string(),
     }
 }
 

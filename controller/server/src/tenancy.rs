@@ -55,6 +55,30 @@ impl Scope {
         all.map_err(|_| Status::not_found(format!("no group migration {}", group.id)))
     }
 
+    /// Returns whether the caller belongs to a tenant.
+    pub(super) fn is_tenant(&self) -> bool {
+        self.tenant.is_some()
+    }
+
+    /// Refuses a change of the policy that concerns more than the rules of the tenant's switches.
+    pub(super) fn check_policy(&self, request: &proto::SetPolicyRequest) -> Result<(), Status> {
+        let Some(tenant) = &self.tenant else { return Ok(()) };
+        let mut rest = request.policy.clone().unwrap_or_default();
+        let lists = std::mem::take(&mut rest.lists);
+        if rest != proto::Policy::default() || !request.replaces.is_empty() {
+            let why = format!(
+                "tenant {tenant} can change the rules of its switches; the mode, sets, gateways, routes and expectations concern the whole cluster"
+            );
+            return Err(Status::permission_denied(why));
+        }
+        let planned = request.planned.iter().map(|it| &it.dpid);
+        lists
+            .iter()
+            .flat_map(|list| &list.switches)
+            .chain(planned)
+            .try_for_each(|dpid| self.check(dpid))
+    }
+
     /// Like [`Self::limit`], but returns a response.
     pub(super) fn answer<T: Scoped>(&self, answer: T) -> Response<T> {
         Response::new(self.limit(answer))
@@ -106,6 +130,15 @@ impl Scoped for proto::WatchReply {
     }
 }
 
+impl Scoped for proto::ShowPolicyReply {
+    fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
+        let mut lists = self.policy.take().unwrap_or_default().lists;
+        lists.iter_mut().for_each(|list| list.switches.retain(|dpid| visible(dpid)));
+        lists.retain(|list| !list.switches.is_empty());
+        self.policy = Some(proto::Policy { lists, ..proto::Policy::default() });
+    }
+}
+
 impl Scoped for proto::ListLinksReply {
     fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
         self.links.retain(|it| visible(&it.from) && visible(&it.to));
@@ -126,11 +159,12 @@ lists! {
     ListSwitchesReply.switches;
     ListLoadsReply.loads;
     ListHostsReply.hosts;
+    ListRulesReply.rules;
     ListMigrationsReply.migrations;
 }
 
 /// Methods that a tenant's users may call. All others concern the whole cluster or several tenants.
-pub(super) const TENANT_METHODS: [&str; 21] = [
+pub(super) const TENANT_METHODS: [&str; 24] = [
     "Status",
     "ListNodes",
     "ShowNode",
@@ -146,6 +180,9 @@ pub(super) const TENANT_METHODS: [&str; 21] = [
     "ShowMigration",
     "WatchMigrations",
     "Watch",
+    "ShowPolicy",
+    "SetPolicy",
+    "ListRules",
     "Declare",
     "RemoveFlows",
     "Migrate",

@@ -407,6 +407,7 @@ async fn a_switch_shows_the_seat_of_every_connected_node() {
         generation: GenerationId(1),
         gate: Mode::Process,
         n_ports: 4,
+        is_open_vswitch: false,
         probed: false,
         guarantees: Guarantees { roles: true, generations: false, role_status: true },
     };

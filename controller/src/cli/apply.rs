@@ -3,27 +3,29 @@
 mod file;
 mod json;
 mod limits;
+mod policy;
+mod rule_flows;
 mod rules;
 #[cfg(test)]
 mod tests;
 
-pub(super) use rules::rules_among;
+pub(super) use rule_flows::rules_among;
 
 use super::args::{Apply, ChangeOptions, Common, View};
 use super::declared::{BATCH_BYTES, Room, declare, list, requests};
 use super::exit::{Exit, Failure};
 use super::{actor, connection, out, request};
 use baton_proto::admin::{
-    ConnectionChange, Declaration, DeclareRequest, GroupMove, ListDeclaredReply, Placement,
-    SetPlacementReply, SetPlacementRequest,
+    AccessChange, ConnectionChange, Declaration, DeclareRequest, Declared, GroupMove,
+    ListDeclaredReply, Placement, Planned, Policy, SetPlacementReply, SetPlacementRequest,
 };
 use baton_proto::client::Client;
-use file::{Desired, File, Texts};
+use file::{Connections, Desired, File, Texts};
 use migration::ownership::{CONNECTION_FLOWS, MAX_CONNECTIONS, ObjectKind};
 use network::connection::Pair;
 use openflow::Dpid;
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a file changes at one switch, or in one of its other sections.
 #[derive(Debug, Default, Serialize)]
@@ -36,6 +38,8 @@ struct Difference {
     same: usize,
     /// Switches that move to other nodes for it.
     moves: Vec<GroupMove>,
+    /// In a dry run, the pairs of hosts that gain or lose access.
+    access: Vec<AccessChange>,
 }
 
 /// One pass over a file.
@@ -44,6 +48,10 @@ struct Pass<'a> {
     common: &'a Common,
     options: ChangeOptions,
     prune: bool,
+    /// Whether the user has asked for a dry run.
+    shows_access: bool,
+    /// The changes of objects that the first pass has found.
+    planned: Vec<Planned>,
     has_changed: bool,
     room: Room,
 }
@@ -57,6 +65,8 @@ pub(super) async fn apply(client: Client, common: &Common, args: Apply) -> Resul
         common,
         options,
         prune: args.prune,
+        shows_access: args.options.dry_run,
+        planned: Vec::new(),
         has_changed: false,
         room: Room::default(),
     };
@@ -70,11 +80,24 @@ pub(super) async fn apply(client: Client, common: &Common, args: Apply) -> Resul
 
 impl Pass<'_> {
     async fn over(&mut self, file: &File) -> Result<Vec<Difference>, Failure> {
+        let (known, mut policy) = (self.known_policy(file).await?, None);
+        // Rules come first, so that no new flow or VLAN lets pass what they deny. A dry run needs the planned objects first.
+        if let Some(known) = known.as_ref().filter(|_| !self.options.dry_run) {
+            policy = self.policy(file, known).await?;
+        }
         let mut done = Vec::new();
         for (&dpid, wanted) in &file.switches {
             let mut tries = 1..MAX_TRIES;
             done.push(loop {
-                match self.switch(dpid, wanted).await {
+                match self
+                    .switch(
+                        dpid,
+                        wanted,
+                        &file.policy,
+                        known.as_ref().and_then(|it| it.policy.as_ref()),
+                    )
+                    .await
+                {
                     // Another client changed the declarations: compare again.
                     Err(it)
                         if it.exit == Exit::Refused
@@ -84,6 +107,10 @@ impl Pass<'_> {
                 }
             });
         }
+        if let Some(known) = known.as_ref().filter(|_| self.options.dry_run) {
+            policy = self.policy(file, known).await?;
+        }
+        done.extend(policy);
         if let Some(wanted) = &file.connections {
             done.push(self.connections(wanted).await?);
         }
@@ -93,19 +120,52 @@ impl Pass<'_> {
         Ok(done)
     }
 
-    async fn switch(&mut self, dpid: Dpid, wanted: &Desired) -> Result<Difference, Failure> {
+    /// Changes the objects of a switch. Without a `known_policy`, its rules are flows among them.
+    async fn switch(
+        &mut self,
+        dpid: Dpid,
+        wanted: &Desired,
+        policy: &Policy,
+        known_policy: Option<&Policy>,
+    ) -> Result<Difference, Failure> {
         let dpid = dpid.to_string();
         let known =
             list(&mut self.client, self.common, None, Some(dpid.clone()), View::default(), false);
         let mut known = known.await?.pop().unwrap_or_default();
+        let (rules, mut texts, mut replaced) =
+            (policy::list_of(policy, &dpid), wanted.texts.clone(), BTreeSet::new());
+        if let Some(rules) = rules {
+            replaced = rule_flows::left_by_rules(&known.objects, known.table);
+            if known_policy.is_none() {
+                let wrong =
+                    |why| Failure::new(Exit::Usage, format!("switch {}", out::named(&dpid)), why);
+                rule_flows::add(rules, known.table, &mut texts).map_err(wrong)?;
+            }
+        }
+        // Without this flow, and without one that the node adds for a list, forwarding would stop.
+        let has_successor = known_policy.is_some_and(|it| {
+            rules.is_some_and(|it| !it.rules.is_empty()) || policy::list_of(it, &dpid).is_some()
+        });
+        match rule_flows::default_flow(&known.objects, known.table)
+            .filter(|name| !texts.contains_key(&(ObjectKind::Flow, name.clone())))
+        {
+            Some(name) if has_successor => drop(replaced.insert(name)),
+            Some(name) => known.objects.retain(|it| it.name != name),
+            None => {}
+        }
         wanted.mark_lacking_options(&mut known.objects);
-        let wrong = |why| Failure::new(Exit::Usage, format!("switch {}", out::named(&dpid)), why);
-        let (difference, mut changes) =
-            objects_to_change(&wanted.texts(known.table).map_err(wrong)?, &known, self.prune);
+        let (mut difference, mut changes) =
+            objects_to_change(&texts, &known, |name| self.prune || replaced.contains(name));
+        if let Some(known) = known_policy.filter(|_| rules.is_some() || self.prune) {
+            policy::add_rules(&mut difference, rules, policy::list_of(known, &dpid));
+        }
+        if self.options.dry_run && !changes.is_empty() {
+            self.planned.push(Planned { dpid: dpid.clone(), changes: changes.clone() });
+        }
         wanted.add_options(&mut changes);
         // Only what is pruned depends on what others declare.
-        let mut expects =
-            (!self.options.dry_run && !difference.removed.is_empty()).then_some(known.revision);
+        let removes = changes.iter().any(|it| it.spec.is_none());
+        let mut expects = (!self.options.dry_run && removes).then_some(known.revision);
         for changes in requests(changes, BATCH_BYTES) {
             let (ChangeOptions { reason, dry_run }, dpid) = (self.options.clone(), dpid.clone());
             let asked = DeclareRequest { dpid, changes, expects, actor: actor(), reason, dry_run };
@@ -119,15 +179,14 @@ impl Pass<'_> {
         Ok(Difference { section: "switches", dpid: Some(dpid), ..difference })
     }
 
-    async fn connections(
-        &mut self,
-        wanted: &BTreeMap<String, Pair>,
-    ) -> Result<Difference, Failure> {
+    async fn connections(&mut self, wanted: &Connections) -> Result<Difference, Failure> {
         let known = connection::list(&mut self.client, self.common, View::default()).await?;
         let count = known.connections.len();
-        let known = known.connections.into_iter().map(|it| (it.name, (it.hosts, it.vlan)));
-        let to_wire =
-            |pair: &Pair| (pair.hosts.map(|it| it.to_string()).to_vec(), pair.vlan.map(u32::from));
+        let known =
+            known.connections.into_iter().map(|it| (it.name, (it.hosts, it.vlan, it.protect)));
+        let to_wire = |(pair, protect): &(Pair, bool)| {
+            (pair.hosts.map(|it| it.to_string()).to_vec(), pair.vlan.map(u32::from), *protect)
+        };
         let wanted = wanted.iter().map(|(name, pair)| (name.clone(), to_wire(pair)));
         let (difference, changes) = compare(wanted, known.collect(), self.prune, String::clone);
         if count + difference.added.len() > MAX_CONNECTIONS {
@@ -139,8 +198,8 @@ impl Pass<'_> {
                 .hint("nothing has changed"));
         }
         let changes = changes.into_iter().map(|(name, pair)| {
-            let (hosts, vlan) = pair.unwrap_or_default();
-            ConnectionChange { name, hosts, vlan }
+            let (hosts, vlan, protect) = pair.unwrap_or_default();
+            ConnectionChange { name, hosts, vlan, protect }
         });
         // Each request is one entry of the log.
         for changes in requests(changes.collect(), consensus::MAX_COMMAND_BYTES / 4) {
@@ -179,17 +238,24 @@ impl Pass<'_> {
     }
 }
 
-/// Returns the differences at a switch, ignoring the flows of connections.
+/// Returns the differences at a switch, ignoring the flows of connections. Of the objects that are not wanted, it removes those that it `may_remove`.
 fn objects_to_change(
     wanted: &Texts,
     known: &ListDeclaredReply,
-    prune: bool,
+    may_remove: impl Fn(&str) -> bool,
 ) -> (Difference, Vec<Declaration>) {
-    let known = known.objects.iter().filter(|it| !it.name.starts_with(CONNECTION_FLOWS));
+    let is_wanted = |it: &Declared| {
+        ObjectKind::ALL
+            .into_iter()
+            .any(|kind| kind.name() == it.kind && wanted.contains_key(&(kind, it.name.clone())))
+    };
+    let known = known.objects.iter().filter(|it| {
+        !it.name.starts_with(CONNECTION_FLOWS) && (may_remove(&it.name) || is_wanted(it))
+    });
     let known = known.map(|it| ((it.kind.as_str(), &it.name), &it.spec));
     let wanted = wanted.iter().map(|((kind, name), spec)| ((ObjectKind::name(*kind), name), spec));
     let (difference, changes) =
-        compare(wanted, known.collect(), prune, |(kind, name)| format!("{kind} {name}"));
+        compare(wanted, known.collect(), true, |(kind, name)| format!("{kind} {name}"));
     let changes = changes.into_iter().map(|((kind, name), spec)| Declaration {
         kind: kind.to_owned(),
         name: name.clone(),
@@ -227,11 +293,14 @@ fn compare<K: Ord, V: PartialEq>(
 
 fn describe(done: &[Difference], dry_run: bool) -> String {
     let mut text = String::new();
-    for Difference { section, dpid, added, changed, removed, same, moves } in done {
+    for Difference { section, dpid, added, changed, removed, same, moves, access } in done {
         let switch = dpid.as_ref().map(|dpid| format!("switch {}", out::named(dpid)));
         text += &format!("{}: {same} unchanged\n", switch.as_deref().unwrap_or(section));
         for (sign, names) in [("+", added), ("~", changed), ("-", removed)] {
             text.extend(names.iter().map(|name| format!("  {sign} {name}\n")));
+        }
+        for AccessChange { from, to, change, packet } in access {
+            text += &format!("  {from} {change} access to {to}, as for {packet}\n");
         }
         for GroupMove { dpid, to, .. } in moves {
             text += &format!("  switch {} moves to node {to}\n", out::named(dpid));

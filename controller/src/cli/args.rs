@@ -12,6 +12,7 @@ mod migrate;
 mod migration;
 mod node;
 mod pki;
+mod policy;
 mod run;
 mod snapshot;
 mod switch;
@@ -26,12 +27,13 @@ pub(super) use context::ContextVerb;
 pub(super) use declared::{
     Apply, ChangeOptions, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
 };
-pub(super) use hosts::{HostVerb, LinkVerb, Path, Why};
+pub(super) use hosts::{HostForget, HostVerb, LinkVerb, Path, Why};
 pub(super) use lab::Lab;
 pub(super) use migrate::{Migrate, MigrateOptions};
 pub(super) use migration::MigrationVerb;
 pub(super) use node::{NodeAdd, NodeDrain, NodeRemove, NodeVerb};
 pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
+pub(super) use policy::{Forwarding, RuleVerb};
 pub(super) use run::Run;
 pub(super) use snapshot::{Restore, Save, SnapshotVerb};
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
@@ -274,10 +276,10 @@ pub(super) enum Verb {
   baton why tcp,nw_src=10.0.0.1,nw_dst=10.0.0.2,tp_dst=80
   baton why in_port=1,tcp,nw_dst=10.0.0.2,tp_dst=80 --at s1")]
     Why(Why),
-    /// Declare flows, groups, meters, connections and placement rules from a file
+    /// Declare flows, VLANs, access rules, gateways, connections and placement from a file
     ///
     /// The file has the switches by name, each with its flows, groups and meters as `ovs-ofctl` writes them. Only what differs is
-    /// changed.
+    /// changed. A change that breaks an expectation is refused, and --dry-run lists the hosts that gain or lose access.
     #[command(after_help = "Examples:
   baton apply -f network.yaml --dry-run
   baton apply -f network.yaml --prune --reason 'change 4711'")]
@@ -298,6 +300,17 @@ pub(super) enum Verb {
     /// List and delete connections between hosts
     #[command(subcommand)]
     Connection(ConnectionVerb),
+    /// Show access rules and their counters
+    #[command(subcommand)]
+    Rule(RuleVerb),
+    /// Show or change how switches forward
+    ///
+    /// In switched mode, Open vSwitch forwards and floods by itself, also without a controller. In reactive mode, the controller answers
+    /// the first packet of each pair of hosts, and every flood.
+    #[command(after_help = "Examples:
+  baton forwarding
+  baton forwarding reactive --reason 'measure packet-ins'")]
+    Forwarding(Forwarding),
     /// Manage declared flows
     #[command(subcommand)]
     Flow(FlowVerb),
@@ -404,6 +417,7 @@ impl Verb {
             Self::Migration(MigrationVerb::List { switch, .. }) => Vec::from_iter(*switch),
             Self::Switch(verb) => Vec::from_iter(verb.switch()),
             Self::Flow(verb) => Vec::from_iter(verb.switch()),
+            Self::Rule(RuleVerb::List { dpid, .. }) => Vec::from_iter(*dpid),
             Self::Why(Why { at, .. }) => Vec::from_iter(*at),
             Self::Group(verb) | Self::Meter(verb) | Self::Port(verb) => {
                 Vec::from_iter(verb.switch())

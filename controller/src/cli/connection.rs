@@ -2,9 +2,9 @@
 
 use super::args::{ChangeOptions, Common, Connect, ConnectionVerb, View};
 use super::declared::outcome;
-use super::exit::Failure;
+use super::exit::{Exit, Failure};
 use super::out::{self, or_dash};
-use super::{actor, hosts, read_failure, request, table_request};
+use super::{actor, hosts, policy, read_failure, request, table_request};
 use baton_proto::admin::{
     ConnectHostsReply, ConnectHostsRequest, Connection, ConnectionChange, ListConnectionsReply,
     ListConnectionsRequest,
@@ -16,8 +16,9 @@ pub(super) async fn connect(
     common: &Common,
     args: Connect,
 ) -> Result<(), Failure> {
-    let Connect { one, other, vlan, name, options } = args;
-    let wanted = ConnectionChange { name, hosts: vec![one.to_string(), other.to_string()], vlan };
+    let Connect { one, other, vlan, name, protect, options } = args;
+    let wanted =
+        ConnectionChange { name, hosts: vec![one.to_string(), other.to_string()], vlan, protect };
     let done = change(&mut client, common, vec![wanted], &options).await?;
     out::show(common.output, &done, |done| describe(["declared", "would declare"], done, &options))
 }
@@ -48,6 +49,17 @@ pub(super) async fn change(
     changes: Vec<ConnectionChange>,
     options: &ChangeOptions,
 ) -> Result<ConnectHostsReply, Failure> {
+    // An older node would ignore the field.
+    if changes.iter().any(|it| it.protect)
+        && policy::show(client, common, View::default()).await?.is_none()
+    {
+        let failure = Failure::new(
+            Exit::Refused,
+            "connections cannot be protected yet",
+            "some members run an older release",
+        );
+        return Err(failure.hint("nothing has changed"));
+    }
     let ChangeOptions { reason, dry_run } = options.clone();
     let asked = request(common, ConnectHostsRequest { changes, actor: actor(), reason, dry_run });
     let failed = |status| {
@@ -74,9 +86,15 @@ fn describe(verbs: [&str; 2], done: &ConnectHostsReply, options: &ChangeOptions)
 
 fn table(reply: &ListConnectionsReply) -> String {
     let row = |connection: &Connection| {
-        let Connection { name, hosts, vlan, state, error, path, .. } = connection;
+        let Connection { name, hosts, vlan, state, error, path, protect, unprotected, .. } =
+            connection;
         let path = or_dash((!path.is_empty()).then(|| hosts::format_path(path)));
-        let state = if error.is_empty() { state.clone() } else { format!("{state}: {error}") };
+        let state = match (error.is_empty(), protect, unprotected.is_empty()) {
+            (false, ..) => format!("{state}: {error}"),
+            (true, false, _) => state.clone(),
+            (true, true, true) => format!("{state}, protected"),
+            (true, true, false) => format!("{state}, no detour for {}", out::list(unprotected)),
+        };
         [name.clone(), hosts.join(" "), or_dash(*vlan), path, state]
     };
     out::table(["NAME", "HOSTS", "VLAN", "PATH", "STATE"], reply.connections.iter().map(row))

@@ -5,9 +5,9 @@ use super::args::{Common, View};
 use super::declared::list;
 use super::exit::{Exit, Failure};
 use super::out::{self, Format};
-use super::{connection, request};
+use super::{connection, policy, request};
 use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
-use baton_proto::admin::{Declared, ListDeclaredReply, ShowPlacementRequest};
+use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest};
 use baton_proto::client::Client;
 use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
 use network::declared::Written;
@@ -19,6 +19,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The sections of the file. Those that the user may not read are left out.
 #[derive(Debug, Serialize)]
 struct File {
+    /// The sections of the policy that are not empty, apart from the rules.
+    #[serde(flatten)]
+    policy: Map<String, Value>,
     switches: BTreeMap<String, Objects>,
     #[serde(skip_serializing_if = "Option::is_none")]
     connections: Option<Vec<Value>>,
@@ -26,14 +29,26 @@ struct File {
     placement: Option<Value>,
 }
 
-/// The lists of one switch, by their keys in the file.
-type Objects = BTreeMap<String, Vec<Value>>;
+/// What one switch has, by its keys in the file.
+type Objects = BTreeMap<String, Value>;
 
 pub(super) async fn export(mut client: Client, common: &Common, view: View) -> Result<(), Failure> {
     let switches = list(&mut client, common, None, None, view, false).await?;
-    let switches = switches.into_iter().map(|switch| (out::short(&switch.dpid), objects(switch)));
+    let policy = policy::show(&mut client, common, view).await?.filter(|it| !it.needs_upgrade);
+    let policy = policy.and_then(|it| it.policy).unwrap_or_default();
+    let mut switches: BTreeMap<_, _> =
+        switches.into_iter().map(|switch| (out::short(&switch.dpid), objects(switch))).collect();
+    for (dpid, list) in
+        policy.lists.iter().flat_map(|list| list.switches.iter().map(move |dpid| (dpid, list)))
+    {
+        let objects = switches.entry(out::short(dpid)).or_default();
+        objects.insert("rules".to_owned(), list.rules.iter().map(rule).collect());
+        objects.extend(list.default_deny.then(|| ("default".to_owned(), "deny".into())));
+    }
+    switches.retain(|_, objects| !objects.is_empty());
     let file = File {
-        switches: switches.filter(|(_, objects)| !objects.is_empty()).collect(),
+        policy: sections(&policy),
+        switches,
         connections: if_permitted("connections", connections(&mut client, common, view).await)?,
         placement: if_permitted("placement", placement(&mut client, common, view).await)?,
     };
@@ -58,7 +73,7 @@ fn objects(switch: ListDeclaredReply) -> Objects {
     objects.retain(|object| !object.name.starts_with(CONNECTION_FLOWS));
     let (rules, of_rules) = rules_among(&objects, table);
     objects.retain(|object| object.kind != "flow" || !of_rules.contains(&object.name));
-    let mut lists = Objects::new();
+    let mut lists = BTreeMap::<_, Vec<Value>>::new();
     for object in objects {
         lists.entry(format!("{}s", object.kind)).or_default().push(item(object));
     }
@@ -66,7 +81,28 @@ fn objects(switch: ListDeclaredReply) -> Objects {
         let verdict = if allows { "allow" } else { "deny" };
         lists.entry("rules".to_owned()).or_default().push(json!({ verdict: fields }));
     }
-    lists
+    lists.into_iter().map(|(key, list)| (key, list.into())).collect()
+}
+
+fn sections(policy: &Policy) -> Map<String, Value> {
+    let sets = policy.sets.iter().map(|set| (set.name.clone(), json!(set.members)));
+    let all = [
+        ("forwarding", json!(policy.forwarding)),
+        ("sets", sets.collect()),
+        ("gateways", json!(policy.gateways)),
+        ("routes", json!(policy.routes)),
+        ("expect", policy.expect.iter().map(rule).collect()),
+    ];
+    let is_empty = |value: &Value| [json!(""), json!({}), json!([])].contains(value);
+    all.into_iter()
+        .filter(|(_, value)| !is_empty(value))
+        .map(|(key, value)| (key.to_owned(), value))
+        .collect()
+}
+
+fn rule(rule: &baton_proto::admin::Rule) -> Value {
+    let stateful = rule.stateful.then(|| ("stateful".to_owned(), true.into()));
+    [(rule.verdict.clone(), Value::from(&*rule.packets))].into_iter().chain(stateful).collect()
 }
 
 /// Returns the text of an object, with its name and options unless they are the default.
@@ -93,9 +129,16 @@ async fn connections(
     view: View,
 ) -> Result<Vec<Value>, Failure> {
     let connections = connection::list(client, common, view).await?.connections.into_iter();
-    let items = connections.map(|it| match it.vlan {
-        Some(vlan) => json!({ "name": it.name, "hosts": it.hosts, "vlan": vlan }),
-        None => json!({ "name": it.name, "hosts": it.hosts }),
+    let items = connections.map(|it| {
+        let optional = it
+            .vlan
+            .map(|vlan| ("vlan", vlan.into()))
+            .into_iter()
+            .chain(it.protect.then(|| ("protect", true.into())));
+        [("name", json!(it.name)), ("hosts", json!(it.hosts))]
+            .into_iter()
+            .chain(optional)
+            .collect::<Value>()
     });
     Ok(items.collect())
 }

@@ -1,12 +1,13 @@
 //! `baton host`, `baton link` and `baton path`: what the cluster knows of the network.
 
-use super::args::{Common, Path};
+use super::args::{ChangeOptions, Common, HostForget, Path};
+use super::declared::outcome;
 use super::exit::Failure;
 use super::out::{self, list};
-use super::request;
+use super::{actor, request};
 use baton_proto::admin::{
-    Host, Link, ListHostsReply, ListHostsRequest, ListLinksReply, ListLinksRequest, ShowPathsReply,
-    ShowPathsRequest, Transit,
+    ForgetHostRequest, Host, Link, ListHostsReply, ListHostsRequest, ListLinksReply,
+    ListLinksRequest, ShowPathsReply, ShowPathsRequest, Transit,
 };
 use baton_proto::client::Client;
 use openflow::PortNo;
@@ -23,6 +24,28 @@ pub(super) async fn hosts(mut client: Client, common: &Common) -> Result<(), Fai
         };
         let header = ["MAC", "VLAN", "ADDRESSES", "SWITCH", "PORT", "SINCE", "HEARD"];
         out::table(header, hosts.iter().map(row))
+    })
+}
+
+pub(super) async fn forget(
+    mut client: Client,
+    common: &Common,
+    args: HostForget,
+) -> Result<(), Failure> {
+    let HostForget { host, vlan, options: ChangeOptions { reason, dry_run } } = args;
+    let asked = ForgetHostRequest { host: host.to_string(), vlan, actor: actor(), reason, dry_run };
+    let failed = |status| {
+        Failure::from_status("no host was forgotten", &status).hint("list them: baton host list")
+    };
+    let host = client.forget_host(request(common, asked)).await.map_err(failed)?.into_inner();
+    out::show(common.output, &host, |host| {
+        let what = format!(
+            "{} at port {} of switch {}",
+            host.mac,
+            shown(host.port),
+            out::named(&host.dpid)
+        );
+        outcome(["forgotten", "would forget"], dry_run, &what)
     })
 }
 

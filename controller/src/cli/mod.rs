@@ -33,6 +33,7 @@ mod node;
 mod out;
 mod pki;
 mod placement;
+mod policy;
 mod ready;
 mod run;
 mod snapshot;
@@ -112,6 +113,9 @@ fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<()
         Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
         Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
         Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),
+        Verb::Host(HostVerb::Forget(args)) => with(client, |it| hosts::forget(it, &common, args)),
+        Verb::Rule(verb) => with(client, |it| policy::rules(it, &common, verb)),
+        Verb::Forwarding(args) => with(client, |it| policy::forwarding(it, &common, args)),
         Verb::Link(LinkVerb::List) => with(client, |it| hosts::links(it, &common)),
         Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
         Verb::Why(args) => with(client, |it| why::why(it, &common, args)),

@@ -133,7 +133,7 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         peers => format!("{}, EQUAL: they hear every packet-in, and answer none", list(&peers)),
     };
     let mut text = format!(
-        "switch     {}\nowner      {}\ntoken      {}\nstandbys   {}\nhot peers  {peers}\nmigration  {}\ntenant     {}\npinned to  {}\n\n",
+        "switch     {}\nowner      {}\ntoken      {}\nstandbys   {}\nhot peers  {peers}\nmigration  {}\ntenant     {}\npinned to  {}\nforwarding {}\n\n",
         out::named(&switch.dpid),
         or_dash(switch.owner.map(|node| format!("node {node}{role}"))),
         switch.token,
@@ -141,6 +141,7 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         or_dash(switch.migration),
         or_dash(Some(&switch.tenant).filter(|tenant| !tenant.is_empty())),
         or_dash(switch.pinned.as_ref().map(|name| format!("certificate {name}"))),
+        or_dash(Some(&switch.forwarding).filter(|mode| !mode.is_empty())),
     );
     text.insert_str(text.len() - 1, &lacks(&reply.lacks));
     let header = [
@@ -320,6 +321,7 @@ mod tests {
             equals: equals.to_vec(),
             migration: None,
             tenant: String::new(),
+            forwarding: String::new(),
             pinned: None,
             name: None,
         }

@@ -2,7 +2,8 @@
 
 use super::args::{Common, Why};
 use super::exit::Failure;
-use super::{out, table_request};
+use super::out::{self, Format};
+use super::table_request;
 use baton_proto::admin::{Decision, Visit, WhyReply, WhyRequest};
 use baton_proto::client::Client;
 use openflow::PortNo;
@@ -13,16 +14,28 @@ pub(super) async fn why(mut client: Client, common: &Common, args: Why) -> Resul
     let failed = |status| Failure::from_status("the packet could not be traced", &status);
     let reply = client.why(asked).await.map_err(failed)?.into_inner();
     out::show(common.output, &reply, |WhyReply { packet, visits, .. }| {
-        let visits: Vec<_> = visits.iter().map(describe).collect();
+        let visits: Vec<_> =
+            visits.iter().map(|visit| describe(visit, common.output == Format::Wide)).collect();
         format!("packet  {packet}\n\n{}", visits.join("\n"))
     })
 }
 
-fn describe(visit: &Visit) -> String {
-    let Visit { dpid, in_port, decisions, outcome, notes } = visit;
+/// Of the flows of Baton's pipeline it shows only the rules, unless it `shows_all`.
+fn describe(visit: &Visit, shows_all: bool) -> String {
+    let Visit { dpid, in_port, decisions, outcome, notes, .. } = visit;
     let mut text = format!("switch {}, port {}\n", out::named(dpid), PortNo(*in_port));
-    for Decision { table, flow, whose, name, actor } in decisions {
+    let mut is_in_pipeline = false;
+    for Decision { table, flow, whose, name, actor, stage, rule } in decisions {
+        // A stage that has no flow for the packet is skipped, while table 0 drops it.
+        is_in_pipeline = !stage.is_empty() || is_in_pipeline && whose.is_empty() && *table > 0;
         let who = match whose.as_str() {
+            _ if !rule.is_empty() && !shows_all => {
+                text += &format!("  {rule}\n");
+                continue;
+            }
+            _ if !rule.is_empty() => rule.clone(),
+            _ if is_in_pipeline && !shows_all => continue,
+            _ if !stage.is_empty() => format!("Baton's own, stage {stage}"),
             "" => {
                 text += &format!("  table {table}  no flow takes it\n");
                 continue;
@@ -52,11 +65,19 @@ mod tests {
             whose: whose.to_owned(),
             name: name.to_owned(),
             actor: "ann@desk".to_owned(),
+            ..Decision::default()
         };
         let visit = Visit {
             dpid: "0000000000000001".to_owned(),
             in_port: 2,
             decisions: vec![
+                Decision { stage: "vlan".to_owned(), ..decision("actions=drop", "baton", "") },
+                Decision { table: 240, ..Decision::default() },
+                Decision {
+                    stage: "rules".to_owned(),
+                    rule: "rule 1 (allow tcp)".to_owned(),
+                    ..decision("tcp", "baton", "")
+                },
                 decision("tcp actions=drop", "declared", "no-tcp"),
                 decision("tcp actions=drop", "declared", "tcp"),
                 decision("actions=drop", "foreign", ""),
@@ -64,8 +85,10 @@ mod tests {
             ],
             outcome: vec!["dropped".to_owned()],
             notes: vec!["meter 1 may drop it".to_owned()],
+            departures: Vec::new(),
         };
         let expected = "switch 0000000000000001 (s1), port 2
+  rule 1 (allow tcp)
   table 0  tcp actions=drop  (declared as no-tcp by ann@desk)
   table 0  tcp actions=drop  (declared by ann@desk)
   table 0  actions=drop  (of another program)
@@ -73,6 +96,6 @@ mod tests {
   dropped
   note: meter 1 may drop it
 ";
-        assert_eq!(describe(&visit), expected);
+        assert_eq!(describe(&visit, false), expected);
     }
 }

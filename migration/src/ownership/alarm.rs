@@ -70,11 +70,15 @@ pub enum AlarmKind {
     BackupFails,
     /// A node's timing is too tight for the round trips, and cannot follow them.
     TimingTight,
+    /// Two hosts answer for one IP address.
+    DuplicateAddress,
+    /// A switch refuses a flow of Baton's pipeline.
+    PipelineRefused,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -87,6 +91,8 @@ impl AlarmKind {
         Self::SessionsFull,
         Self::BackupFails,
         Self::TimingTight,
+        Self::DuplicateAddress,
+        Self::PipelineRefused,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -109,6 +115,8 @@ impl AlarmKind {
             Self::SessionsFull => "sessions-full",
             Self::BackupFails => "backup-fails",
             Self::TimingTight => "timing-tight",
+            Self::DuplicateAddress => "duplicate-address",
+            Self::PipelineRefused => "pipeline-refused",
         }
     }
 }

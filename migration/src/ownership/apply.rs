@@ -144,7 +144,14 @@ impl Entry<'_> {
             Op::BeginGroup { order, reason } => self.begin_group(order, reason),
             Op::AdvanceGroup { id, stage, trouble } => self.advance_group(id, stage, trouble),
             Op::Connect { changes, reason } => self.connect(changes, &reason),
-            Op::Route { name, pair, route } => self.route(name, pair, route),
+            Op::Route { name, pair, route } => self.route(name, pair, route, None),
+            Op::Detour { name, pair, route, detours } => {
+                self.route(name, pair, Some(route), Some(detours))
+            }
+            Op::Protect(changes) => self.protect(changes),
+            Op::Stage(piece) => self.stage(piece),
+            Op::SetPolicy { last, expects, .. } => self.set_policy(&last, expects),
+            Op::Switching { dpid, is_switching } => self.note_switching(dpid, is_switching),
             Op::Declare { dpid, expects, changes, reason: _ } => {
                 self.declare(dpid, expects, changes, Vec::new())
             }
@@ -210,6 +217,7 @@ impl Entry<'_> {
         switch.probed |= switch.learns_of_ports(node, &sighting);
         let Sighting { dpid, generation: seen, identity, probed: _ } = sighting;
         self.changes.switches.insert(dpid);
+        self.changes.links |= switch.connected.is_empty() && state.later.switching.contains(&dpid);
         if switch.connected.insert(node, identity).is_none()
             && switch.owner == Some(node)
             && let Some(served) = &mut self.served
@@ -239,13 +247,20 @@ impl Entry<'_> {
         self.changes.switches.insert(dpid);
         if switch.connected.is_empty() {
             switch.probed = false;
-            let before = self.state.links.len();
-            self.state.links.retain(|link| link.from != dpid && link.to != dpid);
-            self.changes.links |= self.state.links.len() != before;
-            let paths = &mut self.state.later.paths;
-            let before = paths.len();
-            paths.retain(|path| path.from != dpid && path.to != dpid);
-            self.changes.links |= paths.len() != before;
+            if self.state.later.switching.contains(&dpid) {
+                // It goes on flooding along the tree, so the tree must stay as it is.
+                self.changes.links = true;
+            } else {
+                self.forget_links(dpid);
+            }
+        }
+    }
+
+    pub(super) fn forget_links(&mut self, dpid: Dpid) {
+        for links in [&mut self.state.links, &mut self.state.later.paths] {
+            let before = links.len();
+            links.retain(|link| link.from != dpid && link.to != dpid);
+            self.changes.links |= links.len() != before;
         }
     }
 

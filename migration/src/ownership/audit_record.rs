@@ -151,11 +151,17 @@ impl Op {
                 [(name, None)] => ("connection delete", format!("connection {name}"), reason),
                 changes => ("connect", format!("{} connections", changes.len()), reason),
             },
+            Self::SetPolicy { summary, reason, .. } => ("policy", summary.clone(), reason),
+            Self::Protect(changes) => ("protect", format!("{} connections", changes.len()), ""),
             // Nodes ask these by themselves.
+            Self::Stage(_) => ("stage", String::new(), ""),
+            Self::Switching { dpid, .. } => ("switching", format!("switch {dpid}"), ""),
             Self::OpenEach(requests) => ("open", format!("{} switches", requests.len()), ""),
             Self::AdvanceGroup { id, .. } => ("advance", format!("group {id}"), ""),
             Self::Expire { dpid, .. } => ("expire", format!("switch {dpid}"), ""),
-            Self::Route { name, .. } => ("route", format!("connection {name}"), ""),
+            Self::Route { name, .. } | Self::Detour { name, .. } => {
+                ("route", format!("connection {name}"), "")
+            }
             Self::Register { node, .. } => ("register", format!("node {node}"), ""),
             Self::Connected { node, .. } => ("sessions", format!("node {node}"), ""),
             Self::NodesDown { nodes } => {

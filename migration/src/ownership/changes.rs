@@ -30,12 +30,15 @@ pub struct Changes {
     pub alarms: bool,
     /// Whether connections were declared or taken back. Their routes count as declared objects.
     pub connections: bool,
+    /// Whether the policy of the network changed.
+    pub policy: bool,
 }
 
 impl Changes {
     /// Adds what later entries have changed.
     pub fn add(&mut self, later: Self) {
-        let Self { switches, migrations, nodes, links, declared, alarms, connections } = later;
+        let Self { switches, migrations, nodes, links, declared, alarms, connections, policy } =
+            later;
         for (dpid, objects) in declared {
             self.declared.entry(dpid).or_default().extend(objects);
         }
@@ -45,6 +48,7 @@ impl Changes {
         self.links |= links;
         self.alarms |= alarms;
         self.connections |= connections;
+        self.policy |= policy;
     }
 }
 

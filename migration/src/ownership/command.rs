@@ -8,7 +8,7 @@ use super::{
     Timeouts, Token,
 };
 use crate::report::Report;
-use network::connection::{Pair, Route};
+use network::connection::{Detours, Pair, Route};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -243,6 +243,39 @@ pub enum Op {
     },
     /// The leader changes the lease or the detection time.
     Retime(super::LeaseTiming),
+    /// A piece of a change of the policy, which is not its last.
+    Stage(super::Piece),
+    /// The policy of the network is to change.
+    SetPolicy {
+        /// The last piece of the change.
+        last: super::Piece,
+        /// The revision that the change was checked against.
+        expects: u64,
+        /// What changes, for the audit trail.
+        summary: String,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
+    /// A switch forwards by itself, or no longer does.
+    Switching {
+        /// The switch.
+        dpid: Dpid,
+        /// Whether it does.
+        is_switching: bool,
+    },
+    /// Each of these connections is to have detours, or none.
+    Protect(Vec<(String, bool)>),
+    /// As [`Self::Route`], for a protected connection.
+    Detour {
+        /// The connection.
+        name: String,
+        /// The hosts that the route was made for.
+        pair: Pair,
+        /// The route.
+        route: Arc<Route>,
+        /// Its detours.
+        detours: Arc<Detours>,
+    },
 }
 
 /// A request to move a switch.
@@ -557,6 +590,17 @@ pub enum Refusal {
     /// As many groups are under way as the cluster keeps.
     #[error("{KEPT_GROUPS} group migrations are under way: ask again in a moment")]
     TooManyGroups,
+    /// Somebody else has changed the policy since.
+    #[error("the rules, gateways or expectations have changed since revision {asked}: it is {now}")]
+    PolicyChanged {
+        /// The revision that it has.
+        now: u64,
+        /// The revision that the command named.
+        asked: u64,
+    },
+    /// The earlier pieces of a change are gone.
+    #[error("too many large changes of the rules were made at once: ask again")]
+    UploadLost,
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -617,6 +661,8 @@ impl Refusal {
             | Self::BreaksRule(_)
             | Self::InGroup(_)
             | Self::TooManyGroups
+            | Self::PolicyChanged { .. }
+            | Self::UploadLost
             | Self::BadName(_) => Kind::Guard,
         }
     }

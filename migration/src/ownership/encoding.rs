@@ -32,6 +32,10 @@ pub(super) struct Later {
     pub(super) connections: BTreeMap<String, super::Connection>,
     pub(super) constraints: balance::Constraints,
     pub(super) groups: BTreeMap<super::GroupId, super::Group>,
+    pub(super) policy: Arc<network::Policy>,
+    pub(super) uploads: Vec<super::policy::Upload>,
+    pub(super) switching: BTreeSet<Dpid>,
+    pub(super) protections: BTreeMap<String, super::Protection>,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -69,6 +73,10 @@ const CONSTRAINTS: u32 = 7;
 const GROUPS: u32 = 8;
 const TIMING: u32 = 9;
 const TIMEOUTS: u32 = 10;
+const POLICY: u32 = 11;
+const UPLOADS: u32 = 12;
+const SWITCHING: u32 = 13;
+const PROTECTIONS: u32 = 14;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -83,6 +91,10 @@ impl Later {
         put(&mut sections, GROUPS, &self.groups)?;
         put(&mut sections, TIMING, &self.timing)?;
         put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
+        put(&mut sections, POLICY, &self.policy)?;
+        put(&mut sections, UPLOADS, &self.uploads)?;
+        put(&mut sections, SWITCHING, &self.switching)?;
+        put(&mut sections, PROTECTIONS, &self.protections)?;
         Ok(sections)
     }
 
@@ -101,6 +113,10 @@ impl Later {
             constraints: take(&mut sections, CONSTRAINTS)?,
             groups: take(&mut sections, GROUPS)?,
             timing: take(&mut sections, TIMING)?,
+            policy: take(&mut sections, POLICY)?,
+            uploads: take(&mut sections, UPLOADS)?,
+            switching: take(&mut sections, SWITCHING)?,
+            protections: take(&mut sections, PROTECTIONS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -214,6 +230,10 @@ mod tests {
             .with::<timeouts::Section>("timeouts")
             .with::<super::super::Balancer>("balancer")
             .with::<super::super::LeaseTiming>("timing")
+            .with::<network::Policy>("policy")
+            .with::<network::PolicyChange>("policy-change")
+            .with::<super::super::policy::Upload>("upload")
+            .with::<super::super::Protection>("protection")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

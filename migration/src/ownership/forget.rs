@@ -19,7 +19,7 @@ impl Ownership {
 }
 
 impl Entry<'_> {
-    /// Removes a switch from the state, but for its pin and its newest token. Its links went with its last session.
+    /// Removes a switch from the state, but for its pin and its newest token.
     ///
     /// Should it come back, it registers as a new switch, and its tokens go on from the newest that it may have seen.
     pub(super) fn forget(&mut self, dpid: Dpid) -> Outcome {
@@ -33,6 +33,8 @@ impl Entry<'_> {
                 forgotten.remove(&lowest);
             }
             self.changes.switches.insert(dpid);
+            self.changes.links |= self.state.later.switching.remove(&dpid);
+            self.forget_links(dpid);
         }
         Ok(Done::Applied)
     }

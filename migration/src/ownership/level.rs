@@ -76,7 +76,8 @@ impl Op {
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
             Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
-            Self::Retime(_) => Level::THIRD,
+            Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
+            Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,
             Self::Alarms(change) => change.level(),
         }
     }

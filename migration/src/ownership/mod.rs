@@ -29,6 +29,7 @@ mod membership;
 mod migration;
 mod node;
 mod placement;
+mod policy;
 mod ranking;
 mod restore;
 mod sighting;
@@ -50,7 +51,9 @@ pub use balance::NodeId;
 pub use balancer::Balancer;
 pub use changes::{Applied, Changes};
 pub use command::{Command, Done, Kind, LinkChange, MoveRequest, Op, Refusal, Reply};
-pub use connections::{CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS};
+pub use connections::{
+    CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS, Protection,
+};
 pub use declared::{Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object};
 pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
@@ -63,6 +66,7 @@ pub use network::Link;
 pub use network::declared::Kind as ObjectKind;
 pub use node::{Addresses, Life, Node, NodeState, Note};
 pub use placement::Motive;
+pub use policy::Piece;
 pub use restore::RESTORE_JUMP;
 pub use sighting::{Identity, Sighting};
 pub use switch::{Cause, Change, Switch, Token};

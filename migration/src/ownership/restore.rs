@@ -41,6 +41,7 @@ impl Ownership {
         self.links.clear();
         self.later.paths.clear();
         self.later.alarms.clear();
+        self.later.uploads.clear();
         self
     }
 }

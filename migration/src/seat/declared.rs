@@ -5,8 +5,8 @@ use super::{Io, Right, Seat, SeatEvent};
 use crate::gate::Mode;
 use crate::ownership::Op;
 use network::App;
-use network::declared::{Reconciler, Sender};
-use openflow::{ErrorMessage, FlowMod, FlowRemoved, Message, MultipartReply, Xid};
+use network::declared::{Kind, Reconciler, Sender, State, Status};
+use openflow::{ErrorMessage, FlowMod, FlowRemoved, Message, MultipartReply, Version, Xid};
 
 /// The way out for what is declared.
 struct DeclaredSender<'a, O> {
@@ -25,6 +25,22 @@ impl<A: App> Seat<A> {
     /// Returns what keeps the switch as declared.
     pub fn declared(&self) -> &Reconciler {
         &self.declared
+    }
+
+    /// Returns the state of each declared object.
+    pub fn declared_states(&self) -> Vec<Status> {
+        let mut states = self.declared.states();
+        let ports = states.iter_mut().filter(|status| status.kind == Kind::Port);
+        for (status, port) in ports.zip(self.declared.target().vlans.ports()) {
+            if self.ports.get(port).is_none() {
+                status.state = State::NoPort(port.to_string());
+            } else if self.topology.is_cable(self.dpid, port) {
+                status.state = State::OnLink;
+            } else if self.exit.has_guest || self.exit.version == Version::V1_0 {
+                status.state = State::Unsupported;
+            }
+        }
+        states
     }
 
     /// Deletes flows that nobody declared, as the switch's owner; returns whether all of it was sent.
@@ -99,14 +115,18 @@ impl<A: App> Seat<A> {
         out: &mut O,
         act: impl FnOnce(&mut Reconciler, &mut dyn Sender) -> T,
     ) -> T {
+        // Users' flows must not forward what the rules deny, and the rules of release 0.2 go only once their successors are there.
+        let is_shut =
+            self.party.is_some() || self.app.is_preparing(&self.declared.target().setup, self.dpid);
         let sending =
             Sending { exit: &mut self.exit, out, right: Right::Owner, gate: self.gate.mode() };
-        act(&mut self.declared, &mut DeclaredSender { sending, is_shut: self.party.is_some() })
+        act(&mut self.declared, &mut DeclaredSender { sending, is_shut })
     }
 
     /// Leaves the place of Baton's own flow to a declared one, as long as there is one.
     fn make_room_for_declared(&mut self, out: &mut impl Io) {
-        let yields = self.declared.has_place_of(&self.exit.miss);
+        let yields = self.declared.has_place_of(&self.exit.miss)
+            || self.declared.target().setup.is_switched();
         if yields == std::mem::replace(&mut self.exit.yields_miss, yields) {
             return;
         }

@@ -4,7 +4,7 @@ use super::miss_flow::{self, MissFlow};
 use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
 use network::{AppEvent, Out};
-use openflow::{FlowMod, FlowModCommand, Message, PortNo, TableId, Version};
+use openflow::{FlowMod, FlowModCommand, Message, PortNo, TableId, Version, Xid};
 
 /// What all that is sent depends on.
 #[derive(Clone, Debug)]
@@ -12,7 +12,7 @@ pub(super) struct Exit {
     pub(super) version: Version,
     /// The flow that asks this node about packets, in the table that is configured for it.
     pub(super) miss: FlowMod,
-    /// Whether a declared flow has its place.
+    /// Whether a declared flow has its place, or the entry of the pipeline.
     pub(super) yields_miss: bool,
     /// Whether a guest decides about flows and their tables.
     pub(super) has_guest: bool,
@@ -100,6 +100,10 @@ impl<O: Io> Sending<'_, O> {
 impl<O: Io> Out for Sending<'_, O> {
     fn send(&mut self, message: &Message) {
         self.command(message);
+    }
+
+    fn request(&mut self, message: &Message) -> Option<Xid> {
+        self.lets(message).then(|| self.out.send(message))
     }
 
     fn tell(&mut self, event: AppEvent) {

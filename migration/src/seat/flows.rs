@@ -13,6 +13,20 @@ impl<A: App> Seat<A> {
         self.with_app(out, |app, cx, commands| app.owned(cx, commands));
     }
 
+    /// Lets the application bring its pipeline up to date at once, if the switch has one and this node answers for it.
+    pub(super) fn advance_app(&mut self, out: &mut impl Io) {
+        if !self.declared.target().setup.has_pipeline
+            || self.gate.mode() != Mode::Process
+            || !out.has_lease()
+        {
+            return;
+        }
+        for stations in out.unplugged() {
+            self.with_app(out, |app, cx, commands| app.unplugged(cx, &stations, commands));
+        }
+        self.with_app(out, |app, cx, commands| app.advance(cx, commands));
+    }
+
     /// Puts the flow back if it is missing, and asks for it now and then; called with every tick while this node answers,
     /// under its lease.
     pub(super) fn look_after_flows(&mut self, out: &mut impl Io) {
@@ -73,7 +87,13 @@ impl<A: App> Seat<A> {
                 self.exit.miss_flow.learn(xid, flows, &self.exit.miss, reply.has_more(), now);
             }
             // It tells only who loses a role, which may not happen before it matters.
-            MultipartReplyBody::Desc(desc) if is_open_vswitch(desc) => self.learn_role_status(out),
+            MultipartReplyBody::Desc(desc) if is_open_vswitch(desc) => {
+                // Imitations have its name, and not its extensions.
+                let is_genuine = desc.mfr_desc.to_string().contains("Nicira");
+                self.show(out, |status| status.is_open_vswitch = is_genuine);
+                self.learn_role_status(out);
+                self.follow_declared(out);
+            }
             body => self.learn_of_meters(out, body),
         }
     }

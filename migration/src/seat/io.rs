@@ -162,6 +162,8 @@ pub struct SwitchStatus {
     pub n_ports: usize,
     /// Whether the application has probed the ports: the log keeps it for the next owner.
     pub probed: bool,
+    /// Whether the switch has described itself as Open vSwitch.
+    pub is_open_vswitch: bool,
     /// What the switch has shown to keep.
     pub guarantees: Guarantees,
 }

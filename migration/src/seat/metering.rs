@@ -19,6 +19,8 @@ impl<A: App> Seat<A> {
             }
         }
         let Excess { shed, per_second } = out.excess();
+        // The pipeline has a meter of its own.
+        let per_second = per_second.filter(|_| !self.declared.target().setup.is_switched());
         let was_set = self.meter.is_set();
         let Some(change) = self.meter.look(TICK_EVERY, shed, per_second) else { return };
         out.report(SeatEvent::MeterChanged(change));

@@ -294,6 +294,7 @@ impl<A: App> Seat<A> {
             self.follow_owner(out);
         }
         self.hear_waiting(out);
+        self.advance_app(out);
         self.show_probed(out);
         self.wake(out);
     }
@@ -340,6 +341,7 @@ impl<A: App> Seat<A> {
                 self.wake(out);
                 return self.handle_packet_in(out, packet);
             }
+            message if self.app.reply(frame.xid, message, out.now()) => self.advance_app(out),
             Message::RoleReply(reply) => {
                 self.handle_role(out, frame.xid, reply.role, reply.generation_id);
             }
@@ -375,6 +377,7 @@ impl<A: App> Seat<A> {
                 self.show(out, |status| status.n_ports = n_ports);
                 if self.gate.mode() == Mode::Process {
                     self.with_app(out, |app, cx, commands| app.port_status(cx, status, commands));
+                    self.advance_app(out);
                 }
             }
             Message::MultipartReply(reply) => self.handle_multipart(out, frame.xid, reply),
@@ -484,6 +487,7 @@ impl SwitchStatus {
             gate: Mode::Discard,
             n_ports: info.ports.len(),
             probed: false,
+            is_open_vswitch: false,
             guarantees: Guarantees {
                 roles: true,
                 generations: info.version > Version::V1_0,

@@ -271,8 +271,8 @@ impl<A: App> Seat<A> {
         let (ports, topology, keys) = (&self.ports, &*self.topology, &*self.keys);
         // While any node is too old to tell of its hosts, none does.
         let directory = self.directory.as_deref().filter(|_| topology.has_segments());
-        let vlans = &*self.declared.target().vlans;
-        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, keys };
+        let (vlans, setup) = (&*self.declared.target().vlans, &*self.declared.target().setup);
+        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, setup, keys };
         let (exit, right, gate) = (&mut self.exit, self.right, self.gate.mode());
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
     }

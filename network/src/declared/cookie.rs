@@ -16,12 +16,14 @@ pub fn is_declared(cookie: u64) -> bool {
 
 /// Returns whether a flow with this cookie is one of Baton's own, such as those of the learning bridge.
 pub fn is_batons(cookie: u64) -> bool {
-    cookie >> 24 == BATON
+    cookie >> 24 == BATON || cookie & MASK == PIPELINE
 }
 
 /// The prefix of all cookies of declared flows.
 pub const FLOW: u64 = 0xba01 << 48;
-/// The mask of that prefix.
+/// The prefix of all cookies of the [pipeline](crate::pipeline).
+pub const PIPELINE: u64 = 0xba02 << 48;
+/// The mask of these prefixes.
 pub const MASK: u64 = 0xffff << 48;
 /// "baton", which Baton's own cookies start with.
 const BATON: u64 = 0x62_6174_6f6e;

@@ -77,4 +77,6 @@ pub enum State {
     NoPort(String),
     /// Its timeout is over, and its declaration is about to be withdrawn.
     Expired,
+    /// It sets the VLANs of a port that has a cable to another switch. Such a port carries every VLAN.
+    OnLink,
 }

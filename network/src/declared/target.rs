@@ -1,6 +1,6 @@
 //! What is declared for one switch.
 
-use super::{Expiry, Status};
+use super::{Expiry, Setup, Status};
 use crate::Vlans;
 use openflow::{FlowMod, GroupMod, MeterMod};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub struct Target {
     /// Changes with the content. It is 0 if nothing was ever declared; then the switch is not queried.
     pub revision: u64,
-    /// Changes when names of ports get other numbers, which changes the content of one revision.
+    /// Changes with the setup, and when names of ports get other numbers. Both change the content of one revision.
     pub ports_revision: u64,
     /// Flows. Their command, cookie, buffer and filters are ignored.
     pub flows: Arc<[Declared<FlowMod>]>,
@@ -24,6 +24,8 @@ pub struct Target {
     pub vlans: Arc<Vlans>,
     /// Objects that are left out, because they name a port that the switch does not have.
     pub unresolved: Arc<[Status]>,
+    /// What decides the layout of Baton's own flows.
+    pub setup: Arc<Setup>,
 }
 
 /// An object that is declared under a name.

@@ -34,6 +34,9 @@ impl Written {
             with_placeholders(text, highest, |ports| Spec::read_with(kind, text, ports))
         };
         let (spec, placeholders) = read(text, PLACEHOLDERS)?;
+        if kind == Kind::Flow {
+            ofctl::check_repeats(text, &placeholders)?;
+        }
         let printed = spec.text_with(&placeholders);
         // Some actions print a port as a plain number, and some names need their quotes: such a text stays as it is written.
         let is_faithful = placeholders.names().len() == 0
@@ -48,6 +51,7 @@ impl Written {
     pub fn read_match(text: &str) -> Result<String, NoSpec> {
         let read = |ports: &PortNames| Ok(ofctl::parse_match(text, ports)?);
         let (fields, ports) = with_placeholders(text, PLACEHOLDERS, read)?;
+        ofctl::check_repeats(text, &ports)?;
         Ok(ofctl::fields(&fields).with_ports(&ports).to_string())
     }
 

@@ -10,6 +10,9 @@
 //!
 //! `ready` means that the port floods unless the topology blocks it. The source address is synthetic: the port's own may equal that of
 //! the switch's `LOCAL` port, and other bridges would learn it on the wrong port.
+//!
+//! A switch that forwards by itself goes on without a controller, but then sends no probes. Its links return a probe that is sent to
+//! [`ECHO_REQUEST`], which shows that they are still in use.
 
 use super::keyring::Signed;
 use crate::packet::ethernet::{EXPERIMENTAL, HEADER};
@@ -25,6 +28,9 @@ pub(crate) struct BroadcastProbe {
 }
 
 const MAGIC: &[u8; 6] = b"BEACON";
+/// The destination of a probe that a link is to return, and the destination that it returns with.
+pub(crate) const ECHO_REQUEST: MacAddr = MacAddr([0x03, 0xba, 0x70, 0, 0, 1]);
+pub(crate) const ECHO_REPLY: MacAddr = MacAddr([0x03, 0xba, 0x70, 0, 0, 2]);
 
 impl BroadcastProbe {
     pub(crate) fn encode(&self) -> Vec<u8> {

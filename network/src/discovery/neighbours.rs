@@ -4,7 +4,7 @@ use super::keyring::Reach;
 use super::topology::Topology;
 use crate::Link;
 use openflow::{Dpid, PortNo};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Links that one switch has discovered, at most [`MAX_NEIGHBOURS`].
@@ -136,10 +136,15 @@ impl Neighbours {
         !self.heard.is_empty() && self.at(port).next().is_some()
     }
 
-    /// Removes links that were silent for `age`. Returns the links to withdraw: those, and all but one of each segment.
-    pub(crate) fn expire(&mut self, to: Dpid, now: Duration, age: Duration) -> Vec<Link> {
-        let old = |heard: &mut Neighbour| now.saturating_sub(heard.last) > age;
-        let expired = self.heard.extract_if(.., |_, heard| old(heard));
+    /// Removes links that were silent for the `age` of the switch that they begin at. Returns the links to withdraw: those, and all but one of each segment.
+    pub(crate) fn expire(
+        &mut self,
+        to: Dpid,
+        now: Duration,
+        age: impl Fn(Dpid) -> Duration,
+    ) -> Vec<Link> {
+        let expired =
+            self.heard.extract_if(.., |key, heard| now.saturating_sub(heard.last) > age(key.1));
         let mut lost: Vec<Link> = expired.map(|(key, _)| link_of(to, key)).collect();
         let (mut lowest, mut known) = (None, None);
         for (&key, heard) in &mut self.heard {
@@ -150,6 +155,21 @@ impl Neighbours {
             }
         }
         lost
+    }
+
+    /// Keeps the links at `port` alive that begin at one of these switches.
+    pub(crate) fn renew(&mut self, port: PortNo, from: &BTreeSet<Dpid>, now: Duration) {
+        let ends = (port, Dpid(0), PortNo(0))..=(port, Dpid(u64::MAX), PortNo(u32::MAX));
+        for (_, heard) in self.heard.range_mut(ends).filter(|((_, dpid, _), _)| from.contains(dpid))
+        {
+            heard.last = now;
+        }
+    }
+
+    /// Returns the ports whose links begin at one of these switches.
+    pub(crate) fn ports_to(&self, switches: &BTreeSet<Dpid>) -> BTreeSet<PortNo> {
+        let links = self.heard.keys().filter(|(_, from, _)| switches.contains(from));
+        links.map(|(port, ..)| *port).collect()
     }
 
     /// Forgets what is at the other end of `port`.
@@ -204,10 +224,10 @@ mod tests {
             neighbours.learn(there, Reach::Segment, Some(AT(5)), AT(5)),
             "a broadcast probe is enough"
         );
-        assert_eq!(neighbours.expire(TWO, AT(9), AT(9)), []);
-        assert_eq!(neighbours.expire(TWO, AT(10), AT(9)), [here]);
+        assert_eq!(neighbours.expire(TWO, AT(9), |_| AT(9)), []);
+        assert_eq!(neighbours.expire(TWO, AT(10), |_| AT(9)), [here]);
         neighbours.forget_port(PortNo(2));
-        assert_eq!(neighbours.expire(TWO, AT(99), AT(9)), []);
+        assert_eq!(neighbours.expire(TWO, AT(99), |_| AT(9)), []);
     }
 
     #[test]
@@ -240,9 +260,9 @@ mod tests {
         neighbours.follow(&Topology::with_segments([], [high, other]), TWO, AT(0));
         learn(&mut neighbours, &[low, high, other], AT(1));
         assert_eq!(neighbours.new_links(TWO, AT(1), |_| true), [path(low)]);
-        assert_eq!(neighbours.expire(TWO, AT(1), AT(9)), [], "not before the other is known");
+        assert_eq!(neighbours.expire(TWO, AT(1), |_| AT(9)), [], "not before the other is known");
         neighbours.follow(&Topology::with_segments([], [low, high, other]), TWO, AT(1));
-        assert_eq!(neighbours.expire(TWO, AT(1), AT(9)), [high]);
+        assert_eq!(neighbours.expire(TWO, AT(1), |_| AT(9)), [high]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
-//! ARP and neighbour requests that were recently answered from the directory.
+//! ARP and neighbour requests that were recently passed to one known host.
 //!
-//! A host repeats a request soon only if the reply was useless: the address may have passed to another host unannounced. The same
-//! request is therefore answered once in [`ONCE_IN`], and flooded otherwise.
+//! A host repeats a request soon only if it got no reply: the address may have passed to another host unannounced. The same
+//! request is therefore passed on once in [`ONCE_IN`], and flooded otherwise.
 
 use crate::Station;
 use foldhash::fast::FixedState;

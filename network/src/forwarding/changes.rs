@@ -19,6 +19,7 @@ impl Forwarding {
         let before = std::mem::replace(&mut self.view, view);
         self.probes.follow_topology(cx, out);
         self.guard.reset();
+        self.pipeline.follow_tree(cx, &before, &self.view);
         let routes = cx.topology.routes(cx.dpid);
         if self.view.has_paths && before.has_paths {
             for port in self.paths.follow(routes, self.now) {

@@ -2,7 +2,7 @@
 
 use super::probes::Found;
 use super::{Forwarding, LoopGuard, View};
-use crate::{AppEvent, Context, DropReason, Loop, LoopCause, Out};
+use crate::{AppEvent, Context, DropReason, Loop, LoopCause, Out, PortEntry};
 
 impl Forwarding {
     pub(super) fn discovered(
@@ -31,6 +31,17 @@ impl Forwarding {
     pub(super) fn announce(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let is_settled = |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
         self.probes.announce(cx, is_settled, out);
+    }
+
+    pub(super) fn ask_for_echoes(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let is_new = |entry: &PortEntry| {
+            let is_settled =
+                |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
+            let is_probed = entry.up_since.is_some_and(is_settled)
+                && !self.pipeline.is_unprobed(entry.port.port_no);
+            self.pipeline.is_switched() && !is_probed
+        };
+        self.probes.ask_for_echoes(cx, is_new, out);
     }
 
     pub(super) fn report_links(&mut self, cx: &Context<'_>, out: &mut dyn Out) {

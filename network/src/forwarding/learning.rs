@@ -2,6 +2,7 @@
 
 use super::Forwarding;
 use super::flows::{delete_flows_of, delete_flows_to};
+use super::paths::CONVERGENCE;
 use crate::hosts::table::{Host, Learnt};
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
@@ -27,10 +28,10 @@ impl Forwarding {
         port: PortNo,
         arp: Option<ArpMessage>,
         out: &mut dyn Out,
-    ) {
+    ) -> Learnt {
         let (station, is_edge) = (header.from(), self.is_edge(port));
         if self.view.has_paths && !is_edge {
-            return;
+            return Learnt::Known;
         }
         let learnt = self.hosts.learn(station, port, self.now);
         match learnt {
@@ -48,7 +49,11 @@ impl Forwarding {
         }
         if cx.directory.is_some() && is_edge {
             self.report_host(cx, Sighting::of(station, port, arp), learnt, out);
+            if let Some(address) = arp.and_then(|arp| arp.address) {
+                self.addresses.confirm(cx, station, port, address);
+            }
         }
+        learnt
     }
 
     /// Reports a host at this switch, if the cluster's record needs an update.
@@ -59,7 +64,7 @@ impl Forwarding {
         let before = match learnt {
             Learnt::Refused => return,
             Learnt::Known if !seen.has_details() => return,
-            Learnt::Known if known().is_some_and(|known| seen.is_in(known)) => return,
+            Learnt::Known if seen.is_in(directory) => return,
             Learnt::Known | Learnt::Renewed => None,
             Learnt::Moved(from) => Some((cx.dpid, from)),
             Learnt::New => known().map(|known| known.place()).filter(|place| *place != here),
@@ -105,6 +110,13 @@ impl Forwarding {
         }
     }
 
+    /// Returns whether the cluster has given up a host that this switch has known for a while: a user has said so.
+    pub(super) fn is_forgotten(&self, cx: &Context<'_>, station: Station) -> bool {
+        let is_old = self.hosts.get(station).is_some_and(|host| host.stay(self.now) >= CONVERGENCE);
+        is_old
+            && cx.directory.is_some_and(|it| it.has_record(station) && it.find(station).is_none())
+    }
+
     /// Forgets hosts that have gone from other switches, or appeared there.
     pub(super) fn forget_elsewhere(
         &mut self,
@@ -116,7 +128,7 @@ impl Forwarding {
             let place = cx.directory.and_then(|directory| directory.place_of(station));
             let is_elsewhere = place.is_some_and(|place| place.dpid != cx.dpid);
             match self.hosts.find(station) {
-                Some(_) if is_elsewhere => {
+                Some(_) if is_elsewhere || self.is_forgotten(cx, station) => {
                     self.hosts.forget(station);
                     delete_flows_of(station, out);
                 }

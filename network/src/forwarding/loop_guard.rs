@@ -91,6 +91,18 @@ impl LoopGuard {
         has_passed
     }
 
+    /// Returns whether a frame has come by this port before.
+    pub(super) fn is_repeat(&self, port: PortNo, frame: &[u8], now: Duration) -> bool {
+        self.recent.find(self.recent.digest(frame), now) == Some(port)
+    }
+
+    /// Blocks a port that an earlier owner has blocked.
+    pub(super) fn block(&mut self, port: PortNo, now: Duration) {
+        let suspect =
+            Suspect { first: now, last: now, returned: RETURNS, blocked: true, alone: None };
+        self.suspects.insert(port, suspect);
+    }
+
     /// Returns whether floods leave out `port`.
     pub(super) fn blocks(&self, port: PortNo) -> bool {
         self.suspects.get(&port).is_some_and(|suspect| suspect.blocked)

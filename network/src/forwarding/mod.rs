@@ -1,10 +1,11 @@
 //! The default application: switches that together behave like one bridge.
 //!
-//! A frame to a known address goes to its host, and a flow forwards those that follow. Other frames are flooded along a spanning tree,
-//! without a flow. Addresses are learnt in one of two ways:
+//! A frame to a known address goes to its host. Other frames are flooded along a spanning tree. In switched mode the switch does both by
+//! itself (`plan`, `switched`). In reactive mode, which the rest of this page describes, the controller answers the first frame of each
+//! pair with a flow, and floods without one. Addresses are learnt in one of two ways:
 //!
 //! - Nodes exchange the hosts at their switches ([`Directory`](crate::Directory)). A frame takes a shortest path ([`Paths`]), and ARP
-//!   and neighbour requests for known hosts are answered here (`proxy_arp`).
+//!   and neighbour requests for known hosts are not flooded (`proxy_arp`).
 //! - Where foreign bridges join switches, or the cluster has a level-1 node, each switch learns addresses on the tree's ports.
 //!
 //! A frame leaves by explicit ports in exactly one `OFPT_PACKET_OUT`, or with the flow if the switch has buffered it. Drops are counted
@@ -50,38 +51,53 @@
 //! Flows must agree with the address table, so they are deleted when it changes. They match the ingress port, so a host that moves
 //! raises a packet-in. An earlier owner's flows are unknown; until they have timed out, learning an address deletes the flows to it.
 
+mod addresses;
 mod answered;
 mod changes;
 mod discovery;
 pub(crate) mod flows;
+mod gateway;
 mod learning;
 mod loop_guard;
 mod paths;
+mod plan;
 pub(crate) mod probes;
 mod proxy_arp;
 mod recent;
+mod snooping;
 pub(crate) mod stats;
+mod switched;
 mod tags;
 pub mod trace;
 mod unicast;
 mod view;
 
+use crate::declared::Setup;
+use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
 use crate::hosts::flapping::FlapDetector;
 use crate::hosts::state::State;
 use crate::hosts::table::Hosts;
 use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
+use crate::packet::ip::Datagram;
 use crate::packet::resolution::ArpMessage;
+use crate::pipeline::Stage;
 use crate::{
-    App, AppEvent, Context, ImportError, Loop, Out, PortEntry, Station, TokenBucket, Vlans,
+    App, AppEvent, Context, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Station, TokenBucket,
+    Vlans,
 };
+use addresses::AddressChecks;
 use answered::Answered;
 use flows::{HARD_TIMEOUT_S, UnicastFlow, delete_flows_of, miss, packet_out};
+use gateway::Unresolved;
 use loop_guard::LoopGuard;
-use openflow::{Action, BufferId, Message, PacketIn, PortNo, PortStatus};
+use openflow::{Action, BufferId, Dpid, Message, PacketIn, PortNo, PortStatus, Xid};
 use paths::Paths;
+use plan::Pipeline;
 use probes::{HOLD_DOWN, Probes};
+use snooping::Snooping;
 use stats::{DropReason, Stats};
 use std::time::Duration;
+use tags::with_own_tag;
 use unicast::Egress;
 use view::View;
 
@@ -101,10 +117,12 @@ pub struct Forwarding {
     aged_at: Duration,
     view: View,
     vlans: Vlans,
+    /// The last change of VLANs that this node has seen through as the owner.
+    vlans_followed: Option<Duration>,
     /// Shortest paths to other switches, if unicast uses them.
     paths: Paths,
     moves: FlapDetector,
-    /// Requests answered by proxy; `None` if proxy replies are off.
+    /// Requests that were passed to one host; `None` if all are flooded.
     answered: Option<Answered>,
     /// When a topology change last flushed addresses, and how often the flush was repeated.
     flush: Option<(Duration, usize)>,
@@ -113,6 +131,10 @@ pub struct Forwarding {
     loops: Vec<Loop>,
     stats: Stats,
     answer: UnicastFlow,
+    pipeline: Box<Pipeline>,
+    snooping: Snooping,
+    unresolved: Unresolved,
+    addresses: AddressChecks,
 }
 
 /// The period for which this node owns the switch.
@@ -138,6 +160,7 @@ impl Forwarding {
             aged_at: Duration::ZERO,
             view: View::default(),
             vlans: Vlans::default(),
+            vlans_followed: None,
             paths: Paths::default(),
             moves: FlapDetector::default(),
             answered: Some(Answered::new(seed)),
@@ -146,10 +169,14 @@ impl Forwarding {
             loops: Vec::new(),
             stats: Stats::default(),
             answer: UnicastFlow::default(),
+            pipeline: Box::default(),
+            snooping: Snooping::default(),
+            unresolved: Unresolved::default(),
+            addresses: AddressChecks::default(),
         }
     }
 
-    /// Turns off proxy replies to ARP and neighbour requests.
+    /// Floods every ARP and neighbour request.
     #[must_use]
     pub fn without_answers(self) -> Self {
         Self { answered: None, ..self }
@@ -158,8 +185,12 @@ impl Forwarding {
 
 impl App for Forwarding {
     fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.pipeline.forget_switch();
         self.refresh(cx, out);
-        out.send(&Message::FlowMod(miss()));
+        self.keep_pipeline(cx, out);
+        if !self.pipeline.is_switched() {
+            out.send(&Message::FlowMod(miss()));
+        }
         self.probes.announce_anew();
         self.announce(cx, out);
     }
@@ -169,6 +200,9 @@ impl App for Forwarding {
         self.stats.packet_ins += 1;
         if let Err(reason) = self.answer(cx, packet, out) {
             self.stats.drop(reason);
+        }
+        if self.pipeline.is_switched() {
+            self.keep_pipeline(cx, out);
         }
     }
 
@@ -186,6 +220,7 @@ impl App for Forwarding {
             return;
         }
         self.guard.forget_port(port);
+        self.snooping.forget_port(port);
         let unplugged = self.forget_port(port, out);
         // Hosts behind a cable belong to other switches, and the link's loss is reported separately.
         if !cx.topology.is_cable(cx.dpid, port) && !unplugged.is_empty() {
@@ -201,7 +236,12 @@ impl App for Forwarding {
         let has_stale_flows = self.now < self.stale_flows_until;
         for station in stations {
             // A host at an edge port has already reappeared here.
-            let is_here = |port| !self.view.is_link(port);
+            let place = cx.directory.and_then(|directory| directory.place_of(*station));
+            // A switch that forwards by itself does not see the host's frames on its links.
+            let has_left =
+                self.pipeline.is_switched() && place.is_some_and(|it| it.dpid != cx.dpid);
+            let is_here =
+                |port| !self.view.is_link(port) && !has_left && !self.is_forgotten(cx, *station);
             match self.hosts.find(*station) {
                 Some(port) if is_here(port) => {}
                 None if !has_stale_flows => {}
@@ -222,22 +262,40 @@ impl App for Forwarding {
         self.report_links(cx, out);
         self.guard.tick(self.now);
         self.flush_again(out);
-        if self.now < self.aged_at + AGE_EVERY {
-            return;
+        self.ask_for_echoes(cx, out);
+        if !self.snooping.is_calm(self.now) {
+            self.snooping.expire(self.now);
         }
-        self.aged_at = self.now;
-        let silent = self.hosts.expire(self.now);
-        silent.iter().for_each(|station| delete_flows_of(*station, out));
-        self.report_silent(cx, silent, out);
-        if self.moves.expire(self.now) {
-            self.report_flaps(out);
+        if self.now >= self.aged_at + AGE_EVERY {
+            self.age(cx, out);
         }
-        self.probes.expire(cx, out);
-        self.report_loops(cx, out);
+        self.advance(cx, out);
+    }
+
+    fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
+        self.pipeline.handle(xid, message, now)
+    }
+
+    fn advance(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        self.keep_pipeline(cx, out);
+        if !self.unresolved.is_empty() {
+            self.resolve(cx, out);
+        }
+    }
+
+    fn is_preparing(&self, setup: &Setup, dpid: Dpid) -> bool {
+        setup.has_pipeline
+            && setup.policy.list_of(dpid).is_some()
+            && !self.pipeline.has_rules_of(setup)
     }
 
     fn is_calm(&self) -> bool {
-        self.has_probed() && self.flush.is_none() && self.probes.is_calm() && self.guard.is_calm()
+        let has_discovered = self.has_probed() && self.probes.is_calm() && self.guard.is_calm();
+        let has_planned = self.pipeline.is_calm()
+            && self.snooping.is_calm(self.now)
+            && self.unresolved.is_empty();
+        has_discovered && has_planned && self.flush.is_none()
     }
 
     fn export(&self) -> Vec<u8> {
@@ -255,9 +313,10 @@ impl App for Forwarding {
     }
 
     fn disowned(&mut self) {
-        let (floods, stats) = (self.floods.clone(), self.stats);
+        let (floods, stats, vlans_followed) =
+            (self.floods.clone(), self.stats, self.vlans_followed);
         let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
-        *self = Self { floods, stats, answered, ..Self::new(self.seed) };
+        *self = Self { floods, stats, answered, vlans_followed, ..Self::new(self.seed) };
     }
 
     /// Covers the ports that were up at take-over, whichever owner probed them.
@@ -272,11 +331,38 @@ impl Forwarding {
         self.stats
     }
 
-    /// Catches up with the clock, the topology and the VLANs.
+    /// Returns whether the switch has confirmed the pipeline of this setup.
+    pub fn has_installed(&self, setup: &Setup) -> bool {
+        self.pipeline.has_rules_of(setup)
+    }
+
+    /// Does what is due once a second.
+    fn age(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.aged_at = self.now;
+        let silent = self.hosts.expire(self.now);
+        silent.iter().for_each(|station| delete_flows_of(*station, out));
+        self.report_silent(cx, silent, out);
+        if self.moves.expire(self.now) {
+            self.report_flaps(out);
+        }
+        self.probes.expire(cx, out);
+        self.report_loops(cx, out);
+        self.check_addresses(cx, out);
+        self.report_switching(out);
+        if self.pipeline.is_switched() {
+            self.snooping.expire(self.now);
+            self.query_members(cx, out);
+        }
+    }
+
+    /// Catches up with the clock, the setup, the topology and the VLANs.
     fn refresh(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.now = cx.now;
         if self.term.is_none() {
             self.begin(cx, out);
+        }
+        if !self.pipeline.follows(cx.setup) {
+            self.follow_setup(cx, out);
         }
         if self.view.digest != cx.topology.digest() {
             self.follow_topology(cx, out);
@@ -305,6 +391,7 @@ impl Forwarding {
             // A source that has just restarted holds down what the log knows to be probed.
             probed |= state.settled;
             gap = Duration::ZERO;
+            self.snooping.be_quiet_until(self.now + FIRST_QUERY_AFTER);
         }
         let lately = self.now.saturating_sub(gap + HOLD_DOWN);
         // Ports that were up when the session began have an unknown age.
@@ -325,6 +412,7 @@ impl Forwarding {
             }
         }
         self.share_hosts(cx, out);
+        self.forget_earlier_vlans(cx, out);
     }
 
     fn answer(
@@ -344,6 +432,9 @@ impl Forwarding {
             return Err(DropReason::Reserved);
         }
         if header.ethertype == EXPERIMENTAL {
+            if [ECHO_REQUEST, ECHO_REPLY].contains(&header.dst) {
+                return self.probes.echo(cx, in_port, &packet.data);
+            }
             let found = self.probes.broadcast_probe(cx, in_port, &packet.data)?;
             return self.discovered(cx, found, out);
         }
@@ -361,11 +452,24 @@ impl Forwarding {
             return Err(DropReason::Blocked);
         }
         header.vlan = self.vlan_of(cx, &header, in_port).ok_or(DropReason::OtherVlan)?;
+        if self.pipeline.is_unchecked(packet, self.now) {
+            return Err(DropReason::Unchecked);
+        }
+        let is_copy = Stage::of(packet.cookie) == Some(Stage::Copy)
+            || cx.setup.flows.mirrors.contains(&packet.cookie);
+        if is_copy || self.pipeline.is_switched() || header.dst == GATEWAY_MAC {
+            return self.answer_without_flow(cx, &header, (packet, in_port), is_copy, out);
+        }
         let way = self.egress(cx, &header, in_port);
         let has_returned = match way {
             Ok(Egress::Flow(_)) | Err(_) => false,
             Ok(Egress::Once(_)) => self.guard.has_passed(in_port, &packet.data, self.now),
-            Ok(Egress::Unknown) => !self.guard.may_flood(cx.dpid, in_port, &packet.data, self.now),
+            Ok(Egress::Unknown) => !self.guard.may_flood(
+                cx.dpid,
+                in_port,
+                &with_own_tag(&header, &packet.data),
+                self.now,
+            ),
         };
         if has_returned {
             // Do not learn from it: its sender is behind the first ingress port.
@@ -374,7 +478,7 @@ impl Forwarding {
         let arp = cx.directory.and_then(|_| ArpMessage::parse(&header, &packet.data));
         self.learn(cx, &header, in_port, arp, out);
         match way? {
-            Egress::Flow(port) | Egress::Once(port) if port == in_port => Err(DropReason::Hairpin),
+            Egress::Flow(port) if port == in_port => Err(DropReason::Hairpin),
             Egress::Flow(port) => {
                 let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
                 self.stats.forwarded += 1;
@@ -387,16 +491,28 @@ impl Forwarding {
                 }
                 Ok(())
             }
-            Egress::Once(port) => {
-                let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
-                self.stats.forwarded += 1;
-                let actions = retag.into_iter().chain([Action::output(port)]);
-                out.send(&packet_out(packet, in_port, actions));
-                Ok(())
-            }
+            Egress::Once(port) => self.forward_once(cx, &header, packet, in_port, port, out),
             Egress::Unknown if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
             Egress::Unknown => self.flood(cx, &header, packet, in_port, out),
         }
+    }
+
+    fn forward_once(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        packet: &PacketIn,
+        in_port: PortNo,
+        port: PortNo,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        if port == in_port {
+            return Err(DropReason::Hairpin);
+        }
+        let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
+        self.stats.forwarded += 1;
+        out.send(&packet_out(packet, in_port, retag.into_iter().chain([Action::output(port)])));
+        Ok(())
     }
 
     fn flood(
@@ -410,6 +526,8 @@ impl Forwarding {
         if !self.floods.spend(self.now) {
             return Err(DropReason::OverBudget);
         }
+        let snooped =
+            self.pipeline.is_switched().then(|| Datagram::of(header, &packet.data)).flatten();
         let ports = cx.ports.up().filter(|(entry, up_since)| {
             let port = entry.port.port_no;
             port != in_port
@@ -420,6 +538,7 @@ impl Forwarding {
                     !self.view.silent.contains(&port)
                 } else {
                     !self.probes.holds_back(cx, entry)
+                        && snooped.is_none_or(|it| self.snooping.wants(port, header.vlan, &it))
                 }
         });
         let actions = self.outputs(cx, header, ports.map(|(entry, _)| entry.port.port_no));
@@ -458,6 +577,8 @@ impl Term {
 
 /// Time from an owner's death until another serves, including an election. Ports that come up meanwhile are not probed.
 pub(super) const FAILOVER: Duration = Duration::from_millis(1_500);
+/// Time from a planned hand-over to the first queries for members of groups.
+const FIRST_QUERY_AFTER: Duration = Duration::from_secs(10);
 /// Time between ageing passes.
 const AGE_EVERY: Duration = Duration::from_secs(1);
 /// Average flood rate limit of one switch.

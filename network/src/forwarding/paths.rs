@@ -75,6 +75,10 @@ impl Paths {
         (self.steady, self.differ_until) = (Routes::default(), now + CONVERGENCE);
     }
 
+    pub(super) fn routes(&self) -> &Routes {
+        &self.routes
+    }
+
     /// Returns whether a switch is reachable, or was until recently.
     pub(super) fn reach(&self, to: Dpid, now: Duration) -> bool {
         !self.routes.to(to).is_empty()

@@ -7,14 +7,14 @@
 //! the sender's readiness, but both ends of a cable come up together, so the peer is ready [`HOLD_DOWN`] after its first frame.
 
 use super::stats::DropReason;
-use crate::discovery::broadcast::BroadcastProbe;
+use crate::discovery::broadcast::{BroadcastProbe, ECHO_REPLY, ECHO_REQUEST};
 use crate::discovery::keyring::{Reach, Rejection, Signed, WINDOW};
 use crate::discovery::lldp::{self, Lldp};
 use crate::discovery::neighbours::{Neighbours, NewLink};
 use crate::{AppEvent, Context, Link, Out, PortEntry};
 use bytes::Bytes;
-use openflow::{Action, Message, PacketOut, PortNo};
-use std::collections::BTreeMap;
+use openflow::{Action, Dpid, Message, PacketOut, PortNo};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The discovery state of one switch.
@@ -25,6 +25,11 @@ pub(super) struct Probes {
     /// Frames whose keys are not known yet: the last of each kind by each port.
     unverified: BTreeMap<(PortNo, Reach), Unverified>,
     neighbours: Neighbours,
+    /// The switches without a controller, as last seen, and the ports that lead to them.
+    unattended: (BTreeSet<Dpid>, BTreeSet<PortNo>),
+    /// When each port last got an echo.
+    echoes: BTreeMap<PortNo, Duration>,
+    asked_at: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +43,9 @@ struct Unverified {
 pub(crate) const HOLD_DOWN: Duration = Duration::from_millis(500);
 /// Lifetime of a silent link: three frames may be lost.
 pub(crate) const LINK_AGE: Duration = Duration::from_secs(9);
+/// Lifetime of a link to a switch without a controller, if no echo comes; and the time between requests.
+const ECHO_AGE: Duration = Duration::from_secs(3);
+const ECHO_EVERY: Duration = Duration::from_millis(250);
 /// Time between discovery frames by a port that is held down.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 /// Time between discovery frames otherwise.
@@ -74,9 +82,68 @@ impl Probes {
         }
     }
 
+    /// Asks for echoes where a switch without a controller is, or may be: `is_new` selects ports that are still probed.
+    pub(super) fn ask_for_echoes(
+        &mut self,
+        cx: &Context<'_>,
+        is_new: impl Fn(&PortEntry) -> bool,
+        out: &mut dyn Out,
+    ) {
+        let unattended = cx.topology.unattended();
+        if *unattended != self.unattended.0 {
+            let added = unattended - &self.unattended.0;
+            self.neighbours
+                .ports_to(&added)
+                .into_iter()
+                .for_each(|port| self.neighbours.renew(port, &added, cx.now));
+            self.unattended.0.clone_from(unattended);
+        }
+        if cx.now < self.asked_at + ECHO_EVERY {
+            return;
+        }
+        self.unattended.1 = self.neighbours.ports_to(unattended);
+        self.echoes
+            .retain(|port, at| cx.now < *at + ECHO_AGE && !cx.topology.is_link(cx.dpid, *port));
+        for (entry, _) in cx.ports.up().filter(|(entry, _)| entry.may_link()) {
+            let port = entry.port.port_no;
+            if is_new(entry) || self.unattended.1.contains(&port) || self.echoes.contains_key(&port)
+            {
+                let signed = cx.keys.sign(cx.dpid, port, Reach::Segment, cx.now);
+                let frame =
+                    [&ECHO_REQUEST.0, &BroadcastProbe { ready: false, signed }.encode()[6..]]
+                        .concat();
+                out.send(&Message::PacketOut(PacketOut::new(
+                    [Action::output(port)],
+                    Bytes::from(frame),
+                )));
+                self.asked_at = cx.now;
+            }
+        }
+    }
+
+    /// Handles a request for an echo, or an echo. Only this port's own frames count.
+    pub(super) fn echo(
+        &mut self,
+        cx: &Context<'_>,
+        in_port: PortNo,
+        frame: &[u8],
+    ) -> Result<(), DropReason> {
+        let probe = BroadcastProbe::decode(frame).filter(|_| frame.starts_with(&ECHO_REPLY.0));
+        let is_own = |it: &BroadcastProbe| {
+            (it.signed.origin.dpid, it.signed.origin.port) == (cx.dpid, in_port)
+                && cx.keys.check(&it.signed, Reach::Segment, cx.now).is_ok()
+        };
+        probe.filter(is_own).ok_or(DropReason::Reserved)?;
+        self.neighbours.renew(in_port, cx.topology.unattended(), cx.now);
+        self.echoes.insert(in_port, cx.now);
+        Ok(())
+    }
+
     /// Returns whether no port is held down, and nothing awaits verification or reporting.
     pub(super) fn is_calm(&self) -> bool {
         self.unverified.is_empty()
+            && self.unattended.1.is_empty()
+            && self.echoes.is_empty()
             && !self.neighbours.has_unreported()
             && self.announced.values().all(|(_, ready)| *ready)
     }
@@ -195,7 +262,8 @@ impl Probes {
 
     /// Reports links that have timed out.
     pub(super) fn expire(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        for link in self.neighbours.expire(cx.dpid, cx.now, LINK_AGE) {
+        let age = |from| if self.unattended.0.contains(&from) { ECHO_AGE } else { LINK_AGE };
+        for link in self.neighbours.expire(cx.dpid, cx.now, age) {
             if cx.topology.contains(&link) {
                 out.tell(AppEvent::LinkLost(link));
             }
@@ -208,6 +276,7 @@ impl Probes {
     /// Withdraws the links of a port that is down or restricted.
     pub(super) fn forget_port(&mut self, cx: &Context<'_>, port: PortNo, out: &mut dyn Out) {
         self.announced.remove(&port);
+        self.echoes.remove(&port);
         self.unverified.retain(|(at, _), _| *at != port);
         self.neighbours.forget_port(port);
         let links = cx.topology.links_at(cx.dpid, port).map(AppEvent::LinkLost);
@@ -217,12 +286,15 @@ impl Probes {
 
     /// Returns whether discovery frames of a switch have come in by a port.
     pub(super) fn has_neighbour(&self, port: PortNo) -> bool {
-        self.neighbours.has_any(port)
+        self.neighbours.has_any(port) || self.echoes.contains_key(&port)
     }
 
     /// Returns whether nothing is to be flooded by a port: the cluster may be about to learn that it has a link.
     pub(super) fn holds_back(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
-        self.neighbours.is_pending(entry.port.port_no, cx.now) || self.refuses(cx, entry)
+        let port = entry.port.port_no;
+        self.neighbours.is_pending(port, cx.now)
+            || self.echoes.contains_key(&port)
+            || self.refuses(cx, entry)
     }
 
     /// Returns whether to drop frames from a port that has a neighbour but may not be a link. The neighbour's owner may learn of the

@@ -1,13 +1,16 @@
-//! Proxy replies to ARP and neighbour requests, which save a flood.
+//! Passes an ARP or neighbour request to the one host that is known to have the address, which saves a flood.
+//!
+//! The host answers itself, so an answer is never out of date, and it obeys the rules like any other frame.
 
 use super::Forwarding;
+use super::unicast::Egress;
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
 use crate::{Context, Out};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
 
 impl Forwarding {
-    /// Replies to a request for a known host; returns whether it did.
+    /// Passes a request for a known host on as unicast; returns whether it did.
     pub(super) fn resolves(
         &mut self,
         cx: &Context<'_>,
@@ -18,24 +21,33 @@ impl Forwarding {
         out: &mut dyn Out,
     ) -> bool {
         let Some(request) = arp.and_then(|arp| arp.request) else { return false };
-        let (true, Some(directory), Some(answered)) =
-            (self.is_edge(in_port), cx.directory, &mut self.answered)
-        else {
-            return false;
-        };
-        let user = directory.user_of(header.vlan, request.target);
+        // A rule at another switch may deny the request as a broadcast.
+        let may_pass =
+            header.dst.is_multicast() && self.is_edge(in_port) && !cx.setup.policy.has_rules();
+        let user =
+            cx.directory.and_then(|directory| directory.user_of(header.vlan, request.target));
         // A host behind the same port receives the request itself.
         let user = user
             .filter(|user| user.answers_for(request.target) && user.place() != (cx.dpid, in_port));
-        let Some(user) = user else { return false };
-        let answer = request.answer(header, &packet.data, user.station.address);
-        let Some(answer) =
-            answer.filter(|_| answered.is_first(header.from(), request.target, self.now))
+        let Some(user) = user.filter(|_| may_pass) else { return false };
+        let unicast = Header { dst: user.station.address, ..*header };
+        let Ok(Egress::Flow(port) | Egress::Once(port)) = self.egress(cx, &unicast, in_port) else {
+            return false;
+        };
+        let (Some(retag), Some(answered)) = (self.retag(cx, header, port), &mut self.answered)
         else {
             return false;
         };
+        if !answered.is_first(header.from(), request.target, self.now) {
+            return false;
+        }
         self.stats.resolved += 1;
-        out.send(&Message::PacketOut(PacketOut::new([Action::output(in_port)], answer)));
+        let (actions, frame) =
+            (retag.into_iter().chain([Action::output(port)]), [&unicast.dst.0, &packet.data[6..]]);
+        out.send(&Message::PacketOut(PacketOut {
+            in_port,
+            ..PacketOut::new(actions, frame.concat().into())
+        }));
         true
     }
 }

@@ -7,7 +7,7 @@ pub struct Stats {
     pub packet_ins: u64,
     /// Frames sent to the port of a known address.
     pub forwarded: u64,
-    /// ARP and neighbour requests answered by proxy.
+    /// ARP and neighbour requests that were passed to one known host instead of being flooded.
     pub resolved: u64,
     /// Frames flooded.
     pub flooded: u64,
@@ -64,11 +64,13 @@ pub enum DropReason {
     Returned,
     /// The port is not in its VLAN.
     OtherVlan,
+    /// It has not been through the switch's rules, which are not installed yet.
+    Unchecked,
 }
 
 impl DropReason {
     /// Every reason.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Malformed,
         Self::Reserved,
         Self::Truncated,
@@ -84,6 +86,7 @@ impl DropReason {
         Self::UnknownKey,
         Self::Returned,
         Self::OtherVlan,
+        Self::Unchecked,
     ];
 
     /// Reasons for rejecting a Baton discovery frame, which may indicate an attack.
@@ -108,6 +111,7 @@ impl DropReason {
             Self::UnknownKey => "unknown-key",
             Self::Returned => "returned",
             Self::OtherVlan => "other-vlan",
+            Self::Unchecked => "unchecked",
         }
     }
 }

@@ -1,10 +1,14 @@
 //! The VLAN of a frame inside of the network, and its tag behind each port.
 
 use super::Forwarding;
+use super::flows::{HARD_TIMEOUT_S, delete_flows};
+use crate::hosts::table::Host;
 use crate::packet::ethernet::Header;
 use crate::policy::vlans::retag;
-use crate::{AppEvent, Context, Out};
-use openflow::{Action, Actions, PortNo};
+use crate::{AppEvent, Context, Out, Station, Vlans};
+use openflow::{Action, Actions, Match, PortNo};
+use std::borrow::Cow;
+use std::time::Duration;
 
 impl Forwarding {
     /// Returns a frame's VLAN; `None` if the ingress port rejects it.
@@ -14,10 +18,10 @@ impl Forwarding {
         header: &Header,
         in_port: PortNo,
     ) -> Option<u16> {
-        if cx.vlans.is_empty() || self.view.is_link(in_port) {
+        if cx.vlans.is_empty() || self.view.is_cable(in_port) {
             return Some(header.vlan);
         }
-        cx.vlans.enter(in_port, header)
+        cx.vlans.enter(in_port, header.tag)
     }
 
     /// Returns the actions that set a frame's egress tag; `None` if the port is not in its VLAN.
@@ -30,13 +34,31 @@ impl Forwarding {
         if cx.vlans.is_empty() {
             return Some(Vec::new());
         }
-        // Links between switches carry all VLANs tagged, regardless of port settings.
-        let tag = if self.view.is_link(port) {
-            Some((header.vlan != 0).then_some(header.vlan))
-        } else {
-            cx.vlans.leave(port, header.vlan)
+        self.tag_at(cx, port, header.vlan).map(|tag| retag(header.tag, tag))
+    }
+
+    /// Returns the tag that frames of a VLAN have behind a port; `None` if the port is not in it.
+    pub(super) fn tag_at(&self, cx: &Context<'_>, port: PortNo, vlan: u16) -> Option<Option<u16>> {
+        // Cables between switches carry all VLANs tagged, regardless of port settings.
+        if self.view.is_cable(port) { Vlans::none() } else { cx.vlans }.leave(port, vlan)
+    }
+
+    /// Deletes what an earlier owner may have left of earlier VLANs: it may have handed the switch over before it saw the change.
+    pub(super) fn forget_earlier_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let changed_at = cx.setup.vlans_changed_at;
+        let is_recent =
+            changed_at.is_some_and(|at| self.now < at + Duration::from_secs(HARD_TIMEOUT_S.into()));
+        if std::mem::replace(&mut self.vlans_followed, changed_at) != changed_at && is_recent {
+            delete_flows(Match::any(), PortNo::ANY, out);
+        }
+        let is_outside = |station: Station, host: &Host| {
+            !self.view.is_cable(host.port) && cx.vlans.leave(host.port, station.vlan).is_none()
         };
-        tag.map(|tag| retag(header.tag, tag))
+        let stations =
+            if cx.vlans.is_empty() { Vec::new() } else { self.hosts.forget_if(is_outside) };
+        if !stations.is_empty() {
+            out.tell(AppEvent::Unplugged(stations));
+        }
     }
 
     /// Returns the actions that output a frame to those `ports` that are in its VLAN: first unchanged, then retagged.
@@ -66,11 +88,21 @@ impl Forwarding {
     /// Adopts new VLAN settings, and forgets the hosts behind changed ports.
     pub(super) fn follow_vlans(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let before = std::mem::replace(&mut self.vlans, cx.vlans.clone());
+        self.vlans_followed = cx.setup.vlans_changed_at;
         for port in before.differing(cx.vlans) {
+            self.snooping.forget_port(port);
             let stations = self.forget_port(port, out);
             if !stations.is_empty() {
                 out.tell(AppEvent::Unplugged(stations));
             }
         }
     }
+}
+
+/// Returns a frame with the tag of its VLAN, so that it is recognised by whichever port it comes.
+pub(super) fn with_own_tag<'a>(header: &Header, frame: &'a [u8]) -> Cow<'a, [u8]> {
+    if header.vlan == 0 {
+        return frame.into();
+    }
+    Header { tag: Some(header.vlan), ..*header }.frame(header.payload(frame)).into()
 }

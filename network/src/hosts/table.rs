@@ -14,6 +14,7 @@ use std::time::Duration;
 pub(crate) struct Hosts {
     /// A fast hash, seeded for each session: provoked collisions slow down only one switch, and the table is bounded.
     by_station: HashMap<Station, Host, FixedState>,
+    revision: u64,
 }
 
 /// Where a station was last seen. It is small, so that many fit into the processor's cache.
@@ -57,7 +58,7 @@ pub(crate) const MAX_HOSTS: usize = 10_000;
 pub(crate) const HOST_AGE: Duration = Duration::from_secs(300);
 
 /// Interval between reports of a station to other nodes, in seconds.
-const RENEW_EVERY_S: u32 = 64;
+pub(crate) const RENEW_EVERY_S: u32 = 64;
 
 /// The result of learning a station.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -74,7 +75,12 @@ pub(crate) enum Learnt {
 impl Hosts {
     /// Returns an empty table; `seed` must be secret from hosts.
     pub(crate) fn new(seed: u64) -> Self {
-        Self { by_station: HashMap::with_hasher(FixedState::with_seed(seed)) }
+        Self { by_station: HashMap::with_hasher(FixedState::with_seed(seed)), revision: 0 }
+    }
+
+    /// Returns a number that grows when a station comes, moves, goes, or is renewed.
+    pub(crate) fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// Records that `station` is behind `port`.
@@ -82,16 +88,19 @@ impl Hosts {
         if let Some(known) = self.by_station.get_mut(&station) {
             if known.port != port {
                 let before = std::mem::replace(known, Host::new(port, now));
+                self.revision += 1;
                 return Learnt::Moved(before.port);
             }
             let before_s = std::mem::replace(&mut known.seen_s, whole_seconds(now));
             let is_long_ago = before_s / RENEW_EVERY_S != known.seen_s / RENEW_EVERY_S;
+            self.revision += u64::from(is_long_ago);
             return if is_long_ago { Learnt::Renewed } else { Learnt::Known };
         }
         if self.by_station.len() >= MAX_HOSTS {
             return Learnt::Refused;
         }
         self.by_station.insert(station, Host::new(port, now));
+        self.revision += 1;
         Learnt::New
     }
 
@@ -99,6 +108,7 @@ impl Hosts {
     pub(crate) fn inherit(&mut self, station: Station, host: Host) {
         if self.by_station.len() < MAX_HOSTS {
             self.by_station.entry(station).or_insert(host);
+            self.revision += 1;
         }
     }
 
@@ -114,13 +124,21 @@ impl Hosts {
 
     /// Forgets `station`; returns where it was.
     pub(crate) fn forget(&mut self, station: Station) -> Option<PortNo> {
+        self.revision += 1;
         self.by_station.remove(&station).map(|host| host.port)
     }
 
     /// Forgets what is behind `port`, and returns it.
     pub(crate) fn forget_port(&mut self, port: PortNo) -> Vec<Station> {
-        let behind = self.by_station.extract_if(|_, host| host.port == port);
-        behind.map(|(station, _)| station).collect()
+        self.forget_if(|_, host| host.port == port)
+    }
+
+    /// Forgets the stations that `is_gone` selects, and returns them.
+    pub(crate) fn forget_if(&mut self, is_gone: impl Fn(Station, &Host) -> bool) -> Vec<Station> {
+        let gone = self.by_station.extract_if(|station, host| is_gone(*station, host));
+        let gone: Vec<Station> = gone.map(|(station, _)| station).collect();
+        self.revision += gone.len() as u64;
+        gone
     }
 
     /// Returns the ports behind which a station appeared at `time` or later.
@@ -132,8 +150,7 @@ impl Hosts {
 
     /// Forgets stations that have not been seen for [`HOST_AGE`], and returns them.
     pub(crate) fn expire(&mut self, now: Duration) -> Vec<Station> {
-        let expired = self.by_station.extract_if(|_, host| host.silence(now) > HOST_AGE);
-        expired.map(|(station, _)| station).collect()
+        self.forget_if(|_, host| host.silence(now) > HOST_AGE)
     }
 
     /// Returns every station and where it is, in any order.

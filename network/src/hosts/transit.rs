@@ -17,6 +17,13 @@ pub struct Transit {
     pub out_port: PortNo,
 }
 
+impl Transit {
+    /// Returns the same switch for frames in the other direction.
+    pub(crate) fn reversed(self) -> Self {
+        Self { in_port: self.out_port, out_port: self.in_port, ..self }
+    }
+}
+
 /// Why there is no path.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum NoPath {

@@ -17,6 +17,9 @@ pub(crate) struct Header {
     pub(crate) ethertype: u16,
 }
 
+pub(crate) const IPV4: u16 = 0x0800;
+pub(crate) const ARP: u16 = 0x0806;
+pub(crate) const IPV6: u16 = 0x86dd;
 /// Ethertype of the link layer discovery protocol.
 pub(crate) const LLDP: u16 = 0x88cc;
 /// Ethertype for experiments: Baton's hand-over markers and broadcast probes.
@@ -73,6 +76,21 @@ impl Header {
     pub(crate) fn is_link_local(&self) -> bool {
         let [head @ .., last] = self.dst.0;
         head == [0x01, 0x80, 0xc2, 0x00, 0x00] && last < 0x10
+    }
+
+    /// Returns a frame with this header and a payload.
+    pub(crate) fn frame(&self, payload: &[u8]) -> Vec<u8> {
+        let mut frame = [self.dst.0, self.src.0].concat();
+        frame.extend(self.tag.into_iter().flat_map(|id| [VLAN, id]).flat_map(u16::to_be_bytes));
+        frame.extend(self.ethertype.to_be_bytes());
+        frame.extend(payload);
+        frame.resize(frame.len().max(MIN_FRAME), 0);
+        frame
+    }
+
+    /// Returns the payload of `frame`, which has this header.
+    pub(crate) fn payload<'a>(&self, frame: &'a [u8]) -> &'a [u8] {
+        frame.get(self.length()..).unwrap_or_default()
     }
 }
 

@@ -1,4 +1,7 @@
-//! Headers of Ethernet, ARP and IPv6 neighbour discovery.
+//! The headers that Baton reads and writes: Ethernet, ARP, IP, ICMP, neighbour discovery, IGMP and MLD.
 
 pub(crate) mod ethernet;
+pub(crate) mod icmp;
+pub(crate) mod ip;
+pub(crate) mod membership;
 pub(crate) mod resolution;

@@ -5,15 +5,12 @@
 //! | ARP request or reply | the sender has this address |
 //! | ARP request | who has that one? |
 //! | ARP probe, announcement (RFC 5227) | not answered: it must reach all hosts |
-//! | neighbour solicitation | who has that address? From `::` it must reach all hosts (RFC 4862 §5.4) |
+//! | neighbour solicitation | the sender has this address; who has that one? From `::` the sender takes that one (RFC 4862 §5.4) |
 //! | neighbour advertisement | the sender has this address, and is a router or not |
 //! | router advertisement | the sender is a router |
-//!
-//! A solicitation does not show whether its sender is a router, but a proxy advertisement must: hosts stop using a router if the flag
-//! is missing (RFC 4861 §7.2.5). Proxy replies are therefore sent only for addresses that a host has advertised itself.
 
-use super::ethernet::{Header, MIN_FRAME};
-use bytes::Bytes;
+use super::ethernet::{ARP, Header, IPV6};
+use super::ip::{Datagram, ICMPV6, Outgoing, ethertype, group_address, octets};
 use openflow::MacAddr;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -24,7 +21,7 @@ pub(crate) struct ArpMessage {
     pub(crate) address: Option<IpAddr>,
     /// The sender is an IPv6 router.
     pub(crate) is_router: bool,
-    /// The sender's broadcast or multicast request.
+    /// The sender's request.
     pub(crate) request: Option<Request>,
 }
 
@@ -35,20 +32,19 @@ pub(crate) struct Request {
     requester: IpAddr,
 }
 
-const ARP: u16 = 0x0806;
-const IPV6: u16 = 0x86dd;
 /// Ethernet, IPv4, and the lengths of their addresses.
 const ARP_HEAD: [u8; 6] = [0, 1, 8, 0, 6, 4];
 const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
 
-const ICMPV6: u8 = 58;
-const IPV6_HEADER: usize = 40;
 const ROUTER_ADVERTISEMENT: u8 = 134;
 const SOLICITATION: u8 = 135;
 const ADVERTISEMENT: u8 = 136;
 const FROM_ROUTER: u8 = 0x80;
 const SOLICITED: u8 = 0x40;
+const OVERRIDE: u8 = 0x20;
+/// A routed packet has a lower hop limit.
+const ON_LINK: u8 = 255;
 const SOURCE_ADDRESS: u8 = 1;
 const TARGET_ADDRESS: u8 = 2;
 
@@ -57,7 +53,7 @@ impl ArpMessage {
     pub(crate) fn parse(header: &Header, frame: &[u8]) -> Option<Self> {
         match header.ethertype {
             ARP => arp(header, frame.get(header.length()..)?),
-            IPV6 => neighbour_discovery(header, frame.get(header.length()..)?),
+            IPV6 => neighbour_discovery(header, &Datagram::of(header, frame)?),
             _ => None,
         }
     }
@@ -74,8 +70,7 @@ fn arp(header: &Header, payload: &[u8]) -> Option<ArpMessage> {
     let requester = Ipv4Addr::from(*requester);
     // A proxy may answer for any number of hosts.
     let is_own = MacAddr(*sender) == header.src && !requester.is_unspecified();
-    let is_request =
-        *operation == REQUEST && header.dst == MacAddr::BROADCAST && requester != target;
+    let is_request = *operation == REQUEST && requester != target;
     let request = Request { target: target.into(), requester: requester.into() };
     Some(ArpMessage {
         address: is_own.then_some(requester.into()),
@@ -84,81 +79,99 @@ fn arp(header: &Header, payload: &[u8]) -> Option<ArpMessage> {
     })
 }
 
-fn neighbour_discovery(header: &Header, payload: &[u8]) -> Option<ArpMessage> {
-    let (ip, message) = payload.split_at_checked(IPV6_HEADER)?;
-    // A routed packet has a lower hop limit.
-    let [0x60..0x70, _, _, _, length_high, length_low, ICMPV6, 255, addresses @ ..] = ip else {
-        return None;
-    };
-    let length = usize::from(u16::from_be_bytes([*length_high, *length_low]));
-    let message = message.get(..length)?;
+fn neighbour_discovery(header: &Header, packet: &Datagram<'_>) -> Option<ArpMessage> {
+    let message = Some(packet.payload)
+        .filter(|_| (packet.protocol, packet.hop_limit) == (ICMPV6, ON_LINK))?;
     let (&kind, &flags) = (message.first()?, message.get(4)?);
     if kind == ROUTER_ADVERTISEMENT {
         return Some(ArpMessage { is_router: true, ..ArpMessage::default() });
     }
-    let target = Ipv6Addr::from(*message.get(8..)?.first_chunk::<16>()?);
-    let requester = Ipv6Addr::from(*addresses.first_chunk::<16>()?);
+    let target = IpAddr::from(*message.get(8..)?.first_chunk::<16>()?);
     let has_option = |kind| {
         message.get(24..32).is_some_and(|option| option == [&[kind, 1], &header.src.0[..]].concat())
     };
     match kind {
+        SOLICITATION if packet.source.is_unspecified() => {
+            Some(ArpMessage { address: Some(target), ..ArpMessage::default() })
+        }
         SOLICITATION => {
-            let is_request = header.dst.is_multicast()
-                && !requester.is_unspecified()
-                && has_option(SOURCE_ADDRESS);
-            let request = Request { target: target.into(), requester: requester.into() };
-            Some(ArpMessage { request: is_request.then_some(request), ..ArpMessage::default() })
+            let is_own = has_option(SOURCE_ADDRESS) || message.len() == 24;
+            let request = is_own.then_some(Request { target, requester: packet.source });
+            Some(ArpMessage { address: is_own.then_some(packet.source), is_router: false, request })
         }
         ADVERTISEMENT => {
             let is_router = flags & FROM_ROUTER != 0;
             let is_own = has_option(TARGET_ADDRESS) || message.len() == 24;
-            let address = is_own.then_some(target.into());
-            Some(ArpMessage { address, is_router, request: None })
+            Some(ArpMessage { address: is_own.then_some(target), is_router, request: None })
         }
         _ => None,
     }
 }
 
 impl Request {
-    /// Returns the proxy reply for `target`, with the VLAN tag of the request's `frame`.
-    pub(crate) fn answer(&self, header: &Header, frame: &[u8], target: MacAddr) -> Option<Bytes> {
-        let payload = match (self.target, self.requester) {
-            (IpAddr::V4(ours), IpAddr::V4(theirs)) => {
-                let (ours, theirs) = (ours.octets(), theirs.octets());
-                [&ARP_HEAD[..], &[0, REPLY], &target.0, &ours, &header.src.0, &theirs].concat()
+    /// Returns the request of `requester` for `target`, which have one family.
+    pub(crate) fn new(requester: IpAddr, target: IpAddr) -> Self {
+        Self { target, requester }
+    }
+
+    /// Returns the Ethernet address of all hosts that may have the target.
+    pub(crate) fn audience(&self) -> MacAddr {
+        match self.target {
+            IpAddr::V4(_) => MacAddr::BROADCAST,
+            IpAddr::V6(target) => group_address(solicited_node(target)),
+        }
+    }
+
+    /// Returns the frame from one Ethernet address to another.
+    pub(crate) fn frame(&self, src: MacAddr, dst: MacAddr, tag: Option<u16>) -> Vec<u8> {
+        let (requester, target) = (octets(self.requester), octets(self.target));
+        let payload = match self.target {
+            IpAddr::V4(_) => {
+                [&ARP_HEAD[..], &[0, REQUEST], &src.0, &requester, &[0; 6], &target].concat()
             }
-            (IpAddr::V6(ours), IpAddr::V6(theirs)) => advertisement(ours, theirs, target),
-            _ => return None,
+            IpAddr::V6(address) => {
+                let message = [
+                    &[SOLICITATION, 0, 0, 0, 0, 0, 0, 0],
+                    &target[..],
+                    &[SOURCE_ADDRESS, 1],
+                    &src.0,
+                ];
+                on_link(self.requester, solicited_node(address), message.concat())
+            }
         };
-        let head = frame.get(12..header.length())?;
-        let mut answer = [&header.src.0, &target.0, head, &payload].concat();
-        answer.resize(answer.len().max(MIN_FRAME), 0);
-        Some(answer.into())
+        self.header(src, dst, tag).frame(&payload)
+    }
+
+    /// Returns the reply of a router at `src` that has the target, to the requester at `dst`.
+    pub(crate) fn reply(&self, src: MacAddr, dst: MacAddr, tag: Option<u16>) -> Vec<u8> {
+        let (requester, target) = (octets(self.requester), octets(self.target));
+        let payload = if self.target.is_ipv4() {
+            [&ARP_HEAD[..], &[0, REPLY], &src.0, &target, &dst.0, &requester].concat()
+        } else {
+            let head = [ADVERTISEMENT, 0, 0, 0, FROM_ROUTER | SOLICITED | OVERRIDE, 0, 0, 0];
+            on_link(
+                self.target,
+                self.requester,
+                [&head, &target[..], &[TARGET_ADDRESS, 1], &src.0].concat(),
+            )
+        };
+        self.header(src, dst, tag).frame(&payload)
+    }
+
+    fn header(&self, src: MacAddr, dst: MacAddr, tag: Option<u16>) -> Header {
+        let ethertype = if self.target.is_ipv4() { ARP } else { ethertype(self.target) };
+        Header { dst, src, tag, vlan: tag.unwrap_or(0), ethertype }
     }
 }
 
-/// Leaves the override flag clear (RFC 4861 §7.2.8).
-fn advertisement(from: Ipv6Addr, to: Ipv6Addr, address: MacAddr) -> Vec<u8> {
-    let (from, to) = (from.octets(), to.octets());
-    let message = |checksum: [u8; 2]| {
-        let head = [ADVERTISEMENT, 0, checksum[0], checksum[1], SOLICITED, 0, 0, 0];
-        [&head[..], &from, &[TARGET_ADDRESS, 1], &address.0].concat()
-    };
-    let body = message([0; 2]);
-    let length = body.len() as u8;
-    let summed = [&from[..], &to, &[0, 0, 0, length, 0, 0, 0, ICMPV6], &body].concat();
-    let head = [0x60, 0, 0, 0, 0, length, ICMPV6, 255];
-    [&head[..], &from, &to, &message(checksum(&summed))].concat()
+fn on_link(source: IpAddr, destination: IpAddr, message: Vec<u8>) -> Vec<u8> {
+    Outgoing { source, destination, hop_limit: ON_LINK, is_membership: false, message }.encode().1
 }
 
-/// The Internet checksum (RFC 1071) of an even number of bytes.
-fn checksum(bytes: &[u8]) -> [u8; 2] {
-    let words = bytes.chunks_exact(2).map(|word| u32::from(word[0]) << 8 | u32::from(word[1]));
-    let mut sum: u32 = words.sum();
-    while sum > 0xffff {
-        sum = (sum & 0xffff) + (sum >> 16);
-    }
-    (!(sum as u16)).to_be_bytes()
+/// Returns the group of the hosts whose addresses end like this one (RFC 4291 §2.7.1).
+fn solicited_node(address: Ipv6Addr) -> IpAddr {
+    let [.., high, low] = address.segments();
+    Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00 | high, low).into()
 }
 
 #[cfg(test)]
@@ -199,8 +212,8 @@ pub(crate) mod tests {
             (message.address, request.target),
             (Some([10, 0, 0, 1].into()), [10, 0, 0, 2].into())
         );
-        let header = Header::of(&frame).expect("it is whole");
-        let answer = request.answer(&header, &frame, OTHER).expect("it can be answered");
+        assert_eq!(request.frame(REQUESTER, request.audience(), None)[..42], frame);
+        let answer = request.reply(OTHER, REQUESTER, None);
         #[rustfmt::skip]
         let expected = [
             2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 6, // Ethernet
@@ -208,7 +221,7 @@ pub(crate) mod tests {
             2, 0, 0, 0, 0, 2, 10, 0, 0, 2,            // 10.0.0.2 is at 02:00:00:00:00:02
             2, 0, 0, 0, 0, 1, 10, 0, 0, 1,
         ];
-        assert_eq!((&answer[..42], answer.len()), (&expected[..], MIN_FRAME));
+        assert_eq!((&answer[..42], answer.len()), (&expected[..], 60));
         assert_eq!(parse(&answer).expect("it is ARP").address, Some([10, 0, 0, 2].into()));
         for len in 14..42 {
             assert_eq!(parse(&frame[..len]), None, "{len}");
@@ -219,10 +232,9 @@ pub(crate) mod tests {
     fn an_answer_is_in_the_vlan_of_the_request() {
         let frame = request(REQUESTER, [10, 0, 0, 1], [10, 0, 0, 2]);
         let tagged = [&frame[..12], &[0x81, 0, 0x60, 7], &frame[12..]].concat();
-        let header = Header::of(&tagged).expect("it is whole");
         let request = parse(&tagged).and_then(|message| message.request).expect("it asks");
-        let answer = request.answer(&header, &tagged, OTHER).expect("it can be answered");
-        assert_eq!(answer[12..20], [0x81, 0, 0x60, 7, 8, 6, 0, 1]);
+        let answer = request.reply(OTHER, REQUESTER, Some(7));
+        assert_eq!(answer[12..20], [0x81, 0, 0, 7, 8, 6, 0, 1]);
     }
 
     #[test]
@@ -243,19 +255,20 @@ pub(crate) mod tests {
 
     #[test]
     fn a_solicitation_is_answered_by_an_advertisement() {
-        let header = Header::of(&SOLICITATION_OF_2).expect("it is whole");
         let message = parse(&SOLICITATION_OF_2).expect("it is neighbour discovery");
-        assert_eq!((message.address, message.is_router), (None, false));
+        assert_eq!((message.address, message.is_router), ("fe80::1".parse().ok(), false));
         let request = message.request.expect("it asks");
-        let answer =
-            request.answer(&header, &SOLICITATION_OF_2, OTHER).expect("it can be answered");
+        let mut again = request.frame(REQUESTER, request.audience(), None);
+        again[56..58].fill(0);
+        assert_eq!(again, SOLICITATION_OF_2, "but for its checksum");
+        let answer = request.reply(OTHER, REQUESTER, None);
         #[rustfmt::skip]
         let expected = [
             2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 0x86, 0xdd,
             0x60, 0, 0, 0, 0, 32, 58, 255,
             0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x02,
             0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x01,
-            136, 0, 0x38, 0x1a, 0x40, 0, 0, 0,                       // solicited, of a host
+            136, 0, 0x98, 0x19, 0xe0, 0, 0, 0,                       // solicited, of a router
             0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x02,
             2, 1, 2, 0, 0, 0, 0, 2,
         ];
@@ -270,7 +283,8 @@ pub(crate) mod tests {
     fn duplicate_address_detection_is_not_a_request_and_routers_say_so() {
         let mut frame = SOLICITATION_OF_2;
         frame[22..38].fill(0);
-        assert_eq!(parse(&frame), Some(ArpMessage::default()), "from ::");
+        let claim = ArpMessage { address: "fe80::2".parse().ok(), ..ArpMessage::default() };
+        assert_eq!(parse(&frame), Some(claim), "from ::");
         let mut advertisement = SOLICITATION_OF_2;
         (advertisement[54], advertisement[58], advertisement[78]) = (136, FROM_ROUTER, 2);
         let message = parse(&advertisement).expect("it is one");

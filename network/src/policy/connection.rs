@@ -8,11 +8,13 @@
 //! elsewhere. It keeps its path while that is a shortest one: frames that meet old and new flows, or flows of
 //! [`Forwarding`](crate::Forwarding), come closer at every hop.
 
+pub use super::detours::{Detours, Extra, Part};
+
 use super::ecmp::FlowHash;
 use super::vlans::retag;
 use crate::hosts::transit::paths_between_ports;
 use crate::{HostName, Names, NoHost, NoPath, Station, Topology, Transit, Vlans};
-use openflow::{Action, Dpid, FlowMod, Match, PortNo, TableId, key, ofctl};
+use openflow::{Action, Dpid, FlowMod, GroupId, Match, PortNo, TableId, key, ofctl};
 use serde::{Deserialize, Serialize};
 
 /// Two hosts that are to reach each other.
@@ -99,12 +101,10 @@ impl Pair {
         if from == to {
             return Err(NoRoute::SamePort);
         }
-        let tag_at = |(dpid, port)| (map.vlans)(dpid).leave(port, one.vlan);
-        let (true, Some(first_tag), Some(last_tag)) =
-            (one.vlan == other.vlan, tag_at(from), tag_at(to))
-        else {
+        let is_in_vlan = |(dpid, port)| (map.vlans)(dpid).leave(port, one.vlan).is_some();
+        if one.vlan != other.vlan || !is_in_vlan(from) || !is_in_vlan(to) {
             return Err(NoRoute::Vlans);
-        };
+        }
         let paths = paths_between_ports(map.topology, from, to)?;
         let kept = paths.iter().position(|path| last.is_some_and(|route| route.follows(path)));
         let chosen = kept.or_else(|| FlowHash::of(one.address, other).choose(from.0, paths.len()));
@@ -112,21 +112,48 @@ impl Pair {
         if path.len() > MAX_LEGS {
             return Err(NoRoute::TooLong);
         }
-        let side = |station, place: (Dpid, PortNo)| {
-            let tag = match place {
-                _ if place == from => first_tag,
-                _ if place == to => last_tag,
-                _ => (one.vlan != 0).then_some(one.vlan),
-            };
-            Side { station, port: place.1, tag }
-        };
         let leg = |&transit: &Transit| {
-            let Transit { dpid, in_port, out_port } = transit;
-            let (near, far) = (side(one, (dpid, in_port)), side(other, (dpid, out_port)));
-            let table = (map.table)(dpid);
-            Leg { transit, flows: [flow(table, near, far), flow(table, far, near)] }
+            let flows = [
+                map.flow([one, other], transit, None)?,
+                map.flow([other, one], transit.reversed(), None)?,
+            ];
+            Some(Leg { transit, flows })
         };
-        Ok(Route { stations: [one, other], legs: path.iter().map(leg).collect() })
+        Ok(Route {
+            stations: [one, other],
+            legs: path.iter().map(leg).collect::<Option<_>>().ok_or(NoRoute::Vlans)?,
+        })
+    }
+}
+
+impl Map<'_> {
+    /// Returns the flow for frames from one host to the other, unless a port is not in their VLAN. A `group` sends them out.
+    pub(super) fn flow(
+        &self,
+        [from, to]: [Station; 2],
+        transit: Transit,
+        group: Option<GroupId>,
+    ) -> Option<String> {
+        let Transit { dpid, in_port, out_port } = transit;
+        let vlans = (self.vlans)(dpid);
+        let tag_at = |port| {
+            if self.topology.is_cable(dpid, port) { Vlans::none() } else { &vlans }
+                .leave(port, from.vlan)
+        };
+        let (in_tag, out_tag) = (tag_at(in_port)?, tag_at(out_port)?);
+        let fields = Match::any()
+            .with(key::IN_PORT, in_port)
+            .with(key::ETH_DST, to.address)
+            .with(key::ETH_SRC, from.address)
+            .with(key::VLAN_VID, in_tag.map_or(0, |vlan| vlan | key::VLAN_PRESENT));
+        let actions = retag(in_tag, out_tag)
+            .into_iter()
+            .chain([group.map_or(Action::output(out_port), Action::Group)]);
+        let flow = FlowMod::add()
+            .with_table((self.table)(dpid))
+            .with_priority(PRIORITY)
+            .with_match(fields);
+        Some(ofctl::flow(&flow.with_actions(actions)).to_string())
     }
 }
 
@@ -147,25 +174,6 @@ impl NoRoute {
     pub fn keeps_flows(&self) -> bool {
         matches!(self, Self::Path(_))
     }
-}
-
-/// A host, as seen from one switch of the path.
-#[derive(Clone, Copy)]
-struct Side {
-    station: Station,
-    port: PortNo,
-    tag: Option<u16>,
-}
-
-fn flow(table: TableId, from: Side, to: Side) -> String {
-    let fields = Match::any()
-        .with(key::IN_PORT, from.port)
-        .with(key::ETH_DST, to.station.address)
-        .with(key::ETH_SRC, from.station.address)
-        .with(key::VLAN_VID, from.tag.map_or(0, |vlan| vlan | key::VLAN_PRESENT));
-    let actions = retag(from.tag, to.tag).into_iter().chain([Action::output(to.port)]);
-    let flow = FlowMod::add().with_table(table).with_priority(PRIORITY).with_match(fields);
-    ofctl::flow(&flow.with_actions(actions)).to_string()
 }
 
 /// Above the flows of the learning bridge, below access rules and what an operator would add.

@@ -1,6 +1,12 @@
-//! Rules for traffic: VLANs, connections between hosts, the choice among equal paths, and rate limits.
+//! What users say about traffic: access rules, VLANs, gateways, connections, and what they expect of all these.
 
 pub mod connection;
+pub(crate) mod cube;
+pub(crate) mod detours;
 pub(crate) mod ecmp;
+pub(crate) mod gateways;
+pub mod reach;
+pub mod rules;
+pub(crate) mod site;
 pub(crate) mod token_bucket;
 pub(crate) mod vlans;

@@ -4,9 +4,9 @@
 //! host ──untagged──> access port of 10 │ inside: VLAN 10 │ trunk with 10 ──tagged 10──> router
 //! ```
 //!
-//! Unconfigured ports and links between switches pass every frame unchanged.
+//! Unconfigured ports and cables between switches pass every frame unchanged.
 
-use crate::packet::ethernet::{Header, VLAN};
+use crate::packet::ethernet::VLAN;
 use openflow::{Action, PortNo, key};
 use siphasher::sip::SipHasher13;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +23,68 @@ pub struct PortVlans {
     pub untagged: Option<u16>,
     /// The VLANs of frames with a tag.
     pub tagged: BTreeSet<u16>,
+    /// Open vSwitch's `vlan_mode`, which gives the two fields its meaning.
+    pub mode: Option<VlanMode>,
+}
+
+/// How a port treats tags, as in Open vSwitch. A trunk without a list carries every VLAN.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub enum VlanMode {
+    /// One VLAN, without tags.
+    Access,
+    /// Frames keep their tags.
+    Trunk,
+    /// A trunk whose frames without a tag are in one more VLAN, which leaves without a tag.
+    NativeUntagged,
+    /// The same, but that VLAN leaves with its tag.
+    NativeTagged,
+}
+
+const MODES: [(&str, VlanMode); 4] = [
+    ("access", VlanMode::Access),
+    ("trunk", VlanMode::Trunk),
+    ("native-untagged", VlanMode::NativeUntagged),
+    ("native-tagged", VlanMode::NativeTagged),
+];
+
+impl PortVlans {
+    /// Returns the VLAN of frames that come in without a tag, if it takes any.
+    pub(crate) fn native(&self) -> Option<u16> {
+        match self.mode {
+            Some(VlanMode::Trunk) => self.tagged.is_empty().then_some(0),
+            _ => self.untagged,
+        }
+    }
+
+    /// Returns whether it takes frames with any tag.
+    pub(crate) fn takes_all_tags(&self) -> bool {
+        self.tagged.is_empty() && self.mode.is_some_and(|mode| mode != VlanMode::Access)
+    }
+
+    /// Returns the tags that it takes by name.
+    pub(crate) fn tags(&self) -> impl Iterator<Item = u16> {
+        let is_native =
+            matches!(self.mode, Some(VlanMode::NativeUntagged | VlanMode::NativeTagged));
+        let listed = self.tagged.iter().copied().filter(|_| self.mode != Some(VlanMode::Access));
+        listed.chain(self.untagged.filter(|vlan| is_native && !self.tagged.contains(vlan)))
+    }
+
+    /// Returns the VLAN that leaves without a tag.
+    pub(crate) fn leaves_untagged(&self) -> Option<u16> {
+        self.native().filter(|_| self.mode != Some(VlanMode::NativeTagged))
+    }
+
+    /// Returns whether it has both `tag` and `trunks` and no mode, which Open vSwitch would take for an access port.
+    pub fn differs_from_open_vswitch(&self) -> bool {
+        self.mode.is_none() && self.untagged.is_some() && !self.tagged.is_empty()
+    }
+
+    fn takes_tag(&self, vlan: u16) -> bool {
+        match self.mode {
+            None => self.tagged.contains(&vlan),
+            Some(_) => vlan != 0 && self.takes_all_tags() || self.tags().any(|tag| tag == vlan),
+        }
+    }
 }
 
 /// The configured ports of a switch.
@@ -55,7 +117,7 @@ impl Vlans {
     }
 
     /// Returns a number that differs when the settings do.
-    pub(crate) fn digest(&self) -> u64 {
+    pub fn digest(&self) -> u64 {
         self.digest
     }
 
@@ -66,26 +128,31 @@ impl Vlans {
     }
 
     /// Returns the configured ports.
-    pub(crate) fn ports(&self) -> impl Iterator<Item = PortNo> {
+    pub fn ports(&self) -> impl Iterator<Item = PortNo> {
         self.ports.keys().copied()
     }
 
-    /// Returns the VLAN of an incoming frame; `None` if the port rejects it.
-    pub(crate) fn enter(&self, port: PortNo, header: &Header) -> Option<u16> {
-        let Some(set) = self.ports.get(&port) else { return Some(header.vlan) };
-        match header.tag {
+    /// Returns the settings of a port, if it has any.
+    pub(crate) fn of(&self, port: PortNo) -> Option<&PortVlans> {
+        self.ports.get(&port)
+    }
+
+    /// Returns the VLAN of a frame that comes in with this tag; `None` if the port rejects it.
+    pub fn enter(&self, port: PortNo, tag: Option<u16>) -> Option<u16> {
+        let Some(set) = self.ports.get(&port) else { return Some(tag.unwrap_or(0)) };
+        match tag {
             // A tag that only carries a priority names no VLAN.
-            None | Some(0) => set.untagged,
-            Some(tag) => set.tagged.contains(&tag).then_some(tag),
+            None | Some(0) => set.native(),
+            Some(tag) => set.takes_tag(tag).then_some(tag),
         }
     }
 
     /// Returns the egress tag for a VLAN; `None` if the port is not in it.
-    pub(crate) fn leave(&self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
+    pub fn leave(&self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
         match self.ports.get(&port) {
             None => Some((vlan != 0).then_some(vlan)),
-            Some(set) if set.untagged == Some(vlan) => Some(None),
-            Some(set) => set.tagged.contains(&vlan).then_some(Some(vlan)),
+            Some(set) if set.leaves_untagged() == Some(vlan) => Some(None),
+            Some(set) => set.takes_tag(vlan).then_some(Some(vlan)),
         }
     }
 }
@@ -123,6 +190,9 @@ pub enum NoPort {
     /// No VLAN is given.
     #[error("no VLAN is named, and the port would take no frame; expected tag=10 or trunks=10,20")]
     NoVlan,
+    /// The mode is unknown.
+    #[error("{0:?} is not a vlan_mode; expected access, trunk, native-untagged or native-tagged")]
+    Mode(String),
 }
 
 impl FromStr for PortVlans {
@@ -131,7 +201,7 @@ impl FromStr for PortVlans {
     /// Reads settings as `ovs-vsctl` names them: `tag` for frames without a tag, `trunks` for those with one.
     fn from_str(text: &str) -> Result<Self, NoPort> {
         let (mut port, mut untagged, mut tagged) = (None, None, BTreeSet::new());
-        let mut is_list = false;
+        let (mut mode, mut is_list) = (None, false);
         for item in text.split([',', ' ', '\t']).filter(|item| !item.is_empty()) {
             let unknown = || NoPort::Unknown(item.to_owned());
             let (name, value) = match item.split_once('=') {
@@ -145,14 +215,24 @@ impl FromStr for PortVlans {
                 "port" if port.is_none() => port = Some(port_of(value)?),
                 "tag" if untagged.is_none() => untagged = Some(vlan(value)?),
                 "trunks" => drop(tagged.insert(vlan(value)?)),
+                "vlan_mode" if mode.is_none() => mode = Some(mode_of(value)?),
                 _ => return Err(unknown()),
             }
         }
-        if untagged.is_none() && tagged.is_empty() {
+        let has_vlan = match mode {
+            None => untagged.is_some() || !tagged.is_empty(),
+            Some(mode) => mode == VlanMode::Trunk || untagged.is_some(),
+        };
+        if !has_vlan {
             return Err(if port.is_none() { NoPort::WhichPort } else { NoPort::NoVlan });
         }
-        Ok(Self { port: port.ok_or(NoPort::WhichPort)?, untagged, tagged })
+        Ok(Self { port: port.ok_or(NoPort::WhichPort)?, untagged, tagged, mode })
     }
+}
+
+fn mode_of(text: &str) -> Result<VlanMode, NoPort> {
+    let known = MODES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
+    known.map(|(_, mode)| *mode).ok_or_else(|| NoPort::Mode(text.to_owned()))
 }
 
 fn port_of(text: &str) -> Result<PortNo, NoPort> {
@@ -176,23 +256,18 @@ impl fmt::Display for PortVlans {
         for (place, vlan) in self.tagged.iter().enumerate() {
             write!(f, "{}{vlan}", if place == 0 { ",trunks=" } else { "," })?;
         }
-        Ok(())
+        let mode = MODES.iter().find(|(_, mode)| Some(*mode) == self.mode);
+        mode.map_or(Ok(()), |(name, _)| write!(f, ",vlan_mode={name}"))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use openflow::MacAddr;
     use proptest::prelude::*;
 
     fn set(text: &str) -> PortVlans {
         text.parse().unwrap()
-    }
-
-    fn header(tag: Option<u16>) -> Header {
-        let (dst, src) = (MacAddr::BROADCAST, MacAddr([2, 0, 0, 0, 0, 1]));
-        Header { dst, src, tag, vlan: tag.unwrap_or(0), ethertype: 0x0800 }
     }
 
     #[test]
@@ -202,7 +277,7 @@ mod tests {
             set("port=2,trunks=10,20"),
             set("port=3,tag=5,trunks=20"),
         ]);
-        let enter = |port, tag| vlans.enter(PortNo(port), &header(tag));
+        let enter = |port, tag| vlans.enter(PortNo(port), tag);
         assert_eq!([None, Some(0), Some(10)].map(|tag| enter(1, tag)), [Some(10), Some(10), None]);
         assert_eq!([None, Some(10), Some(30)].map(|tag| enter(2, tag)), [None, Some(10), None]);
         assert_eq!([None, Some(5), Some(20)].map(|tag| enter(3, tag)), [Some(5), None, Some(20)]);
@@ -210,6 +285,32 @@ mod tests {
         let leave = |vlan| [1, 2, 3, 4].map(|port| vlans.leave(PortNo(port), vlan));
         assert_eq!(leave(10), [Some(None), Some(Some(10)), None, Some(Some(10))]);
         assert_eq!(leave(0), [None, None, None, Some(None)]);
+    }
+
+    #[test]
+    fn modes_mean_what_they_mean_in_open_vswitch() {
+        let tags = [None, Some(5), Some(20), Some(30)];
+        for (settings, entered, left) in [
+            ("access,tag=5,trunks=20", [Some(5), None, None, None], [Some(None), None]),
+            ("trunk,tag=5,trunks=20", [None, None, Some(20), None], [None, Some(Some(20))]),
+            ("trunk", [Some(0), Some(5), Some(20), Some(30)], [Some(Some(5)), Some(Some(20))]),
+            (
+                "native-untagged,tag=5",
+                [Some(5), Some(5), Some(20), Some(30)],
+                [Some(None), Some(Some(20))],
+            ),
+            (
+                "native-tagged,tag=5,trunks=20",
+                [Some(5), Some(5), Some(20), None],
+                [Some(Some(5)), Some(Some(20))],
+            ),
+        ] {
+            let port = set(&format!("port=1,vlan_mode={settings}"));
+            assert_eq!(set(&port.to_string()), port);
+            let vlans = Vlans::new([port]);
+            assert_eq!(tags.map(|tag| vlans.enter(PortNo(1), tag)), entered, "{settings}");
+            assert_eq!([5, 20].map(|vlan| vlans.leave(PortNo(1), vlan)), left, "{settings}");
+        }
     }
 
     #[test]
@@ -248,7 +349,7 @@ mod tests {
             untagged in prop::option::of(1..=MAX_VLAN),
             tagged in prop::collection::btree_set(1..=MAX_VLAN, 0..5),
         ) {
-            let set = PortVlans { port: PortNo(port), untagged, tagged };
+            let set = PortVlans { port: PortNo(port), untagged, tagged, mode: None };
             if set.untagged.is_some() || !set.tagged.is_empty() {
                 prop_assert_eq!(set.to_string().parse(), Ok(set));
             }

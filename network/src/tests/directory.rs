@@ -105,24 +105,23 @@ fn a_frame_to_a_host_at_another_switch_goes_there_and_one_to_an_unknown_host_eve
 }
 
 #[test]
-fn a_request_for_a_known_address_is_answered_and_others_reach_everybody() {
+fn a_request_for_a_known_address_goes_to_its_host_and_others_reach_everybody() {
     let mut bench = bench();
     bench.ask(2, 2, ip(9));
     let everybody = vec![2, 3, 4];
     let commands = bench.ask(1, 1, ip(2));
-    let [answer] = packet_outs(&commands)[..] else { panic!("{commands:?}") };
-    assert_eq!(output_ports(&answer.actions), [1]);
-    assert_eq!((&answer.data[6..12], &answer.data[28..32]), (&host(2).0[..], &ip(2)[..]));
+    let [relayed] = packet_outs(&commands)[..] else { panic!("{commands:?}") };
+    assert_eq!(output_ports(&relayed.actions), [2]);
+    assert_eq!((&relayed.data[..6], &relayed.data[38..42]), (&host(2).0[..], &ip(2)[..]));
     assert_eq!(bench.app.stats().resolved, 1);
     bench.pass(Duration::from_secs(1));
-    assert_eq!(answered(&bench.ask(1, 1, ip(2))), everybody, "the answer was of no use");
+    assert_eq!(answered(&bench.ask(1, 1, ip(2))), everybody, "the host has not answered");
     assert_eq!(answered(&bench.ask(1, 1, ip(9))), everybody, "nobody has it");
     assert_eq!(answered(&bench.ask(1, 1, ip(1))), everybody, "it says that it has it");
     let probe = request(host(3), [0; 4], ip(2));
     assert_eq!(answered(&bench.receive(&packet_in(3, probe.into()))), [1, 2, 4], "is it taken?");
-    // Host 5 takes the address over: both may have it, for all that is known.
     bench.elsewhere(5, 2, Some(ip(2).into()));
-    assert_eq!(answered(&bench.ask(3, 3, ip(2))), [1, 2, 4]);
+    assert_eq!(answered(&bench.ask(3, 3, ip(2))), [4], "the newest claim wins");
 }
 
 #[test]

@@ -252,7 +252,17 @@ impl Network {
         let probed = switch.probed;
         let (now, keys) = (self.now, &self.keys[switch.node]);
         let (directory, vlans) = (self.directories[switch.node].as_ref(), Vlans::none());
-        let cx = Context { dpid: Dpid(dpid), now, ports, probed, topology, directory, vlans, keys };
+        let cx = Context {
+            dpid: Dpid(dpid),
+            now,
+            ports,
+            probed,
+            topology,
+            directory,
+            vlans,
+            setup: declared::Setup::none(),
+            keys,
+        };
         what(&mut switch.app, &cx, &mut out);
         switch.probed |= switch.app.has_probed();
         for command in out {
@@ -285,6 +295,14 @@ impl Network {
                     let (merged, record) = directory.observe(Dpid(dpid), &seen, now_s, self.now);
                     self.note_displaced(node, merged, seen.station);
                     self.spread_record(node, record);
+                }
+                Command::Tell(
+                    event @ (AppEvent::AddressGone(..)
+                    | AppEvent::Duplicates(_)
+                    | AppEvent::Switching(_)
+                    | AppEvent::Refused(_)),
+                ) => {
+                    panic!("these switches have no pipeline, and check no addresses: {event:?}")
                 }
                 Command::Tell(AppEvent::Thefts(flaps)) => self.flaps.extend(flaps),
                 Command::Tell(AppEvent::Loops(loops)) => {

@@ -15,6 +15,8 @@ pub(super) struct MatchReader<'t, 'p> {
     ports: &'p dyn Ports,
     pub(super) asked: Asked,
     said: Vec<Said<'t>>,
+    /// The first part that replaces what an earlier part asked for.
+    pub(super) repeated: Option<Piece<'t>>,
 }
 
 /// A part of the text that asks for something.
@@ -26,7 +28,7 @@ struct Said<'t> {
 
 impl<'t, 'p> MatchReader<'t, 'p> {
     pub(super) fn new(ports: &'p dyn Ports) -> Self {
-        MatchReader { ports, asked: Asked::default(), said: vec![] }
+        MatchReader { ports, asked: Asked::default(), said: vec![], repeated: None }
     }
 
     /// Reads `tcp`, `in_port=1` or `reg0[0..3]=5`; returns whether it is something like it.
@@ -35,9 +37,9 @@ impl<'t, 'p> MatchReader<'t, 'p> {
         if let Some((_, ethertype, protocol)) =
             PROTOCOLS.iter().find(|(known, ..)| *known == name.text())
         {
-            self.asked.assume(Place::EthType, Bits { value: *ethertype, mask: 0xffff });
+            self.assume(name, Place::EthType, Bits { value: *ethertype, mask: 0xffff });
             if *protocol != 0 {
-                self.asked.assume(Place::IpProto, Bits { value: *protocol, mask: 0xff });
+                self.assume(name, Place::IpProto, Bits { value: *protocol, mask: 0xff });
             }
             self.imply_ethernet();
         } else if name.text() == "eth" {
@@ -102,10 +104,23 @@ impl<'t, 'p> MatchReader<'t, 'p> {
     }
 
     fn set(&mut self, field: &'static FieldInfo, name: Piece<'t>, bits: Bits) {
+        let before = self.asked.field(field);
         self.asked.set(field, bits);
+        self.note_repeat(name, before, self.asked.field(field));
         self.said.push(Said { name, place: field.place, needs: field.needs });
         if field.needs != Needs::Nothing {
             self.imply_ethernet();
+        }
+    }
+
+    fn assume(&mut self, name: Piece<'t>, place: Place, bits: Bits) {
+        self.note_repeat(name, self.asked.bits(place), bits);
+        self.asked.assume(place, bits);
+    }
+
+    fn note_repeat(&mut self, name: Piece<'t>, before: Bits, after: Bits) {
+        if before.mask & (!after.mask | before.value ^ after.value) != 0 {
+            self.repeated.get_or_insert(name);
         }
     }
 

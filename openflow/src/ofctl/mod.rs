@@ -71,6 +71,23 @@ pub fn parse_match(text: &str, ports: &dyn Ports) -> Result<Match, ParseError> {
     fields.finish()
 }
 
+/// Refuses a flow or a match that gives one field two values. `ovs-ofctl` and the readers here take the last.
+///
+/// ```
+/// use openflow::ofctl::check_repeats;
+///
+/// assert!(check_repeats("tcp,tp_dst=22,tcp_dst=23,actions=drop", &()).is_err());
+/// assert!(check_repeats("ip,tcp,tp_dst=22,actions=mod_tp_dst:23", &()).is_ok());
+/// ```
+pub fn check_repeats(text: &str, ports: &dyn Ports) -> Result<(), ParseError> {
+    let mut fields = matching::MatchReader::new(ports);
+    let items = Piece::new(text).items();
+    for item in items.take_while(|item| !item.name.text().starts_with("action")) {
+        fields.item(item)?;
+    }
+    fields.repeated.map_or(Ok(()), |name| Err(name.wrong(Reason::Twice)))
+}
+
 /// Reads a group, such as `group_id=1,type=select,bucket=weight:1,output:2`.
 ///
 /// It is one to add, unless the text starts with `modify`, `delete`, `insert_bucket` or `remove_bucket`.

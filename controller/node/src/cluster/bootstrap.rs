@@ -51,8 +51,8 @@ enum Next {
     Exit(String),
 }
 
-/// Founds the cluster once that is safe; fails if a conflicting cluster exists.
-pub(crate) async fn found(node: &Member) -> Result<(), String> {
+/// Founds the cluster once that is safe; fails if a conflicting cluster exists. `on_new` is called first, unless this is a late member.
+pub(crate) async fn found(node: &Member, on_new: impl FnOnce()) -> Result<(), String> {
     let began = Instant::now();
     let address = &node.address;
     let founder = Founder { node: node.log.id, address, founds: node.log.consensus.founds() };
@@ -60,6 +60,12 @@ pub(crate) async fn found(node: &Member) -> Result<(), String> {
         let answers = query(node, |_| true).await;
         match founder.next(&answers, began.elapsed()) {
             Next::Found => {
+                let mut belongings = answers
+                    .values()
+                    .filter_map(|(_, answer)| answer.as_ref().ok()?.belonging.as_ref());
+                if !belongings.any(|it| it.formed) {
+                    on_new();
+                }
                 node.log.consensus.wait_for(None);
                 return node.log.consensus.found().await.map_err(|error| error.to_string());
             }

@@ -6,7 +6,7 @@
 use crate::audit::{Audit, Principal};
 use crate::cluster::address_change;
 use crate::cluster::bootstrap;
-use crate::cluster::hosts::{decode, encode};
+use crate::cluster::hosts::{decode, encode, split};
 use crate::cluster::keys::{ANNOUNCE_INTERVAL, Discovery};
 use crate::cluster::membership::{self, Membership};
 use crate::cluster::proposal::Requester;
@@ -68,8 +68,6 @@ enum Outgoing {
     Busy(Busy),
 }
 
-/// Hosts in one message: some 100 bytes each.
-const MAX_HOSTS: usize = 1_000;
 /// Messages that may wait for one node.
 const MAX_WAITING: usize = 4_096;
 /// Largest message between nodes, in bytes; application state comes in smaller pieces.
@@ -124,14 +122,12 @@ impl Peers {
     }
 
     /// Sends host records to all other nodes, if the cluster's level allows it.
-    pub(crate) fn broadcast_hosts(&self, mut records: Vec<Arc<HostRecord>>) {
+    pub(crate) fn broadcast_hosts(&self, records: Vec<Arc<HostRecord>>) {
         if records.is_empty() {
             return;
         }
         let others = self.recipients();
-        while !records.is_empty() {
-            let rest = records.split_off(records.len().min(MAX_HOSTS));
-            let part: Arc<[_]> = std::mem::replace(&mut records, rest).into();
+        for part in split(records).into_iter().map(Arc::<[_]>::from) {
             for to in &others {
                 // A lost record is sent again when the host is seen a minute later.
                 drop(self.link(*to).try_send(Outgoing::Hosts(Arc::clone(&part))));
@@ -347,8 +343,8 @@ async fn stream_to(
                 let release = Some(Release::own().into());
                 sender.send(Envelope { discovery_key, release, ..Envelope::default() }).await?;
                 if !std::mem::replace(&mut knows_hosts, true) {
-                    for part in peers.own_hosts().chunks(MAX_HOSTS) {
-                        sender.send(envelope_of(part)).await?;
+                    for part in split(peers.own_hosts()) {
+                        sender.send(envelope_of(&part)).await?;
                     }
                 }
             }

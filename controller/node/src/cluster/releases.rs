@@ -11,6 +11,8 @@
 //! A node announces its release on each new stream. The announcement expires with the stream, since the node may be downgraded.
 //! The leader needs a current announcement from every member, so a member that is down blocks the raise. A member that has
 //! never run has no data to go back to, and blocks it only for a moment: a new cluster must work without a late member.
+//!
+//! A cluster whose founders all run this release then gets its forwarding mode. Any other cluster stays reactive.
 
 use crate::clock::next_round;
 use crate::cluster::log::Log;
@@ -18,8 +20,9 @@ use crate::log_target;
 use baton_proto::peer;
 use migration::NodeId;
 use migration::ownership::{Level, Op, Ownership};
+use network::{Mode, PolicyChange};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -67,6 +70,8 @@ pub struct Releases(Arc<Inner>);
 struct Inner {
     announced: Mutex<Announcements>,
     streams: AtomicU64,
+    /// Whether this node has founded a cluster that is to begin in switched mode.
+    starts_switched: AtomicBool,
     changed: Notify,
 }
 
@@ -101,7 +106,18 @@ impl Releases {
                 Some((None, _)) | None => is_down,
             })
         };
-        state.level() < Level::NEWEST && !others.any(blocks)
+        state.level() < Level::NEWEST && !others.any(blocks) || self.is_mode_due(state)
+    }
+
+    /// Records that this node founds a new cluster, which is to forward in this mode.
+    pub(crate) fn start_in(&self, mode: Mode) {
+        self.0.starts_switched.store(mode == Mode::Switched, Ordering::Relaxed);
+    }
+
+    fn is_mode_due(&self, state: &Ownership) -> bool {
+        self.0.starts_switched.load(Ordering::Relaxed)
+            && state.level() >= Level::THIRD
+            && state.policy().revision == 0
     }
 
     /// Registers an inbound stream.
@@ -137,12 +153,17 @@ impl Drop for Stream {
 
 /// As the leader, raises the cluster's level once every member supports more.
 pub(crate) async fn run(log: Log, releases: Releases) {
-    let mut leader = log.consensus.leader();
+    let (mut leader, mut feed) = (log.consensus.leader(), log.feed.clone());
     loop {
+        let is_starting = releases.0.starts_switched.load(Ordering::Relaxed);
         tokio::select! {
+            Some(_) = feed.next(), if is_starting => {}
             Ok(()) = leader.changed() => {}
             () = releases.0.changed.notified() => {}
             () = next_round(CHECK_INTERVAL) => {}
+        }
+        if is_starting {
+            choose_first_mode(&log, &releases).await;
         }
         let status = log.consensus.status();
         if !status.leader.is_me {
@@ -167,6 +188,22 @@ pub(crate) async fn run(log: Log, releases: Releases) {
             Err(error) => {
                 tracing::debug!(target: log_target::RELEASES, %error, "the cluster's level is not raised yet")
             }
+        }
+    }
+}
+
+/// Puts a new cluster into switched mode once its level allows that, unless it was founded with an older release.
+async fn choose_first_mode(log: &Log, releases: &Releases) {
+    let has_old =
+        releases.announced(|all| all.values().any(|(_, release)| release.supports < Level::THIRD));
+    if has_old || log.consensus.read(|state| state.policy().revision > 0) {
+        return releases.start_in(Mode::Reactive);
+    }
+    if log.consensus.read(|state| releases.is_mode_due(state)) {
+        let change = PolicyChange { mode: Some(Mode::Switched), ..PolicyChange::default() };
+        for op in Op::set_policy(&change, 0, 0, String::new(), String::new()) {
+            // Another founder may be first, and a failure is tried again in the next round.
+            drop(log.propose(op).await);
         }
     }
 }

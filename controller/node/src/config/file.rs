@@ -242,14 +242,22 @@ pub struct OpenflowSection {
     pub table: u64,
     /// Overrides per switch, by datapath id or Mininet's name.
     pub tables: BTreeMap<String, u64>,
-    /// Whether ARP and neighbour solicitations for known hosts are answered in their name.
+    /// Whether, in reactive mode, ARP and neighbour solicitations for a known host go to that host alone.
     pub answer_arp: bool,
+    /// The forwarding mode of a new cluster.
+    pub forwarding: String,
 }
 
 impl Default for OpenflowSection {
     fn default() -> Self {
         let versions = openflow::Version::ALL.iter().map(ToString::to_string).collect();
-        Self { versions, table: 0, tables: BTreeMap::new(), answer_arp: true }
+        Self {
+            versions,
+            table: 0,
+            tables: BTreeMap::new(),
+            answer_arp: true,
+            forwarding: network::Mode::Switched.to_string(),
+        }
     }
 }
 

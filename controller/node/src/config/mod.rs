@@ -63,8 +63,10 @@ pub struct Config {
     pub versions: Vec<Version>,
     /// Where Baton's own flows go.
     pub flow_tables: FlowTables,
-    /// Whether ARP and neighbour solicitations for known hosts are answered in their name.
+    /// Whether, in reactive mode, ARP and neighbour solicitations for a known host go to that host alone.
     pub answer_arp: bool,
+    /// The forwarding mode of a cluster that this node founds.
+    pub forwarding: network::Mode,
     /// The controller that answers packet-ins in place of built-in forwarding.
     pub guest: Guest,
     /// Periodic snapshots, if the node saves any.
@@ -286,6 +288,12 @@ impl TryFrom<File> for Config {
             versions: versions(&file.openflow.versions)?,
             flow_tables: FlowTables::try_from(&file.openflow)?,
             answer_arp: file.openflow.answer_arp,
+            forwarding: file.openflow.forwarding.parse().map_err(|why| {
+                ConfigError::new(
+                    "openflow.forwarding",
+                    format!("{:?}: {why}", file.openflow.forwarding),
+                )
+            })?,
             guest: Guest::of(&file.guest, &listen)?,
             backup: Backup::of(file.backup)?,
             unsafe_protocols: file.lab.unsafe_protocols,

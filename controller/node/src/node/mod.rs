@@ -20,7 +20,7 @@ use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
 use crate::cluster::peers::Peers;
-use crate::cluster::releases;
+use crate::cluster::releases::{self, Releases};
 use crate::config::{Config, Port};
 use crate::disk::{self, Shortage};
 use crate::guest::{self, Versions};
@@ -42,6 +42,7 @@ pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
 use consensus::{Consensus, Failed, Observer, Revision, StateChange};
 use migration::ownership::Ownership;
+use network::Mode;
 pub use reload::Source;
 use service::State;
 use std::fmt;
@@ -236,7 +237,7 @@ async fn serve(
         grace: config.timing.grace,
     }));
     tokio::spawn(links::run(log.clone(), Arc::clone(&links)));
-    tokio::spawn(hosts::run(Arc::clone(&registry), Arc::clone(&peers), clock));
+    tokio::spawn(hosts::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), clock));
     tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
     let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
     let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
@@ -261,7 +262,7 @@ async fn serve(
         tokio::spawn(backup::run(id, settings, consensus.clone(), alarms.clone()));
     }
     tokio::spawn(expiry::run(security.clone(), alarms.clone()));
-    tokio::spawn(releases::run(log.clone(), releases));
+    tokio::spawn(releases::run(log.clone(), releases.clone()));
     tokio::spawn(crate::tasks::timing::run(log.clone(), alarms.clone()));
     tokio::spawn(reach::run(log.clone(), alarms.clone()));
     tokio::spawn(monitor.clone().run(consensus.clone()));
@@ -301,7 +302,7 @@ async fn serve(
 
     let data_dir = config.data_dir.clone();
     let runs_low = tokio::spawn(async move { disk::runs_low(&data_dir).await });
-    let mut joining = Box::pin(enter_cluster(member, join, may_serve));
+    let mut joining = Box::pin(enter_cluster(member, join, may_serve, releases, config.forwarding));
     let end = tokio::select! {
         () = signals.next() => {
             tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
@@ -393,6 +394,9 @@ fn observer(
         audit_logger.observe(state, &change);
         match &change {
             StateChange::Applied(changes) => {
+                if changes.policy {
+                    registry.nudge_all();
+                }
                 changes.declared.keys().for_each(|&dpid| registry.nudge(dpid));
                 for &dpid in &changes.switches {
                     registry.nudge(dpid);
@@ -413,7 +417,13 @@ fn observer(
 /// Founds or joins a cluster if needed. Returns only on rejection, or if a rival cluster exists.
 ///
 /// It signals `may_serve` once switches may be served.
-async fn enter_cluster(node: Member, join: Option<Join>, may_serve: oneshot::Sender<()>) -> String {
+async fn enter_cluster(
+    node: Member,
+    join: Option<Join>,
+    may_serve: oneshot::Sender<()>,
+    releases: Releases,
+    mode: Mode,
+) -> String {
     let refused = if join.is_none() && node.log.consensus.has_data() {
         let refused = bootstrap::check_for_rival(&node).await;
         if refused.is_ok() {
@@ -424,7 +434,9 @@ async fn enter_cluster(node: Member, join: Option<Join>, may_serve: oneshot::Sen
         let _ = may_serve.send(());
         match join {
             Some(join) => joining::join(&node, &join).await,
-            None if node.log.consensus.may_found() => bootstrap::found(&node).await,
+            None if node.log.consensus.may_found() => {
+                bootstrap::found(&node, || releases.start_in(mode)).await
+            }
             None => {
                 joining::wait_until_added(&node).await;
                 Ok(())

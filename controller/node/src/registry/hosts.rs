@@ -10,6 +10,7 @@
 use crate::log_target;
 use network::{Directory, HostRecord, Sighting, Station};
 use openflow::Dpid;
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, watch};
 
@@ -28,6 +29,10 @@ pub(crate) enum HostEvent {
     Seen(Dpid, Sighting),
     /// These hosts have left the switch.
     Left(Dpid, Vec<Station>),
+    /// A host no longer answers for an address.
+    GaveUp(Station, IpAddr),
+    /// A user has said that a host is gone.
+    Forgotten(Station),
     /// Another node sent these records.
     Remote(Vec<Arc<HostRecord>>),
 }
@@ -48,6 +53,11 @@ impl Hosts {
         if self.sender.try_send(event).is_err() {
             tracing::debug!(target: log_target::HOSTS, "dropped a host event: the queue is full");
         }
+    }
+
+    /// Makes every node forget a host and its addresses, until it sends again.
+    pub fn forget(&self, station: Station) {
+        self.notify(HostEvent::Forgotten(station));
     }
 
     /// Returns the receiver of updates, once.

@@ -84,6 +84,8 @@ pub struct SessionView {
     pub fenced: u64,
     /// Ports that the switch has.
     pub n_ports: usize,
+    /// Whether the switch is Open vSwitch.
+    pub is_open_vswitch: bool,
     /// The guarantees that the switch was observed to provide.
     pub guarantees: Guarantees,
     /// How the node's guest serves the switch.
@@ -335,6 +337,7 @@ impl SharedState {
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
             n_ports: status.n_ports,
+            is_open_vswitch: status.is_open_vswitch,
             guarantees: status.guarantees,
             guest: self.guest(),
         }

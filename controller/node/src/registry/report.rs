@@ -52,6 +52,12 @@ pub fn describe_state(state: &State) -> (&'static str, String) {
         State::Unknown => "unknown",
         State::NoPort(port) => return ("no-port", format!("the switch has no port {port:?}")),
         State::Expired => "expired",
+        State::OnLink => {
+            return (
+                "on-link",
+                "the port leads to another switch, and carries every VLAN".to_owned(),
+            );
+        }
     };
     (name, String::new())
 }

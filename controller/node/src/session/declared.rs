@@ -127,7 +127,7 @@ fn keep<T: Clone>(from: &[Declared<T>], name: &str, to: &mut Vec<Declared<T>>) -
 }
 
 /// Returns the earlier reading of the same declaration if it is equal, so that the object is not sent again.
-fn unless_unchanged<T: Clone + PartialEq>(
+pub(super) fn unless_unchanged<T: Clone + PartialEq>(
     new: Declared<T>,
     known: &[Declared<T>],
     is_same_declaration: bool,

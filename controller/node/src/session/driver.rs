@@ -3,6 +3,7 @@
 use super::anomalies::Anomalies;
 use super::declared::{Now, Reader};
 use super::dependencies::Dependencies;
+use super::setup::{Builder, Inputs};
 use super::task::SwitchIo;
 use super::timers;
 use crate::clock::unix_ms;
@@ -32,6 +33,7 @@ pub(super) struct DriverState {
     /// Held while this node is a candidate in a migration.
     slot: Option<OwnedSemaphorePermit>,
     declared: Reader,
+    target: Builder,
 }
 
 /// The node, as a seat sees it during one call.
@@ -45,7 +47,16 @@ impl DriverState {
         let unplugged = node.registry.unplugged.count();
         let (anomalies, declared) = (Anomalies::default(), Reader::default());
         let directory = node.registry.hosts.watch();
-        Self { dpid, shared, anomalies, unplugged, directory, slot: None, declared }
+        Self {
+            dpid,
+            shared,
+            anomalies,
+            unplugged,
+            directory,
+            slot: None,
+            declared,
+            target: Builder::default(),
+        }
     }
 
     /// Counts forged frames and excess floods, and raises an alarm if one is due.
@@ -89,10 +100,25 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let declared = self.read(|state| state.declared().get(&dpid).cloned());
-        let ports = Arc::clone(&self.state.shared.port_names());
+        let (declared, policy, level) = self.read(|state| {
+            (state.declared().get(&dpid).cloned(), Arc::clone(state.policy()), state.level())
+        });
+        let (shared, config) = (&self.state.shared, &self.io.node.config);
+        let port_names = Arc::clone(&shared.port_names());
         let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
-        self.state.declared.read(dpid, declared, ports, now)
+        let declared = self.state.declared.read(dpid, declared, Arc::clone(&port_names), now);
+        let inputs = Inputs {
+            dpid,
+            version: shared.version,
+            is_open_vswitch: shared.status().is_open_vswitch,
+            has_guest: config.guest.address.is_some(),
+            table: config.flow_tables.of(dpid),
+            port_names,
+            level,
+            policy,
+            now: now.uptime,
+        };
+        self.state.target.build(declared, inputs)
     }
 
     fn keys(&self) -> Arc<Keyring> {
@@ -189,6 +215,12 @@ impl Io for Driver<'_> {
             }
             AppEvent::Thefts(flaps) => self.report_mac_flaps(&flaps),
             AppEvent::Loops(loops) => self.report_loops(&loops),
+            AppEvent::AddressGone(station, address) => {
+                hosts.notify(HostEvent::GaveUp(station, address))
+            }
+            AppEvent::Duplicates(duplicates) => self.report_duplicates(&duplicates),
+            AppEvent::Switching(is_switching) => self.report_switching(is_switching),
+            AppEvent::Refused(refusal) => self.report_refusal(refusal),
         }
     }
 

@@ -21,6 +21,7 @@ mod listener;
 mod network;
 mod outbox;
 mod queries;
+mod setup;
 mod slots;
 mod switch;
 mod task;

@@ -1,13 +1,16 @@
 //! Reports the events of a switch's application to the cluster.
 
 use super::driver::Driver;
+use crate::config::Named;
 use crate::registry::describe_state;
 use migration::MigrationId;
-use migration::ownership::{AlarmKind, Level, Subject};
+use migration::ownership::{AlarmKind, Level, Op, Subject};
 use migration::seat::{Body, HandOver};
 use network::declared::{State, Status};
-use network::{Loop, LoopCause, MacFlap, Station};
-use openflow::PortNo;
+use network::pipeline::Stage;
+use network::pipeline::flat::RULE_FLOWS;
+use network::{Duplicate, Loop, LoopCause, MacFlap, Station};
+use openflow::{ErrorCode, PortNo};
 use std::collections::BTreeMap;
 
 impl Driver<'_> {
@@ -45,6 +48,48 @@ impl Driver<'_> {
         self.set_port_alarms(&[AlarmKind::AddressTheft], alarms);
     }
 
+    /// Raises an alarm for each port with a host whose IP address another host has too, and clears those of the others.
+    pub(super) fn report_duplicates(&self, duplicates: &[Duplicate]) {
+        let alarm =
+            |&Duplicate { address, here: (ours, port), there: (theirs, dpid, at) }: &Duplicate| {
+                let (ours, theirs, switch) = (ours.address, theirs.address, Named(dpid));
+                let text = format!(
+                    "{ours} here and {theirs} at port {at} of switch {switch} both answer for {address}; next: give one of them another address"
+                );
+                ((port, AlarmKind::DuplicateAddress), text)
+            };
+        self.set_port_alarms(
+            &[AlarmKind::DuplicateAddress],
+            duplicates.iter().map(alarm).collect(),
+        );
+    }
+
+    /// Records in the log whether the switch forwards by itself, unless the log has that.
+    pub(super) fn report_switching(&self, is_switching: bool) {
+        let (log, dpid) = (&self.io.node.log, self.state.dpid);
+        if log.consensus.read(|state| state.switching().contains(&dpid)) != is_switching {
+            log.propose_in_background(Op::Switching { dpid, is_switching });
+        }
+    }
+
+    /// Raises an alarm if the switch refuses a flow of the pipeline, or clears it.
+    pub(super) fn report_refusal(&self, refusal: Option<(Stage, ErrorCode)>) {
+        let (switch, alarms) = (Subject::Switch(self.state.dpid), &self.io.node.alarms);
+        let Some((stage, code)) = refusal else {
+            return alarms.clear(&switch, AlarmKind::PipelineRefused);
+        };
+        let effect = if stage <= Stage::Rules {
+            "its earlier rules stay in force, or nothing passes"
+        } else {
+            "some frames are not forwarded"
+        };
+        let text = format!(
+            "it refuses a flow of the stage {} ({code}), so {effect}; next: make room in its tables",
+            stage.name()
+        );
+        alarms.raise(switch, AlarmKind::PipelineRefused, text);
+    }
+
     /// Raises an alarm if the switch lacks a declared object, or clears it.
     pub(super) fn check_declared(&self, states: &[Status]) {
         let (switch, alarms) = (Subject::Switch(self.state.dpid), &self.io.node.alarms);
@@ -67,8 +112,9 @@ impl Driver<'_> {
         let error = if error.is_empty() { error } else { format!(" ({error})") };
         let others = missing.count();
         let others = if others == 0 { String::new() } else { format!(", and {others} more") };
+        let list = if name.starts_with(RULE_FLOWS) { "rule" } else { kind.name() };
         let text = format!(
-            "it does not have {kind} {name}, which is declared: {state}{error}{others}; next: baton {kind} list {}",
+            "it does not have {kind} {name}, which is declared: {state}{error}{others}; next: baton {list} list {}",
             self.state.dpid
         );
         alarms.raise(switch, AlarmKind::DeclaredMissing, text);

@@ -4,6 +4,7 @@ use super::driver::{Driver, DriverState};
 use super::guest_driver::SeatContext;
 use super::guest_session::GuestSession;
 use super::queries::Queries;
+use super::setup;
 use super::task::SwitchIo;
 use crate::guest::Link;
 use crate::registry::{Ceiling, Query, SharedState, Smoother, Usage};
@@ -143,7 +144,10 @@ impl Switch {
 
     /// Returns the status of each declared object.
     pub(crate) fn declared_states(&self) -> Vec<Status> {
-        self.seat.declared().states()
+        let (mut states, setup) =
+            (self.seat.declared_states(), &self.seat.declared().target().setup);
+        setup::add_rule_state(&mut states, setup, self.seat.app().has_installed(setup));
+        states
     }
 
     /// Ends the session: nothing is known of the switch any more.

@@ -1,6 +1,7 @@
 //! Maintains the host directory from the updates of sessions and other nodes, and forwards local changes.
 
 use crate::clock::Clock;
+use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
 use crate::registry::{HostEvent, Registry};
 use network::{Directory, HostRecord, Merged, Station};
@@ -13,7 +14,7 @@ use std::time::Duration;
 struct Batch {
     /// Records for the other nodes.
     outgoing: Vec<Arc<HostRecord>>,
-    /// Hosts that have moved.
+    /// Hosts that have moved or gone.
     displaced: Vec<Station>,
 }
 
@@ -25,11 +26,12 @@ const EXPIRE_EVERY: Duration = Duration::from_secs(60);
 const WAKE_EVERY: Duration = Duration::from_millis(100);
 
 /// Keeps the directory until the node stops.
-pub(crate) async fn run(registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock) {
+pub(crate) async fn run(log: Log, registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock) {
     let Some(mut unread) = registry.hosts.take_receiver() else { return };
     let mut directory = Directory::new(RandomState::new().hash_one(0));
     let (mut updates, mut expiry) = (Vec::new(), tokio::time::interval(EXPIRE_EVERY));
     loop {
+        let revision = directory.revision();
         tokio::select! {
             count = unread.recv_many(&mut updates, MAX_BATCH) => if count == 0 { return },
             _ = expiry.tick() => directory.expire(clock.unix_ms() / 1_000),
@@ -43,6 +45,18 @@ pub(crate) async fn run(registry: Arc<Registry>, peers: Arc<Peers>, clock: Clock
             registry.unplugged.notify(&batch.displaced);
         }
         peers.broadcast_hosts(batch.outgoing);
+        if directory.revision() != revision {
+            // These switches have a flow for each host.
+            let switching: Vec<_> = log.consensus.read(|state| {
+                state
+                    .switching()
+                    .iter()
+                    .copied()
+                    .filter(|dpid| state.owner_of(*dpid) == Some(log.id))
+                    .collect()
+            });
+            switching.into_iter().for_each(|dpid| registry.nudge(dpid));
+        }
     }
 }
 
@@ -68,9 +82,26 @@ impl Batch {
                 let left = stations.into_iter();
                 self.outgoing.extend(left.filter_map(|it| directory.depart(dpid, it, now_s)));
             }
+            HostEvent::GaveUp(station, address) => {
+                self.outgoing.extend(directory.give_up(station, &[address]))
+            }
+            HostEvent::Forgotten(station) => {
+                let Some(HostRecord { dpid, addresses, .. }) = directory.find(station).cloned()
+                else {
+                    return;
+                };
+                directory.give_up(station, &addresses);
+                self.outgoing.extend(directory.depart(dpid, station, now_s));
+                self.displaced.push(station);
+            }
             HostEvent::Remote(records) => {
                 for record in records {
+                    let was_known = directory.find(record.station).is_some();
                     self.note(directory.merge(&record, now), record.station);
+                    self.displaced.extend(
+                        (was_known && directory.find(record.station).is_none())
+                            .then_some(record.station),
+                    );
                 }
             }
         }

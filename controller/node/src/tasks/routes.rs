@@ -4,8 +4,9 @@ use crate::cluster::log::Log;
 use crate::config::FlowTables;
 use crate::registry::Registry;
 use consensus::{Consensus, StateChange};
-use migration::ownership::{Connection, ObjectKind, Op};
-use network::connection::{Map, NoRoute, Route};
+use migration::ownership::{Connection, ObjectKind, Op, Protection};
+use network::connection::{Detours, Map, NoRoute, Route};
+use network::declared::cookie;
 use network::{Directory, Names, Topology, Vlans};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +23,18 @@ pub struct Routed {
     pub connection: Connection,
     /// The route that it should have.
     pub wanted: Result<Route, NoRoute>,
+    /// Its protection in the log.
+    pub protection: Protection,
+    /// The detours that it should have.
+    pub detours: Option<Detours>,
+}
+
+impl Routed {
+    /// Returns whether the log has the route and the detours that it should have.
+    pub fn is_current(&self) -> bool {
+        self.connection.route.as_deref() == self.wanted.as_ref().ok()
+            && self.protection.detours.as_deref() == self.detours.as_ref()
+    }
 }
 
 /// Keeps the routes right whenever this node leads.
@@ -60,7 +73,8 @@ pub fn plan(
     directory: &Directory,
     tables: &FlowTables,
 ) -> Vec<Routed> {
-    let connections = consensus.read(|state| state.connections().clone());
+    let (connections, mut protections) =
+        consensus.read(|state| (state.connections().clone(), state.protections().clone()));
     if connections.is_empty() {
         return Vec::new();
     }
@@ -74,30 +88,46 @@ pub fn plan(
         })
     };
     let map = Map { topology, names: &names, vlans: &vlans, table: &|dpid| tables.of(dpid) };
-    let mut joined = BTreeMap::new();
+    let (mut joined, mut groups) = (BTreeMap::new(), BTreeSet::new());
     let route = |(name, connection): (String, Connection)| {
-        let wanted = connection.pair.route(&map, connection.route.as_deref()).and_then(|route| {
-            let first =
-                joined.entry(BTreeSet::from(route.stations)).or_insert_with(|| name.clone());
-            if *first == name { Ok(route) } else { Err(NoRoute::Twice(first.clone())) }
-        });
-        Routed { name, connection, wanted }
+        let mut wanted =
+            connection.pair.route(&map, connection.route.as_deref()).and_then(|route| {
+                let first =
+                    joined.entry(BTreeSet::from(route.stations)).or_insert_with(|| name.clone());
+                if *first == name { Ok(route) } else { Err(NoRoute::Twice(first.clone())) }
+            });
+        let protection = protections.remove(&name).unwrap_or_default();
+        let protected = wanted.as_mut().ok().filter(|_| protection.is_wanted);
+        let detours = protected.map(|route| route.protect(&map, first_group(&name, &mut groups)));
+        Routed { name, connection, wanted, protection, detours }
     };
     connections.into_iter().map(route).collect()
+}
+
+/// Returns the first of a connection's two group ids, which follow from its name unless they are `taken`.
+fn first_group(name: &str, taken: &mut BTreeSet<u32>) -> u32 {
+    let mut id = FIRST_GROUP | (cookie::of_names([name])[0] as u32) << 1 & GROUP_BITS;
+    while !taken.insert(id) {
+        id += 2;
+    }
+    id
 }
 
 /// Puts the routes that differ into the log, all at once; returns whether the log has answered for each.
 async fn decide(log: &Log, routes: Vec<Routed>) -> bool {
     let mut deciding = JoinSet::new();
-    for Routed { name, connection, wanted } in routes {
+    for Routed { name, connection, wanted, detours, .. } in
+        routes.into_iter().filter(|it| !it.is_current())
+    {
         if wanted.as_ref().is_err_and(NoRoute::keeps_flows) {
             continue;
         }
-        let (log, route) = (log.clone(), wanted.ok().map(Arc::new));
-        if route != connection.route {
-            let op = Op::Route { name, pair: connection.pair, route };
-            deciding.spawn(async move { log.decide(op).await.is_ok() });
-        }
+        let (log, pair) = (log.clone(), connection.pair);
+        let op = match (wanted.ok().map(Arc::new), detours.map(Arc::new)) {
+            (Some(route), Some(detours)) => Op::Detour { name, pair, route, detours },
+            (route, _) => Op::Route { name, pair, route },
+        };
+        deciding.spawn(async move { log.decide(op).await.is_ok() });
     }
     !deciding.join_all().await.contains(&false)
 }
@@ -107,6 +137,9 @@ fn concerns_routes(change: &StateChange) -> bool {
     changes.connections || !changes.declared.is_empty()
 }
 
+/// The groups of protected connections have ids from here on, which differ in these bits.
+const FIRST_GROUP: u32 = 0xb000_0000;
+const GROUP_BITS: u32 = 0x07ff_ffff;
 /// Least time between two plans.
 const PAUSE: Duration = Duration::from_millis(20);
 /// Ratio of pause to planning time, so that flapping hosts cannot keep a processor busy.

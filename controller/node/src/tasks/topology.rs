@@ -19,13 +19,14 @@ pub(crate) async fn run(
         if matches!(&change, StateChange::Applied(changes) if !changes.links) {
             continue;
         }
-        let (links, paths) = consensus.read(links);
+        let ((links, paths), unattended) =
+            consensus.read(|state| (links(state), state.unattended()));
         // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match paths {
             Some(paths) => Topology::with_segments(links, paths),
             None => Topology::new(links),
         };
-        let next = next.after(&topology.borrow());
+        let next = next.with_unattended(unattended).after(&topology.borrow());
         topology.send_replace(Arc::new(next));
         registry.nudge_all();
     }

@@ -137,7 +137,7 @@ fn article(role: Role) -> &'static str {
 }
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 39] = [
+const METHODS: [(&str, Role, &str); 43] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -152,6 +152,8 @@ const METHODS: [(&str, Role, &str); 39] = [
     ("Why", Role::Viewer, "why"),
     ("ListDeclared", Role::Viewer, "flow list"),
     ("ListConnections", Role::Viewer, "connection list"),
+    ("ShowPolicy", Role::Viewer, "export"),
+    ("ListRules", Role::Viewer, "rule list"),
     ("ListMigrations", Role::Viewer, "migration list"),
     ("ShowMigration", Role::Viewer, "migration show"),
     ("ShowGroupMigration", Role::Viewer, "migration group"),
@@ -165,6 +167,8 @@ const METHODS: [(&str, Role, &str); 39] = [
     ("SetLogLevel", Role::Operator, "node log-level"),
     ("Declare", Role::Operator, "declare"),
     ("ConnectHosts", Role::Operator, "connect"),
+    ("SetPolicy", Role::Operator, "policy"),
+    ("ForgetHost", Role::Operator, "host forget"),
     ("RemoveFlows", Role::Operator, "flow remove"),
     ("Migrate", Role::Operator, "migrate"),
     ("MigrateGroup", Role::Operator, "migrate group"),

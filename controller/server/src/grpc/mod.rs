@@ -130,6 +130,27 @@ impl Admin for Service {
         Ok(self.scope(&request).answer(self.0.list_hosts()))
     }
 
+    async fn forget_host(&self, request: Request<ForgetHostRequest>) -> Reply<Host> {
+        self.0.forget_host(Attributed::of(request)).await.map(Response::new)
+    }
+
+    async fn show_policy(&self, request: Request<ShowPolicyRequest>) -> Reply<ShowPolicyReply> {
+        let scope = self.scope(&request);
+        self.0.show_policy(request.into_inner()).await.map(|it| scope.answer(it))
+    }
+
+    async fn set_policy(&self, request: Request<SetPolicyRequest>) -> Reply<SetPolicyReply> {
+        let scope = self.scope(&request);
+        scope.check_policy(request.get_ref())?;
+        self.0.set_policy(Attributed::of(request), scope.is_tenant()).await.map(Response::new)
+    }
+
+    async fn list_rules(&self, request: Request<ListRulesRequest>) -> Reply<ListRulesReply> {
+        let scope = self.scope(&request);
+        request.get_ref().dpid.iter().try_for_each(|dpid| scope.check(dpid))?;
+        self.0.list_rules(request.into_inner()).await.map(|it| scope.answer(it))
+    }
+
     async fn connect_hosts(
         &self,
         request: Request<ConnectHostsRequest>,

@@ -4,11 +4,12 @@ use super::declared::{States, states};
 use super::hosts::{transit_of, vlan_of};
 use super::request::Attributed;
 use super::{Operations, batches, parse};
+use baton_node::cluster::proposal::refused;
 use baton_node::cluster::query::peer_of;
-use baton_node::config::Named;
+use baton_node::config::{Named, bridge};
 use baton_node::tasks::routes::{Routed, plan};
 use baton_proto::admin as proto;
-use migration::ownership::{Connection, ObjectKind, Op, Ownership};
+use migration::ownership::{Connection, Level, ObjectKind, Op, Ownership, Refusal};
 use network::connection::Pair;
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +26,16 @@ impl Operations {
             let changes: Vec<_> =
                 call.request.changes.iter().map(read).collect::<Result<_, _>>()?;
             let names = changes.iter().map(|(name, _)| name.clone()).collect();
+            let wanted =
+                changes.iter().zip(&call.request.changes).filter(|((_, pair), _)| pair.is_some());
+            let protects: BTreeMap<String, bool> =
+                wanted.map(|((name, _), change)| (name.clone(), change.protect)).collect();
             let changes = batches::last_of_each(changes, |(name, _)| name.clone());
+            self.catch_up_if(protects.values().any(|it| *it)).await?;
+            let level = self.node.consensus.read(Ownership::level);
+            if level < Level::THIRD && protects.values().any(|it| *it) {
+                return Err(refused(&Refusal::NeedsLevel { needs: Level::THIRD, level }));
+            }
             self.lookup(|state| state.check_connect(&changes)).await?;
             let (mut done, all) = (0, changes.len());
             for changes in batches::split(changes).into_iter().filter(|_| !call.request.dry_run) {
@@ -34,6 +44,17 @@ impl Operations {
                     self.propose(requester.clone(), Op::Connect { changes, reason }).await;
                 proposed.map_err(|status| batches::failure(status, done, all))?;
                 done += count;
+            }
+            let differs = |(name, wants): &(String, bool)| {
+                self.node
+                    .consensus
+                    .read(|state| state.protections().get(name).is_some_and(|it| it.is_wanted))
+                    != *wants
+            };
+            let protects: Vec<_> =
+                protects.into_iter().filter(|it| !call.request.dry_run && differs(it)).collect();
+            for changes in batches::split(protects).into_iter().filter(|it| !it.is_empty()) {
+                self.propose(requester.clone(), Op::Protect(changes)).await?;
             }
             Ok(proto::ConnectHostsReply { names })
         };
@@ -48,8 +69,8 @@ impl Operations {
         self.catch_up_if(request.linearizable).await?;
         let (node, directory) = (&self.node, self.node.registry.hosts.directory());
         let all = plan(&node.consensus, &self.topology(), &directory, &node.flow_tables);
-        let legs = all.iter().flat_map(|it| &it.connection.route).flat_map(|route| &route.legs);
-        let switches: BTreeSet<Dpid> = legs.map(|leg| leg.transit.dpid).collect();
+        let switches: BTreeSet<Dpid> =
+            all.iter().flat_map(objects_of).map(|(dpid, ..)| dpid).collect();
         let mut reported = BTreeMap::new();
         for dpid in switches {
             let owner = |state: &Ownership| peer_of(state, state.owner_of(dpid)?);
@@ -63,7 +84,7 @@ impl Operations {
 
 /// Returns the name of a connection, and its hosts unless it is withdrawn.
 pub fn read(change: &proto::ConnectionChange) -> Result<(String, Option<Pair>), Status> {
-    let proto::ConnectionChange { name, hosts, vlan } = change;
+    let proto::ConnectionChange { name, hosts, vlan, .. } = change;
     let hosts: Vec<_> = hosts.iter().map(|host| parse(host)).collect::<Result<_, _>>()?;
     let pair = match hosts[..] {
         [] => return Ok((name.clone(), None)),
@@ -85,28 +106,46 @@ fn connection_of(routed: Routed, reported: &BTreeMap<Dpid, States>) -> proto::Co
         path: route.iter().flat_map(|it| &it.legs).map(|leg| transit_of(leg.transit)).collect(),
         actor: note.actor,
         at_ms: note.at_ms,
+        protect: routed.protection.is_wanted,
+        unprotected: routed
+            .detours
+            .iter()
+            .flat_map(|it| &it.unprotected)
+            .map(|(dpid, port)| {
+                format!("{}:{port}", bridge(*dpid).unwrap_or_else(|| dpid.to_string()))
+            })
+            .collect(),
     }
+}
+
+/// Returns the flows and groups that the log has for a connection.
+fn objects_of(routed: &Routed) -> Vec<(Dpid, ObjectKind, String)> {
+    let legs = routed.connection.route.iter().flat_map(|route| &route.legs);
+    let flows = legs.flat_map(|leg| {
+        Connection::flow_names(&routed.name).map(|name| (leg.transit.dpid, ObjectKind::Flow, name))
+    });
+    let extras = routed.protection.detours.iter().flat_map(|it| &it.extras).map(|extra| {
+        let (kind, name) = Connection::object_of(&routed.name, extra);
+        (extra.dpid, kind, name)
+    });
+    flows.chain(extras).collect()
 }
 
 /// Returns the state of a connection, and why it is not installed.
 fn state_of(routed: &Routed, reported: &BTreeMap<Dpid, States>) -> (String, String) {
     let pending = ("pending".to_owned(), String::new());
-    let route = match &routed.wanted {
+    match &routed.wanted {
         Err(why) => return ("waiting".to_owned(), why.to_string()),
-        Ok(route) if routed.connection.route.as_deref() != Some(route) => return pending,
-        Ok(route) => route,
-    };
-    for dpid in route.legs.iter().map(|leg| leg.transit.dpid) {
-        for name in Connection::flow_names(&routed.name) {
-            let flow =
-                reported.get(&dpid).and_then(|it| it.get(&(ObjectKind::Flow.to_string(), name)));
-            let (state, error) = flow.unwrap_or(&pending);
-            if state != "installed" {
-                return (
-                    state.clone(),
-                    format!("{error} at switch {}", Named(dpid)).trim().to_owned(),
-                );
-            }
+        Ok(_) if !routed.is_current() => return pending,
+        Ok(_) => {}
+    }
+    for (dpid, kind, name) in objects_of(routed) {
+        let (state, error) = reported
+            .get(&dpid)
+            .and_then(|it| it.get(&(kind.to_string(), name)))
+            .unwrap_or(&pending);
+        if state != "installed" {
+            return (state.clone(), format!("{error} at switch {}", Named(dpid)).trim().to_owned());
         }
     }
     ("installed".to_owned(), String::new())

@@ -1,14 +1,20 @@
 //! Hosts, links and paths, as this node knows them.
 
+use super::request::Attributed;
 use super::{Operations, parse};
 use crate::convert::link_of;
 use baton_proto::admin as proto;
 use migration::ownership::Level;
 use network::{
-    HostRecord, Link, MAX_VLAN, Names, NoHost, Station, Topology, Transit, paths_between,
+    Directory, HostRecord, Link, MAX_VLAN, Names, NoHost, Station, Topology, Transit, paths_between,
 };
 use std::collections::BTreeSet;
+use std::time::Duration;
+use tokio::time::timeout;
 use tonic::Status;
+
+/// How long a request to forget a host waits for the directory.
+const FORGET_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Operations {
     /// Returns every host that is known, by VLAN and address.
@@ -20,8 +26,36 @@ impl Operations {
         proto::ListHostsReply {
             answered_by,
             applied,
-            hosts: hosts.into_iter().map(host_of).collect(),
+            hosts: hosts.into_iter().map(|host| host_of(&directory, host)).collect(),
         }
+    }
+
+    /// Forgets a host; returns what was known of it.
+    pub(crate) async fn forget_host(
+        &self,
+        call: Attributed<proto::ForgetHostRequest>,
+    ) -> Result<proto::Host, Status> {
+        let run = async {
+            self.requester(&call)?;
+            let (hosts, station) =
+                (&self.node.registry.hosts, self.station(&call.request.host, call.request.vlan)?);
+            let directory = hosts.directory();
+            let known = directory
+                .find(station)
+                .ok_or_else(|| Status::not_found("the host has just gone"))?;
+            if !call.request.dry_run {
+                let mut changes = hosts.watch();
+                hosts.forget(station);
+                // A busy host may be back before this sees it gone.
+                drop(
+                    timeout(FORGET_TIMEOUT, changes.wait_for(|it| it.find(station).is_none()))
+                        .await,
+                );
+                self.audit_success(&call, "forgotten");
+            }
+            Ok(host_of(&directory, known))
+        };
+        self.audited(&call, run).await
     }
 
     /// Returns the links between switches.
@@ -84,12 +118,12 @@ pub(super) fn vlan_of(vlan: Option<u32>) -> Result<Option<u16>, Status> {
     vlan.map(read).transpose()
 }
 
-pub(super) fn host_of(host: &HostRecord) -> proto::Host {
-    let HostRecord { station, dpid, port, moves, addresses, since_s, heard_s, .. } = host;
+pub(super) fn host_of(directory: &Directory, host: &HostRecord) -> proto::Host {
+    let HostRecord { station, dpid, port, moves, since_s, heard_s, .. } = host;
     proto::Host {
         mac: station.address.to_string(),
         vlan: station.vlan.into(),
-        addresses: addresses.iter().map(ToString::to_string).collect(),
+        addresses: directory.addresses_of(host).map(|it| it.to_string()).collect(),
         dpid: dpid.to_string(),
         port: port.0,
         since_s: *since_s,

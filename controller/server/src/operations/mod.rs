@@ -10,6 +10,7 @@
 //! | `request`, `change`, `audit` | the caller of a change, its proposal to the log, and its audit record |
 //! | `batches`, `quota` | changes that need several log entries, and the room for declared objects |
 //! | `balance`, `placement`, `groups` | the balancer, placement rules, and group migrations |
+//! | `policy` | the forwarding mode, rules and their counters, gateways, expectations |
 //! | `hosts`, `why` | hosts, links, paths, and packet traces |
 //! | `dump`, `foreign`, `guests`, `seats`, `loads`, `unready` | queries to other nodes |
 //! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
@@ -31,6 +32,7 @@ mod loads;
 mod migrations;
 mod nodes;
 mod placement;
+mod policy;
 mod quota;
 mod remedies;
 mod request;

@@ -117,6 +117,8 @@ change_requests! {
     ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.dry_run;
     DeclareRequest: "declare", |it| switch(&it.dpid), it.dry_run;
     ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.dry_run;
+    SetPolicyRequest: "policy", |it| String::new(), it.dry_run;
+    ForgetHostRequest: "host forget", |it| format!("host {}", it.host), it.dry_run;
     RemoveFlowsRequest: "flow remove", |it| switch(&it.dpid), it.dry_run;
     MigrateRequest: "migrate", |it| switch(&it.dpid), it.dry_run;
     MigrateGroupRequest: "migrate group", |it| format!("{} switches", it.moves.len()), it.dry_run;

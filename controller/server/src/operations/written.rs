@@ -8,7 +8,7 @@ use migration::ownership::{Declaration, Declarations, Level, ObjectKind, Refusal
 use network::declared::{NoSpec, PortNames, Spec, Written};
 use openflow::ofctl::Ports;
 use openflow::{Action, Dpid, Instruction, PortNo, TableId, Version};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::Status;
 
@@ -31,6 +31,8 @@ struct Reader {
     /// The version and the ports of the switch, if this node has a session with it.
     version: Option<Version>,
     ports: Option<Arc<PortNames>>,
+    /// Its ports with a cable to another switch.
+    cables: BTreeSet<PortNo>,
     timeouts: BTreeMap<String, Timeouts>,
     /// For each warning, the first object that it concerns, and how many others.
     warnings: BTreeMap<Warning, (String, usize)>,
@@ -43,6 +45,9 @@ enum Warning {
     DoesNotExpire,
     UncheckedPorts,
     Cookie,
+    TagWithTrunks,
+    OnLink,
+    NoPort,
 }
 
 /// Characters of a wrong text that an error repeats.
@@ -70,6 +75,9 @@ impl Operations {
             declared: declared.unwrap_or_default(),
             version: self.node.registry.session(dpid).map(|session| session.version),
             ports: self.node.registry.port_names(dpid),
+            cables: self.node.consensus.read(|state| {
+                state.links().iter().filter(|it| it.from == dpid).map(|it| it.from_port).collect()
+            }),
             timeouts: BTreeMap::new(),
             warnings: BTreeMap::new(),
         };
@@ -126,6 +134,13 @@ impl Reader {
             self.warn_if(expires && is_kept, Warning::DoesNotExpire, &object);
             self.warn_if(flow.cookie != 0, Warning::Cookie, &object);
             self.warn_if(written.spec().takes_all(self.table), Warning::TakesAll, &object);
+        }
+        if let Spec::Port(vlans) = written.spec() {
+            let is_missing =
+                self.ports.as_ref().is_some_and(|ports| ports.name(vlans.port).is_none());
+            self.warn_if(vlans.differs_from_open_vswitch(), Warning::TagWithTrunks, &object);
+            self.warn_if(self.cables.contains(&vlans.port), Warning::OnLink, &object);
+            self.warn_if(is_missing && written.ports().len() == 0, Warning::NoPort, &object);
         }
         Ok(Declaration { kind, name, spec: Some(written.text().to_owned()), adopts })
     }
@@ -191,6 +206,11 @@ impl Warning {
                 "its port names are not checked, because this node has no session with switch {switch}; it is installed once the switch \
                  has these ports"
             ),
+            Self::TagWithTrunks => "it carries its tag untagged and its trunks tagged, while Open vSwitch would make it an access port; say which \
+                                    you mean with vlan_mode=native-untagged or vlan_mode=access"
+                .to_owned(),
+            Self::OnLink => "the port leads to another switch and carries every VLAN, so this has no effect".to_owned(),
+            Self::NoPort => format!("switch {switch} has no such port, so this has no effect until it has"),
             Self::Cookie => "the declaration keeps its cookie, but the switch shows one of Baton's, which marks declared flows".to_owned(),
         }
     }
@@ -214,7 +234,8 @@ fn is_unknown_to_second_level(written: &Written) -> bool {
                 flow.fields.fields().is_empty() && !flow.instructions.iter().any(goes_on);
             flow.cookie != 0 || is_above_all && takes_all
         }
-        Spec::Group(_) | Spec::Meter(_) | Spec::Port(_) => false,
+        Spec::Port(port) => port.mode.is_some(),
+        Spec::Group(_) | Spec::Meter(_) => false,
     };
     is_new || written.ports().len() > 0
 }

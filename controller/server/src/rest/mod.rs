@@ -50,9 +50,8 @@ impl Route {
     /// Returns the maximum size of a request's body.
     fn max_body(self) -> usize {
         match self.method {
-            "Declare" | "RemoveFlows" | "ConnectHosts" | "MigrateGroup" | "SetPlacement" => {
-                MAX_BULK_REQUEST
-            }
+            "Declare" | "RemoveFlows" | "ConnectHosts" | "MigrateGroup" | "SetPlacement"
+            | "SetPolicy" => MAX_BULK_REQUEST,
             _ => MAX_REQUEST,
         }
     }

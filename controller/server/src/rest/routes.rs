@@ -68,6 +68,9 @@ routes! {
         post "/v1/switches/{dpid}/remove-flows" RemoveFlows, remove_flows;
         get "/v1/connections" ListConnections, list_connections;
         post "/v1/connections" ConnectHosts, connect_hosts;
+        get "/v1/policy" ShowPolicy, show_policy;
+        post "/v1/policy" SetPolicy, set_policy;
+        get "/v1/rules" ListRules, list_rules;
         get "/v1/loads" ListLoads, list_loads;
         put "/v1/balance" Balance, balance;
         get "/v1/placement" ShowPlacement, show_placement;
@@ -75,6 +78,7 @@ routes! {
         post "/v1/group-migrations" MigrateGroup, migrate_group;
         get "/v1/group-migrations/{id}" ShowGroupMigration, show_group_migration;
         get "/v1/hosts" ListHosts, list_hosts;
+        delete "/v1/hosts/{host}" ForgetHost, forget_host;
         get "/v1/links" ListLinks, list_links;
         get "/v1/paths" ShowPaths, show_paths;
         get "/v1/why" Why, why;

@@ -32,6 +32,9 @@ fn valid_body(method: &str, bench: &Bench) -> Value {
         "ConnectHosts" => {
             json!({ "changes": [{ "name": "kept", "hosts": ["10.0.0.1", "10.0.0.3"] }] })
         }
+        "SetPolicy" => {
+            json!({ "policy": { "lists": [{ "switches": ["a"], "rules": [{ "verdict": "deny", "packets": "tcp" }] }] } })
+        }
         "Balance" => json!({ "moves": 1, "quiet": [{ "from_minute": 1, "to_minute": 2 }] }),
         "SetPlacement" => json!({ "placement": { "nodes": [{ "id": 1, "region": "a" }] } }),
         "MigrateGroup" => json!({ "moves": [{ "dpid": "a", "to": 2 }] }),

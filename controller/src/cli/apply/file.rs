@@ -15,24 +15,30 @@
 //! rules:
 //!   - allow: tcp,nw_src=10.0.0.5,tp_dst=23
 //!   - deny: tcp,tp_dst=23
+//! gateways:
+//!   - { vlan: 10, address: 10.0.10.1/24 }
 //! connections:
 //!   - hosts: [10.0.0.1, 10.0.0.2]
 //! ```
 
-use super::rules::{self, MAX_RULES};
+use super::rules::{self, Keys, Rule};
 use super::{json, limits};
 use crate::cli::exit::{Exit, Failure};
 use baton_node::config;
-use baton_proto::admin::{ConnectionChange, Declaration, Declared, Placement};
+use baton_proto::admin::{
+    ConnectionChange, Declaration, Declared, Gateway, Placement, Policy, RuleList, StaticRoute,
+};
 use baton_server::read_connection;
-use migration::ownership::{MAX_OBJECTS, MAX_SWITCHES, ObjectKind};
+use migration::ownership::{MAX_SWITCHES, ObjectKind};
 use network::connection::Pair;
 use network::declared::{Spec, Written};
+use network::{MAX_POLICY_BYTES, Mode};
 use openflow::Dpid;
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
-use std::collections::BTreeMap;
+use serde_norway::Mapping;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::path::Path;
 
@@ -41,9 +47,16 @@ use std::path::Path;
 pub(super) struct File {
     pub(super) switches: BTreeMap<Dpid, Desired>,
     /// By name; `None` if the file has no such section.
-    pub(super) connections: Option<BTreeMap<String, Pair>>,
+    pub(super) connections: Option<Connections>,
+    /// Its lists name the switches that the file has rules for.
+    pub(super) policy: Policy,
+    /// The parts of the policy that the file has a section for.
+    pub(super) replaces: Vec<String>,
     pub(super) placement: Option<Placement>,
 }
+
+/// The hosts of each connection, and whether it is protected.
+pub(super) type Connections = BTreeMap<String, (Pair, bool)>;
 
 /// The file, as it is written.
 #[derive(Debug, Deserialize)]
@@ -52,8 +65,19 @@ struct RawFile {
     #[serde(default)]
     switches: Switches,
     /// For every switch of the file, after its own.
-    #[serde(default)]
-    rules: Vec<Rule>,
+    #[serde(default, deserialize_with = "present")]
+    rules: Option<Vec<Rule>>,
+    default: Option<String>,
+    stateful: Option<bool>,
+    forwarding: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    sets: Option<Mapping>,
+    #[serde(default, deserialize_with = "present")]
+    gateways: Option<Vec<Gateway>>,
+    #[serde(default, deserialize_with = "present")]
+    routes: Option<Vec<StaticRoute>>,
+    #[serde(default, deserialize_with = "present")]
+    expect: Option<Vec<Rule>>,
     connections: Option<Vec<ConnectionChange>>,
     placement: Option<Placement>,
 }
@@ -91,14 +115,6 @@ impl<'de> Visitor<'de> for Switches {
     }
 }
 
-/// An access rule. The first rule that matches a packet decides.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Rule {
-    allow: Option<String>,
-    deny: Option<String>,
-}
-
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Objects {
@@ -106,7 +122,10 @@ struct Objects {
     groups: Vec<Group>,
     meters: Vec<Meter>,
     ports: Vec<String>,
-    rules: Vec<Rule>,
+    #[serde(deserialize_with = "present")]
+    rules: Option<Vec<Rule>>,
+    default: Option<String>,
+    stateful: Option<bool>,
 }
 
 macro_rules! named_or_not {
@@ -172,11 +191,9 @@ pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
 /// The desired state of one switch.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Desired {
-    texts: Texts,
+    pub(super) texts: Texts,
     /// By kind and name, for the objects that have any.
     options: BTreeMap<(String, String), Options>,
-    /// Matches, and whether each allows its packets.
-    rules: Vec<(String, bool)>,
 }
 
 pub(super) fn read(file: &Path) -> Result<File, Failure> {
@@ -210,42 +227,13 @@ impl Desired {
     fn options_of(&self, kind: &str, name: &str) -> Options {
         self.options.get(&(kind.to_owned(), name.to_owned())).copied().unwrap_or_default()
     }
-
-    /// Returns all texts, rules as flows of table 0; Baton's own flows are in `table`.
-    pub(super) fn texts(&self, table: u32) -> Result<Texts, String> {
-        let mut texts = self.texts.clone();
-        if self.rules.is_empty() {
-            return Ok(texts);
-        }
-        if table == 0 && self.rules.iter().any(|(_, allows)| *allows) {
-            let why = "rules: allowed packets continue to Baton's own flows, which need a table of their own; next: set \
-                       `table = 1` in the section [openflow] of every node, and restart them one by one";
-            return Err(why.to_owned());
-        }
-        for flow in rules::flows(&self.rules, table).map_err(|error| error.to_string())? {
-            let name = flow.usual_name();
-            if texts.insert((ObjectKind::Flow, name.clone()), flow.text().to_owned()).is_some() {
-                return Err(format!(
-                    "rules: flow {name:?} has the same match and priority as a rule"
-                ));
-            }
-        }
-        Ok(texts)
-    }
 }
 
-/// Returns the match of a rule, and whether it allows its packets.
-fn rule(rule: Rule) -> Result<(String, bool), String> {
-    let (text, allows) = match rule {
-        Rule { allow: Some(text), deny: None } => (text, true),
-        Rule { allow: None, deny: Some(text) } => (text, false),
-        _ => return Err("rules: expected either allow or deny, each with a match".to_owned()),
-    };
-    let fields = Written::read_match(&text).map_err(|error| {
-        let expected = "expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23";
-        format!("rules: {text:?}: {expected}: {}", error.explain(&text))
-    })?;
-    Ok((fields, allows))
+/// Reads a section whose key is there: without items it is empty, not absent.
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    section: D,
+) -> Result<Option<T>, D::Error> {
+    Option::<T>::deserialize(section).map(|it| Some(it.unwrap_or_default()))
 }
 
 pub(super) fn parse(text: &str) -> Result<File, String> {
@@ -256,30 +244,33 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
     });
     limits::check_aliases(text)?;
     let written: RawFile = serde_norway::from_str(text).map_err(|error| error.to_string())?;
+    let (mut policy, replaces) = policy(&written)?;
     let switches = written.switches.0;
+    let for_all =
+        Keys { rules: written.rules, default: written.default, stateful: written.stateful };
+    let has_any = !for_all.list(&Keys::default()).map(|it| it == RuleList::default())?;
+    if switches.is_empty() && has_any {
+        return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }".to_owned());
+    }
+    let has_policy = !replaces.is_empty() || !policy.forwarding.is_empty();
     if switches.is_empty()
         && written.connections.is_none()
         && written.placement.is_none()
-        && written.rules.is_empty()
+        && !has_policy
     {
-        return Err("it declares nothing; expected switches, connections or placement".to_owned());
+        return Err(
+            "it declares nothing; expected switches, gateways, expect, connections or placement"
+                .to_owned(),
+        );
     }
-    let for_all = written.rules.into_iter().map(rule).collect::<Result<Vec<_>, _>>()?;
-    if switches.is_empty() && !for_all.is_empty() {
-        return Err("rules: they apply to the switches of the file, and it names none".to_owned());
-    }
-    if for_all.len() * switches.len() > MAX_OBJECTS {
-        let (rules, switches) = (for_all.len(), switches.len());
-        return Err(format!(
-            "rules: {rules} rules at {switches} switches; a cluster keeps at most {MAX_OBJECTS} objects"
-        ));
-    }
+    let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
     for (switch, objects) in switches {
         let dpid = config::switch(&switch).ok_or_else(|| {
             format!("switches: {switch:?} is not a switch; expected s1, or a datapath id")
         })?;
-        let Objects { flows, groups, meters, ports, rules } = objects.unwrap_or_default();
+        let Objects { flows, groups, meters, ports, rules, default, stateful } =
+            objects.unwrap_or_default();
         let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.parts()));
         let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.parts()));
         let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.parts()));
@@ -287,17 +278,11 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
             ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it, Options::default())));
         let all = wanted.entry(dpid).or_default();
         // The same switch may appear under two spellings.
-        if all.rules.len() <= for_all.len() {
-            all.rules = rules.into_iter().map(rule).collect::<Result<_, _>>()?;
-            all.rules.extend(for_all.iter().cloned());
-        } else if !rules.is_empty() {
+        let (keys, known) = (Keys { rules, default, stateful }, own.entry(dpid).or_default());
+        if *known == Keys::default() {
+            *known = keys;
+        } else if keys != Keys::default() {
             return Err(format!("switch {switch}: its rules are listed twice"));
-        }
-        if all.rules.len() > MAX_RULES {
-            return Err(format!(
-                "switch {switch}: {} rules; the maximum is {MAX_RULES}",
-                all.rules.len()
-            ));
         }
         for (kind, (name, text, mut options)) in flows.chain(groups).chain(meters).chain(ports) {
             let spec = Written::read(kind, &text).map_err(|error| {
@@ -314,21 +299,83 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
             }
         }
     }
+    policy.lists = lists(own, &for_all)?;
     Ok(File {
         switches: wanted,
+        policy,
+        replaces,
         connections: written.connections.map(connections).transpose()?,
         placement: written.placement,
     })
 }
 
-fn connections(written: Vec<ConnectionChange>) -> Result<BTreeMap<String, Pair>, String> {
+/// Returns the sections about the whole network, and the names of those that the file has.
+fn policy(file: &RawFile) -> Result<(Policy, Vec<String>), String> {
+    let mode = file
+        .forwarding
+        .as_deref()
+        .map(str::parse::<Mode>)
+        .transpose()
+        .map_err(|why| format!("forwarding: {why}"))?;
+    let expect = file
+        .expect
+        .iter()
+        .flatten()
+        .map(|it| it.read(false).map_err(|why| format!("expect: {why}")));
+    let policy = Policy {
+        forwarding: mode.map(|it| it.to_string()).unwrap_or_default(),
+        sets: file.sets.as_ref().map(rules::sets).transpose()?.unwrap_or_default(),
+        lists: Vec::new(),
+        gateways: file.gateways.clone().unwrap_or_default(),
+        routes: file.routes.clone().unwrap_or_default(),
+        expect: expect.collect::<Result<_, _>>()?,
+    };
+    let sections = [
+        ("sets", file.sets.is_some()),
+        ("gateways", file.gateways.is_some()),
+        ("routes", file.routes.is_some()),
+        ("expect", file.expect.is_some()),
+    ];
+    Ok((
+        policy,
+        sections
+            .into_iter()
+            .filter(|(_, is_there)| *is_there)
+            .map(|(name, _)| name.to_owned())
+            .collect(),
+    ))
+}
+
+/// Returns the lists of the switches that have any; those with the same keys share one.
+fn lists(own: BTreeMap<Dpid, Keys>, for_all: &Keys) -> Result<Vec<RuleList>, String> {
+    let (mut lists, mut places, mut bytes) = (Vec::<RuleList>::new(), HashMap::new(), 0);
+    for (dpid, keys) in own.iter().filter(|(_, keys)| keys.has_list() || for_all.has_list()) {
+        let place = *places.entry(keys).or_insert(lists.len());
+        if place == lists.len() {
+            lists.push(
+                keys.list(for_all)
+                    .map_err(|why| format!("switch {}: {why}", config::Named(*dpid)))?,
+            );
+            bytes += lists[place].rules.iter().map(|rule| rule.packets.len() + 2).sum::<usize>();
+        }
+        if bytes > MAX_POLICY_BYTES {
+            return Err(format!(
+                "rules: they take more than {MAX_POLICY_BYTES} bytes, which is the maximum; next: let switches share a list"
+            ));
+        }
+        lists[place].switches.push(dpid.to_string());
+    }
+    Ok(lists)
+}
+
+fn connections(written: Vec<ConnectionChange>) -> Result<Connections, String> {
     let mut all = BTreeMap::new();
     for connection in written {
         let read = read_connection(&connection);
         let (name, pair) = read.map_err(|error| format!("connections: {}", error.message()))?;
         let pair =
             pair.ok_or("connections: each needs its hosts, like hosts: [10.0.0.1, 10.0.0.2]")?;
-        if all.insert(name.clone(), pair).is_some() {
+        if all.insert(name.clone(), (pair, connection.protect)).is_some() {
             return Err(format!("connections: {name} is listed twice"));
         }
     }

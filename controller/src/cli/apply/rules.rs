@@ -1,51 +1,141 @@
-//! Access rules as the flows of table 0 that the cluster keeps, and back.
+//! Rules, expectations and sets of hosts as a file has them.
+//!
+//! ```yaml
+//! sets:
+//!   admins: [10.0.0.5, "fd00::5"]
+//! rules:
+//!   - deny: tcp,tp_dst=23
+//!   - allow: { from: admins, tcp: [ssh, 8000-8080] }
+//!     stateful: true
+//! default: deny
+//! ```
 
-use baton_proto::admin::Declared;
-use migration::ownership::ObjectKind;
-use network::declared::{NoSpec, Written};
-use std::collections::{BTreeMap, BTreeSet};
+use baton_proto::admin::{self as proto, HostSet, RuleList};
+use network::rules::{self, MAX_RULES, NoRule, Verdict};
+use serde::Deserialize;
+use serde_norway::{Mapping, Value};
 
-/// A match, and whether its packets are allowed.
-pub(in crate::cli) type Rule = (String, bool);
-
-/// The priority above that of the first rule.
-const FIRST_RULE: u16 = 60_000;
-/// Maximum rules per switch, which leaves lower priorities free for other flows.
-pub(super) const MAX_RULES: usize = 20_000;
-
-/// Returns the flows of `rules`, for a switch that has Baton's own flows in `table`.
-pub(super) fn flows(rules: &[Rule], table: u32) -> Result<Vec<Written>, NoSpec> {
-    let flows = rules.iter().zip((0..FIRST_RULE).rev());
-    let flows = flows.map(|(rule, priority)| flow(rule, priority, table));
-    flows.chain((table > 0).then(|| flow(&(String::new(), true), 0, table))).collect()
+/// A rule or an expectation.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Rule {
+    allow: Option<Value>,
+    deny: Option<Value>,
+    stateful: Option<bool>,
 }
 
-fn flow((fields, allows): &Rule, priority: u16, table: u32) -> Result<Written, NoSpec> {
-    let action = if *allows { &format!("goto_table:{table}") } else { "drop" };
-    Written::read(ObjectKind::Flow, &format!("priority={priority},{fields},actions={action}"))
+/// The keys of the whole file, or of one switch, that make up a list.
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
+pub(super) struct Keys {
+    pub(super) rules: Option<Vec<Rule>>,
+    pub(super) default: Option<String>,
+    pub(super) stateful: Option<bool>,
 }
 
-/// Returns the rules that some of these objects are the flows of, and the names of those flows.
-pub(in crate::cli) fn rules_among(
-    objects: &[Declared],
-    table: u32,
-) -> (Vec<Rule>, BTreeSet<String>) {
-    let plain = objects.iter().filter(|it| it.kind == "flow" && !it.adopts);
-    let texts: BTreeMap<&str, &str> = plain.map(|it| (&*it.name, &*it.spec)).collect();
-    let is_declared = |flow: &Written| texts.get(&*flow.usual_name()) == Some(&flow.text());
-    let rule_at = |priority: u16| {
-        let place = format!("priority={priority}");
-        let named = texts.range(&*place..).map_while(|(name, _)| name.strip_prefix(&place));
-        let mut rules = named.flat_map(|rest| {
-            [false, true].map(|allows| (rest.trim_start_matches(',').to_owned(), allows))
-        });
-        rules.find(|rule| flow(rule, priority, table).is_ok_and(|flow| is_declared(&flow)))
-    };
-    let rules: Vec<_> = (0..FIRST_RULE).rev().take(MAX_RULES).map_while(rule_at).collect();
-    match flows(&rules, table) {
-        Ok(flows) if !rules.is_empty() && flows.iter().all(is_declared) => {
-            (rules, flows.iter().map(Written::usual_name).collect())
+impl Keys {
+    /// Returns whether they replace a switch's list.
+    pub(super) fn has_list(&self) -> bool {
+        self.rules.is_some() || self.default.is_some()
+    }
+
+    /// Returns the list of a switch with these keys, in a file that has `for_all`.
+    pub(super) fn list(&self, for_all: &Self) -> Result<RuleList, String> {
+        let default_deny = match self
+            .default
+            .as_ref()
+            .or(for_all.default.as_ref())
+            .map(|it| it.to_ascii_lowercase())
+            .as_deref()
+        {
+            None | Some("allow") => false,
+            Some("deny") => true,
+            Some(other) => return Err(format!("default: expected allow or deny, not {other:?}")),
+        };
+        let written: Vec<&Rule> = self.rules.iter().chain(&for_all.rules).flatten().collect();
+        if written.len() > MAX_RULES {
+            return Err(format!("rules: {} rules; the maximum is {MAX_RULES}", written.len()));
         }
-        Ok(_) | Err(_) => Default::default(),
+        let is_stateful = self.stateful.or(for_all.stateful).unwrap_or(false);
+        let rules = written
+            .into_iter()
+            .map(|rule| rule.read(is_stateful).map_err(|why| format!("rules: {why}")));
+        Ok(RuleList { switches: Vec::new(), rules: rules.collect::<Result<_, _>>()?, default_deny })
+    }
+}
+
+impl Rule {
+    /// Returns the rule as the API takes it. An allow is stateful if it says so, or else if the list `is_stateful`.
+    pub(super) fn read(&self, is_stateful: bool) -> Result<proto::Rule, String> {
+        let (verdict, mut packets) =
+            match (&self.allow, &self.deny) {
+                (Some(packets), None) => ("allow", packets.clone()),
+                (None, Some(packets)) => ("deny", packets.clone()),
+                _ => return Err(
+                    "expected either allow or deny, each with a match; `all` matches every packet"
+                        .to_owned(),
+                ),
+            };
+        let inner = packets.as_mapping_mut().and_then(|map| map.shift_remove("stateful"));
+        let inner =
+            inner.map(|it| it.as_bool().ok_or("stateful: expected true or false")).transpose()?;
+        let stateful = self.stateful.or(inner).unwrap_or(is_stateful && verdict == "allow");
+        let text = text_of(&packets)?;
+        if stateful && verdict == "deny" {
+            return Err(format!("{text:?}: only a rule that allows can be stateful"));
+        }
+        let rule = rules::Rule { verdict: Verdict::Deny, text };
+        rule.check().map_err(|why| match why {
+            NoRule::Notation(_) => format!("{:?}: expected a match, like tcp,nw_src=10.0.0.0/24,tp_dst=23 or from=admins,tcp=ssh: {why}", rule.text),
+            _ => format!("{:?}: {why}", rule.text),
+        })?;
+        Ok(proto::Rule { verdict: verdict.to_owned(), packets: rule.text, stateful })
+    }
+}
+
+/// Reads the section `sets`.
+pub(super) fn sets(section: &Mapping) -> Result<Vec<HostSet>, String> {
+    let set = |(name, members): (&Value, &Value)| {
+        let name = word(name)?.to_ascii_lowercase();
+        let members = words(members).map_err(|why| format!("{name}: {why}"))?;
+        rules::check_set(&name, &members).map_err(|why| format!("{name}: {why}"))?;
+        Ok(HostSet { name, members })
+    };
+    section.iter().map(set).collect::<Result<_, String>>().map_err(|why| format!("sets: {why}"))
+}
+
+/// Returns the text of a match, which a file may have as a map.
+fn text_of(packets: &Value) -> Result<String, String> {
+    let Value::Mapping(map) = packets else {
+        return Ok(word(packets)?.split_whitespace().collect::<Vec<_>>().join(" "));
+    };
+    let part = |(key, value): (&Value, &Value)| {
+        let (key, values) = (word(key)?, words(value)?);
+        if values.is_empty() {
+            return Err(format!("{key}: expected a value, or a list of them"));
+        }
+        // A comma would begin another field.
+        let values = values.iter().flat_map(|it| it.split([',', ' '])).filter(|it| !it.is_empty());
+        Ok(format!("{key}={}", values.collect::<Vec<_>>().join("|")))
+    };
+    let parts = map.iter().map(part).collect::<Result<Vec<_>, _>>()?;
+    Ok(if parts.is_empty() { "all".to_owned() } else { parts.join(",") })
+}
+
+fn words(value: &Value) -> Result<Vec<String>, String> {
+    match value {
+        Value::Null => Ok(Vec::new()),
+        Value::Sequence(all) => all.iter().map(word).collect(),
+        one => word(one).map(|it| vec![it]),
+    }
+}
+
+fn word(value: &Value) -> Result<String, String> {
+    match value {
+        Value::String(text) => Ok(text.trim().to_owned()),
+        Value::Number(number) => Ok(number.to_string()),
+        _ => {
+            Err("expected a text or a number; an IPv6 address that ends with a colon needs quotes"
+                .to_owned())
+        }
     }
 }

@@ -1,7 +1,6 @@
 //! Files, and what they change.
 
 use super::*;
-use baton_proto::admin::Declared;
 
 fn parse(text: &str) -> Result<BTreeMap<Dpid, Desired>, String> {
     file::parse(text).map(|file| file.switches)
@@ -24,12 +23,8 @@ fn yaml_and_json_declare_the_same() {
             "groups": ["group_id=1,type=all,bucket=actions=output:1"]}}}"#;
     let wanted = parse(FILE).unwrap();
     assert_eq!(parse(json).unwrap(), wanted);
-    let names: Vec<_> = wanted[&Dpid(1)]
-        .texts(0)
-        .unwrap()
-        .keys()
-        .map(|(kind, name)| format!("{kind} {name}"))
-        .collect();
+    let names: Vec<_> =
+        wanted[&Dpid(1)].texts.keys().map(|(kind, name)| format!("{kind} {name}")).collect();
     assert_eq!(names, ["group 1", "flow left", "flow priority=100,tcp,tp_dst=23"]);
 }
 
@@ -71,7 +66,7 @@ fn errors_name_the_place_and_what_is_wrong() {
 
 #[test]
 fn only_differences_are_applied_and_only_prune_deletes() {
-    let wanted = parse(FILE).unwrap().remove(&Dpid(1)).unwrap().texts(0).unwrap();
+    let wanted = parse(FILE).unwrap().remove(&Dpid(1)).unwrap().texts;
     let object = |kind: &str, name: &str, spec: &str| Declared {
         kind: kind.to_owned(),
         name: name.to_owned(),
@@ -86,40 +81,54 @@ fn only_differences_are_applied_and_only_prune_deletes() {
         object("group", "1", "another"),
     ];
     let known = ListDeclaredReply { objects, ..ListDeclaredReply::default() };
-    let (kept, changes) = objects_to_change(&wanted, &known, false);
+    let (kept, changes) = objects_to_change(&wanted, &known, |_| false);
     assert_eq!((kept.same, changes.len()), (1, 2));
     assert_eq!(kept.added, ["flow priority=100,tcp,tp_dst=23"]);
     assert_eq!(kept.changed, ["group 1"]);
-    let (pruned, changes) = objects_to_change(&wanted, &known, true);
+    let (pruned, changes) = objects_to_change(&wanted, &known, |_| true);
     assert_eq!((pruned.removed, changes.len()), (vec!["flow old".to_owned()], 3));
 }
 
-#[test]
-fn rules_become_ordered_flows_with_a_default_goto() {
-    let file = "
-switches: { s1: { rules: [{ deny: 'in_port=7' }] }, s2: }
-rules:
-  - allow: tcp,nw_src=10.0.0.5,tp_dst=23
-  - deny: tcp,tp_dst=23
-";
-    let wanted = parse(file).unwrap();
-    let texts = |dpid, table| wanted[&Dpid(dpid)].texts(table);
-    let flows: Vec<_> = texts(1, 1).unwrap().into_values().collect();
-    assert_eq!(
-        flows,
-        [
-            "priority=0 actions=goto_table:1",
-            "priority=59997,tcp,tp_dst=23 actions=drop",
-            "priority=59998,tcp,nw_src=10.0.0.5,tp_dst=23 actions=goto_table:1",
-            "priority=59999,in_port=7 actions=drop",
-        ]
+/// Returns the rules of a switch, a line each.
+fn rules(file: &File, dpid: u64) -> Vec<String> {
+    let mut difference = Difference::default();
+    policy::add_rules(
+        &mut difference,
+        policy::list_of(&file.policy, &Dpid(dpid).to_string()),
+        None,
     );
-    assert_eq!(texts(2, 1).unwrap().len(), 3);
-    assert!(texts(2, 0).unwrap_err().contains("table of their own"));
+    difference.added
+}
+
+#[test]
+fn rules_are_texts_or_maps_and_switches_share_a_list() {
+    let text = "
+sets: { Admins: [10.0.0.5, 'fd00::5'] }
+switches: { s1: { rules: [{ deny: 'in_port=7' }], default: Allow }, s2: , s3: , '1': { flows: [] } }
+stateful: true
+default: deny
+rules:
+  - allow: { from: admins, tcp: [22, 8000-8080] }
+  - { allow: icmp, stateful: false }
+";
+    let file = file::parse(text).unwrap();
+    let shared = ["rule allow from=admins,tcp=22|8000-8080 (stateful)", "rule allow icmp"];
+    assert_eq!(rules(&file, 1), [&["rule deny in_port=7"][..], &shared].concat());
+    assert_eq!(rules(&file, 2), [&shared[..], &["default deny"]].concat());
+    assert_eq!((file.policy.lists.len(), &*file.policy.sets[0].name), (2, "admins"));
+    assert_eq!(
+        file::parse("switches: {s1: {rules: }}").unwrap().policy.lists.len(),
+        1,
+        "an emptied list"
+    );
     for (rule, why) in [
         ("{ allow: tcp, deny: tcp }", "either allow or deny"),
         ("{ deny: 'tcp,tp_dts=1' }", "did you mean tp_dst?"),
         ("{ deny: 'tcp,idle_timeout=1' }", "expected a match"),
+        ("{ deny: 'tcp,tp_dst=22,tp_dst=23' }", "given twice"),
+        ("{ deny: { tcp: 22, tcp: 23 } }", "duplicate"),
+        ("{ deny: { from: [] } }", "expected a value"),
+        ("{ deny: tcp, stateful: true }", "only a rule that allows"),
     ] {
         let error = parse(&format!("switches: {{}}\nrules: [{rule}]")).unwrap_err();
         assert!(error.contains(why), "{error}");
@@ -127,11 +136,36 @@ rules:
 }
 
 #[test]
+fn below_level_three_rules_become_ordered_flows_which_are_found_again() {
+    let texts = |rules: &str, table| {
+        let (file, mut texts) =
+            (file::parse(&format!("switches: {{s1: {{rules: {rules}}}}}")).unwrap(), Texts::new());
+        rule_flows::add(&file.policy.lists[0], table, &mut texts).map(|()| texts)
+    };
+    let list = "[{allow: 'tcp,nw_src=10.0.0.5'}, {deny: tcp}]";
+    let mut all = texts(list, 1).unwrap();
+    let expected = [
+        "priority=0 actions=goto_table:1",
+        "priority=59998,tcp actions=drop",
+        "priority=59999,tcp,nw_src=10.0.0.5 actions=goto_table:1",
+    ];
+    assert_eq!(all.values().collect::<Vec<_>>(), expected);
+    assert!(texts(list, 0).unwrap_err().contains("table = 1"));
+    assert!(texts("[{deny: {tcp: 22}}]", 0).unwrap_err().contains("older release"));
+    all.extend(texts("[{deny: udp}]", 1).unwrap());
+    let object =
+        |((_, name), spec)| Declared { kind: "flow".to_owned(), name, spec, ..Declared::default() };
+    let objects: Vec<_> = all.into_iter().map(object).collect();
+    assert_eq!(rule_flows::left_by_rules(&objects, 1).len(), 3);
+    assert_eq!(rule_flows::default_flow(&objects, 1).unwrap(), "priority=0");
+}
+
+#[test]
 fn the_files_in_the_manual_are_read() {
-    let page = include_str!("../../../../docs/flows.md");
-    let files = page.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-    let files: Vec<_> = files.map(|file| parse(file).unwrap()).collect();
-    assert_eq!(files.len(), 2);
-    let texts = files.iter().flat_map(BTreeMap::values).map(|wanted| wanted.texts(1).unwrap());
-    assert_eq!(texts.map(|texts| texts.len()).collect::<Vec<_>>(), [3, 1, 3, 3]);
+    for page in
+        [include_str!("../../../../docs/flows.md"), include_str!("../../../../docs/rules.md")]
+    {
+        let files = page.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+        assert!(files.map(|file| file::parse(file).unwrap()).count() > 0);
+    }
 }

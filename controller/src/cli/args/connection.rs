@@ -18,6 +18,9 @@ pub(in crate::cli) struct Connect {
     /// Name of the connection [default: HOST-HOST]
     #[arg(long, default_value = "", hide_default_value = true)]
     pub(in crate::cli) name: String,
+    /// Let switches take a detour by themselves when a link of the path fails
+    #[arg(long)]
+    pub(in crate::cli) protect: bool,
     #[command(flatten)]
     pub(in crate::cli) options: ChangeOptions,
 }

@@ -1,9 +1,11 @@
 //! Options of `baton host`, `baton link` and `baton path`.
 
+use super::ChangeOptions;
 use super::values::{Switch, switch};
 use clap::{Args, Subcommand};
+use network::HostName;
 
-#[derive(Clone, Copy, Debug, Subcommand)]
+#[derive(Debug, Subcommand)]
 #[command(defer = true)]
 pub(in crate::cli) enum HostVerb {
     /// List the learned hosts, with their locations and addresses
@@ -11,6 +13,22 @@ pub(in crate::cli) enum HostVerb {
   baton host list
   baton host list -o json")]
     List,
+    /// Forget a host and its addresses, until it sends again
+    #[command(after_help = "Examples:
+  baton host forget 10.0.0.2
+  baton host forget 02:00:00:00:00:02 --vlan 10 --reason 'replaced'")]
+    Forget(HostForget),
+}
+
+#[derive(Args, Debug)]
+pub(in crate::cli) struct HostForget {
+    /// An IP address of the host, or its Ethernet address
+    pub(in crate::cli) host: HostName,
+    /// Its VLAN, if several hosts have the address
+    #[arg(long)]
+    pub(in crate::cli) vlan: Option<u32>,
+    #[command(flatten)]
+    pub(in crate::cli) options: ChangeOptions,
 }
 
 #[derive(Clone, Copy, Debug, Subcommand)]

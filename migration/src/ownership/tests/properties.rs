@@ -195,6 +195,11 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::AdvanceGroup { .. }
         | Op::Connect { .. }
         | Op::Route { .. }
+        | Op::Detour { .. }
+        | Op::Protect(_)
+        | Op::Stage(_)
+        | Op::SetPolicy { .. }
+        | Op::Switching { .. }
         | Op::Raise(_)) => op,
     }
 }

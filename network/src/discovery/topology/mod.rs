@@ -40,6 +40,8 @@ pub struct Topology {
     losses: Losses,
     has_segments: bool,
     fabric: Fabric,
+    /// Switches that forward by themselves and have no controller.
+    unattended: BTreeSet<Dpid>,
 }
 
 type End = (Dpid, PortNo);
@@ -74,7 +76,7 @@ impl Topology {
         let ends = ends_of(&links, &BTreeSet::new());
         let tree = cable_forest(&ends);
         let fabric = Fabric::along_tree(&tree);
-        Self { ends, tree, digest, losses: Losses::default(), has_segments: false, fabric }
+        Self { ends, tree, digest, fabric, ..Self::default() }
     }
 
     /// Returns the graph of `links`, which LLDP frames cross, and of `paths`, which only broadcast probes cross.
@@ -94,7 +96,29 @@ impl Topology {
         let mut tree = cable_forest(&ends);
         let bridged = join_segments(&segments, &ends, &mut tree);
         let fabric = Fabric::new(&ends, &tree, bridged);
-        Self { ends, tree, digest, losses: Losses::default(), has_segments: true, fabric }
+        Self { ends, tree, digest, has_segments: true, fabric, ..Self::default() }
+    }
+
+    /// Returns the same graph, in which these switches go on forwarding without a controller.
+    #[must_use]
+    pub fn with_unattended(self, unattended: BTreeSet<Dpid>) -> Self {
+        Self { unattended, ..self }
+    }
+
+    /// Returns the switches that go on forwarding without a controller.
+    pub fn unattended(&self) -> &BTreeSet<Dpid> {
+        &self.unattended
+    }
+
+    /// Returns whether some link is outside the tree, so that two switches may be joined in several ways.
+    pub(crate) fn has_spares(&self) -> bool {
+        self.ends.len() > self.tree.len()
+    }
+
+    /// Returns the cables of a switch: each port, and the switch and port at its other end.
+    pub(crate) fn cables(&self, dpid: Dpid) -> impl Iterator<Item = (PortNo, (Dpid, PortNo))> {
+        let cables = self.ends.range(ports_of(dpid)).filter(|(_, wire)| wire.segment.is_none());
+        cables.map(|((_, port), wire)| (*port, wire.peer))
     }
 
     /// Returns this graph as the successor of `before`, with updated [`Self::losses`].

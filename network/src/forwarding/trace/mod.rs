@@ -13,10 +13,14 @@ mod tests;
 
 pub use packet::{Masked, Packet};
 
+use crate::declared::cookie;
+use crate::declared::setup::actions_of;
+use openflow::nicira::{Conntrack, RegLoad, RegMove};
 use openflow::{
     Action, FlowStats, GroupDesc, GroupId, GroupType, Instruction, NiciraAction, PortNo, TableId,
-    key, ofctl,
+    key, nxm, ofctl,
 };
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
 /// What happens to a packet at one switch.
@@ -46,16 +50,21 @@ pub struct Exit {
     pub port: PortNo,
     /// The packet as it is then.
     pub packet: Packet,
+    /// Index of the flow that sends it.
+    pub flow: Option<usize>,
 }
 
 /// Tables that a packet passes at most: Open vSwitch gives up later.
-const MAX_STEPS: usize = 256;
-/// Groups within groups.
-const MAX_DEPTH: usize = 16;
+const MAX_STEPS: usize = 4_096;
+/// Tables and groups within each other, as in Open vSwitch.
+const MAX_RESUBMITS: usize = 64;
+/// `ct_state` of the first packet of a connection.
+const NEW_AND_TRACKED: u32 = 0x21;
 
 /// Traces a packet through these flows and groups, starting at table `first`.
 pub fn trace(flows: &[FlowStats], groups: &[GroupDesc], packet: Packet, first: TableId) -> Trace {
-    let mut run = Run { flows, groups, trace: Trace::default(), written: Vec::new(), depth: 0 };
+    let mut run =
+        Run { flows, groups, trace: Trace::default(), written: Vec::new(), depth: 0, flow: None };
     let mut packet = packet;
     if run.pass(first, &mut packet) {
         run.carry_out_written(&mut packet);
@@ -70,6 +79,8 @@ struct Run<'a> {
     /// The action set.
     written: Vec<Action>,
     depth: usize,
+    /// The flow whose actions run.
+    flow: Option<usize>,
 }
 
 impl Run<'_> {
@@ -81,10 +92,8 @@ impl Run<'_> {
                 self.note(format!("it has passed {MAX_STEPS} tables and may go on for ever"));
                 return false;
             }
-            let takes = |flow: &FlowStats| flow.table_id == table && packet.is_in(&flow.fields);
-            let found = self.flows.iter().enumerate().filter(|(_, flow)| takes(flow));
-            // The first of those that are equal.
-            let found = found.rev().max_by_key(|(_, flow)| flow.priority);
+            let found = look_up(self.flows, table, packet);
+            self.flow = found.map(|(place, _)| place);
             self.trace.steps.push(Step { table, flow: found.map(|(place, _)| place) });
             let Some((_, flow)) = found else { return false };
             let mut instructions: Vec<&Instruction> = flow.instructions.iter().collect();
@@ -122,10 +131,41 @@ impl Run<'_> {
                 Action::SetField(field) => packet.write(field),
                 Action::PushVlan(_) => packet.push_tag(),
                 Action::PopVlan => packet.pop_tag(),
+                Action::CopyField(copy) => {
+                    let value = packet.bits(copy.source.field.id, copy.source.offset, copy.bits);
+                    packet.set_bits(copy.target.field, copy.target.offset, copy.bits, value);
+                }
+                Action::DecNwTtl => {
+                    let lower = packet.get(nxm::IP_TTL).map(|it| it.saturating_sub(1));
+                    lower.into_iter().for_each(|it| packet.set(nxm::IP_TTL, it));
+                }
                 Action::Nicira(nicira) => match &**nicira {
                     NiciraAction::ResubmitTable { table, .. } if *table != TableId::ALL => {
-                        self.pass(*table, packet);
+                        self.resubmit(*table, packet)
                     }
+                    NiciraAction::Clone(actions) => self.apply(actions, &mut packet.clone()),
+                    NiciraAction::RegLoad(RegLoad { target, value }) => {
+                        packet.set_bits(target.field, target.offset, target.bits, (*value).into());
+                    }
+                    NiciraAction::RegLoad2(field) => packet.write(field),
+                    NiciraAction::RegMove(RegMove { bits, source, target }) => {
+                        let value = packet.bits(source.field.id, source.offset, *bits);
+                        packet.set_bits(target.field, target.offset, *bits, value);
+                    }
+                    NiciraAction::BundleLoad { bundle, target } => {
+                        let ports: Vec<_> =
+                            bundle.members.iter().map(|it| PortNo::from(*it).to_string()).collect();
+                        self.note(format!("it takes one of the ports {}", ports.join(", ")));
+                        let first = bundle.members.first().map_or(0, |port| port.0);
+                        packet.set_bits(target.field, target.offset, target.bits, first.into());
+                    }
+                    NiciraAction::Ct(Conntrack { table: Some(table), .. }) => {
+                        self.note("it is taken for the first packet of its connection".to_owned());
+                        let mut tracked = packet.clone();
+                        tracked.set(nxm::CT_STATE, NEW_AND_TRACKED);
+                        self.resubmit(*table, &mut tracked);
+                    }
+                    NiciraAction::Ct(_) | NiciraAction::CtClear => packet.set(nxm::CT_STATE, 0),
                     NiciraAction::Controller { .. } | NiciraAction::Controller2(_) => {
                         self.leave(PortNo::CONTROLLER, packet);
                     }
@@ -134,7 +174,6 @@ impl Run<'_> {
                 },
                 // They change nothing that decides where it goes.
                 Action::SetQueue(_)
-                | Action::DecNwTtl
                 | Action::SetNwTtl(_)
                 | Action::Meter(_)
                 | Action::CopyTtlIn
@@ -144,22 +183,36 @@ impl Run<'_> {
         }
     }
 
+    fn resubmit(&mut self, table: TableId, packet: &mut Packet) {
+        if self.depth >= MAX_RESUBMITS {
+            return self
+                .note(format!("it is resubmitted {MAX_RESUBMITS} times and may go on for ever"));
+        }
+        let flow = self.flow;
+        self.depth += 1;
+        self.pass(table, packet);
+        (self.depth, self.flow) = (self.depth - 1, flow);
+    }
+
     fn leave(&mut self, port: PortNo, packet: &Packet) {
         let in_port = packet.get(key::IN_PORT);
         // A switch ignores an output to the ingress port (OpenFlow 1.3.5 §5.12).
         if Some(port) == in_port {
-            self.note(format!("port {port} is where it comes from: that takes IN_PORT"));
+            // The pipeline floods by all ports, and counts on that.
+            if !self.flow.is_some_and(|flow| cookie::is_batons(self.flows[flow].cookie)) {
+                self.note(format!("port {port} is where it comes from: that takes IN_PORT"));
+            }
             return;
         }
         let port = if port == PortNo::IN_PORT { in_port.unwrap_or(port) } else { port };
-        self.trace.exits.push(Exit { port, packet: packet.clone() });
+        self.trace.exits.push(Exit { port, packet: packet.clone(), flow: self.flow });
     }
 
     fn enter(&mut self, id: GroupId, packet: &Packet) {
         let Some(group) = self.groups.iter().find(|group| group.group_id == id) else {
             return self.note(format!("there is no group {}", id.0));
         };
-        if self.depth >= MAX_DEPTH {
+        if self.depth >= MAX_RESUBMITS {
             return self.note(format!("group {} is in itself", id.0));
         }
         self.depth += 1;
@@ -212,6 +265,51 @@ impl Run<'_> {
             self.trace.notes.push(note);
         }
     }
+}
+
+/// Returns the flow of a table that takes a packet: the first of those with the highest priority. A conjunctive match has the priority of
+/// its clauses.
+fn look_up<'a>(
+    flows: &'a [FlowStats],
+    table: TableId,
+    packet: &Packet,
+) -> Option<(usize, &'a FlowStats)> {
+    let clauses = |flow: &'a FlowStats| {
+        actions_of(&flow.instructions).filter_map(|action| match action {
+            Action::Nicira(action) => match **action {
+                NiciraAction::Conjunction { clause, n_clauses, id } => {
+                    Some((id, n_clauses, clause))
+                }
+                _ => None,
+            },
+            _ => None,
+        })
+    };
+    let matching = |packet: &Packet| -> Vec<_> {
+        let all = flows.iter().enumerate();
+        all.filter(|(_, flow)| flow.table_id == table && packet.is_in(&flow.fields)).collect()
+    };
+    let best = |all: Vec<(usize, &'a FlowStats)>| {
+        all.into_iter()
+            .filter(|(_, flow)| clauses(flow).next().is_none())
+            .rev()
+            .max_by_key(|(_, it)| it.priority)
+    };
+    let (all, mut met) = (matching(packet), BTreeMap::<_, BTreeSet<u8>>::new());
+    for (_, flow) in &all {
+        for (id, n_clauses, clause) in clauses(flow) {
+            met.entry((flow.priority, id, n_clauses)).or_default().insert(clause);
+        }
+    }
+    let plain = best(all);
+    let is_first = |priority| plain.is_none_or(|(_, flow)| flow.priority < priority);
+    let whole = met
+        .iter()
+        .rfind(|((priority, _, n), met)| is_first(*priority) && met.len() == usize::from(*n));
+    let Some(((_, id, _), _)) = whole else { return plain };
+    let mut packet = packet.clone();
+    packet.set(nxm::CONJ_ID, *id);
+    best(matching(&packet))
 }
 
 /// Returns when an instruction is carried out (OpenFlow 1.3.5 §5.9).

@@ -1,6 +1,7 @@
 //! The headers of a hypothetical packet.
 
-use openflow::{Field, FieldId, FieldValue, Key, Match, key};
+use openflow::nicira::{FieldHeader, ShortPort};
+use openflow::{Field, FieldId, FieldValue, Key, Match, PortNo, key, nxm};
 use std::collections::BTreeMap;
 
 /// Header fields. Unspecified ones are zero, as in `ovs-appctl ofproto/trace`.
@@ -41,10 +42,10 @@ impl Packet {
     /// Returns whether the packet matches these fields.
     pub(super) fn is_in(&self, wanted: &Match) -> bool {
         wanted.fields().iter().all(|want| {
-            let has = self.0.get(&want.id());
+            let has = self.octets(want.id());
             let mut bytes = want.value().iter().enumerate();
             bytes.all(|(at, value)| {
-                let has = has.and_then(|has| has.get(at)).copied().unwrap_or_default();
+                let has = has.get(at).copied().unwrap_or_default();
                 let mask = want.mask().map_or(u8::MAX, |mask| mask[at]);
                 (has ^ value) & mask == 0
             })
@@ -53,12 +54,64 @@ impl Packet {
 
     /// Sets the bits of a field that its mask names, or all.
     pub(super) fn write(&mut self, field: &Field) {
-        let value = self.0.entry(field.id()).or_default();
+        let mut value = self.octets(field.id());
         value.resize(field.value().len(), 0);
         for (at, new) in field.value().iter().enumerate() {
             let mask = field.mask().map_or(u8::MAX, |mask| mask[at]);
             value[at] = value[at] & !mask | new & mask;
         }
+        self.store(field.id(), value);
+    }
+
+    /// Returns some bits of a field.
+    pub(super) fn bits(&self, field: FieldId, offset: u16, bits: u16) -> u128 {
+        let whole = self.octets(field).iter().fold(0_u128, |sum, it| sum << 8 | u128::from(*it));
+        whole.unbounded_shr(offset.into()) & ones(bits)
+    }
+
+    /// Sets some bits of a field.
+    pub(super) fn set_bits(&mut self, field: FieldHeader, offset: u16, bits: u16, value: u128) {
+        let mask = ones(bits).unbounded_shl(offset.into());
+        let whole = self.bits(field.id, 0, 128) & !mask | value.unbounded_shl(offset.into()) & mask;
+        self.store(
+            field.id,
+            whole.to_be_bytes()[16_usize.saturating_sub(field.width.into())..].to_vec(),
+        );
+    }
+
+    /// Returns a field under any of its names; empty if it is zero.
+    fn octets(&self, id: FieldId) -> Vec<u8> {
+        match halves(id) {
+            Some(halves) => halves
+                .into_iter()
+                .flat_map(|it| (self.bits(it, 0, 32) as u32).to_be_bytes())
+                .collect(),
+            None => self.0.get(&standard(id)).cloned().unwrap_or_default(),
+        }
+    }
+
+    fn store(&mut self, id: FieldId, value: Vec<u8>) {
+        match (halves(id), u16::from_octets(&value)) {
+            (Some(halves), _) => {
+                self.0.extend(halves.into_iter().zip(value.chunks(4).map(<[u8]>::to_vec)))
+            }
+            (None, Some(port)) if id == nxm::IN_PORT.id() => {
+                self.set(key::IN_PORT, PortNo::from(ShortPort(port)))
+            }
+            (None, _) => drop(self.0.insert(standard(id), value)),
+        }
+    }
+
+    /// Returns the packet as the next switch gets it: without registers and the state of its connection.
+    #[must_use]
+    pub fn sent(&self) -> Self {
+        let is_local = |id: FieldId| {
+            let is_of_connection = (nxm::CT_STATE.id()..=nxm::CT_LABEL.id()).contains(&id);
+            (nxm::REG0.id()..=nxm::REG15.id()).contains(&id)
+                || is_of_connection
+                || id == key::METADATA.id()
+        };
+        Self(self.0.clone().into_iter().filter(|(id, _)| !is_local(*id)).collect())
     }
 
     /// Adds a tag, which has the VLAN of the one below it (OpenFlow 1.3.5 §5.12.1).
@@ -71,4 +124,31 @@ impl Packet {
         self.set(key::VLAN_VID, 0);
         self.set(key::VLAN_PCP, 0);
     }
+}
+
+fn ones(bits: u16) -> u128 {
+    !u128::MAX.unbounded_shl(bits.into())
+}
+
+/// Returns the two registers that a 64-bit register consists of.
+fn halves(id: FieldId) -> Option<[FieldId; 2]> {
+    let is_wide = (nxm::XREG0.id()..=nxm::XREG7.id()).contains(&id);
+    is_wide.then(|| [0, 1].map(|half| FieldId { number: 2 * id.number + half, ..nxm::REG0.id() }))
+}
+
+/// Returns the standard name of a field that actions of Open vSwitch name in their own way.
+fn standard(id: FieldId) -> FieldId {
+    let names = [
+        (nxm::ETH_DST.id(), key::ETH_DST.id()),
+        (nxm::ETH_SRC.id(), key::ETH_SRC.id()),
+        (nxm::VLAN_TCI.id(), key::VLAN_VID.id()),
+        (nxm::IP_SRC.id(), key::IPV4_SRC.id()),
+        (nxm::IP_DST.id(), key::IPV4_DST.id()),
+        (nxm::ARP_OP.id(), key::ARP_OP.id()),
+        (nxm::ARP_SPA.id(), key::ARP_SPA.id()),
+        (nxm::ARP_TPA.id(), key::ARP_TPA.id()),
+        (nxm::ARP_SHA.id(), key::ARP_SHA.id()),
+        (nxm::ARP_THA.id(), key::ARP_THA.id()),
+    ];
+    names.into_iter().find(|(own, _)| *own == id).map_or(id, |(_, standard)| standard)
 }

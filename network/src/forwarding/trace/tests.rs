@@ -95,7 +95,8 @@ fn uncertain_steps_are_noted() {
     assert_eq!(notes("actions=in_port"), [""; 0]);
     assert_eq!(notes("actions=group:7"), ["there is no group 7"]);
     let notes_of_ip = run(&["ip,actions=ct(table=1)"], &[], "in_port=1,ip").2.notes;
-    assert!(notes_of_ip[0].starts_with("not followed: ct("), "{notes_of_ip:?}");
+    assert_eq!(notes_of_ip, ["it is taken for the first packet of its connection"]);
+    assert!(notes("actions=exit")[0].starts_with("not followed: exit"));
     assert!(notes("actions=resubmit(,0)")[0].contains("for ever"));
 }
 

@@ -14,13 +14,15 @@
 //! The record with more moves wins, so order and duplicates do not matter. Records bypass the log; a returning node gets them all
 //! again.
 //!
+//! An IP address belongs to the host with the newest [`Claim`] to it.
+//!
 //! The directory is cheap to clone, so each session reads its own snapshot.
 
 mod name;
 mod record;
 
 pub use name::{HostName, Names, NoHost, NoHostName};
-pub use record::{HostRecord, MAX_ADDRESSES};
+pub use record::{Claim, HostRecord, MAX_ADDRESSES};
 
 use crate::Station;
 use crate::hosts::shards::Shards;
@@ -37,6 +39,7 @@ pub struct Directory {
     records: Shards<Station, Entry>,
     /// The hosts that use an address in a VLAN.
     users: Shards<(u16, IpAddr), Arc<[Station]>>,
+    revision: u64,
 }
 
 /// What this node keeps of one host.
@@ -61,6 +64,8 @@ pub(crate) struct Place {
 
 /// The most hosts kept, including departed ones. Frames to further hosts are flooded.
 pub const MAX_RECORDS: usize = 1 << 18;
+/// The most addresses kept of all hosts.
+const MAX_CLAIMS: usize = 1 << 20;
 /// Lifetime of an unrenewed record, in seconds. Owners renew active hosts more often, and report departures.
 const FORGET_AFTER_S: u64 = 1_800;
 
@@ -102,9 +107,11 @@ impl Sighting {
         self.address.is_some() || self.is_router
     }
 
-    /// Returns whether `known` already has these details.
-    pub(crate) fn is_in(&self, known: &HostRecord) -> bool {
-        let has = |address| known.addresses.contains(&address) || !known.is_complete();
+    /// Returns whether the directory already has these details.
+    pub(crate) fn is_in(&self, directory: &Directory) -> bool {
+        let Some(known) = directory.find(self.station) else { return false };
+        let user = |address| directory.user_of(self.station.vlan, address).map(|it| it.station);
+        let has = |address| user(address) == Some(self.station);
         self.address.is_none_or(has) && (known.is_router || !self.is_router)
     }
 }
@@ -118,7 +125,17 @@ impl Default for Directory {
 impl Directory {
     /// Returns an empty directory; `seed` must be secret from hosts.
     pub fn new(seed: u64) -> Self {
-        Self { records: Shards::new(seed), users: Shards::new(seed) }
+        Self { records: Shards::new(seed), users: Shards::new(seed), revision: 0 }
+    }
+
+    /// Returns a number that grows when a host comes, moves or goes, and when an address may have another user.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// Returns whether there is a record of a host, even one that says it has gone.
+    pub(crate) fn has_record(&self, station: Station) -> bool {
+        self.records.get(&station).is_some()
     }
 
     /// Returns what is known of a host, if it has not gone.
@@ -133,12 +150,25 @@ impl Directory {
         (!gone).then_some(Place { dpid, port, placed_at, has_moved })
     }
 
-    /// Returns the only host that uses an address in a VLAN.
+    /// Returns the host with the newest claim to an address in a VLAN, unless two claims are equally new.
     pub fn user_of(&self, vlan: u16, address: IpAddr) -> Option<&HostRecord> {
-        match **self.users.get(&(vlan, address))? {
-            [station] => self.find(station),
-            _ => None,
-        }
+        let newest = self.claimants(vlan, address).map(|(order, _)| order).max()?;
+        let mut users = self.claimants(vlan, address).filter(|(order, _)| *order == newest);
+        users.next().filter(|_| users.next().is_none()).map(|(_, record)| record)
+    }
+
+    /// Returns the addresses of a host that no other host has claimed since.
+    pub fn addresses_of<'a>(&'a self, host: &'a HostRecord) -> impl Iterator<Item = IpAddr> + 'a {
+        let is_ours = |address: &IpAddr| {
+            self.user_of(host.station.vlan, *address).is_none_or(|it| it.station == host.station)
+        };
+        host.addresses.iter().copied().filter(is_ours)
+    }
+
+    fn claimants(&self, vlan: u16, address: IpAddr) -> impl Iterator<Item = (u64, &HostRecord)> {
+        let users = self.users.get(&(vlan, address)).into_iter().flat_map(|users| users.iter());
+        let records = users.filter_map(|station| self.find(*station));
+        records.filter_map(move |record| Some((record.claims.get(&address)?.order, record)))
     }
 
     /// Returns all hosts that have not gone, in any order.
@@ -165,8 +195,15 @@ impl Directory {
         now: Duration,
     ) -> (Merged, Option<Arc<HostRecord>>) {
         let known = self.records.get(&seen.station);
-        let record =
-            Arc::new(HostRecord::seen(known.map(|known| &*known.record), dpid, seen, now_s));
+        let mut record = HostRecord::seen(known.map(|known| &*known.record), dpid, seen, now_s);
+        if let Some(address) = seen.address.filter(|_| self.users.len() < MAX_CLAIMS) {
+            let others = self.claimants(seen.station.vlan, address).map(|(order, _)| order);
+            let newest = others.chain(record.claims.get(&address).map(|own| own.order)).max();
+            let order =
+                newest.map_or(0, |order| order.saturating_add(1)).max(now_s.saturating_mul(1_000));
+            record.add_claims([(address, Claim { order, is_given_up: false })]);
+        }
+        let record = Arc::new(record);
         let merged = self.merge(&record, now);
         (merged, (merged != Merged::Refused).then_some(record))
     }
@@ -176,6 +213,18 @@ impl Directory {
         let known = self.find(station).filter(|known| known.dpid == dpid)?;
         let record = Arc::new(HostRecord { gone: true, heard_s: now_s, ..known.clone() });
         // It has not moved.
+        self.merge(&record, Duration::ZERO);
+        Some(record)
+    }
+
+    /// Records that a host no longer has these addresses; returns the record for the other nodes.
+    pub fn give_up(&mut self, station: Station, addresses: &[IpAddr]) -> Option<Arc<HostRecord>> {
+        let mut record = self.find(station)?.clone();
+        let known = addresses.iter().filter_map(|it| Some((*it, *record.claims.get(it)?)));
+        let claims: Vec<_> =
+            known.map(|(it, claim)| (it, Claim { is_given_up: true, ..claim })).collect();
+        record.add_claims(claims);
+        let record = Arc::new(record);
         self.merge(&record, Duration::ZERO);
         Some(record)
     }
@@ -215,6 +264,7 @@ impl Directory {
         for record in old.cloned().collect::<Vec<_>>() {
             self.leave_addresses(&record, &[]);
             self.records.remove(&record.station);
+            self.revision += 1;
         }
     }
 
@@ -224,14 +274,27 @@ impl Directory {
         if let Some(before) = before {
             self.leave_addresses(before, addresses);
         }
-        for &address in addresses {
+        let mut is_contested = false;
+        let is_new = |it: &&IpAddr| {
+            before
+                .is_none_or(|before| before.gone || before.claims.get(it) != record.claims.get(it))
+        };
+        for &address in addresses.iter().filter(is_new) {
             self.change_users(record.station, address, true);
+            is_contested |=
+                self.users.get(&(record.station.vlan, address)).is_some_and(|it| it.len() > 1);
         }
+        let view = |it: &HostRecord| (it.place(), it.gone);
+        let is_same =
+            before.is_some_and(|it| view(it) == view(&record) && it.addresses == record.addresses);
+        self.revision += u64::from(is_contested || !is_same);
         self.records.insert(record.station, entry);
     }
 
     fn leave_addresses(&mut self, before: &HostRecord, kept: &[IpAddr]) {
-        for &address in before.addresses_in_use().iter().filter(|it| !kept.contains(it)) {
+        for &address in
+            before.addresses_in_use().iter().filter(|it| kept.binary_search(it).is_err())
+        {
             self.change_users(before.station, address, false);
         }
     }

@@ -40,7 +40,7 @@ impl<'a> Names<'a> {
     /// Looks for the `wanted` names, in one pass over all hosts.
     pub fn find(directory: &'a Directory, wanted: impl Fn(&HostName) -> bool) -> Self {
         let names_of = |host: &'a HostRecord| {
-            let addresses = host.addresses.iter().copied().map(HostName::Ip);
+            let addresses = directory.addresses_of(host).map(HostName::Ip);
             addresses.chain([HostName::Ethernet(host.station.address)]).map(move |it| (it, host))
         };
         let all = directory.iter().flat_map(names_of);

@@ -46,25 +46,31 @@ fn a_host_is_where_it_was_seen_last() {
 }
 
 #[test]
-fn an_address_that_two_hosts_claim_has_no_user() {
+fn the_newest_claim_to_an_address_wins() {
     let mut directory = Directory::default();
     directory.observe(Dpid(1), &seen(1, 1, Some(ip(1))), 0, AT);
     directory.observe(Dpid(1), &seen(2, 2, Some(ip(1))), 0, AT);
-    assert_eq!(directory.user_of(0, ip(1)), None);
-    directory.depart(Dpid(1), station(1), 0);
-    assert_eq!(directory.user_of(0, ip(1)).map(|it| it.station), Some(station(2)));
+    let user = |directory: &Directory| directory.user_of(0, ip(1)).map(|it| it.station);
+    assert_eq!(user(&directory), Some(station(2)));
+    assert_eq!(directory.addresses_of(directory.find(station(1)).expect("it is known")).count(), 0);
+    let revision = directory.revision();
+    directory.observe(Dpid(1), &seen(1, 1, Some(ip(1))), 0, AT);
+    assert_eq!((user(&directory), directory.revision()), (Some(station(1)), revision + 1));
+    directory.give_up(station(1), &[ip(1)]);
+    assert_eq!(user(&directory), Some(station(2)));
     assert_eq!(directory.user_of(7, ip(1)), None, "not in another VLAN");
 }
 
 #[test]
 fn a_host_with_too_many_addresses_is_marked_incomplete() {
     let mut directory = Directory::default();
-    for number in (0..20).rev() {
-        directory.observe(Dpid(1), &seen(1, 1, Some(ip(number))), 0, AT);
+    for number in 0..=MAX_ADDRESSES as u32 {
+        let address = Some(IpAddr::from(number.to_be_bytes()));
+        directory.observe(Dpid(1), &seen(1, 1, address), number.into(), AT);
     }
     let record = directory.find(station(1)).expect("it is known");
     assert_eq!((record.addresses.len(), record.is_complete()), (MAX_ADDRESSES, false));
-    assert_eq!(directory.user_of(0, ip(19)), None);
+    assert_eq!(directory.user_of(0, [0; 4].into()), None, "the oldest has gone");
     assert_eq!(directory.users.len(), MAX_ADDRESSES);
 }
 
@@ -85,22 +91,27 @@ fn one_host_too_many_is_refused_and_old_ones_make_room() {
 /// Returns any record, from small ranges so that records collide.
 fn record() -> impl Strategy<Value = Arc<HostRecord>> {
     let place = (0..3_u32, 1..4_u64, 1..3_u32, 0..3_u32);
-    let rest = (any::<[bool; 2]>(), prop::collection::vec(0..12_u8, 0..6), [0..9_u64, 0..9]);
+    let rest = (
+        any::<[bool; 2]>(),
+        prop::collection::vec((0..12_u8, 0..3_u64, any::<bool>()), 0..6),
+        [0..9_u64, 0..9],
+    );
     (place, rest).prop_map(|((host, dpid, port, moves), ([gone, is_router], addresses, [a, b]))| {
-        let mut addresses: Vec<IpAddr> = addresses.into_iter().map(ip).collect();
-        addresses.sort_unstable();
-        addresses.dedup();
-        Arc::new(HostRecord {
+        let mut record = HostRecord {
             station: station(host),
             dpid: Dpid(dpid),
             port: PortNo(port),
             moves,
             gone,
             is_router,
-            addresses,
+            addresses: Vec::new(),
+            claims: BTreeMap::new(),
             since_s: a.min(b),
             heard_s: a.max(b),
-        })
+        };
+        let claim = |(last, order, is_given_up)| (ip(last), Claim { order, is_given_up });
+        record.add_claims(addresses.into_iter().map(claim));
+        Arc::new(record)
     })
 }
 

@@ -50,14 +50,18 @@ impl HostWatcher {
         let mut now = BTreeMap::new();
         for host in directory.iter() {
             if before.get(&host.station).map(location) != Some(location(host)) {
-                change.hosts.push(host_of(host));
+                change.hosts.push(host_of(directory, host));
             }
             now.insert(host.station, host.clone());
         }
         let gone = before.into_iter().filter(|(station, _)| !now.contains_key(station));
         // A departed host is reported with its location only.
-        let departed =
-            |host: &HostRecord| proto::Host { since_s: 0, heard_s: 0, moves: 0, ..host_of(host) };
+        let departed = |host: &HostRecord| proto::Host {
+            since_s: 0,
+            heard_s: 0,
+            moves: 0,
+            ..host_of(directory, host)
+        };
         change.gone = gone.map(|(_, host)| departed(&host)).collect();
         self.sent = Some(now);
         (is_present || !change.hosts.is_empty() || !change.gone.is_empty()).then_some(change)

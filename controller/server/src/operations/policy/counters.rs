@@ -1,0 +1,97 @@
+//! Finds the rule that a flow of a switch belongs to, and counts by rule.
+
+use super::wire::rule_of;
+use crate::operations::declared::states;
+use crate::operations::{Operations, parse};
+use baton_node::cluster::query::peer_of;
+use baton_proto::admin as proto;
+use migration::ownership::ObjectKind;
+use network::Policy;
+use network::declared::{Setup, cookie};
+use network::pipeline::{Stage, flat, rule_at};
+use openflow::{Dpid, FlowStats, TableId, Version};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tonic::Status;
+
+impl Operations {
+    /// Returns the rules of one switch or of all, with their counters.
+    pub(crate) async fn list_rules(
+        &self,
+        request: proto::ListRulesRequest,
+    ) -> Result<proto::ListRulesReply, Status> {
+        self.catch_up_if(request.linearizable).await?;
+        let ((policy, _), wanted) =
+            (self.policy(), request.dpid.as_deref().map(parse::<Dpid>).transpose()?);
+        let lists = policy
+            .lists
+            .iter()
+            .flat_map(|assigned| assigned.switches.keys().map(move |dpid| (*dpid, &assigned.list)));
+        let lists: BTreeMap<_, _> = lists
+            .filter(|(dpid, list)| wanted.is_none_or(|it| it == *dpid) && !list.is_empty())
+            .collect();
+        let mut rules = Vec::new();
+        for (dpid, list) in lists {
+            let owner = self.node.consensus.read(|state| peer_of(state, state.owner_of(dpid)?));
+            let mut reported = states(&self.node, dpid, owner).await;
+            let unreported = if reported.is_empty() { "" } else { "pending" };
+            let state = reported.remove(&(ObjectKind::Flow.to_string(), flat::state_name(&policy)));
+            let state = state.map_or(unreported.to_owned(), |(state, _)| state);
+            // A switch that does not answer has no counters, which the reply shows.
+            let counts = self
+                .flows(dpid)
+                .await
+                .ok()
+                .map(|flows| count(&flows, self.rule_finder(dpid, &policy)));
+            for (index, rule) in list.with_default().enumerate() {
+                let count =
+                    counts.as_ref().map(|counts| counts.get(&index).copied().unwrap_or_default());
+                let (packets, bytes, number) =
+                    (count.map(|it| it[0]), count.map(|it| it[1]), index as u32 + 1);
+                rules.push(proto::CountedRule {
+                    dpid: dpid.to_string(),
+                    number,
+                    rule: Some(rule_of(rule)),
+                    state: state.clone(),
+                    packets,
+                    bytes,
+                });
+            }
+        }
+        let (answered_by, applied) = self.progress();
+        Ok(proto::ListRulesReply { answered_by, applied, rules })
+    }
+
+    /// Returns a function that gives the index of the rule that a flow of this switch belongs to.
+    pub(in crate::operations) fn rule_finder(
+        &self,
+        dpid: Dpid,
+        policy: &Arc<Policy>,
+    ) -> impl Fn(&FlowStats) -> Option<usize> + use<> {
+        let unknown = || (Version::V1_3, Setup { policy: Arc::clone(policy), ..Setup::default() });
+        let (version, setup) = self.setup_of(dpid, policy).unwrap_or_else(unknown);
+        let switch = flat::Switch { dpid, version, setup: &setup, vlans: &self.vlans_of(dpid) };
+        let flat = if setup.has_pipeline { BTreeMap::new() } else { switch.rules_by_priority() };
+        move |flow| match Stage::of(flow.cookie) {
+            Some(Stage::Rules) => rule_at(flow.priority),
+            None if cookie::is_declared(flow.cookie) && flow.table_id == TableId(0) => {
+                flat.get(&flow.priority).copied()
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns packets and bytes by rule.
+fn count(
+    flows: &[FlowStats],
+    rule_of: impl Fn(&FlowStats) -> Option<usize>,
+) -> BTreeMap<usize, [u64; 2]> {
+    let mut counts = BTreeMap::<usize, [u64; 2]>::new();
+    for (index, flow) in flows.iter().filter_map(|flow| Some((rule_of(flow)?, flow))) {
+        let [packets, bytes] = counts.entry(index).or_default();
+        (*packets, *bytes) =
+            (packets.saturating_add(flow.packet_count), bytes.saturating_add(flow.byte_count));
+    }
+    counts
+}

@@ -1,0 +1,247 @@
+//! Traces a packet through the switches: which flow matches, and who installed it.
+
+mod controller;
+mod sender;
+
+use super::dump::whose;
+use super::{Operations, parse};
+use baton_proto::admin as proto;
+use migration::ownership::ObjectKind;
+use network::Topology;
+use network::declared::{Spec, cookie};
+use network::pipeline::Stage;
+use network::trace::{Exit, Packet, Step, trace};
+use openflow::{
+    Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
+    MultipartRequestBody, PortNo, TableId, key, nxm, ofctl,
+};
+use std::collections::{BTreeSet, VecDeque};
+use tonic::Status;
+
+/// Hops in one trace; a copy at another port counts again.
+const MAX_VISITS: usize = 1_024;
+/// The time to live of a packet that names none.
+const HOP_LIMIT: u8 = 64;
+
+impl Operations {
+    /// Follows a packet through the network.
+    pub(crate) async fn why(&self, request: proto::WhyRequest) -> Result<proto::WhyReply, Status> {
+        let mut packet = read(&request.packet)?;
+        let at = request.dpid.as_deref().map(parse).transpose()?;
+        let first = self.complete(&mut packet, at)?;
+        let text = ofctl::fields(&packet.fields()).to_string();
+        packet.set(nxm::IP_TTL, packet.get(nxm::IP_TTL).unwrap_or(HOP_LIMIT));
+        let (topology, mut visits, mut seen) = (self.topology(), Vec::new(), BTreeSet::new());
+        let mut open = VecDeque::from([(first, packet)]);
+        while let Some((dpid, packet)) = open.pop_front() {
+            let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
+            if !seen.insert((dpid, in_port)) || visits.len() >= MAX_VISITS {
+                continue;
+            }
+            let (visit, next) = self.visit(&topology, dpid, packet).await?;
+            visits.push(visit);
+            open.extend(next);
+        }
+        Ok(proto::WhyReply { answered_by: self.node.id.0, packet: text, visits })
+    }
+
+    /// Traces a packet through one switch; returns the result and the next hops.
+    async fn visit(
+        &self,
+        topology: &Topology,
+        dpid: Dpid,
+        packet: Packet,
+    ) -> Result<(proto::Visit, Vec<(Dpid, Packet)>), Status> {
+        let flows = self.flows(dpid).await?;
+        let mut groups = Vec::new();
+        // A switch without groups may refuse the request.
+        if flows.iter().any(uses_group) {
+            let parts =
+                self.ask_switch(dpid, MultipartRequestBody::GroupDesc(GroupId::ALL)).await?;
+            groups.extend(parts.into_iter().flat_map(groups_of));
+        }
+        let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
+        let traced = trace(&flows, &groups, packet, TableId(0));
+        let decisions = self.decisions(dpid, &traced.steps, &flows);
+        let (mut visit, mut exits) = (
+            proto::Visit {
+                dpid: dpid.to_string(),
+                in_port: in_port.0,
+                notes: traced.notes,
+                ..Default::default()
+            },
+            Vec::new(),
+        );
+        let is_allowed = decisions.last().is_some_and(|it| !it.rule.is_empty());
+        for Exit { port, packet, flow } in traced.exits {
+            let cookie = flow.filter(|_| port == PortNo::CONTROLLER).map(|flow| flows[flow].cookie);
+            match cookie {
+                // Baton only learns from a copy.
+                Some(cookie) if Stage::of(cookie) == Some(Stage::Copy) => {}
+                Some(cookie) if cookie::is_batons(cookie) || is_allowed => {
+                    let (sent, why) = self.forward(topology, dpid, packet.sent());
+                    visit.outcome.push(why);
+                    exits.extend(sent);
+                }
+                _ => exits.push((port, packet.sent())),
+            }
+        }
+        let mut next = Vec::new();
+        for (port, packet) in exits {
+            let links = topology.links_at(dpid, port).chain(topology.paths_at(dpid, port));
+            let links = links.filter(|link| (link.from, link.from_port) == (dpid, port));
+            let ends: Vec<_> = links.map(|link| (link.to, link.to_port)).collect();
+            visit.outcome.push(self.departure(dpid, port, &packet, &ends));
+            visit
+                .departures
+                .push(proto::Departure { port: port.0, tag: tag_of(&packet).map(u32::from) });
+            next.extend(ends.into_iter().map(|(to, to_port)| {
+                let mut packet = packet.clone();
+                packet.set(key::IN_PORT, to_port);
+                (to, packet)
+            }));
+        }
+        if visit.outcome.is_empty() {
+            visit.outcome.push(dropped(&decisions));
+        }
+        Ok((proto::Visit { decisions, ..visit }, next))
+    }
+
+    fn departure(
+        &self,
+        dpid: Dpid,
+        port: PortNo,
+        packet: &Packet,
+        ends: &[(Dpid, PortNo)],
+    ) -> String {
+        if let [(to, to_port), ..] = ends {
+            return format!("sent by port {port} to port {to_port} of switch {to}");
+        }
+        let directory = self.node.registry.hosts.directory();
+        let address = packet.get(key::ETH_DST);
+        let host = directory
+            .iter()
+            .find(|host| host.place() == (dpid, port) && Some(host.station.address) == address);
+        let tag = tag_of(packet).map(|vlan| format!(", tagged {vlan}")).unwrap_or_default();
+        match host {
+            Some(host) => format!("delivered by port {port} to {}{tag}", host.station.address),
+            None => format!("sent by port {port}{tag}"),
+        }
+    }
+
+    /// Returns the matching flow of each table, with its rule or with who declared it.
+    fn decisions(&self, dpid: Dpid, steps: &[Step], flows: &[FlowStats]) -> Vec<proto::Decision> {
+        let (policy, _) = self.policy();
+        let rules: Vec<_> =
+            policy.list_of(dpid).iter().flat_map(|assigned| assigned.list.with_default()).collect();
+        let rule_of = self.rule_finder(dpid, &policy);
+        let declared = self
+            .node
+            .consensus
+            .read(|state| state.declared().get(&dpid).cloned())
+            .unwrap_or_default();
+        let all = declared.objects.iter().filter(|((kind, _), _)| *kind == ObjectKind::Flow);
+        let decision = |step: &Step| {
+            let table = step.table.0.into();
+            let Some(flow) = step.flow.and_then(|place| flows.get(place)) else {
+                return proto::Decision { table, ..proto::Decision::default() };
+            };
+            let named = cookie::find(flow.cookie, all.clone().map(|((_, name), _)| &**name));
+            let object = named.and_then(|named| all.clone().find(|((_, name), _)| name == named));
+            let (name, actor) = object
+                .map(|((_, name), object)| (name.clone(), object.actor.clone()))
+                .unwrap_or_default();
+            let rule = rule_of(flow)
+                .filter(|_| named.is_none())
+                .and_then(|index| Some(format!("rule {} ({})", index + 1, rules.get(index)?)));
+            let (stage, rule) = (
+                Stage::of(flow.cookie).map(Stage::name).unwrap_or_default(),
+                rule.unwrap_or_default(),
+            );
+            proto::Decision {
+                table,
+                flow: Spec::reported(flow).text(),
+                whose: whose(flow).to_owned(),
+                name,
+                actor,
+                stage,
+                rule,
+            }
+        };
+        steps.iter().map(decision).collect()
+    }
+}
+
+/// Reads a packet in the notation of a match.
+fn read(text: &str) -> Result<Packet, Status> {
+    let invalid = |why: String| {
+        Status::invalid_argument(format!(
+            "{why}; expected a packet like in_port=1,tcp,nw_dst=10.0.0.2,tp_dst=80"
+        ))
+    };
+    let fields = ofctl::parse_match(text, &()).map_err(|error| invalid(error.to_string()))?;
+    Packet::of(&fields).map_err(|error| invalid(error.to_string()))
+}
+
+/// Returns the VLAN id in a packet's tag, if it has a tag.
+fn tag_of(packet: &Packet) -> Option<u16> {
+    packet.get(key::VLAN_VID).filter(|it| *it != 0).map(|it| it & 0xfff)
+}
+
+fn set_tag(packet: &mut Packet, tag: Option<u16>) {
+    packet.set(key::VLAN_VID, tag.map_or(0, |vlan| vlan | key::VLAN_PRESENT));
+}
+
+/// Returns why a switch drops a packet.
+fn dropped(decisions: &[proto::Decision]) -> String {
+    let decisive = decisions.iter().rfind(|it| {
+        !it.whose.is_empty()
+            && ![Stage::Copy, Stage::Tag].iter().any(|stage| stage.name() == it.stage)
+    });
+    let is = |stage: Stage| decisive.is_some_and(|it| it.stage == stage.name());
+    let why = match (decisive, decisions.last()) {
+        (Some(last), _) if !last.rule.is_empty() => format!("{} denies it", last.rule),
+        _ if is(Stage::Port) => "its port does not take this frame or its VLAN".to_owned(),
+        _ if is(Stage::Destination) || is(Stage::Egress) => {
+            "its receiver's port is where it comes from, or does not carry its VLAN".to_owned()
+        }
+        _ if is(Stage::Flood) || is(Stage::Outputs) => "no other port is to get it".to_owned(),
+        (_, Some(last)) if last.whose.is_empty() => {
+            format!("no flow of table {} takes it", last.table)
+        }
+        _ => "no action sends it anywhere".to_owned(),
+    };
+    format!("dropped: {why}")
+}
+
+fn uses_group(flow: &FlowStats) -> bool {
+    flow.instructions.iter().any(|instruction| match instruction {
+        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
+            actions.iter().any(|action| matches!(action, Action::Group(_)))
+        }
+        _ => false,
+    })
+}
+
+fn groups_of(part: MultipartReplyBody) -> Vec<GroupDesc> {
+    if let MultipartReplyBody::GroupDesc(groups) = part { groups } else { Vec::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_packet_is_read_as_a_match_and_nothing_else() {
+        assert!(read("in_port=1,tcp,nw_dst=10.0.0.2,tp_dst=80").is_ok());
+        for (text, why) in [
+            ("tcp,tp_dts=80", "did you mean tp_dst?"),
+            ("tcp,nw_dst=10.0.0.0/8", "without a mask"),
+            ("table=1,tcp", "table: unknown field"),
+            ("tcp,idle_timeout=1", "idle_timeout: unknown field"),
+        ] {
+            let error = read(text).unwrap_err();
+            assert!(error.message().contains(why), "{text}: {error}");
+        }
+    }
+}

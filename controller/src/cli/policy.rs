@@ -1,0 +1,121 @@
+//! `baton forwarding` and `baton rule`: the policy of the network.
+
+use super::apply::rules_among;
+use super::args::{ChangeOptions, Common, Forwarding, RuleVerb, View};
+use super::exit::{Exit, Failure};
+use super::out::{self, or_dash};
+use super::{actor, declared, read_failure, request, table_request};
+use baton_proto::admin::{
+    CountedRule, ListRulesRequest, Policy, Rule, SetPolicyReply, SetPolicyRequest, ShowPolicyReply,
+    ShowPolicyRequest,
+};
+use baton_proto::client::Client;
+use migration::ownership::ObjectKind;
+use serde_json::json;
+use tonic::Code;
+
+/// Shows the forwarding mode, or changes it.
+pub(super) async fn forwarding(
+    mut client: Client,
+    common: &Common,
+    args: Forwarding,
+) -> Result<(), Failure> {
+    let ChangeOptions { reason, dry_run } = args.options;
+    let Some(mode) = args.mode else {
+        let known = show(&mut client, common, View::default()).await?.and_then(|it| it.policy);
+        let mode = known.map_or_else(|| network::Mode::Reactive.to_string(), |it| it.forwarding);
+        if mode.is_empty() {
+            return Err(Failure::new(
+                Exit::NotAuthorised,
+                "the mode could not be read",
+                "it concerns the whole cluster",
+            )
+            .hint("see a switch's mode: baton switch show"));
+        }
+        return out::show(common.output, &json!({ "forwarding": mode }), |_| format!("{mode}\n"));
+    };
+    let policy = Some(Policy { forwarding: mode.to_string(), ..Policy::default() });
+    let asked =
+        SetPolicyRequest { policy, actor: actor(), reason, dry_run, ..SetPolicyRequest::default() };
+    let reply = set(&mut client, common, asked).await?;
+    out::show(common.output, &reply, |reply| match reply.changed.is_empty() {
+        true => format!("forwarding is {mode} already\n"),
+        false => declared::outcome(["forwarding", "forwarding would be"], dry_run, mode.name()),
+    })
+}
+
+pub(super) async fn rules(
+    mut client: Client,
+    common: &Common,
+    verb: RuleVerb,
+) -> Result<(), Failure> {
+    let RuleVerb::List { dpid, view } = verb;
+    let dpid = dpid.map(|it| it.dpid.to_string());
+    let asked = table_request(
+        common,
+        ListRulesRequest { dpid: dpid.clone(), linearizable: view.is_linearizable() },
+    );
+    let failed = |status| read_failure("the rules could not be listed", view, &status);
+    let reply = client.list_rules(asked).await.map_err(failed)?.into_inner();
+    let switches =
+        declared::list(&mut client, common, Some(ObjectKind::Flow), dpid, view, false).await?;
+    for switch in switches.iter().filter(|it| !rules_among(&it.objects, it.table).0.is_empty()) {
+        let name = out::named(&switch.dpid);
+        out::notice(format!(
+            "warning: switch {name} has rules that an older release declared as flows, see baton flow list; next: apply their file again"
+        ));
+    }
+    out::show(common.output, &reply, |reply| {
+        let row = |it: &CountedRule| {
+            let (state, rule) =
+                (Some(&it.state).filter(|it| !it.is_empty()), it.rule.as_ref().map(describe_rule));
+            [
+                out::named(&it.dpid),
+                it.number.to_string(),
+                or_dash(state),
+                or_dash(it.packets),
+                or_dash(it.bytes),
+                or_dash(rule),
+            ]
+        };
+        out::table(
+            ["SWITCH", "NUMBER", "STATE", "PACKETS", "BYTES", "RULE"],
+            reply.rules.iter().map(row),
+        )
+    })
+}
+
+pub(super) fn describe_rule(rule: &Rule) -> String {
+    format!("{} {}{}", rule.verdict, rule.packets, if rule.stateful { " (stateful)" } else { "" })
+}
+
+/// Returns the policy; `None` from a node of a release that has none.
+pub(super) async fn show(
+    client: &mut Client,
+    common: &Common,
+    view: View,
+) -> Result<Option<ShowPolicyReply>, Failure> {
+    match client
+        .show_policy(request(common, ShowPolicyRequest { linearizable: view.is_linearizable() }))
+        .await
+    {
+        Ok(reply) => Ok(Some(reply.into_inner())),
+        // Such a node refuses a method that it does not know to all but admins.
+        Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {
+            Ok(None)
+        }
+        Err(status) => Err(read_failure("the policy could not be read", view, &status)),
+    }
+}
+
+/// Asks for a change of the policy, and prints its warnings.
+pub(super) async fn set(
+    client: &mut Client,
+    common: &Common,
+    asked: SetPolicyRequest,
+) -> Result<SetPolicyReply, Failure> {
+    let failed = |status| Failure::from_status("the change was not made", &status);
+    let reply = client.set_policy(table_request(common, asked)).await.map_err(failed)?.into_inner();
+    out::warn_once(&reply.warnings);
+    Ok(reply)
+}

@@ -1,0 +1,142 @@
+//! All that decides the layout of Baton's own flows at one switch.
+
+use super::{Declared, PortNames, cookie};
+use crate::{Mode, Policy};
+use openflow::{Action, FlowMod, Instruction, NiciraAction, PortNo, TableId};
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+/// The policy, what the switch can do, and what users' flows have taken there.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Setup {
+    /// Changes with the rest.
+    pub revision: u64,
+    /// The policy of the whole network.
+    pub policy: Arc<Policy>,
+    /// Whether the switch is Open vSwitch.
+    pub is_open_vswitch: bool,
+    /// Whether it can run the pipeline: it is Open vSwitch with OpenFlow 1.3 or later, and has no guest.
+    pub has_pipeline: bool,
+    /// Whether it speaks OpenFlow 1.5, which has actions of its own for parts of fields.
+    pub has_standard_copy: bool,
+    /// Whether every node can record that a host has given an address up.
+    pub checks_addresses: bool,
+    /// The table in which Baton's forwarding begins.
+    pub table: TableId,
+    /// The names of its ports.
+    pub port_names: Arc<PortNames>,
+    /// What its declared flows mean for Baton's.
+    pub flows: UserFlows,
+    /// When the session last saw the VLANs of its ports change.
+    pub vlans_changed_at: Option<Duration>,
+}
+
+/// What the declared flows of a switch mean for Baton's own.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct UserFlows {
+    /// The tables that they are in, or lead to.
+    pub(crate) tables: BTreeSet<TableId>,
+    /// The tables whose table-miss flow is declared.
+    pub(crate) misses: BTreeSet<TableId>,
+    /// The cookies of flows that forward a packet and also send it to the controller.
+    pub(crate) mirrors: BTreeSet<u64>,
+    /// Whether they include rules as release 0.2 declared them.
+    pub(crate) has_rules: bool,
+}
+
+/// The priority in table 0 at which rules begin. Flows above it decide before the rules.
+pub const RULES_PRIORITY: u16 = 59_999;
+
+impl Setup {
+    /// Returns the setup of a switch about which nothing is said or known.
+    pub fn none() -> &'static Self {
+        static NONE: LazyLock<Setup> = LazyLock::new(Setup::default);
+        &NONE
+    }
+
+    /// Returns whether the switch forwards and floods by itself.
+    pub fn is_switched(&self) -> bool {
+        self.has_pipeline && self.policy.mode == Mode::Switched
+    }
+}
+
+impl UserFlows {
+    /// Looks through the flows of a switch, which are sorted by name.
+    pub fn of(flows: &[Declared<FlowMod>]) -> Self {
+        let mut all = Self::default();
+        for flow in flows.iter().map(|flow| &*flow.spec) {
+            all.tables.extend(next_tables(flow).chain([flow.table_id]));
+            let is_miss = flow.priority == 0 && flow.fields.fields().is_empty();
+            all.misses.extend(is_miss.then_some(flow.table_id));
+            all.has_rules |= (flow.table_id, flow.priority) == (TableId(0), RULES_PRIORITY);
+        }
+        if flows.iter().any(|flow| is_mirror(&flow.spec)) {
+            let cookies = cookie::of_names(flows.iter().map(|flow| &*flow.name));
+            let mirrors = flows.iter().zip(cookies).filter(|(flow, _)| is_mirror(&flow.spec));
+            all.mirrors = mirrors.map(|(_, cookie)| cookie).collect();
+        }
+        all
+    }
+}
+
+/// Returns the actions of a flow, those of its action set included.
+pub(crate) fn actions_of(instructions: &[Instruction]) -> impl Iterator<Item = &Action> {
+    instructions.iter().flat_map(|instruction| match instruction {
+        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => &actions[..],
+        _ => &[],
+    })
+}
+
+fn next_tables(flow: &FlowMod) -> impl Iterator<Item = TableId> {
+    let by_action = actions_of(&flow.instructions).filter_map(|action| match action {
+        Action::Nicira(action) => match &**action {
+            NiciraAction::ResubmitTable { table, .. } => Some(*table),
+            NiciraAction::Ct(ct) => ct.table,
+            _ => None,
+        },
+        _ => None,
+    });
+    by_action.chain(flow.instructions.iter().filter_map(|instruction| match instruction {
+        Instruction::GotoTable(table) => Some(*table),
+        _ => None,
+    }))
+}
+
+/// Returns whether a flow sends its packets to the controller, and also elsewhere.
+pub(crate) fn is_mirror(flow: &FlowMod) -> bool {
+    let to_controller = |action: &Action| match action {
+        Action::Output { port, .. } => Some(*port == PortNo::CONTROLLER),
+        Action::Group(_) | Action::Enqueue { .. } => Some(false),
+        Action::Nicira(action) => match **action {
+            NiciraAction::Controller { .. } | NiciraAction::Controller2(_) => Some(true),
+            NiciraAction::OutputReg(_) | NiciraAction::Bundle(_) | NiciraAction::Clone(_) => {
+                Some(false)
+            }
+            _ => None,
+        },
+        _ => None,
+    };
+    let outputs = || actions_of(&flow.instructions).filter_map(to_controller);
+    outputs().any(|it| it) && (outputs().any(|it| !it) || next_tables(flow).next().is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openflow::ofctl::parse_flow;
+
+    #[test]
+    fn a_mirror_has_the_controller_and_another_way_out() {
+        for (actions, expected) in [
+            ("output:2,controller", true),
+            ("controller(max_len=128),goto_table:1", true),
+            ("controller", false),
+            ("mod_nw_tos:4,controller", false),
+            ("output:2,output:3", false),
+        ] {
+            let flow = parse_flow(&format!("ip,actions={actions}"), &()).unwrap();
+            assert_eq!(is_mirror(&flow), expected, "{actions}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! Checks that the hosts of a switch still have their IP addresses. A host does not say when it gives one up.
+//!
+//! Each address is probed once a minute, and sooner if its host claims another, or another host claims it. An address that gets no
+//! answer is given up. Two hosts that both keep answering for one address are reported.
+
+use super::Forwarding;
+use crate::packet::membership::LINK_LOCAL;
+use crate::packet::resolution::Request;
+use crate::{AppEvent, Context, Directory, Duplicate, GATEWAY_MAC, Out, Station};
+use openflow::{Action, Message, PacketOut, PortNo};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
+/// The addresses of the hosts at one switch.
+#[derive(Clone, Debug, Default)]
+pub(super) struct AddressChecks {
+    checks: BTreeMap<(Station, IpAddr), Check>,
+    /// The revision of the directory that they agree with.
+    revision: Option<u64>,
+    reported: Vec<Duplicate>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Check {
+    due: Duration,
+    unanswered: u8,
+    /// How often in a row the host has answered although another had claimed the address, and the last time.
+    contested: Option<(u8, Duration, Duplicate)>,
+}
+
+const CHECK_EVERY: Duration = Duration::from_secs(60);
+const PROBES: u8 = 3;
+/// Probes in one pass, which comes every second.
+const MAX_PROBES: usize = 1_000;
+/// An address that moves is contested once, while the old host may still answer.
+const CONTESTS: u8 = 2;
+/// Time without a contest after which an address is no duplicate.
+const RESOLVED_AFTER: Duration = Duration::from_secs(15);
+
+impl AddressChecks {
+    /// Records that a host at `port` has claimed an address.
+    pub(super) fn confirm(
+        &mut self,
+        cx: &Context<'_>,
+        station: Station,
+        port: PortNo,
+        address: IpAddr,
+    ) {
+        let Some(check) = self.checks.get_mut(&(station, address)) else { return };
+        let user = cx.directory.and_then(|directory| directory.user_of(station.vlan, address));
+        if let Some(rival) = user.filter(|user| user.station != station && check.unanswered > 0) {
+            let duplicate = Duplicate {
+                address,
+                here: (station, port),
+                there: (rival.station, rival.dpid, rival.port),
+            };
+            let times = check.contested.map_or(0, |(times, ..)| times).saturating_add(1);
+            check.contested = Some((times, cx.now, duplicate));
+        }
+        (check.due, check.unanswered) = (cx.now + CHECK_EVERY, 0);
+    }
+
+    /// Adopts the addresses that the directory has for these hosts, and hastens the checks of those that are in doubt.
+    fn follow(
+        &mut self,
+        directory: &Directory,
+        hosts: impl Iterator<Item = Station>,
+        now: Duration,
+    ) {
+        let is_first = self.revision.replace(directory.revision()).is_none();
+        let mut before = std::mem::take(&mut self.checks);
+        for host in hosts.filter_map(|station| directory.find(station)) {
+            let station = host.station;
+            let is_new = |address: &IpAddr| !is_first && !before.contains_key(&(station, *address));
+            let has_new = [true, false]
+                .map(|v4| host.addresses.iter().any(|it| it.is_ipv4() == v4 && is_new(it)));
+            let has_several =
+                |v4| host.addresses.iter().filter(|it| it.is_ipv4() == v4).nth(1).is_some();
+            let may_be_replaced =
+                [has_new[0] && has_several(true), has_new[1] && has_several(false)];
+            for &address in &host.addresses {
+                let new = Check { due: now + CHECK_EVERY, unanswered: 0, contested: None };
+                let mut check = before.remove(&(station, address)).unwrap_or(new);
+                let is_taken =
+                    directory.user_of(station.vlan, address).is_none_or(|it| it.station != station);
+                if is_taken || may_be_replaced[usize::from(address.is_ipv6())] {
+                    check.due = now;
+                }
+                self.checks.insert((station, address), check);
+            }
+        }
+    }
+}
+
+impl Forwarding {
+    /// Sends the probes that are due, and reports what they have shown. It is called once a second.
+    pub(super) fn check_addresses(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let Some(directory) = cx.directory.filter(|_| cx.setup.checks_addresses) else { return };
+        let mut all = std::mem::take(&mut self.addresses);
+        if all.revision != Some(directory.revision()) {
+            let hosts = self.hosts.iter().filter(|(_, host)| self.is_edge(host.port));
+            all.follow(directory, hosts.map(|(station, _)| station), self.now);
+        }
+        let due = all.checks.iter_mut().filter(|(_, check)| check.due <= self.now);
+        for (&(station, address), check) in due.take(MAX_PROBES) {
+            if check.unanswered == PROBES {
+                (check.due, check.unanswered) = (self.now + CHECK_EVERY, 0);
+                out.tell(AppEvent::AddressGone(station, address));
+                continue;
+            }
+            check.unanswered += 1;
+            let Some(port) = self.hosts.find(station) else { continue };
+            let Some(tag) = self.tag_at(cx, port, station.vlan) else { continue };
+            // The host learns nothing from a probe without a sender (RFC 5227 §2.1.1).
+            let sender =
+                if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { LINK_LOCAL.into() };
+            let probe = Request::new(sender, address).frame(GATEWAY_MAC, station.address, tag);
+            out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], probe.into())));
+        }
+        let mut duplicates = Vec::new();
+        for check in all.checks.values_mut() {
+            check.contested.take_if(|(_, last, _)| self.now >= *last + RESOLVED_AFTER);
+            duplicates.extend(
+                check.contested.filter(|(times, ..)| *times >= CONTESTS).map(|(.., it)| it),
+            );
+        }
+        if duplicates != all.reported {
+            all.reported.clone_from(&duplicates);
+            out.tell(AppEvent::Duplicates(duplicates));
+        }
+        self.addresses = all;
+    }
+}

@@ -1,0 +1,408 @@
+//! Keeps the [pipeline](crate::pipeline) of a switch in step with its policy, its ports, its hosts and the topology.
+//!
+//! Each section is compiled again when one of its inputs has changed. A new owner first reads the pipeline that is there, and takes the
+//! open ports, the hosts and the members of groups from it: the switch may have forwarded for hours without a controller.
+
+use super::Forwarding;
+use super::flows::{delete_flows, miss};
+use super::probes::HOLD_DOWN;
+use super::view::View;
+use crate::declared::{Sender, Setup};
+use crate::hosts::table::{Host, RENEW_EVERY_S};
+use crate::pipeline::found::Found;
+use crate::pipeline::hosts::Local;
+use crate::pipeline::installer::Installer;
+use crate::pipeline::ports::Role;
+use crate::pipeline::registers::is_checked;
+use crate::pipeline::{Layout, Section, Stage, floods, hosts, ports, routes, rules};
+use crate::policy::rules::digest;
+use crate::{AppEvent, Context, Out, PortEntry, Station, declared};
+use openflow::{Dpid, ErrorCode, Match, Message, PacketIn, PortNo, SwitchConfig, Xid};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The pipeline of one switch, during one term of its owner.
+#[derive(Debug, Default)]
+pub(super) struct Pipeline {
+    installer: Installer,
+    /// The revision of the setup that it follows, and of the last one that was planned.
+    setup: Option<u64>,
+    planned: Option<u64>,
+    is_switched: bool,
+    has_rules: bool,
+    judges_fragments: bool,
+    /// The revision of the setup whose rules the switch has confirmed, and since when it has had rules.
+    confirmed: Option<(u64, Duration)>,
+    /// Whether the flows of reactive forwarding have been deleted.
+    has_flushed: bool,
+    reported: Option<(Stage, ErrorCode)>,
+    /// Each section, with a digest of its inputs.
+    sections: [(u64, Section); 7],
+    /// Whether a change may wait for a plan, and the earliest time of the next one.
+    is_due: bool,
+    not_before: Duration,
+    /// The hosts at other switches that have flows, and until when those stay that the directory does not know.
+    remote: BTreeMap<Station, Dpid>,
+    keeps_until: Duration,
+    /// Until when each new host is new, each sender counts as moved, and each port waits.
+    new_hosts: BTreeMap<Station, Duration>,
+    moved: BTreeMap<Station, Duration>,
+    joining_tree: BTreeMap<PortNo, Duration>,
+    unprobed: BTreeMap<PortNo, Duration>,
+}
+
+/// How long other switches may take to learn a host.
+const NEW_FOR: Duration = Duration::from_millis(400);
+/// How long the controller floods after a sender has moved.
+const GUARD_FOR: Duration = Duration::from_secs(1);
+/// A link floods this long after it joins the tree, by when the link that it replaces has stopped.
+const JOIN_AFTER: Duration = Duration::from_millis(150);
+/// How long the owners of other switches may take to report their hosts.
+const KEEP_FOR: Duration = Duration::from_secs(10);
+/// A packet-in may be this much older than the barrier that it follows.
+const IN_FLIGHT: Duration = Duration::from_secs(1);
+/// Senders that count as moved at once.
+const MAX_MOVED: usize = 10_000;
+/// The pause after a plan for each flow that it compiled, beyond a number that costs little.
+const PAUSE_PER_FLOW: Duration = Duration::from_micros(50);
+const FEW_FLOWS: usize = 500;
+/// `OFPC_FRAG_NX_MATCH`: the first fragment of a datagram shows its ports.
+const FRAGMENTS_SHOW_PORTS: u16 = 3;
+
+struct Requests<'a>(&'a mut dyn Out);
+
+impl Sender for Requests<'_> {
+    fn send(&mut self, message: &Message) -> Option<Xid> {
+        self.0.request(message)
+    }
+}
+
+impl Pipeline {
+    #[inline]
+    pub(super) fn is_switched(&self) -> bool {
+        self.is_switched
+    }
+
+    #[inline]
+    pub(super) fn follows(&self, setup: &Setup) -> bool {
+        self.setup == Some(setup.revision)
+    }
+
+    pub(super) fn layout(&self, cx: &Context<'_>) -> Layout {
+        Layout::new(cx.setup, self.installer.has_meters())
+    }
+
+    /// Forgets what the switch has: it may have restarted.
+    pub(super) fn forget_switch(&mut self) {
+        self.installer.forget();
+        (self.setup, self.confirmed, self.judges_fragments) = (None, None, false);
+    }
+
+    pub(super) fn handle(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
+        let is_ours = self.installer.handle(xid, message, now);
+        self.confirmed.take_if(|_| self.installer.is_in_doubt());
+        is_ours
+    }
+
+    /// Returns whether the switch has confirmed the rules of this setup.
+    pub(super) fn has_rules_of(&self, setup: &Setup) -> bool {
+        self.confirmed.is_some_and(|(revision, _)| revision == setup.revision)
+    }
+
+    /// Returns whether a packet-in has missed the rules, because they were not at the switch yet.
+    #[inline]
+    pub(super) fn is_unchecked(&self, packet: &PacketIn, now: Duration) -> bool {
+        self.has_rules
+            && self.confirmed.is_none_or(|(_, since)| now < since + IN_FLIGHT)
+            && declared::cookie::is_batons(packet.cookie)
+            && !is_checked(&packet.fields)
+    }
+
+    pub(super) fn is_calm(&self) -> bool {
+        let waits = [&self.joining_tree, &self.unprobed].iter().any(|ports| !ports.is_empty());
+        !self.is_due && !waits && self.new_hosts.is_empty() && self.moved.is_empty()
+    }
+
+    pub(super) fn note_new(&mut self, cx: &Context<'_>, station: Station) {
+        if cx.topology.has_spares() {
+            self.new_hosts.insert(station, cx.now + NEW_FOR);
+        }
+    }
+
+    pub(super) fn note_move(&mut self, station: Station, now: Duration) {
+        if self.moved.len() < MAX_MOVED {
+            self.moved.insert(station, now + GUARD_FOR);
+        }
+    }
+
+    pub(super) fn has_moved(&self, station: Station, now: Duration) -> bool {
+        self.moved.get(&station).is_some_and(|until| now < *until)
+    }
+
+    /// Delays the links that have joined the tree.
+    pub(super) fn follow_tree(&mut self, cx: &Context<'_>, before: &View, view: &View) {
+        if self.is_switched && cx.topology.has_spares() {
+            let joined = &(&view.links - &view.silent) - &(&before.links - &before.silent);
+            self.joining_tree.extend(joined.into_iter().map(|port| (port, cx.now + JOIN_AFTER)));
+        }
+    }
+
+    pub(super) fn is_unprobed(&self, port: PortNo) -> bool {
+        self.unprobed.contains_key(&port)
+    }
+
+    /// Returns a section, compiled anew if its inputs have changed.
+    fn section(
+        &mut self,
+        place: usize,
+        inputs: u64,
+        compile: impl FnOnce(&mut Self) -> Section,
+    ) -> Section {
+        if self.sections[place].0 != inputs {
+            self.sections[place] = (inputs, compile(self));
+        }
+        Arc::clone(&self.sections[place].1)
+    }
+}
+
+impl Forwarding {
+    /// Adopts a new setup.
+    pub(super) fn follow_setup(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let (setup, pipeline) = (cx.setup, &mut self.pipeline);
+        pipeline.setup = Some(setup.revision);
+        if std::mem::replace(&mut pipeline.is_switched, setup.is_switched()) && !setup.is_switched()
+        {
+            pipeline.has_flushed = false;
+            out.send(&Message::FlowMod(miss()));
+        }
+        let has_rules = setup.policy.list_of(cx.dpid).is_some_and(|it| !it.list.is_empty());
+        if !std::mem::replace(&mut pipeline.has_rules, has_rules && setup.has_pipeline) {
+            pipeline.confirmed = None;
+        }
+        let judges = setup.is_open_vswitch && (has_rules || setup.flows.has_rules);
+        if std::mem::replace(&mut pipeline.judges_fragments, judges) != judges {
+            let flags = if judges { FRAGMENTS_SHOW_PORTS } else { 0 };
+            out.send(&Message::SetConfig(SwitchConfig { flags, miss_send_len: u16::MAX }));
+        }
+    }
+
+    /// Sends the switch what it lacks, unless it is busy with an earlier change.
+    pub(super) fn keep_pipeline(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        if !cx.setup.has_pipeline {
+            return;
+        }
+        self.pipeline.installer.advance(self.now, &mut Requests(out));
+        if let Some(found) =
+            self.pipeline.installer.take_found().filter(|_| self.pipeline.is_switched)
+        {
+            self.adopt(cx, found, out);
+        }
+        self.pipeline.is_due =
+            !self.pipeline.installer.is_idle() || self.now < self.pipeline.not_before;
+        if self.pipeline.is_due {
+            return;
+        }
+        self.confirm_plan(out);
+        let before = self.pipeline.sections.each_ref().map(|(inputs, _)| *inputs);
+        let sections = self.plan(cx);
+        let pipeline = &mut self.pipeline;
+        let changed =
+            pipeline.sections.iter().zip(before).filter(|((inputs, _), before)| inputs != before);
+        let compiled: usize = changed.map(|((_, flows), _)| flows.len()).sum();
+        pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
+        pipeline.planned = Some(cx.setup.revision);
+        pipeline.installer.install(sections, self.now, &mut Requests(out));
+        self.confirm_plan(out);
+    }
+
+    /// Reports whether the switch forwards by itself, once that is certain.
+    pub(super) fn report_switching(&self, out: &mut dyn Out) {
+        if self.pipeline.installer.is_done() && self.pipeline.planned == self.pipeline.setup {
+            out.tell(AppEvent::Switching(self.pipeline.is_switched));
+        }
+    }
+
+    /// Does what follows once the switch has taken the last plan.
+    fn confirm_plan(&mut self, out: &mut dyn Out) {
+        let pipeline = &mut self.pipeline;
+        let Some(revision) = pipeline
+            .planned
+            .filter(|it| pipeline.installer.is_done() && Some(*it) == pipeline.setup)
+        else {
+            return;
+        };
+        if !pipeline.installer.lacks_rules() {
+            pipeline.confirmed =
+                Some((revision, pipeline.confirmed.map_or(self.now, |(_, since)| since)));
+        }
+        let refusal = pipeline.installer.refusal();
+        if std::mem::replace(&mut pipeline.reported, refusal) != refusal {
+            out.tell(AppEvent::Refused(refusal));
+        }
+        if pipeline.is_switched && !std::mem::replace(&mut pipeline.has_flushed, true) {
+            delete_flows(Match::any(), PortNo::ANY, out);
+            self.stale_flows_until = Duration::ZERO;
+            self.report_switching(out);
+        }
+    }
+
+    /// Takes over the state that the switch's flows imply.
+    fn adopt(&mut self, cx: &Context<'_>, mut found: Found, out: &mut dyn Out) {
+        let now = self.now;
+        if found.open.is_empty() {
+            return;
+        }
+        // A link that the cluster does not know may lead to a switch that still floods by it.
+        let is_known = |port| {
+            found.open.contains(&port) && (self.view.is_link(port) || !found.links.contains(&port))
+        };
+        let ports = cx
+            .ports
+            .up()
+            .filter(|(it, since)| !self.is_settled(*since) && !is_known(it.port.port_no));
+        self.pipeline.unprobed =
+            ports.map(|(entry, _)| (entry.port.port_no, now + HOLD_DOWN)).collect();
+        if let Some(term) = &mut self.term {
+            term.probed = Some(now);
+        }
+        found.blocked.iter().for_each(|port| self.guard.block(*port, now));
+        for (station, port) in found.local {
+            // The directory is right if it knows the host: it may have gone or moved while the switch had no owner.
+            let is_unknown = cx.directory.is_none_or(|directory| !directory.has_record(station));
+            if is_unknown
+                && cx.ports.up_since(port).is_some()
+                && self.tag_at(cx, port, station.vlan).is_some()
+            {
+                self.hosts.inherit(station, Host::new(port, now));
+            }
+        }
+        self.share_hosts(cx, out);
+        (self.pipeline.remote, self.pipeline.keeps_until) = (found.remote, now + KEEP_FOR);
+        found.listeners.routers.retain(|port| !found.links.contains(port));
+        self.snooping.adopt(found.listeners, now);
+    }
+
+    /// Returns all sections that the switch should have.
+    fn plan(&mut self, cx: &Context<'_>) -> Vec<Section> {
+        let (now, at, setup, dpid) = (self.now, self.pipeline.layout(cx), cx.setup, cx.dpid);
+        for times in [&mut self.pipeline.new_hosts, &mut self.pipeline.moved] {
+            times.retain(|_, until| now < *until);
+        }
+        for times in [&mut self.pipeline.joining_tree, &mut self.pipeline.unprobed] {
+            times.retain(|_, until| now < *until);
+        }
+        let roles: Vec<Role> =
+            cx.ports.up().map(|(entry, up_since)| self.role(cx, entry, up_since)).collect();
+        let (links, vlans, pipeline) =
+            (cx.topology.digest(), cx.vlans.digest(), &mut self.pipeline);
+        let base = (at, setup.revision);
+        let mut sections = vec![
+            pipeline.section(0, digest(&(base, links, vlans)), |_| {
+                let cables: Vec<_> =
+                    cx.topology.cables(dpid).map(|(port, (peer, _))| (port, peer)).collect();
+                rules::prepare(at, setup, dpid, cx.vlans, &cables)
+            }),
+            pipeline.section(1, digest(&base), |_| rules::compile(at, setup, dpid)),
+        ];
+        if !pipeline.is_switched {
+            let rest = sections.len()..pipeline.sections.len();
+            sections.extend(rest.map(|place| pipeline.section(place, 0, |_| Section::default())));
+            return sections;
+        }
+        let is_guarded = !pipeline.moved.is_empty() || !self.guard.is_calm();
+        let (snooping, routes) = (&self.snooping, self.paths.routes());
+        let hosts_revision = cx.directory.map(crate::Directory::revision);
+        let unattended: BTreeSet<Dpid> = cx
+            .topology
+            .unattended()
+            .iter()
+            .copied()
+            .filter(|it| !routes.to(*it).is_empty())
+            .collect();
+        if !unattended.is_empty() {
+            pipeline.keeps_until = now + KEEP_FOR;
+        }
+        // A switch without a controller learns no host. Those that come meanwhile stay unknown everywhere, so no flood is doubled.
+        let (is_frozen, keeps) =
+            (!unattended.is_empty() && cx.topology.has_spares(), now < pipeline.keeps_until);
+        let age = now.as_secs() / u64::from(RENEW_EVERY_S / 4);
+        let known =
+            (at, self.hosts.revision(), hosts_revision, &pipeline.new_hosts, is_frozen, keeps, age);
+        let known = digest(&known);
+        sections.extend([
+            pipeline.section(2, known, |pipeline| {
+                pipeline.follow_directory(cx, is_frozen, keeps);
+                pipeline.remote.retain(|station, _| self.hosts.find(*station).is_none());
+                let local = self.hosts.iter().map(|(station, host)| Local {
+                    station,
+                    port: host.port,
+                    is_fresh: host.silence(now).as_secs() < RENEW_EVERY_S.into(),
+                    is_new: pipeline.new_hosts.contains_key(&station),
+                });
+                hosts::compile(at, local, &pipeline.remote)
+            }),
+            pipeline.section(3, digest(&(at, links)), |_| {
+                hosts::paths(at, dpid, routes.reached().map(|to| (to, routes.to(to))))
+            }),
+            pipeline.section(
+                4,
+                digest(&(
+                    base,
+                    hosts_revision.filter(|_| !setup.policy.routing.gateways.is_empty()),
+                )),
+                |_| {
+                    cx.directory
+                        .map(|directory| routes::compile(at, &setup.policy.routing, directory))
+                        .unwrap_or_default()
+                },
+            ),
+            pipeline.section(
+                5,
+                digest(&(at, &roles, vlans, snooping.revision(), is_guarded)),
+                |_| floods::compile(at, &roles, cx.vlans, &snooping.listeners(), is_guarded),
+            ),
+            pipeline.section(6, digest(&(base, &roles, vlans)), |_| {
+                ports::compile(at, setup, &roles, cx.vlans)
+            }),
+        ]);
+        sections
+    }
+
+    fn role(&self, cx: &Context<'_>, entry: &PortEntry, up_since: Duration) -> Role {
+        let (port, view) = (entry.port.port_no, &self.view);
+        let is_open = self.is_settled(up_since)
+            && !self.pipeline.is_unprobed(port)
+            && self.accepts_from(cx, entry);
+        let is_pending = !view.is_link(port) && self.probes.has_neighbour(port);
+        let is_spare = is_pending
+            || view.silent.contains(&port)
+            || self.pipeline.joining_tree.contains_key(&port);
+        let (is_edge, is_blocked) = (self.is_edge(port), self.guard.blocks(port));
+        Role {
+            port,
+            receives: is_open,
+            sends: is_open && entry.sends(),
+            floods: is_open && entry.floods() && !is_spare && !is_blocked,
+            learns: is_edge || view.is_link(port) && !view.is_cable(port) && !view.has_paths,
+            is_edge,
+            is_link: view.is_link(port) || is_pending,
+            is_cable: view.is_cable(port),
+            is_spare,
+            is_blocked,
+        }
+    }
+}
+
+impl Pipeline {
+    /// Updates the hosts at other switches. While `is_frozen` none is added; while it `keeps`, those stay that the directory lacks.
+    fn follow_directory(&mut self, cx: &Context<'_>, is_frozen: bool, keeps: bool) {
+        let Some(directory) = cx.directory else { return };
+        let elsewhere = directory.iter().filter(|host| host.dpid != cx.dpid);
+        let known = elsewhere.filter(|host| !is_frozen || self.remote.contains_key(&host.station));
+        let kept =
+            self.remote.iter().filter(|(station, _)| keeps && !directory.has_record(**station));
+        let kept = kept.map(|(station, home)| (*station, *home));
+        self.remote = known.map(|host| (host.station, host.dpid)).chain(kept).collect();
+    }
+}

@@ -1,0 +1,182 @@
+//! Follows IGMP and MLD at the edge ports of one switch, and is their querier (RFC 4541).
+
+use super::Forwarding;
+use crate::packet::ethernet::Header;
+use crate::packet::ip::{Datagram, group_address};
+use crate::packet::membership::{ALL_HOSTS, Membership, QUERY_INTERVAL_S, query};
+use crate::pipeline::floods::{Listeners, needs_membership};
+use crate::{Context, GATEWAY_MAC, Out};
+use openflow::{Action, Message, PacketOut, PortNo};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+/// The members of groups and the multicast routers, each with the time at which it expires.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Snooping {
+    members: BTreeMap<(u16, IpAddr, PortNo), Duration>,
+    routers: BTreeMap<PortNo, Duration>,
+    /// Grows when a member or a router comes or goes.
+    revision: u64,
+    /// The ports and VLANs that have had the current round of general queries.
+    asked: BTreeSet<(PortNo, u16)>,
+    next_round: Duration,
+    /// No general query is sent before this time.
+    quiet_until: Duration,
+    /// Until when a member may expire that has announced its leaving.
+    busy_until: Duration,
+}
+
+/// Two queries may be lost (RFC 3376 §8.4).
+const LIFETIME: Duration = Duration::from_secs(260);
+/// Time that hosts have for an answer to a general query, and to one for a group.
+const ANSWER_WITHIN: [Duration; 2] = [Duration::from_secs(1), Duration::from_millis(500)];
+/// How long a port keeps a group after a leave, unless another host there answers.
+const LEAVE_AFTER: Duration = Duration::from_millis(1_200);
+/// Memberships at one switch. Further joins are ignored.
+const MAX_MEMBERS: usize = 100_000;
+
+impl Snooping {
+    pub(super) fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub(super) fn is_calm(&self, now: Duration) -> bool {
+        now > self.busy_until
+    }
+
+    /// Postpones the first queries: after a planned hand-over no report is missing.
+    pub(super) fn be_quiet_until(&mut self, time: Duration) {
+        self.quiet_until = time;
+    }
+
+    /// Takes over what an earlier owner has installed.
+    pub(super) fn adopt(&mut self, listeners: Listeners, now: Duration) {
+        for ((vlan, group), ports) in listeners.members {
+            for port in ports {
+                self.members.entry((vlan, group, port)).or_insert(now + LIFETIME);
+            }
+        }
+        self.routers.extend(listeners.routers.into_iter().map(|port| (port, now + LIFETIME)));
+        self.revision += 1;
+    }
+
+    pub(super) fn listeners(&self) -> Listeners {
+        let mut members = BTreeMap::<_, BTreeSet<_>>::new();
+        for &(vlan, group, port) in self.members.keys() {
+            members.entry((vlan, group)).or_default().insert(port);
+        }
+        Listeners { members, routers: self.routers.keys().copied().collect() }
+    }
+
+    /// Returns whether an edge port gets a packet that the controller floods.
+    pub(super) fn wants(&self, port: PortNo, vlan: u16, packet: &Datagram<'_>) -> bool {
+        let is_report = || matches!(Membership::parse(packet), Some(Membership::Report(_)));
+        !needs_membership(packet.destination)
+            || self.routers.contains_key(&port)
+            || self.members.contains_key(&(vlan, packet.destination, port)) && !is_report()
+    }
+
+    /// Forgets a port that is down, or has other VLANs now.
+    pub(super) fn forget_port(&mut self, port: PortNo) {
+        self.asked.retain(|(asked, _)| *asked != port);
+        self.retain(|at, _| at != port);
+    }
+
+    pub(super) fn expire(&mut self, now: Duration) {
+        self.retain(|_, expires_at| now < expires_at);
+    }
+
+    fn retain(&mut self, stays: impl Fn(PortNo, Duration) -> bool) {
+        let before = self.members.len() + self.routers.len();
+        self.members.retain(|(.., port), expires_at| stays(*port, *expires_at));
+        self.routers.retain(|port, expires_at| stays(*port, *expires_at));
+        self.revision += (before - self.members.len() - self.routers.len()) as u64;
+    }
+}
+
+impl Forwarding {
+    /// Learns from a frame, if it is a query or a report.
+    pub(super) fn snoop(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        frame: &[u8],
+        port: PortNo,
+        out: &mut dyn Out,
+    ) {
+        let Some(packet) = Datagram::of(header, frame) else { return };
+        let (now, vlan, is_edge) = (self.now, header.vlan, !self.view.is_link(port));
+        match Membership::parse(&packet) {
+            Some(Membership::Query) => {
+                let is_new =
+                    is_edge && self.snooping.routers.insert(port, now + LIFETIME).is_none();
+                self.snooping.revision += u64::from(is_new);
+                let group = packet.destination;
+                let members = self
+                    .snooping
+                    .members
+                    .range((vlan, group, PortNo(0))..=(vlan, group, PortNo::ANY));
+                // The switch cannot tell an IGMP query for one group from a report, which members must not get.
+                for ((.., member), _) in members.filter(|_| group.is_ipv4()) {
+                    self.ask(cx, *member, vlan, group, out);
+                }
+            }
+            Some(Membership::Report(groups)) if is_edge => {
+                for (group, joins) in
+                    groups.into_iter().filter(|(group, _)| needs_membership(*group))
+                {
+                    let all = &mut self.snooping;
+                    let has_room = all.members.len() < MAX_MEMBERS;
+                    match all.members.get_mut(&(vlan, group, port)) {
+                        Some(expires_at) if joins => *expires_at = now + LIFETIME,
+                        Some(expires_at) => {
+                            *expires_at = (now + LEAVE_AFTER).min(*expires_at);
+                            all.busy_until = now + 2 * LEAVE_AFTER;
+                            self.ask(cx, port, vlan, group, out);
+                        }
+                        None if joins && has_room => {
+                            all.members.insert((vlan, group, port), now + LIFETIME);
+                            all.revision += 1;
+                        }
+                        None => {}
+                    }
+                }
+            }
+            Some(Membership::Report(_)) | None => {}
+        }
+    }
+
+    /// Sends the general queries that are due: by each edge port, without a tag and in the VLANs of its hosts.
+    pub(super) fn query_members(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        if self.now < self.snooping.quiet_until {
+            return;
+        }
+        if self.now >= self.snooping.next_round {
+            self.snooping.next_round = self.now + Duration::from_secs(QUERY_INTERVAL_S.into());
+            self.snooping.asked.clear();
+        }
+        let ports =
+            cx.ports.up().filter(|(entry, since)| entry.floods() && self.is_settled(*since));
+        let native = ports.filter_map(|(entry, _)| {
+            Some((entry.port.port_no, cx.vlans.enter(entry.port.port_no, None)?))
+        });
+        let all = native.chain(self.hosts.iter().map(|(station, host)| (host.port, station.vlan)));
+        let due = all.filter(|it| {
+            !self.snooping.asked.contains(it) && !self.view.is_link(it.0) && self.is_edge(it.0)
+        });
+        for (port, vlan) in due.collect::<BTreeSet<_>>() {
+            self.snooping.asked.insert((port, vlan));
+            ALL_HOSTS.into_iter().for_each(|all| self.ask(cx, port, vlan, all, out));
+        }
+    }
+
+    fn ask(&self, cx: &Context<'_>, port: PortNo, vlan: u16, group: IpAddr, out: &mut dyn Out) {
+        let Some(tag) = self.tag_at(cx, port, vlan) else { return };
+        let (ethertype, packet) =
+            query(group, ANSWER_WITHIN[usize::from(!ALL_HOSTS.contains(&group))]).encode();
+        let frame = Header { dst: group_address(group), src: GATEWAY_MAC, tag, vlan, ethertype }
+            .frame(&packet);
+        out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], frame.into())));
+    }
+}

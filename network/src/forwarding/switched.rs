@@ -1,0 +1,95 @@
+//! Packet-ins of a switch that forwards by itself: copies to learn from, and the few frames that it leaves to the controller.
+//!
+//! # Hidden loops
+//!
+//! The controller does not see floods of known senders. A flood that returns by a loop shows its sender at another port, though, and is
+//! copied. After such a move the controller floods for the switch, with its [`LoopGuard`](super::LoopGuard), for a second or for as long
+//! as a port is suspect. A sender that was learnt from a returning frame is forgotten, so frames to it are flooded until it sends again.
+
+use super::Forwarding;
+use super::tags::with_own_tag;
+use super::unicast::Egress;
+use crate::hosts::table::Learnt;
+use crate::packet::ethernet::Header;
+use crate::packet::resolution::ArpMessage;
+use crate::{AppEvent, Context, DropReason, GATEWAY_MAC, Out};
+use openflow::{PacketIn, PortNo};
+
+impl Forwarding {
+    /// Handles a frame without installing a flow for it. The switch has forwarded it already if it `is_copy`.
+    pub(super) fn answer_without_flow(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        (packet, in_port): (&PacketIn, PortNo),
+        is_copy: bool,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let (is_switched, is_for_gateway) =
+            (self.pipeline.is_switched(), header.dst == GATEWAY_MAC);
+        let way = self.egress(cx, header, in_port);
+        let floods = way == Ok(Egress::Unknown) && !is_for_gateway;
+        if is_switched && floods {
+            self.check_flood(cx, header, &packet.data, in_port, out)?;
+        } else if !is_copy
+            && self.view.is_link(in_port)
+            && self.guard.has_passed(in_port, &packet.data, self.now)
+        {
+            return Err(DropReason::Returned);
+        }
+        let arp = cx.directory.and_then(|_| ArpMessage::parse(header, &packet.data));
+        if header.src != GATEWAY_MAC {
+            let learnt = self.learn(cx, header, in_port, arp, out);
+            if is_switched && matches!(learnt, Learnt::New | Learnt::Moved(_)) {
+                self.pipeline.note_new(cx, header.from());
+            }
+        }
+        if is_switched {
+            self.snoop(cx, header, &packet.data, in_port, out);
+        }
+        let is_gateway = is_switched && self.is_edge(in_port);
+        if is_copy || is_gateway && Self::resolves_gateway(cx, header, arp, in_port, out) {
+            return Ok(());
+        }
+        if is_for_gateway {
+            return is_gateway
+                .then(|| self.route(cx, header, &packet.data, out))
+                .ok_or(DropReason::Reserved);
+        }
+        match way? {
+            Egress::Flow(port) | Egress::Once(port) => {
+                self.forward_once(cx, header, packet, in_port, port, out)
+            }
+            // Other switches may have flooded it without the controller, so no guard would know it.
+            Egress::Unknown if self.view.silent.contains(&in_port) => Err(DropReason::Blocked),
+            Egress::Unknown => self.flood(cx, header, packet, in_port, out),
+        }
+    }
+
+    /// Refuses a flooded frame that has returned, and has the controller flood if it may have.
+    fn check_flood(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        frame: &[u8],
+        in_port: PortNo,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let (sender, frame) = (header.from(), with_own_tag(header, frame));
+        let (local, known) = (self.hosts.find(sender), cx.directory.and_then(|it| it.find(sender)));
+        let was_at = local.map(|port| (cx.dpid, port)).or(known.map(|it| it.place()));
+        if self.is_edge(in_port) && was_at.is_some_and(|place| place != (cx.dpid, in_port)) {
+            self.pipeline.note_move(sender, self.now);
+        }
+        let has_moved = self.pipeline.has_moved(sender, self.now);
+        let circulates = has_moved && self.guard.is_repeat(in_port, &frame, self.now);
+        if !circulates && self.guard.may_flood(cx.dpid, in_port, &frame, self.now) {
+            return Ok(());
+        }
+        if has_moved && local == Some(in_port) {
+            self.hosts.forget(sender);
+            out.tell(AppEvent::Unplugged(vec![sender]));
+        }
+        Err(DropReason::Returned)
+    }
+}

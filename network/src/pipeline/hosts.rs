@@ -1,0 +1,99 @@
+//! The stages of known unicast: one flow for each receiver, and one for each sender at this switch.
+//!
+//! Switches learn of a new host at different times. Meanwhile one may flood a frame, and others send its copies to the host by several
+//! paths. The host's own switch knows it first, and for a while has the controller pass each frame from a link once.
+
+use super::registers::{ARGUMENT, Flag, set_port};
+use super::{Flows, Layout, Section, Stage, nicira, short};
+use crate::policy::cube::Cube;
+use crate::policy::rules::digest;
+use crate::{GATEWAY_MAC, Station};
+use openflow::nicira::{Bundle, Subfield};
+use openflow::{Action, Dpid, NiciraAction, PortNo, key};
+use std::collections::BTreeMap;
+
+/// A host at this switch.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct Local {
+    pub(crate) station: Station,
+    pub(crate) port: PortNo,
+    /// Whether it was seen lately. If not, its next frame is copied, which shows that it is still there.
+    pub(crate) is_fresh: bool,
+    /// Whether other switches may not know it yet.
+    pub(crate) is_new: bool,
+}
+
+/// The priority of a host's flows.
+pub(super) const HOST: u16 = 100;
+/// Lifetime of a flow that needs the controller, in seconds: it must go if the controller does.
+pub(super) const NEEDS_CONTROLLER_S: u16 = 3;
+/// `NX_BD_ALG_HRW` and `NX_HASH_FIELDS_ETH_SRC`.
+const HIGHEST_RANDOM_WEIGHT: u16 = 1;
+const BY_SENDER: u16 = 0;
+
+pub(crate) fn compile(
+    at: Layout,
+    local: impl Iterator<Item = Local>,
+    remote: &BTreeMap<Station, Dpid>,
+) -> Section {
+    let mut flows = Flows::default();
+    let to =
+        |station: Station| Cube::any().with(key::ETH_DST, station.address).in_vlan(station.vlan);
+    for Local { station, port, is_fresh, is_new } in local {
+        if is_new {
+            let frames = to(station).with_flag(Flag::Link, true).with_flag(Flag::Routed, false);
+            let flow = at.flow(
+                Stage::Destination,
+                HOST + 1,
+                &frames,
+                [Action::output(PortNo::CONTROLLER)],
+            );
+            flows.add(flow.with_hard_timeout(NEEDS_CONTROLLER_S));
+        }
+        let actions = at.leave().into_iter().chain([set_port(port), at.run(Stage::Egress)]);
+        flows.add(at.flow(Stage::Destination, HOST, &to(station), actions));
+        if is_fresh {
+            let frames = Cube::any().with(key::IN_PORT, port).with(key::ETH_SRC, station.address);
+            flows.add(at.flow(
+                Stage::Source,
+                HOST,
+                &frames.in_vlan(station.vlan),
+                [at.run(Stage::Destination)],
+            ));
+        }
+    }
+    for (station, home) in remote {
+        let actions = [Action::set_field(key::METADATA, home.0), at.run(Stage::Path)];
+        flows.add(at.flow(Stage::Destination, HOST, &to(*station), actions));
+    }
+    // Replies to the gateway's requests, and to checks of addresses.
+    let ours = Cube::any().with(key::ETH_DST, GATEWAY_MAC);
+    flows.add(at.flow(Stage::Destination, 200, &ours, [at.run(Stage::Copy)]));
+    flows.add(at.flow(Stage::Destination, 0, &Cube::any(), [at.run(Stage::Flood)]));
+    flows.finish()
+}
+
+/// Returns the next hops from `dpid` to each other switch. Among several, the switch leaves out those that are down by itself.
+pub(crate) fn paths<'a>(
+    at: Layout,
+    dpid: Dpid,
+    routes: impl Iterator<Item = (Dpid, &'a [PortNo])>,
+) -> Section {
+    let mut flows = Flows::default();
+    for (to, ports) in routes {
+        let choose = match ports {
+            [port] => set_port(*port),
+            _ => {
+                let (members, basis) =
+                    (ports.iter().copied().map(short).collect(), digest(&(dpid, to)) as u16);
+                let bundle =
+                    Bundle { algorithm: HIGHEST_RANDOM_WEIGHT, fields: BY_SENDER, basis, members };
+                nicira(NiciraAction::BundleLoad { bundle, target: Subfield::all(ARGUMENT) })
+            }
+        };
+        let actions = at.leave().into_iter().chain([choose, at.run(Stage::Egress)]);
+        flows.add(at.flow(Stage::Path, 1, &Cube::any().with(key::METADATA, to.0), actions));
+    }
+    flows.add(at.flow(Stage::Path, 0, &Cube::any(), [at.run(Stage::Flood)]));
+    flows.finish()
+}

@@ -1,0 +1,221 @@
+//! Baton's fixed pipeline on Open vSwitch: pure functions that compile the policy and the state of a switch to flows.
+//!
+//! ```text
+//!  table 0 ──unchecked──> Vlan, Mark, Track ──> Select ──> Rules ──allowed──┐        with rules
+//!     │ <───────────────────────────────────────────────────────────────────┘
+//!     │ users' flows
+//!  table miss ──> Port ──> Source ──> Destination ──> Path ──> Egress                switched mode
+//!                                       │   ^  └────> Flood ──> Outputs
+//!                                       └> Route
+//! ```
+//!
+//! Rules come before users' flows, unless those have a priority of 60,000 or more. A frame is unchanged until it leaves, so users' flows
+//! and the controller see it as it came; its VLAN is in a register. `Copy` and `Tag` are called just before a frame leaves.
+//!
+//! The stages take the highest 15 tables in a row that no declared flow uses. A flow's cookie is a digest of all of it, so the
+//! [installer](installer) compares cookies only:
+//!
+//! ```text
+//! | 0xba02 16 | stage 4 | digest 44 |
+//! ```
+//!
+//! Other switches get their rules as flows of table 0 ([`flat`]).
+
+pub mod flat;
+pub(crate) mod floods;
+pub(crate) mod found;
+pub(crate) mod hosts;
+pub(crate) mod installer;
+pub(crate) mod ports;
+pub(crate) mod registers;
+pub(crate) mod routes;
+pub(crate) mod rules;
+
+pub use rules::rule_at;
+
+use crate::declared::{Setup, cookie};
+use crate::policy::cube::Cube;
+use crate::policy::rules::digest;
+use openflow::nicira::{ControllerProperty, ShortPort};
+use openflow::{Action, FlowMod, FlowModFlags, MeterId, NiciraAction, PortNo, TableId};
+use std::sync::Arc;
+
+/// What a flow of the pipeline does. Each stage but the first has a table of its own.
+#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub enum Stage {
+    /// Leads from table 0, or from the table of Baton's forwarding, into the pipeline.
+    Entry,
+    /// Finds a frame's VLAN for the rules.
+    Vlan,
+    /// Marks control packets, and frames that the same rules have passed at a neighbour.
+    Mark,
+    /// Looks up a packet's connection.
+    Track,
+    /// Chooses the list of rules that is in force.
+    Select,
+    /// The rules.
+    Rules,
+    /// Admits a frame by its port and VLAN.
+    Port,
+    /// Decides whether the controller gets a copy.
+    Source,
+    /// Finds the receiver.
+    Destination,
+    /// Routes between VLANs.
+    Route,
+    /// Chooses the next hop to another switch.
+    Path,
+    /// Decides who gets a frame without one known receiver.
+    Flood,
+    /// Sends a frame by many ports.
+    Outputs,
+    /// Sends the copy to the controller.
+    Copy,
+    /// Gives a frame the tag of its VLAN.
+    Tag,
+    /// Sends a frame by one port, if that is in its VLAN.
+    Egress,
+}
+
+/// Where the pipeline is at one switch.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub(crate) struct Layout {
+    /// The table of [`Stage::Vlan`].
+    first: u8,
+    /// The table in which forwarding begins.
+    own: TableId,
+    has_meters: bool,
+    has_standard_copy: bool,
+}
+
+/// Flows that are computed together.
+pub(crate) type Section = Arc<[FlowMod]>;
+
+/// A section while it is written.
+#[derive(Debug, Default)]
+pub(crate) struct Flows(Vec<FlowMod>);
+
+/// The meter of what the pipeline sends to the controller, and its packets a second.
+pub(crate) const COPY_METER: (MeterId, u32) = (MeterId(0xba71), 5_000);
+/// The meter of floods, which limits a storm until the controller has found its loop.
+pub(crate) const FLOOD_METER: (MeterId, u32) = (MeterId(0xba72), 20_000);
+/// The highest table that Open vSwitch gives to controllers.
+const LAST_TABLE: u8 = 253;
+const DIGEST_BITS: u32 = 44;
+
+impl Stage {
+    const ALL: [Self; 16] = [
+        Self::Entry,
+        Self::Vlan,
+        Self::Mark,
+        Self::Track,
+        Self::Select,
+        Self::Rules,
+        Self::Port,
+        Self::Source,
+        Self::Destination,
+        Self::Route,
+        Self::Path,
+        Self::Flood,
+        Self::Outputs,
+        Self::Copy,
+        Self::Tag,
+        Self::Egress,
+    ];
+
+    /// Returns the stage of the flow with this cookie, if it belongs to the pipeline.
+    #[inline]
+    pub fn of(cookie: u64) -> Option<Self> {
+        (cookie & cookie::MASK == cookie::PIPELINE)
+            .then(|| Self::ALL[(cookie >> DIGEST_BITS) as usize & 0xf])
+    }
+
+    /// Returns its name, for people.
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+}
+
+impl Layout {
+    pub(crate) fn new(setup: &Setup, has_meters: bool) -> Self {
+        let span = Stage::ALL.len() as u8 - 2;
+        let is_taken =
+            |table| table == setup.table.0 || setup.flows.tables.contains(&TableId(table));
+        let highest = LAST_TABLE - span;
+        let free = (1..=highest).rev().find(|first| !(*first..=first + span).any(is_taken));
+        Self {
+            first: free.unwrap_or(highest),
+            own: setup.table,
+            has_meters,
+            has_standard_copy: setup.has_standard_copy,
+        }
+    }
+
+    /// Returns a flow of a stage, which lacks its cookie until it is in [`Flows`].
+    fn flow(
+        self,
+        stage: Stage,
+        priority: u16,
+        fields: &Cube,
+        actions: impl IntoIterator<Item = Action>,
+    ) -> FlowMod {
+        let flow = FlowMod::add().with_table(self.table(stage)).with_priority(priority);
+        let actions: Vec<Action> = actions.into_iter().map(|it| self.in_version(it)).collect();
+        let flow = if actions.is_empty() { flow } else { flow.with_actions(actions) };
+        let cookie = cookie::PIPELINE | (stage as u64) << DIGEST_BITS;
+        flow.with_match(fields.to_match())
+            .with_cookie(cookie)
+            .with_flags(FlowModFlags::SEND_FLOW_REM)
+    }
+
+    /// Returns an action as the switch's version of OpenFlow has it.
+    fn in_version(self, action: Action) -> Action {
+        self.has_standard_copy.then(|| registers::standard(&action)).flatten().unwrap_or(action)
+    }
+
+    fn table(self, stage: Stage) -> TableId {
+        TableId(if stage == Stage::Entry { 0 } else { self.first + (stage as u8 - 1) })
+    }
+
+    /// Returns the action that runs a stage, and then returns.
+    pub(crate) fn run(self, stage: Stage) -> Action {
+        resubmit(self.table(stage))
+    }
+
+    /// Returns the actions that prepare a frame for leaving.
+    fn leave(self) -> [Action; 2] {
+        [self.run(Stage::Copy), self.run(Stage::Tag)]
+    }
+
+    /// Returns the action that sends a frame to the controller, at a limited rate.
+    fn ask_controller(self) -> Action {
+        if !self.has_meters {
+            return Action::output(PortNo::CONTROLLER);
+        }
+        nicira(NiciraAction::Controller2(vec![ControllerProperty::MeterId(COPY_METER.0.0)]))
+    }
+}
+
+impl Flows {
+    fn add(&mut self, mut flow: FlowMod) {
+        flow.cookie |= digest(&flow) >> (64 - DIGEST_BITS);
+        self.0.push(flow);
+    }
+
+    fn finish(self) -> Section {
+        self.0.into()
+    }
+}
+
+fn nicira(action: NiciraAction) -> Action {
+    Action::Nicira(Box::new(action))
+}
+
+pub(crate) fn resubmit(table: TableId) -> Action {
+    nicira(NiciraAction::ResubmitTable { in_port: short(PortNo::IN_PORT), table })
+}
+
+/// Returns a port's number in the 16 bits that Open vSwitch has for it.
+fn short(port: PortNo) -> ShortPort {
+    ShortPort(port.0 as u16)
+}

@@ -1,0 +1,190 @@
+//! The stages that depend on a switch's ports: what comes in by each, and what leaves by it.
+
+use super::registers::{self, ARGUMENT, Flag, set_flag, set_forwarding_flags, set_vlan};
+use super::{Flows, Layout, Section, Stage, short};
+use crate::declared::Setup;
+use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
+use crate::packet::ethernet::{EXPERIMENTAL, LLDP};
+use crate::policy::cube::Cube;
+use crate::policy::rules::parse::in_vlan;
+use crate::policy::rules::selector::control_packets;
+use crate::{GATEWAY_MAC, PortVlans, Vlans};
+use openflow::{Action, MacAddr, PortNo, key};
+
+/// What a port that is up does.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub(crate) struct Role {
+    pub(crate) port: PortNo,
+    /// Whether it carries hosts' frames in. It does not while it is probed, or if another port serves its segment.
+    pub(crate) receives: bool,
+    /// Whether it carries them out.
+    pub(crate) sends: bool,
+    /// Whether floods leave by it.
+    pub(crate) floods: bool,
+    /// Whether hosts are learnt at it.
+    pub(crate) learns: bool,
+    /// Whether this switch alone serves the hosts behind it.
+    pub(crate) is_edge: bool,
+    /// Whether another switch is behind it.
+    pub(crate) is_link: bool,
+    /// Whether it is a cable, which carries every VLAN.
+    pub(crate) is_cable: bool,
+    /// Whether it is a link outside the tree, from which nothing is flooded.
+    pub(crate) is_spare: bool,
+    /// Whether floods have come back by it.
+    pub(crate) is_blocked: bool,
+}
+
+/// Priorities of [`Stage::Port`].
+pub(super) const ECHO: u16 = 400;
+const DISCOVERY: u16 = 300;
+const RESERVED: u16 = 200;
+pub(super) const ADMITTED: u16 = 100;
+
+impl Role {
+    pub(super) fn settings<'a>(&self, vlans: &'a Vlans) -> Option<&'a PortVlans> {
+        vlans.of(self.port).filter(|_| !self.is_cable)
+    }
+
+    pub(super) fn frames(&self) -> Cube {
+        Cube::any().with(key::IN_PORT, self.port)
+    }
+}
+
+/// Returns the flows of the ports, the flows that never change, and the entry of switched forwarding.
+pub(crate) fn compile(at: Layout, setup: &Setup, roles: &[Role], vlans: &Vlans) -> Section {
+    let mut flows = Flows::default();
+    add_reserved(at, &mut flows);
+    for role in roles {
+        if role.is_link {
+            let request =
+                role.frames().with(key::ETH_TYPE, EXPERIMENTAL).with(key::ETH_DST, ECHO_REQUEST);
+            let echo =
+                [Action::set_field(key::ETH_DST, ECHO_REPLY), Action::output(PortNo::IN_PORT)];
+            flows.add(at.flow(Stage::Port, ECHO, &request, echo));
+        }
+        if role.receives {
+            add_ingress(at, role, role.settings(vlans), &mut flows);
+        }
+        if role.sends {
+            add_egress(at, role.port, role.settings(vlans), &mut flows);
+        }
+    }
+    add_source(at, &mut flows);
+    add_leaving(at, &mut flows);
+    if !setup.flows.misses.contains(&at.own) {
+        flows.add(at.flow(Stage::Entry, 0, &Cube::any(), [at.run(Stage::Port)]).with_table(at.own));
+    }
+    flows.finish()
+}
+
+fn add_reserved(at: Layout, flows: &mut Flows) {
+    for discovery in [LLDP, EXPERIMENTAL] {
+        let frames = Cube::any().with(key::ETH_TYPE, discovery);
+        flows.add(at.flow(Stage::Port, DISCOVERY, &frames, [Action::output(PortNo::CONTROLLER)]));
+    }
+    // IEEE 802.1Q §8.6.3, and senders that are groups.
+    let (link_local, mask) =
+        (MacAddr([1, 0x80, 0xc2, 0, 0, 0]), MacAddr([0xff, 0xff, 0xff, 0xff, 0xff, 0xf0]));
+    flows.add(at.flow(
+        Stage::Port,
+        RESERVED,
+        &Cube::any().with_masked(key::ETH_DST, link_local, mask),
+        [],
+    ));
+    flows.add(at.flow(
+        Stage::Port,
+        RESERVED,
+        &Cube::any().with_masked(key::ETH_SRC, GROUP, GROUP),
+        [],
+    ));
+    let ours = [
+        set_forwarding_flags([Flag::Routed]),
+        registers::vlan_from_tag(),
+        at.run(Stage::Destination),
+    ];
+    flows.add(at.flow(
+        Stage::Port,
+        ADMITTED,
+        &Cube::any().with(key::IN_PORT, PortNo::CONTROLLER),
+        ours,
+    ));
+    flows.add(at.flow(Stage::Port, 0, &Cube::any(), []));
+}
+
+/// The bit of an Ethernet address that makes it a group's.
+pub(super) const GROUP: MacAddr = MacAddr([1, 0, 0, 0, 0, 0]);
+
+fn add_ingress(at: Layout, role: &Role, settings: Option<&PortVlans>, flows: &mut Flows) {
+    let flags =
+        [(Flag::Edge, role.learns), (Flag::Link, role.is_link), (Flag::Gateway, role.is_edge)];
+    let flags =
+        set_forwarding_flags(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag));
+    let mut admit = |priority, frames: Cube, vlan: Action| {
+        let actions = [flags.clone(), vlan, at.run(Stage::Source)];
+        flows.add(at.flow(Stage::Port, priority, &role.frames().and(&frames), actions));
+    };
+    if settings.is_none_or(PortVlans::takes_all_tags) {
+        admit(ADMITTED, Cube::any(), registers::vlan_from_tag());
+    }
+    let Some(settings) = settings else { return };
+    if let Some(vlan) = settings.native() {
+        // A tag that only carries a priority names no VLAN.
+        admit(ADMITTED + 1, Cube::any().with_masked(key::VLAN_VID, 0, 0xfff), set_vlan(vlan));
+    }
+    settings.tags().for_each(|vlan| admit(ADMITTED + 1, in_vlan(vlan), set_vlan(vlan)));
+}
+
+fn add_egress(at: Layout, port: PortNo, settings: Option<&PortVlans>, flows: &mut Flows) {
+    let chosen = Cube::any().with(ARGUMENT, short(port).0.into());
+    let mut send = |priority, frames: Cube, pops: bool| {
+        let actions = pops.then_some(Action::PopVlan).into_iter().chain([Action::output(port)]);
+        flows.add(at.flow(Stage::Egress, priority, &chosen.clone().and(&frames), actions));
+    };
+    let Some(settings) = settings else { return send(1, Cube::any(), false) };
+    let untagged = settings.leaves_untagged();
+    match untagged {
+        Some(0) => send(3, Cube::any().in_vlan(0), false),
+        Some(vlan) => send(3, in_vlan(vlan), true),
+        None => {}
+    }
+    settings
+        .tags()
+        .filter(|vlan| Some(*vlan) != untagged)
+        .for_each(|vlan| send(3, in_vlan(vlan), false));
+    if settings.takes_all_tags() {
+        send(1, Cube::any(), false);
+        flows.add(at.flow(Stage::Egress, 2, &chosen.in_vlan(0), []));
+    }
+}
+
+/// Adds what [`Stage::Source`] does with senders that have no flow, and with packets that tell of addresses and groups.
+fn add_source(at: Layout, flows: &mut Flows) {
+    let (next, edge) = (at.run(Stage::Destination), Cube::any().with_flag(Flag::Edge, true));
+    let copy = [set_flag(Flag::Copy, true), next.clone()];
+    let routed =
+        |by_link| Cube::any().with(key::ETH_SRC, GATEWAY_MAC).with_flag(Flag::Link, by_link);
+    flows.add(at.flow(Stage::Source, 300, &routed(true), [next.clone()]));
+    flows.add(at.flow(Stage::Source, 300, &routed(false), []));
+    for packets in control_packets() {
+        flows.add(at.flow(Stage::Source, 200, &packets.and(&edge), copy.clone()));
+    }
+    flows.add(at.flow(Stage::Source, 1, &edge, copy));
+    flows.add(at.flow(Stage::Source, 0, &Cube::any(), [next]));
+}
+
+fn add_leaving(at: Layout, flows: &mut Flows) {
+    flows.add(at.flow(
+        Stage::Copy,
+        0,
+        &Cube::any().with_flag(Flag::Copy, true),
+        [at.ask_controller()],
+    ));
+    let tagged = Cube::any().with_masked(key::VLAN_VID, key::VLAN_PRESENT, key::VLAN_PRESENT);
+    let routed = tagged.clone().in_vlan(0).with_flag(Flag::Routed, true);
+    flows.add(at.flow(Stage::Tag, 3, &routed, [Action::PopVlan]));
+    flows.add(at.flow(Stage::Tag, 2, &Cube::any().in_vlan(0), []));
+    flows.add(at.flow(Stage::Tag, 1, &tagged, [registers::tag_from_vlan()]));
+    let push = [Action::PushVlan(crate::packet::ethernet::VLAN), registers::tag_from_vlan()];
+    flows.add(at.flow(Stage::Tag, 0, &Cube::any(), push));
+}

@@ -1,0 +1,130 @@
+//! The registers of the pipeline.
+//!
+//! | register | holds |
+//! |---|---|
+//! | `reg13` | a connection's zone, a port, or which of the [`Outputs`](super::Stage::Outputs) |
+//! | `reg14` | the list of rules that is in force |
+//! | `reg15` | bits 0 to 11: the VLAN; bit 12, for rules: whether it is not 0; the rest: [`Flag`]s |
+//! | `metadata` | the switch that the receiver is at |
+
+use super::{nicira, short};
+use crate::policy::cube::Cube;
+use openflow::nicira::{FieldOffset, RegLoad, RegMove, Subfield};
+use openflow::{Action, CopyField, Field, Key, Match, NiciraAction, PortNo, nxm};
+
+/// A bit of `reg15`.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Flag {
+    /// The frame has been sent to the rules.
+    Checked = 13,
+    /// It is ARP, neighbour discovery, IGMP or MLD.
+    Control,
+    /// The same rules have passed it at the switch that it comes from.
+    Trusted,
+    /// Hosts may be behind its port.
+    Edge,
+    /// Another switch is behind its port.
+    Link,
+    /// This switch is the gateway of the hosts behind its port.
+    Gateway,
+    /// The controller gets a copy.
+    Copy,
+    /// The gateway has routed it, or made it.
+    Routed,
+}
+
+const STATE: Key<u32> = nxm::REG15;
+pub(super) const LIST: Key<u32> = nxm::REG14;
+pub(super) const ARGUMENT: Key<u32> = nxm::REG13;
+const VLAN_BITS: u16 = 12;
+
+impl Cube {
+    pub(super) fn with_flag(self, flag: Flag, is_set: bool) -> Self {
+        self.with_masked(STATE, u32::from(is_set) << flag as u32, 1 << flag as u32)
+    }
+
+    pub(super) fn in_vlan(self, vlan: u16) -> Self {
+        self.with_state(vlan, (1 << VLAN_BITS) - 1)
+    }
+
+    /// Asks for some of the low bits of `reg15`.
+    pub(super) fn with_state(self, value: u16, mask: u16) -> Self {
+        self.with_masked(STATE, value.into(), mask.into())
+    }
+}
+
+pub(super) fn set_flag(flag: Flag, is_set: bool) -> Action {
+    load(Subfield::of(STATE, flag as u16, 1), is_set.into())
+}
+
+/// Returns the action that sets these flags of forwarding, and clears the others.
+pub(super) fn set_forwarding_flags(flags: impl IntoIterator<Item = Flag>) -> Action {
+    let (first, last) = (Flag::Edge as u16, Flag::Routed as u16);
+    let value = flags.into_iter().map(|flag| 1 << (flag as u16 - first)).sum();
+    load(Subfield::of(STATE, first, last - first + 1), value)
+}
+
+pub(super) fn set_vlan(vlan: u16) -> Action {
+    load(Subfield::of(STATE, 0, VLAN_BITS + 1), u64::from(vlan) | u64::from(vlan != 0) << VLAN_BITS)
+}
+
+/// Returns the action that takes the VLAN from the frame's tag, and whether it has one.
+pub(super) fn vlan_from_tag() -> Action {
+    copy(nxm::VLAN_TCI, STATE, VLAN_BITS + 1)
+}
+
+pub(super) fn tag_from_vlan() -> Action {
+    copy(STATE, nxm::VLAN_TCI, VLAN_BITS)
+}
+
+pub(super) fn argument_from_vlan() -> Action {
+    copy(STATE, ARGUMENT, VLAN_BITS)
+}
+
+pub(super) fn set_port(port: PortNo) -> Action {
+    Action::set_field(ARGUMENT, short(port).0.into())
+}
+
+pub(super) fn load(target: Subfield, value: u64) -> Action {
+    nicira(NiciraAction::RegLoad(RegLoad { target, value }))
+}
+
+/// Returns the action that copies the lowest bits of a field.
+pub(super) fn copy<S, T>(source: Key<S>, target: Key<T>, bits: u16) -> Action {
+    let source = FieldOffset { field: source.into(), offset: 0 };
+    let target = FieldOffset { field: target.into(), offset: 0 };
+    nicira(NiciraAction::RegMove(RegMove { bits, source, target }))
+}
+
+/// Returns the action of OpenFlow 1.5 for a load or a move, which Open vSwitch refuses in that version.
+pub(super) fn standard(action: &Action) -> Option<Action> {
+    let Action::Nicira(action) = action else { return None };
+    match **action {
+        NiciraAction::RegMove(RegMove { bits, source, target }) => {
+            Some(Action::CopyField(Box::new(CopyField { bits, source, target })))
+        }
+        NiciraAction::RegLoad(RegLoad { target: Subfield { field, offset, bits }, value }) => {
+            let octets =
+                |bits: u64| (bits << offset).to_be_bytes()[8 - usize::from(field.width)..].to_vec();
+            let mask = (bits < 8 * u16::from(field.width)).then(|| octets((1 << bits) - 1));
+            Some(Action::SetField(Box::new(Field::raw(field.id, &octets(value), mask.as_deref())?)))
+        }
+        _ => None,
+    }
+}
+
+/// Returns `reg15` in a match that a switch has sent. From OpenFlow 1.5 on, it is the low half of `xreg7`.
+fn state_in(fields: &Match) -> u32 {
+    let ids = [STATE.id(), nxm::XREG7.id()];
+    let field = fields.fields().iter().find(|field| ids.contains(&field.id()));
+    field.and_then(|field| field.value().last_chunk()).map_or(0, |low| u32::from_be_bytes(*low))
+}
+
+pub(super) fn vlan_in(fields: &Match) -> u16 {
+    state_in(fields) as u16 & ((1 << VLAN_BITS) - 1)
+}
+
+/// Returns whether the packet-in with these fields has been through the rules.
+pub(crate) fn is_checked(fields: &Match) -> bool {
+    state_in(fields) >> Flag::Checked as u32 & 1 == 1
+}

@@ -1,0 +1,209 @@
+//! Routing between VLANs: the addresses that every switch has as a gateway, and static routes.
+
+use crate::MAX_VLAN;
+use ipnet::IpNet;
+use openflow::MacAddr;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::net::IpAddr;
+
+/// An address of the gateway, with the network that it serves.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+pub struct Gateway {
+    /// The VLAN; 0 for frames without one.
+    pub vlan: u16,
+    /// The address and the length of the network's prefix.
+    pub address: IpNet,
+}
+
+/// A network that lies behind a router.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+pub struct StaticRoute {
+    /// The network.
+    pub to: IpNet,
+    /// The router, in the network of a gateway.
+    pub via: IpAddr,
+}
+
+/// All gateways and routes.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Routing {
+    /// The gateways, sorted.
+    pub gateways: Vec<Gateway>,
+    /// The static routes, sorted.
+    pub routes: Vec<StaticRoute>,
+}
+
+/// Why gateways or routes are invalid.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum NoRouting {
+    /// The text is no address of a gateway.
+    #[error(
+        "{0:?} is not an address for a gateway; expected a host's address with its prefix, like 10.0.10.1/24 or fd00:10::1/64"
+    )]
+    Address(String),
+    /// The VLAN is out of range.
+    #[error("{0} is not a VLAN id; expected 1 to 4094, or 0 for none")]
+    Vlan(u32),
+    /// The text is no network.
+    #[error("{0:?} is not a network; expected one like 192.168.0.0/16, or default")]
+    Network(String),
+    /// The text is no next hop for the network.
+    #[error("{0:?} is not a next hop; expected an address of the network's family")]
+    Via(String),
+    /// Two gateways serve the same addresses.
+    #[error("the networks of the gateways {0} and {1} overlap")]
+    Overlap(IpNet, IpNet),
+    /// Two routes, or a route and a gateway, have the same network.
+    #[error("{0} has two routes")]
+    Twice(IpNet),
+    /// No gateway reaches the next hop.
+    #[error("the route {0} needs a gateway in the network of its next hop, with another address")]
+    Unreachable(StaticRoute),
+    /// There are too many.
+    #[error("more than {MAX_GATEWAYS} gateways, or more than {MAX_ROUTES} routes")]
+    TooMany,
+}
+
+/// The Ethernet address of every gateway at every switch.
+pub const GATEWAY_MAC: MacAddr = MacAddr([0x02, 0xba, 0x70, 0, 0, 1]);
+/// Gateways: both families for each VLAN.
+pub const MAX_GATEWAYS: usize = 8_192;
+/// Static routes.
+pub const MAX_ROUTES: usize = 10_000;
+
+impl Gateway {
+    /// Reads an address like `10.0.10.1/24`.
+    pub fn read(address: &str, vlan: u32) -> Result<Self, NoRouting> {
+        let is_host = |it: &IpNet| {
+            let spare = it.max_prefix_len() - it.prefix_len();
+            let is_end = it.addr() == it.network() || it.addr() == it.broadcast();
+            let is_link_local = matches!(it.addr(), IpAddr::V6(it) if it.is_unicast_link_local());
+            it.prefix_len() > 0
+                && spare > 0
+                && (spare == 1 || !is_end)
+                && !it.addr().is_multicast()
+                && !is_link_local
+        };
+        let read = address.trim().parse().ok().filter(is_host);
+        let address = read.ok_or_else(|| NoRouting::Address(address.to_owned()))?;
+        let number = u16::try_from(vlan).ok().filter(|vlan| *vlan <= MAX_VLAN);
+        Ok(Self { address, vlan: number.ok_or(NoRouting::Vlan(vlan))? })
+    }
+}
+
+impl StaticRoute {
+    /// Reads a network, an address or `default`, and its next hop.
+    pub fn read(to: &str, via: &str) -> Result<Self, NoRouting> {
+        let wrong_hop = || NoRouting::Via(via.to_owned());
+        let hop: IpAddr = via.trim().parse().map_err(|_| wrong_hop())?;
+        let network = match to.trim() {
+            it if it.eq_ignore_ascii_case("default") => IpNet::new(hop, 0).ok(),
+            it => it.parse().or_else(|_| it.parse::<IpAddr>().map(IpNet::from)).ok(),
+        };
+        let to = network.ok_or_else(|| NoRouting::Network(to.to_owned()))?.trunc();
+        (to.addr().is_ipv4() == hop.is_ipv4())
+            .then_some(Self { to, via: hop })
+            .ok_or_else(wrong_hop)
+    }
+}
+
+impl Routing {
+    /// Checks that every address has at most one way, and that every next hop can be reached.
+    pub fn check(&self) -> Result<(), NoRouting> {
+        if self.gateways.len() > MAX_GATEWAYS || self.routes.len() > MAX_ROUTES {
+            return Err(NoRouting::TooMany);
+        }
+        let mut networks: Vec<IpNet> = self.gateways.iter().map(|it| it.address).collect();
+        networks.sort_unstable_by_key(IpNet::trunc);
+        if let Some(pair) = networks.windows(2).find(|pair| pair[0].contains(&pair[1])) {
+            return Err(NoRouting::Overlap(pair[0], pair[1]));
+        }
+        let mut all: Vec<IpNet> = networks.iter().map(IpNet::trunc).collect();
+        all.extend(self.routes.iter().map(|route| route.to));
+        all.sort_unstable();
+        if let Some(pair) = all.windows(2).find(|pair| pair[0] == pair[1]) {
+            return Err(NoRouting::Twice(pair[0]));
+        }
+        let is_lost = |route: &&StaticRoute| {
+            self.gateway_of(route.via).is_none_or(|it| it.address.addr() == route.via)
+        };
+        self.routes.iter().find(is_lost).map_or(Ok(()), |route| Err(NoRouting::Unreachable(*route)))
+    }
+
+    /// Returns the gateway whose network has this address.
+    pub fn gateway_of(&self, address: IpAddr) -> Option<Gateway> {
+        self.gateways.iter().copied().find(|gateway| gateway.address.contains(&address))
+    }
+
+    /// Returns the gateways of a VLAN.
+    pub fn in_vlan(&self, vlan: u16) -> &[Gateway] {
+        let first = self.gateways.partition_point(|gateway| gateway.vlan < vlan);
+        &self.gateways[first..self.gateways.partition_point(|gateway| gateway.vlan <= vlan)]
+    }
+
+    /// Returns the neighbour that takes packets for `address`, and the gateway in its network.
+    pub fn next_hop(&self, address: IpAddr) -> Option<(IpAddr, Gateway)> {
+        let routes = self.routes.iter().filter(|route| route.to.contains(&address));
+        let direct = self.gateway_of(address).map(|it| (it.address.prefix_len(), address));
+        let hops = routes.map(|route| (route.to.prefix_len(), route.via)).chain(direct);
+        let (_, hop) = hops.max()?;
+        Some((hop, self.gateway_of(hop)?))
+    }
+}
+
+impl fmt::Display for Gateway {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in VLAN {}", self.address, self.vlan)
+    }
+}
+
+impl fmt::Display for StaticRoute {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} via {}", self.to, self.via)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn routing(gateways: &[(&str, u32)], routes: &[(&str, &str)]) -> Result<Routing, NoRouting> {
+        let gateways =
+            gateways.iter().map(|(it, vlan)| Gateway::read(it, *vlan)).collect::<Result<_, _>>()?;
+        let routes =
+            routes.iter().map(|(to, via)| StaticRoute::read(to, via)).collect::<Result<_, _>>()?;
+        let routing = Routing { gateways, routes };
+        routing.check().map(|()| routing)
+    }
+
+    #[test]
+    fn the_longest_prefix_decides() {
+        let routes = [("default", "10.0.1.9"), ("10.0.2.128/25", "10.0.1.8")];
+        let routing = routing(&[("10.0.1.1/24", 10), ("10.0.2.1/24", 20)], &routes).unwrap();
+        let hop = |to: &str| {
+            routing.next_hop(to.parse().unwrap()).map(|(hop, it)| format!("{hop} {}", it.vlan))
+        };
+        assert_eq!(hop("10.0.2.5").unwrap(), "10.0.2.5 20");
+        assert_eq!(hop("10.0.2.200").unwrap(), "10.0.1.8 10");
+        assert_eq!(hop("8.8.8.8").unwrap(), "10.0.1.9 10");
+        assert_eq!(hop("fd00::1"), None);
+    }
+
+    #[test]
+    fn mistakes_are_explained() {
+        let one = ("10.0.1.1/24", 10);
+        for (read, why) in [
+            (routing(&[("10.0.1.1", 10)], &[]), "with its prefix"),
+            (routing(&[("10.0.1.0/24", 10)], &[]), "a host's address"),
+            (routing(&[("10.0.1.1/24", 4_095)], &[]), "not a VLAN id"),
+            (routing(&[one, ("10.0.0.1/16", 20)], &[]), "overlap"),
+            (routing(&[one], &[("10.0.1.0/24", "10.0.1.2")]), "two routes"),
+            (routing(&[one], &[("default", "10.9.9.9")]), "needs a gateway"),
+            (routing(&[one], &[("fd00::/8", "10.0.1.2")]), "not a next hop"),
+        ] {
+            let error = read.unwrap_err().to_string();
+            assert!(error.contains(why), "{error}");
+        }
+    }
+}

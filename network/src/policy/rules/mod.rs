@@ -1,0 +1,208 @@
+//! Access rules: lists of them, their text, and which packets they match.
+//!
+//! ```text
+//!   Rule (text) ──parse──> Selector (sets of packets) ──> flows of the pipeline, warnings, checks of expectations
+//! ```
+//!
+//! The first rule that matches a packet decides.
+
+mod names;
+pub(crate) mod parse;
+pub(crate) mod search;
+pub(crate) mod selector;
+#[cfg(test)]
+pub(crate) mod tests;
+mod warnings;
+
+pub use names::{Sets, check_set};
+pub use parse::NoRule;
+pub use warnings::Warning;
+
+use openflow::ofctl::Ports;
+use selector::{PortName, Selector};
+use serde::{Deserialize, Serialize};
+use siphasher::sip::SipHasher13;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+
+/// One access rule.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Rule {
+    /// What happens to its packets.
+    pub verdict: Verdict,
+    /// Which packets, like `tcp,tp_dst=23` or `from=admins,tcp=ssh|8000-8080`.
+    pub text: String,
+}
+
+/// What a rule does with its packets.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Verdict {
+    /// They are dropped.
+    Deny,
+    /// They pass.
+    Allow,
+    /// They pass, and so do their replies.
+    AllowStateful,
+}
+
+/// The rules of a switch, in order.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct RuleList {
+    /// The rules.
+    pub rules: Vec<Rule>,
+    /// Whether packets that match no rule are dropped. ARP, neighbour discovery, IGMP and MLD still pass.
+    pub denies_by_default: bool,
+}
+
+/// A list whose texts are parsed. A default of deny is its last rule.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct ParsedList {
+    pub(crate) rules: Vec<ParsedRule>,
+    /// Differs when the meaning does.
+    pub(crate) digest: u64,
+}
+
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub(crate) struct ParsedRule {
+    pub(crate) verdict: Verdict,
+    pub(crate) selector: Selector,
+    /// What a stateful rule writes into its connections. It changes with the rule, and with the earlier denies that overlap it.
+    pub(crate) mark: u32,
+}
+
+/// Why a list is invalid.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum NoList {
+    /// A rule is invalid.
+    #[error("rule {number} ({text:?}): {why}")]
+    Rule {
+        /// Its place, from 1.
+        number: usize,
+        /// The start of its text.
+        text: String,
+        /// What is wrong.
+        why: NoRule,
+    },
+    /// It has too many rules.
+    #[error("{0} rules; the maximum is {MAX_RULES}")]
+    TooManyRules(usize),
+    /// Its rules take too many flows.
+    #[error(
+        "the rules take more than {MAX_RULE_FLOWS} flows at a switch; next: use networks in place of single addresses"
+    )]
+    TooManyFlows,
+}
+
+/// Rules in one list.
+pub const MAX_RULES: usize = 20_000;
+/// Flows that one list may take at a switch.
+pub const MAX_RULE_FLOWS: usize = 200_000;
+/// Characters of a wrong text that an error repeats.
+const MAX_SHOWN: usize = 80;
+
+impl Verdict {
+    /// Returns whether its packets pass.
+    pub fn allows(self) -> bool {
+        self != Self::Deny
+    }
+}
+
+impl Rule {
+    /// Checks the text alone; a set that it names need not exist.
+    pub fn check(&self) -> Result<(), NoRule> {
+        parse::check(&self.text)
+    }
+}
+
+impl RuleList {
+    /// Returns whether every packet passes for want of rules.
+    pub fn is_empty(&self) -> bool {
+        self.rules.is_empty() && !self.denies_by_default
+    }
+
+    /// Returns whether a rule is stateful.
+    pub fn is_stateful(&self) -> bool {
+        self.rules.iter().any(|rule| rule.verdict == Verdict::AllowStateful)
+    }
+
+    /// Returns the rules, with a default of deny as the last.
+    pub fn with_default(&self) -> impl Iterator<Item = Rule> {
+        let last =
+            self.denies_by_default.then(|| Rule { verdict: Verdict::Deny, text: "all".into() });
+        self.rules.iter().cloned().chain(last)
+    }
+
+    /// Returns whether `other` denies all that this list does, by having the same rules after further denies.
+    ///
+    /// Denies for ports that this list begins with do not count: a switch applies those whatever its neighbour has done.
+    pub fn is_covered_by(&self, other: &Self) -> bool {
+        let is_for_port = |rule: &&Rule| !rule.verdict.allows() && parse::names_ports(&rule.text);
+        let ours = &self.rules[self.rules.iter().take_while(is_for_port).count()..];
+        let Some(more) = other.rules.strip_suffix(ours) else { return false };
+        self.denies_by_default == other.denies_by_default
+            && more.iter().all(|rule| !rule.verdict.allows())
+    }
+
+    /// Parses every rule.
+    pub fn parse(&self, sets: &Sets) -> Result<ParsedList, NoList> {
+        if self.rules.len() > MAX_RULES {
+            return Err(NoList::TooManyRules(self.rules.len()));
+        }
+        let (mut rules, mut flows) = (Vec::<ParsedRule>::new(), 0);
+        for (Rule { verdict, text }, number) in self.with_default().zip(1..) {
+            let selector = parse::selector(&text, sets).map_err(|why| NoList::Rule {
+                number,
+                text: text.chars().take(MAX_SHOWN).collect(),
+                why,
+            })?;
+            flows += selector.size();
+            if flows > MAX_RULE_FLOWS {
+                return Err(NoList::TooManyFlows);
+            }
+            let mark = if verdict == Verdict::AllowStateful { mark(&selector, &rules) } else { 0 };
+            rules.push(ParsedRule { verdict, selector, mark });
+        }
+        Ok(ParsedList { digest: digest(&rules), rules })
+    }
+}
+
+impl ParsedList {
+    /// Returns the first rule that names only ports which a switch does not have, by its index, and one of these names.
+    pub fn missing_port(&self, ports: &dyn Ports) -> Option<(usize, &str)> {
+        let mut rules = self.rules.iter().map(|rule| &rule.selector).enumerate();
+        let (index, selector) =
+            rules.find(|(_, it)| it.ports_at(ports).is_some_and(|found| found.is_empty()))?;
+        selector.ports.iter().find_map(|port| {
+            if let PortName::Name(name) = port { Some((index, &**name)) } else { None }
+        })
+    }
+
+    /// Returns whether a rule is stateful.
+    pub(crate) fn is_stateful(&self) -> bool {
+        self.rules.iter().any(|rule| rule.verdict == Verdict::AllowStateful)
+    }
+}
+
+impl fmt::Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.verdict {
+            Verdict::Deny => write!(f, "deny {}", self.text),
+            Verdict::Allow => write!(f, "allow {}", self.text),
+            Verdict::AllowStateful => write!(f, "allow {} (stateful)", self.text),
+        }
+    }
+}
+
+/// Returns a mark that is not 0, which connections without a mark have.
+fn mark(selector: &Selector, earlier: &[ParsedRule]) -> u32 {
+    let limits = |rule: &&ParsedRule| !rule.verdict.allows() && rule.selector.may_overlap(selector);
+    let denies: Vec<&Selector> = earlier.iter().filter(limits).map(|rule| &rule.selector).collect();
+    (digest(&(selector, denies)) as u32).max(1)
+}
+
+/// Returns a digest that every node computes alike.
+pub(crate) fn digest(value: &impl Hash) -> u64 {
+    let mut hasher = SipHasher13::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}

@@ -1,0 +1,368 @@
+//! The text of a rule: a match as `ovs-ofctl` writes it, with more.
+//!
+//! ```text
+//! tcp,nw_src=10.0.0.0/24,tp_dst=22|80|8000-8080     lists and ranges; `tcp` means IPv4, as in ovs-ofctl
+//! from=admins,to=10.0.1.0/24|fd00:1::/64,tcp=ssh    both families; these words spare ARP and neighbour discovery
+//! ```
+
+use super::names::{self, Member, Sets};
+use super::selector::{PortName, Selector, Variant};
+use crate::MAX_VLAN;
+use crate::packet::ethernet::{IPV4, IPV6};
+use crate::packet::ip::{ICMP, ICMPV6, SCTP, TCP, UDP, in_network};
+use crate::policy::cube::Cube;
+use ipnet::IpNet;
+use openflow::ofctl::{self, ParseError};
+use openflow::{Key, key};
+
+/// Why a text is not a rule.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum NoRule {
+    /// A part in the notation of `ovs-ofctl` is wrong.
+    #[error("{0}")]
+    Notation(#[from] ParseError),
+    /// A field is given twice.
+    #[error("{0} is given twice; write a list as {0}=A|B")]
+    Twice(String),
+    /// A host is invalid.
+    #[error(
+        "{0:?} is not a host; expected an address, a network like 10.0.0.0/24, or the name of a set"
+    )]
+    Host(String),
+    /// No set has this name.
+    #[error("there is no set {0:?}; next: define it in the section `sets`")]
+    UnknownSet(String),
+    /// The name of a set is invalid.
+    #[error(
+        "{0:?} is not a name for a set; expected a letter, then up to 63 letters, digits, '-', '_' or '.'"
+    )]
+    SetName(String),
+    /// A port is invalid.
+    #[error(
+        "{0:?} is not a port; expected a number, a range like 8000-8080, or a service like ssh"
+    )]
+    Port(String),
+    /// A protocol is invalid.
+    #[error("{0:?} is not a protocol; expected ip, tcp, udp, sctp, icmp or a number")]
+    Protocol(String),
+    /// A VLAN is invalid.
+    #[error("{0:?} is not a VLAN id; expected 1 to 4094, or 0 for none")]
+    Vlan(String),
+    /// It has ports, and a protocol without any.
+    #[error("ports need tcp, udp or sctp")]
+    NoTransport,
+    /// Its parts exclude each other.
+    #[error("its parts exclude each other, such as an IPv4 sender and an IPv6 receiver")]
+    Contradiction,
+    /// It has a field that rules cannot have.
+    #[error("rules cannot match tunnel options")]
+    TooWide,
+}
+
+/// The parts of a text, by what they concern.
+#[derive(Default)]
+struct Parts<'a> {
+    /// What `ovs-ofctl` would read.
+    plain: Vec<String>,
+    /// The same, each with several values.
+    listed: Vec<Vec<String>>,
+    /// By [`SOURCE`] and [`DESTINATION`].
+    hosts: [Option<Vec<Member>>; 2],
+    ports: [Option<PortList>; 2],
+    /// Each with its own destination ports, if it has any.
+    protocols: Vec<(Protocol, Option<PortList>)>,
+    vlans: Option<Vec<u16>>,
+    in_ports: Vec<PortName>,
+    /// Whether a word is used that `ovs-ofctl` does not have.
+    is_neutral: bool,
+    names: Vec<&'a str>,
+}
+
+/// Values and masks.
+type PortList = Vec<(u16, u16)>;
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Protocol {
+    Any,
+    /// The family's own ICMP.
+    Icmp,
+    Number(u8),
+}
+
+const SOURCE: usize = 0;
+const DESTINATION: usize = 1;
+/// Fields of `ovs-ofctl` that take a list.
+#[rustfmt::skip]
+const LISTED: [&str; 16] = [
+    "nw_src", "nw_dst", "ip_src", "ip_dst", "ipv6_src", "ipv6_dst", "dl_src", "dl_dst", "eth_src", "eth_dst", "dl_vlan",
+    "icmp_type", "icmpv6_type", "arp_spa", "arp_tpa", "ip_dscp",
+];
+/// Bytes of the name of a switch's port.
+const MAX_PORT_NAME: usize = 15;
+
+/// Checks a text without its sets.
+pub(super) fn check(text: &str) -> Result<(), NoRule> {
+    read(text, None).map(drop)
+}
+
+/// Returns the packets that a text describes.
+pub(crate) fn selector(text: &str, sets: &Sets) -> Result<Selector, NoRule> {
+    read(text, Some(sets))
+}
+
+/// Returns whether a text is limited to some ports of a switch.
+pub(super) fn names_ports(text: &str) -> bool {
+    items(text).iter().any(|(name, _)| name == "in_port")
+}
+
+fn read(text: &str, sets: Option<&Sets>) -> Result<Selector, NoRule> {
+    let items = items(text);
+    let mut parts = Parts::default();
+    for (name, values) in &items {
+        parts.add(name, values, sets)?;
+    }
+    parts.finish()
+}
+
+/// Splits a text into names and their values. A bare number after a value continues its list, as in `tp_dst=22,23`.
+fn items(text: &str) -> Vec<(String, Vec<&str>)> {
+    let mut items = Vec::<(String, Vec<&str>)>::new();
+    let words = text.split(|it: char| it == ',' || it.is_whitespace());
+    for word in words.filter(|word| !word.is_empty()) {
+        let is_number = word.starts_with(|it: char| it.is_ascii_digit());
+        let last = items.last_mut().filter(|(_, values)| is_number && !values.is_empty());
+        match (word.split_once(['=', ':']), last) {
+            (_, Some((_, values))) => values.extend(word.split('|')),
+            (Some((name, values)), None) => {
+                items.push((name.to_ascii_lowercase(), values.split('|').collect()));
+            }
+            (None, None) => items.push((word.to_ascii_lowercase(), Vec::new())),
+        }
+    }
+    items
+}
+
+impl<'a> Parts<'a> {
+    fn add(&mut self, name: &'a str, values: &[&str], sets: Option<&Sets>) -> Result<(), NoRule> {
+        if values.is_empty() {
+            self.is_neutral |= matches!(name, "all" | "any");
+            self.plain.extend((!matches!(name, "all" | "any")).then(|| name.to_owned()));
+            return Ok(());
+        }
+        let known = match name {
+            "port" | "ports" | "tp_dst" | "tcp_dst" | "udp_dst" | "sctp_dst" => "tp_dst",
+            "src_port" | "tp_src" | "tcp_src" | "udp_src" | "sctp_src" => "tp_src",
+            name => name,
+        };
+        if self.names.contains(&known) {
+            return Err(NoRule::Twice(name.to_owned()));
+        }
+        self.names.push(known);
+        self.is_neutral |= NEUTRAL.contains(&name);
+        let lower: Vec<String> = values.iter().map(|value| value.to_ascii_lowercase()).collect();
+        // `ovs-ofctl` also has masks, and the type of ICMP in `tp_src`.
+        let is_plain = |value: &str| value.contains(['/', 'x']) || value.parse::<u16>().is_ok();
+        match known {
+            "from" => self.hosts[SOURCE] = hosts(&lower, sets)?,
+            "to" => self.hosts[DESTINATION] = hosts(&lower, sets)?,
+            "tp_src" | "tp_dst"
+                if !self.is_neutral && matches!(&lower[..], [it] if is_plain(it)) =>
+            {
+                self.plain.push(format!("{name}={}", values[0]));
+            }
+            "tp_src" => self.ports[SOURCE] = Some(ports(&lower)?),
+            "tp_dst" => self.ports[DESTINATION] = Some(ports(&lower)?),
+            "tcp" | "udp" | "sctp" => self.protocols.push((protocol(name)?, Some(ports(&lower)?))),
+            "proto" => {
+                for value in &lower {
+                    self.protocols.push((protocol(value)?, None));
+                }
+            }
+            "vlan" => self.vlans = Some(lower.iter().map(|it| vlan(it)).collect::<Result<_, _>>()?),
+            "in_port" => {
+                self.in_ports = values.iter().map(|it| in_port(it)).collect::<Result<_, _>>()?
+            }
+            _ if values.len() > 1 && LISTED.contains(&name) => {
+                self.listed.push(values.iter().map(|value| format!("{name}={value}")).collect());
+            }
+            _ => self.plain.push(format!("{name}={}", values.join("|"))),
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<Selector, NoRule> {
+        let has_ports = self.ports.iter().any(Option::is_some);
+        let (mut variants, mut error) = (Vec::new(), None);
+        // The plain part may need the family and the protocol that other words give, as in `proto=tcp,tcp_flags=+syn`.
+        let own = cube(&self.plain.join(",")).ok();
+        let has_protocol = own.as_ref().is_some_and(|it| it.value(key::IP_PROTO).is_some());
+        if has_ports && self.protocols.is_empty() && !has_protocol {
+            if !self.is_neutral {
+                cube(&self.plain.join(","))?;
+                return Err(NoRule::NoTransport);
+            }
+            self.protocols = [TCP, UDP].map(|it| (Protocol::Number(it), None)).into();
+        }
+        for (prefix, ports) in self.prefixes(own.as_ref()) {
+            match self.variant(&prefix, ports) {
+                Ok(variant) => variants.extend(variant),
+                Err(why @ (NoRule::Notation(_) | NoRule::NoTransport)) => {
+                    error = error.or(Some(why))
+                }
+                Err(why) => return Err(why),
+            }
+        }
+        // An empty set is no mistake: it may get members later.
+        if variants.is_empty() && !self.hosts.iter().flatten().any(Vec::is_empty) {
+            return Err(error.unwrap_or(NoRule::Contradiction));
+        }
+        variants.sort_unstable();
+        variants.dedup();
+        Ok(Selector { variants, ports: self.in_ports, spares_control: self.is_neutral })
+    }
+
+    /// Returns the text of each combination of a family and a protocol, with that protocol's own ports.
+    fn prefixes(&self, own: Option<&Cube>) -> Vec<(String, Option<&PortList>)> {
+        let members = || self.hosts.iter().flatten().flatten();
+        let is_named = |family| members().any(|it| family_of(it) == Some(family));
+        let mut prefixes = Vec::new();
+        if self.protocols.is_empty() {
+            prefixes.push((String::new(), None));
+        }
+        let has_family = own.is_some_and(|it| it.value(key::ETH_TYPE).is_some());
+        for (family, icmp) in [(IPV4, ICMP), (IPV6, ICMPV6)] {
+            if self.protocols.is_empty() && !has_family && is_named(family) {
+                prefixes.push((format!("dl_type={family:#x}"), None));
+            }
+            for (protocol, ports) in &self.protocols {
+                let protocol = match protocol {
+                    Protocol::Any => String::new(),
+                    Protocol::Icmp => format!(",nw_proto={icmp}"),
+                    Protocol::Number(number) => format!(",nw_proto={number}"),
+                };
+                prefixes.push((format!("dl_type={family:#x}{protocol}"), ports.as_ref()));
+            }
+        }
+        prefixes
+    }
+
+    fn variant(&self, prefix: &str, ports: Option<&PortList>) -> Result<Option<Variant>, NoRule> {
+        let text = [prefix, &self.plain.join(",")].join(",");
+        let base = cube(&text)?;
+        let mut lists = Vec::new();
+        for items in &self.listed {
+            let cubes = items.iter().map(|item| cube(&format!("{text},{item}")));
+            lists.push(cubes.collect::<Result<_, _>>()?);
+        }
+        let family = base.value(key::ETH_TYPE).map(|it| it as u16);
+        for (side, members) in self.hosts.iter().enumerate() {
+            let Some(members) = members else { continue };
+            let fits = |member: &&Member| family_of(member).is_none_or(|it| Some(it) == family);
+            lists.push(members.iter().filter(fits).map(|it| host(*it, side)).collect());
+        }
+        let own = [self.ports[SOURCE].as_ref(), ports.or(self.ports[DESTINATION].as_ref())];
+        for (side, ports) in own.into_iter().enumerate() {
+            let Some(ports) = ports else { continue };
+            let field = port_fields(&base).ok_or(NoRule::NoTransport)?[side];
+            lists.push(
+                ports.iter().map(|&(it, mask)| Cube::any().with_masked(field, it, mask)).collect(),
+            );
+        }
+        lists.extend(self.vlans.as_ref().map(|it| it.iter().map(|vlan| in_vlan(*vlan)).collect()));
+        Ok(Variant::new(base, lists))
+    }
+}
+
+/// Words that `ovs-ofctl` does not have with a value.
+const NEUTRAL: [&str; 10] =
+    ["from", "to", "proto", "tcp", "udp", "sctp", "port", "ports", "src_port", "vlan"];
+
+/// Returns the packets of a VLAN; 0 stands for none.
+pub(crate) fn in_vlan(vlan: u16) -> Cube {
+    Cube::any().with(key::VLAN_VID, if vlan == 0 { 0 } else { vlan | key::VLAN_PRESENT })
+}
+
+/// Returns the fields of the source port and the destination port, if the packets have ports.
+pub(crate) fn port_fields(cube: &Cube) -> Option<[Key<u16>; 2]> {
+    match cube.value(key::IP_PROTO)? as u8 {
+        TCP => Some([key::TCP_SRC, key::TCP_DST]),
+        UDP => Some([key::UDP_SRC, key::UDP_DST]),
+        SCTP => Some([key::SCTP_SRC, key::SCTP_DST]),
+        _ => None,
+    }
+}
+
+fn cube(text: &str) -> Result<Cube, NoRule> {
+    let fields = ofctl::parse_match(text, &())?;
+    ofctl::check_repeats(text, &())?;
+    Cube::of(&fields).ok_or(NoRule::TooWide)
+}
+
+fn family_of(member: &Member) -> Option<u16> {
+    match member {
+        Member::Network(IpNet::V4(_)) => Some(IPV4),
+        Member::Network(IpNet::V6(_)) => Some(IPV6),
+        Member::Ethernet(_) => None,
+    }
+}
+
+fn host(member: Member, side: usize) -> Cube {
+    match member {
+        Member::Network(network) => {
+            let [source, destination] =
+                in_network(network).map(|field| Cube::any().with_field(&field));
+            if side == SOURCE { source } else { destination }
+        }
+        Member::Ethernet(address) => Cube::any().with([key::ETH_SRC, key::ETH_DST][side], address),
+    }
+}
+
+/// Returns the members that some values name, or `None` for any host. Without `sets`, a set stands for any host.
+fn hosts(values: &[String], sets: Option<&Sets>) -> Result<Option<Vec<Member>>, NoRule> {
+    let (mut members, mut is_any) = (Vec::new(), false);
+    for value in values {
+        match sets.map(|sets| sets.get(value)) {
+            _ if value == "any" => is_any = true,
+            _ if !names::is_set_name(value) => members.push(names::member(value)?),
+            None => is_any = true,
+            Some(None) => return Err(NoRule::UnknownSet(value.clone())),
+            Some(Some(set)) => {
+                for member in set {
+                    members.push(names::member(member)?);
+                }
+            }
+        }
+    }
+    Ok((!is_any).then_some(members))
+}
+
+fn ports(values: &[String]) -> Result<PortList, NoRule> {
+    let ranges: Result<Vec<_>, _> = values.iter().map(|value| names::ports(value)).collect();
+    Ok(ranges?.into_iter().flat_map(names::masks).collect())
+}
+
+fn protocol(text: &str) -> Result<Protocol, NoRule> {
+    Ok(match text {
+        "ip" => Protocol::Any,
+        "icmp" => Protocol::Icmp,
+        "tcp" => Protocol::Number(TCP),
+        "udp" => Protocol::Number(UDP),
+        "sctp" => Protocol::Number(SCTP),
+        _ => Protocol::Number(text.parse().map_err(|_| NoRule::Protocol(text.to_owned()))?),
+    })
+}
+
+fn vlan(text: &str) -> Result<u16, NoRule> {
+    text.parse().ok().filter(|vlan| *vlan <= MAX_VLAN).ok_or_else(|| NoRule::Vlan(text.to_owned()))
+}
+
+fn in_port(text: &str) -> Result<PortName, NoRule> {
+    let name = ofctl::unquoted(text).unwrap_or_else(|| text.to_owned());
+    let is_name = name != text || name.starts_with(|it: char| it.is_ascii_alphabetic());
+    match ofctl::parse_match(&format!("in_port={text}"), &()).map(|fields| fields.in_port()) {
+        Ok(Some(number)) => Ok(PortName::Number(number)),
+        Err(error) if !is_name || name.len() > MAX_PORT_NAME => Err(error.into()),
+        Ok(None) | Err(_) if name.is_empty() => Err(NoRule::Port(name)),
+        Ok(None) | Err(_) => Ok(PortName::Name(name)),
+    }
+}

@@ -1,0 +1,168 @@
+//! The packets that one rule matches, in a form that grows with the sum of its lists and not with their product.
+
+use crate::packet::ethernet::{ARP, IPV4, IPV6};
+use crate::packet::ip::{ICMPV6, IGMP};
+use crate::policy::cube::Cube;
+use openflow::ofctl::Ports;
+use openflow::{FieldId, PortNo, key, nxm};
+
+/// The packets of a rule.
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
+pub(crate) struct Selector {
+    /// A packet matches if it is in one of these.
+    pub(crate) variants: Vec<Variant>,
+    /// The ports that a packet must come in by; empty for any.
+    pub(crate) ports: Vec<PortName>,
+    /// Whether ARP, neighbour discovery, IGMP and MLD are left out. Hosts need them whoever may start a conversation.
+    pub(crate) spares_control: bool,
+}
+
+/// The packets of a rule that have one family and one protocol.
+#[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub(crate) struct Variant {
+    pub(crate) base: Cube,
+    /// A packet must also be in one cube of each list. Each has at least two, and no two lists concern the same field.
+    pub(crate) lists: Vec<Vec<Cube>>,
+}
+
+/// A port of a switch, as a rule names it.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub(crate) enum PortName {
+    Number(PortNo),
+    Name(String),
+}
+
+/// Fields that only the first fragment of a datagram has.
+const TRANSPORT: [FieldId; 16] = [
+    key::TCP_SRC.id(),
+    key::TCP_DST.id(),
+    key::TCP_FLAGS.id(),
+    nxm::TCP_FLAGS.id(),
+    nxm::ONF_TCP_FLAGS.id(),
+    key::UDP_SRC.id(),
+    key::UDP_DST.id(),
+    key::SCTP_SRC.id(),
+    key::SCTP_DST.id(),
+    key::ICMPV4_TYPE.id(),
+    key::ICMPV4_CODE.id(),
+    key::ICMPV6_TYPE.id(),
+    key::ICMPV6_CODE.id(),
+    key::IPV6_ND_TARGET.id(),
+    key::IPV6_ND_SLL.id(),
+    key::IPV6_ND_TLL.id(),
+];
+/// Bits of `ip_frag`.
+pub(crate) const FRAGMENT: u8 = 1;
+pub(crate) const LATER: u8 = 2;
+
+impl Selector {
+    /// Returns about how many flows it takes.
+    pub(super) fn size(&self) -> usize {
+        let size =
+            |it: &Variant| 1 + self.ports.len() + it.lists.iter().map(Vec::len).sum::<usize>();
+        self.variants.iter().map(size).sum()
+    }
+
+    /// Returns whether a packet may match both.
+    pub(crate) fn may_overlap(&self, other: &Self) -> bool {
+        let overlaps = |ours: &Variant| {
+            other
+                .variants
+                .iter()
+                .any(|theirs| ours.overlaps(&theirs.base) && theirs.overlaps(&ours.base))
+        };
+        self.variants.iter().any(overlaps)
+    }
+
+    /// Returns the numbers of its ports at a switch, or `None` if any port will do.
+    pub(crate) fn ports_at(&self, names: &dyn Ports) -> Option<Vec<PortNo>> {
+        let number = |port: &PortName| match port {
+            PortName::Number(number) => Some(*number),
+            PortName::Name(name) => names.number(name),
+        };
+        (!self.ports.is_empty()).then(|| self.ports.iter().filter_map(number).collect())
+    }
+}
+
+impl Variant {
+    /// Returns the packets that are in `base` and in one cube of each list, if there are any.
+    pub(crate) fn new(mut base: Cube, lists: impl IntoIterator<Item = Vec<Cube>>) -> Option<Self> {
+        let mut longer = Vec::new();
+        for mut list in lists {
+            list.retain(|cube| cube.overlaps(&base));
+            list.sort_unstable();
+            list.dedup();
+            match &list[..] {
+                [] => return None,
+                [only] => base = base.and(only),
+                _ if list.iter().any(|cube| base.clone().and(cube) == base) => {}
+                _ => longer.push(list),
+            }
+        }
+        Some(Self { base, lists: longer })
+    }
+
+    /// Returns whether a packet of `cube` is one of these.
+    pub(crate) fn overlaps(&self, cube: &Cube) -> bool {
+        let has = |list: &Vec<Cube>| list.iter().any(|one| one.overlaps(cube));
+        self.base.overlaps(cube) && self.lists.iter().all(has)
+    }
+
+    /// Returns one of its [`Self::cubes`] that overlaps `cube`.
+    pub(crate) fn first_overlap(&self, cube: &Cube) -> Option<Cube> {
+        let add =
+            |all: Cube, list: &Vec<Cube>| Some(all.and(list.iter().find(|it| it.overlaps(cube))?));
+        self.base.overlaps(cube).then(|| self.lists.iter().try_fold(self.base.clone(), add))?
+    }
+
+    /// Returns how many [`Self::cubes`] there are.
+    pub(crate) fn count(&self) -> usize {
+        self.lists.iter().map(Vec::len).fold(1, usize::saturating_mul)
+    }
+
+    /// Returns its packets as cubes: one for each choice from its lists.
+    pub(crate) fn cubes(&self) -> impl Iterator<Item = Cube> {
+        (0..self.count()).map(|mut choice| {
+            self.lists.iter().fold(self.base.clone(), |cube, list| {
+                let chosen = &list[choice % list.len()];
+                choice /= list.len();
+                cube.and(chosen)
+            })
+        })
+    }
+
+    /// Returns the Ethernet type of its packets, if they have one.
+    pub(crate) fn ethertype(&self) -> Option<u16> {
+        self.base.value(key::ETH_TYPE).map(|it| it as u16)
+    }
+
+    /// Returns the fields that it asks for and that later fragments lack. In IPv6 these do not show their protocol either.
+    fn transport_fields(&self) -> Vec<FieldId> {
+        let protocol = (self.ethertype() == Some(IPV6)).then_some(key::IP_PROTO.id());
+        let cubes = || self.lists.iter().flat_map(|list| list.first()).chain([&self.base]);
+        let is_asked = |id: &FieldId| cubes().any(|cube| cube.get(*id).is_some());
+        TRANSPORT.into_iter().chain(protocol).filter(is_asked).collect()
+    }
+
+    /// Splits a variant that depends on transport headers: the packets that show them, and the later fragments that may belong to those.
+    pub(crate) fn split_fragments(&self) -> Option<[Self; 2]> {
+        let fields = self.transport_fields();
+        if fields.is_empty() || self.base.get(nxm::IP_FRAG.id()).is_some() {
+            return None;
+        }
+        let first = self.base.clone().with_masked(nxm::IP_FRAG, 0, LATER);
+        let later = self.base.clone().without(&fields);
+        let later = later.with_masked(nxm::IP_FRAG, FRAGMENT | LATER, FRAGMENT | LATER);
+        let others = self.lists.iter().filter(|list| !list[0].has_any(&fields)).cloned().collect();
+        Some([Self { base: first, lists: self.lists.clone() }, Self { base: later, lists: others }])
+    }
+}
+
+/// Returns the packets that [`Selector::spares_control`] leaves out.
+pub(crate) fn control_packets() -> impl Iterator<Item = Cube> {
+    let of = |ethertype| Cube::any().with(key::ETH_TYPE, ethertype);
+    let icmpv6 = (130..=137)
+        .chain([143])
+        .map(move |kind| of(IPV6).with(key::IP_PROTO, ICMPV6).with(key::ICMPV6_TYPE, kind));
+    [of(ARP), of(IPV4).with(key::IP_PROTO, IGMP)].into_iter().chain(icmpv6)
+}

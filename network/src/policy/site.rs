@@ -1,0 +1,252 @@
+//! The policy of a whole network, as the log keeps it: how switches forward, their rules, gateways, and expectations.
+
+use super::gateways::{Gateway, NoRouting, Routing, StaticRoute};
+use super::rules::{NoList, NoRule, ParsedList, Rule, RuleList, Sets, check_set};
+use openflow::Dpid;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::str::FromStr;
+use std::sync::{Arc, OnceLock};
+
+/// What users have said about the whole network.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Policy {
+    /// How often it has changed.
+    pub revision: u64,
+    /// How switches forward.
+    pub mode: Mode,
+    /// Named sets of hosts.
+    pub sets: Sets,
+    /// Each different list of rules, with its switches. A switch whose rules were removed keeps an empty list.
+    pub lists: Vec<Assigned>,
+    /// Gateways and static routes.
+    pub routing: Routing,
+    /// Packets that must pass, and packets that must not.
+    pub expectations: Vec<Rule>,
+}
+
+/// How switches forward.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Mode {
+    /// The controller answers the first packet of each pair of hosts, and every flood.
+    #[default]
+    Reactive,
+    /// Switches forward and flood by themselves, and the controller learns from copies.
+    Switched,
+}
+
+/// A list of rules, and the switches that have it.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Assigned {
+    /// The switches, each with the number of lists that it has had.
+    pub switches: BTreeMap<Dpid, u64>,
+    /// The list.
+    pub list: Arc<RuleList>,
+    #[serde(skip)]
+    parsed: Parsed,
+}
+
+/// A list that is parsed once, by the first session that needs it. It is no part of the policy's value.
+#[derive(Clone, Debug, Default)]
+struct Parsed(Arc<OnceLock<Arc<ParsedList>>>);
+
+/// A change of a policy. What is absent stays.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct PolicyChange {
+    /// The mode.
+    pub mode: Option<Mode>,
+    /// All sets.
+    pub sets: Option<Sets>,
+    /// Lists, each with the switches whose list it replaces.
+    pub lists: Vec<(BTreeSet<Dpid>, RuleList)>,
+    /// All gateways.
+    pub gateways: Option<Vec<Gateway>>,
+    /// All static routes.
+    pub routes: Option<Vec<StaticRoute>>,
+    /// All expectations.
+    pub expectations: Option<Vec<Rule>>,
+}
+
+/// Why a policy is invalid.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum NoPolicy {
+    /// A set is invalid.
+    #[error("set {0}: {1}")]
+    Set(String, NoRule),
+    /// A list is invalid.
+    #[error("the rules of switch {0}: {1}")]
+    List(Dpid, NoList),
+    /// An expectation is invalid.
+    #[error("the expectations: {0}")]
+    Expectations(NoList),
+    /// The gateways or routes are invalid.
+    #[error("{0}")]
+    Routing(#[from] NoRouting),
+    /// It has gateways, and switches do not forward by themselves.
+    #[error(
+        "gateways need the forwarding mode switched; next: baton forwarding switched, or delete the gateways"
+    )]
+    RoutingNeedsSwitched,
+    /// It is too large.
+    #[error(
+        "rules, sets, routes and expectations take {0} bytes, and the maximum is {MAX_POLICY_BYTES}; next: let switches share a list"
+    )]
+    TooLarge(usize),
+}
+
+/// A text that names no mode.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[error("expected switched or reactive")]
+pub struct NoMode;
+
+/// Bytes of a policy: 20,000 rules of 100 characters fit, and so does the whole in one reply of the API.
+pub const MAX_POLICY_BYTES: usize = 3 << 20;
+
+impl Policy {
+    /// Returns the list of a switch, if it has or had rules.
+    pub fn list_of(&self, dpid: Dpid) -> Option<&Assigned> {
+        self.lists.iter().find(|assigned| assigned.switches.contains_key(&dpid))
+    }
+
+    /// Returns the parsed rules of a switch, if it has any. A list that this release cannot read denies everything.
+    pub fn rules_of(&self, dpid: Dpid) -> Option<&Arc<ParsedList>> {
+        let assigned = self.list_of(dpid).filter(|assigned| !assigned.list.is_empty())?;
+        Some(assigned.parsed.0.get_or_init(|| {
+            let closed = RuleList { rules: Vec::new(), denies_by_default: true };
+            let parsed = assigned.list.parse(&self.sets).or_else(|_| closed.parse(&self.sets));
+            Arc::new(parsed.unwrap_or_default())
+        }))
+    }
+
+    /// Returns whether any switch has rules.
+    pub fn has_rules(&self) -> bool {
+        self.lists.iter().any(|assigned| !assigned.list.is_empty())
+    }
+
+    /// Returns whether the rules of `dpid` deny nothing that has passed those of `peer`, apart from rules for ports.
+    pub(crate) fn trusts(&self, dpid: Dpid, peer: Dpid) -> bool {
+        let (Some(ours), Some(theirs)) = (self.list_of(dpid), self.list_of(peer)) else {
+            return false;
+        };
+        Arc::ptr_eq(&ours.list, &theirs.list) || ours.list.is_covered_by(&theirs.list)
+    }
+
+    /// Returns the policy after a change. The revision grows if anything differs.
+    #[must_use]
+    pub fn after(&self, change: PolicyChange) -> Self {
+        let mut next = self.clone();
+        next.mode = change.mode.unwrap_or(self.mode);
+        if let Some(sets) = change.sets.filter(|sets| *sets != self.sets) {
+            next.sets = sets;
+            for assigned in &mut next.lists {
+                assigned.parsed = Parsed::default();
+                assigned.switches.values_mut().for_each(|count| *count += 1);
+            }
+        }
+        for (switches, list) in change.lists {
+            next.assign(&switches, list);
+        }
+        if let Some(mut gateways) = change.gateways {
+            gateways.sort_unstable();
+            next.routing.gateways = gateways;
+        }
+        if let Some(mut routes) = change.routes {
+            routes.sort_unstable();
+            next.routing.routes = routes;
+        }
+        if let Some(expectations) = change.expectations {
+            next.expectations = expectations;
+        }
+        next.revision += u64::from(next != *self);
+        next
+    }
+
+    fn assign(&mut self, switches: &BTreeSet<Dpid>, list: RuleList) {
+        let is_empty = list.is_empty();
+        let place =
+            self.lists.iter().position(|assigned| *assigned.list == list).unwrap_or_else(|| {
+                let (switches, parsed) = (BTreeMap::new(), Parsed::default());
+                self.lists.push(Assigned { switches, list: Arc::new(list), parsed });
+                self.lists.len() - 1
+            });
+        for &dpid in switches {
+            if self.lists[place].switches.contains_key(&dpid) {
+                continue;
+            }
+            let before = self.lists.iter_mut().find_map(|assigned| assigned.switches.remove(&dpid));
+            self.lists[place].switches.extend(match before {
+                None if is_empty => None,
+                before => Some((dpid, before.unwrap_or(0) + 1)),
+            });
+        }
+        self.lists.retain(|assigned| !assigned.switches.is_empty());
+    }
+
+    /// Checks all of it.
+    pub fn check(&self) -> Result<(), NoPolicy> {
+        let bytes = postcard::experimental::serialized_size(self).unwrap_or(usize::MAX);
+        if bytes > MAX_POLICY_BYTES {
+            return Err(NoPolicy::TooLarge(bytes));
+        }
+        for (name, members) in &self.sets {
+            check_set(name, members).map_err(|why| NoPolicy::Set(name.clone(), why))?;
+        }
+        for assigned in self.lists.iter().filter(|assigned| assigned.parsed.0.get().is_none()) {
+            let first = assigned.switches.keys().next().copied().unwrap_or_default();
+            let parsed =
+                assigned.list.parse(&self.sets).map_err(|why| NoPolicy::List(first, why))?;
+            assigned.parsed.0.get_or_init(|| Arc::new(parsed));
+        }
+        self.parsed_expectations().map_err(NoPolicy::Expectations)?;
+        self.routing.check()?;
+        let routes = !self.routing.gateways.is_empty();
+        if routes && self.mode != Mode::Switched {
+            Err(NoPolicy::RoutingNeedsSwitched)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(super) fn parsed_expectations(&self) -> Result<ParsedList, NoList> {
+        RuleList { rules: self.expectations.clone(), denies_by_default: false }.parse(&self.sets)
+    }
+}
+
+impl PartialEq for Parsed {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Parsed {}
+
+impl Hash for Parsed {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl Mode {
+    /// Returns the name that commands and files use.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Reactive => "reactive",
+            Self::Switched => "switched",
+        }
+    }
+}
+
+impl fmt::Display for Mode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl FromStr for Mode {
+    type Err = NoMode;
+
+    fn from_str(text: &str) -> Result<Self, NoMode> {
+        let is_it = |mode: &Self| mode.name().eq_ignore_ascii_case(text.trim());
+        [Self::Reactive, Self::Switched].into_iter().find(is_it).ok_or(NoMode)
+    }
+}

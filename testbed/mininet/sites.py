@@ -1,0 +1,310 @@
+#!/usr/bin/env python3
+"""Random sites on real Open vSwitch: delivery equals the reference model, and `baton why` agrees.
+
+    sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200]
+
+A seed chooses a topology, VLANs, rules and gateways. In each round the file is edited and applied, hosts and switches move,
+and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
+"""
+
+import argparse
+import http.client
+import itertools
+import json
+import random
+import subprocess
+import time
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+from urllib.parse import urlencode
+
+import frames
+import sandbox
+from baton import Failure, wait_until
+from harness import LONG_LEASES, running_cluster, vsctl
+from reference import GATEWAY_MAC, Frame, Host, Site, port_name
+
+ROUNDS, FRAMES = 4, 50
+EDGE_PORTS = 3
+VLANS = (10, 20, 30)
+SETTINGS = ["", "tag=10", "tag=10", "tag=20", "tag=20", "trunks=10,20", "tag=10,trunks=20", "vlan_mode=trunk"]
+SETTINGS += ["tag=20,trunks=10,30,vlan_mode=native-untagged", "tag=10,vlan_mode=native-tagged", "tag=30,trunks=10,vlan_mode=access"]
+PORTS = (22, 23, 69, 80, 8000, 8042, 8081)
+BROADCAST = "ff:ff:ff:ff:ff:ff"
+# The groups of mDNS, which are flooded, for each IP version.
+GROUPS = [("01:00:5e:00:00:fb", "224.0.0.251"), ("33:33:00:00:00:fb", "ff02::fb")]
+REMOTE = [("192.168.0.0/16", "192.168.7.7"), ("2001:db8::/32", "2001:db8::7")]
+ARRIVAL_LIMIT_S, QUIET_S = 5, 0.1
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--first", type=int, default=1)
+    parser.add_argument("--sites", type=int, default=200)
+    options = parser.parse_args()
+    sandbox.enter()
+    Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
+    counts = Counter()
+    for seed in range(options.first, options.first + options.sites):
+        with running_cluster(3, LONG_LEASES) as cluster:
+            trial = Trial(random.Random(seed), cluster, counts)
+            try:
+                trial.run()
+            except (AssertionError, Failure) as error:
+                site = json.dumps({"cables": trial.cables, **trial.file})
+                raise SystemExit(f"{error}\n{site}\nreplay: testbed/mininet/sites.py --first {seed} --sites 1") from error
+            trial.take_down()
+    kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
+    assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
+    print(json.dumps(dict(sorted(counts.items()))), flush=True)
+
+
+class Trial:
+    """One site."""
+
+    def __init__(self, chance, cluster, counts):
+        self.chance, self.cluster, self.counts = chance, cluster, counts
+        self.numbers = itertools.count(1)
+        self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
+        pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
+        pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
+        self.cables = [((one, port), (other, port)) for port, (one, other) in enumerate(pairs, EDGE_PORTS + 1)]
+        self.edges = [(switch, port) for switch in self.switches for port in range(1, EDGE_PORTS + 1)]
+        self.places = chance.sample(self.edges, min(len(self.edges), max(3, len(self.edges) - 3)))
+        self.settings = {place: chance.choice(SETTINGS) for place in self.edges}
+        self.file = {"switches": {switch: {} for switch in self.switches}, "rules": []}
+        self.hosts = []
+        self.api = http.client.HTTPConnection("127.0.0.1", cluster.ports[0]["admin"])
+
+    def run(self):
+        self.build()
+        for _ in range(ROUNDS):
+            self.edit()
+            self.move_a_switch()
+            self.announce()
+            requests = self.send([self.random_frame() for _ in range(FRAMES)])
+            self.send([(self.reply_to(frame), False) for frame in requests if self.receiver_of(frame)])
+        assert self.cluster.call("status")[0] == 0, self.cluster.call("status")
+        self.counts["sites"] += 1
+
+    def build(self):
+        pairs = [(port_name(one), port_name(other)) for one, other in self.cables]
+        pairs += [(port_name(place), f"h{port_name(place)}") for place in self.edges]
+        ip([f"link add {one} up type veth peer name {other}\nlink set {other} up" for one, other in pairs])
+        self.interfaces = [one for one, _ in pairs]
+        self.wires = frames.Wires({place: f"h{port_name(place)}" for place in self.edges})
+        targets = [f"tcp:127.0.0.1:{port}" for _, port in self.cluster.openflow_ports()]
+        version, commands = self.chance.choice(("OpenFlow13", "OpenFlow14", "OpenFlow15")), []
+        for switch in self.switches:
+            commands += ["--", "add-br", switch, "--", "set", "bridge", switch, "datapath_type=netdev", "fail_mode=secure"]
+            commands += [f"other_config:datapath-id={dpid(switch)}", "other_config:disable-in-band=true", f"protocols={version}"]
+            commands += ["--", "set-controller", switch, *targets]
+        for place in self.edges + [end for cable in self.cables for end in cable]:
+            commands += ["--", "add-port", place[0], port_name(place), "--", "set", "interface", port_name(place), f"ofport_request={place[1]}"]
+        vsctl(*commands)
+        wait_until("every link", lambda: len(self.get("links")["links"]) == 2 * len(self.cables))
+        wait_until("every session", lambda: [len(it["connected"]) for it in self.get("switches")["switches"]] == [3] * len(self.switches))
+
+    def take_down(self):
+        self.wires.close()
+        vsctl(*(word for switch in self.switches for word in ("--", "del-br", switch)))
+        ip([f"link delete {name}" for name in self.interfaces])
+
+    def get(self, path, **query):
+        self.api.request("GET", f"/v1/{path}?{urlencode(query)}")
+        reply = self.api.getresponse()
+        body = json.load(reply)
+        assert reply.status == 200, body
+        return body
+
+    def edit(self):
+        """Changes some VLANs and rules, moves a host, and applies the file."""
+        chance, file = self.chance, self.file
+        self.settings[chance.choice(self.edges)] = chance.choice(SETTINGS)
+        if free := [place for place in self.edges if place not in self.places]:
+            self.places[chance.randrange(len(self.places))] = chance.choice(free)
+            self.counts["moves of hosts"] += 1
+        for switch, own in file["switches"].items():
+            own["ports"] = [f"port={port},{text}" for (at, port), text in self.settings.items() if at == switch and text]
+        self.site = Site(file, self.cables, self.edges)
+        before = dict(enumerate(self.hosts))
+        self.hosts = [self.host_at(number, place, before.get(number)) for number, place in enumerate(self.places)]
+        file["forwarding"] = "reactive" if chance.random() < 0.25 else "switched"
+        routed = VLANS[:2] if file["forwarding"] == "switched" and chance.random() < 0.6 else ()
+        file["gateways"] = [{"vlan": vlan, "address": it} for vlan in routed for it in (f"10.0.{vlan}.1/24", f"fd00:{vlan}::1/64")]
+        routers = [host for host in self.hosts if host.vlan in routed][:1]
+        file["routes"] = [{"to": to, "via": via} for host in routers for (to, _), via in zip(REMOTE, host.addresses)]
+        file["sets"] = {name: [it for host in chance.sample(self.hosts, 2) for it in host.addresses] for name in ("red", "blue")}
+        file["rules"] = [rule for rule in file["rules"] if chance.random() < 0.5] + [self.random_rule() for _ in range(chance.randint(0, 4))]
+        chance.shuffle(file["rules"])
+        file["default"] = "deny" if chance.random() < 0.3 else "allow"
+        for switch, own in file["switches"].items():
+            place = (switch, chance.randint(1, EDGE_PORTS))
+            by_port = {"deny": f"in_port={chance.choice((place[1], port_name(place)))},{chance.choice(('tcp', 'udp6', 'icmp'))}"}
+            is_tree = len(self.cables) < len(self.switches)
+            own["rules"] = chance.choice([[], [], [by_port], [self.random_rule()] if is_tree else []])
+        path = self.cluster.place() / "site.json"
+        path.write_text(json.dumps(file))
+        self.cluster.ask("apply", "-f", str(path), "--prune")
+        self.counts["edits"] += 1
+
+    def host_at(self, number, place, before):
+        """Returns a host in a VLAN that its port takes; that is its last one, if possible."""
+        port = self.site.port(place)
+        tags = {port.enter(tag): tag for tag in (*VLANS, None) if port.enter(tag) is not None}
+        vlan = before.vlan if before and before.vlan in tags else self.chance.choice(sorted(tags))
+        addresses = (f"10.0.{vlan}.{number + 2}", f"fd00:{vlan or 1}::{number + 2}")
+        return Host(place, tags[vlan], vlan, f"02:00:00:00:00:{number + 1:02x}", addresses)
+
+    def random_rule(self):
+        chance, host = self.chance, self.chance.choice(self.hosts)
+        ports = chance.choice([[23], ["ssh", 69], ["8000-8080"], [22, 23, 80, "8001-8090"]])
+        ends = ["red", "blue", f"10.0.{host.vlan}.0/24", list(host.addresses), f"fd00:{host.vlan or 1}::/64"]
+        words = chance.choice([{"tcp": ports}, {"udp": ports}, {"proto": chance.choice(("icmp", "udp", "tcp"))}, {"vlan": host.vlan}])
+        sides = chance.choice([{}, {"from": chance.choice(ends)}, {"to": chance.choice(ends)}, {"from": "red", "to": "blue"}])
+        plain = [f"{chance.choice(('tcp', 'udp', 'tcp6', 'udp6'))},tp_dst={chance.choice(('69', '22|23', '8000-8080'))}"]
+        plain += [f"ip,nw_src={host.addresses[0]}", f"icmp,nw_dst=10.0.{host.vlan}.0/24", f"dl_vlan={chance.choice(VLANS)},udp"]
+        packets = chance.choice([words | sides, words | sides, sides or words, chance.choice(plain)])
+        if chance.random() < 0.5:
+            return {"allow": packets, "stateful": chance.random() < 0.4}
+        return {"deny": packets if chance.random() < 0.9 else f"dl_src={host.mac}"}
+
+    def move_a_switch(self):
+        """Moves a switch, which may be in the middle of its edit, and waits until every switch has the file."""
+        switch = dpid(self.chance.choice(self.switches))
+        self.cluster.ask("migrate", switch, "--to", str(self.cluster.owners()[switch] % 3 + 1))
+        self.counts["moves of switches"] += 1
+
+        def is_installed():
+            ports = [port for it in self.cluster.ask("port", "list")["switches"] for port in it["objects"]]
+            modes = {it["forwarding"] for it in self.get("switches")["switches"]}
+            return all(it["state"] == "installed" for it in ports + self.get("rules")["rules"]) and modes == {self.file["forwarding"]}
+
+        wait_until("the file at every switch", is_installed)
+
+    def announce(self):
+        """Has each host say its addresses, until Baton knows all those that the rules let speak."""
+        hello = {host: Frame(host.place, host.tag, host.mac, BROADCAST, "arp", *host.addresses[:1] * 2) for host in self.hosts}
+        self.site.hosts = [host for host in self.hosts if self.site.passes(hello[host], host.vlan, host.place)]
+
+        def are_known():
+            listed = {(it["mac"], it["vlan"], it["dpid"], it["port"], *it["addresses"]) for it in self.get("hosts")["hosts"]}
+            missing = [it for it in self.site.hosts if (it.mac, it.vlan, dpid(it.place[0]), it.place[1], *it.addresses) not in listed]
+            for host in missing:
+                self.wires.send(hello[host], 0x0806, frames.arp(hello[host]))
+                of_ipv6 = replace(hello[host], target_mac="33:33:00:00:00:01", source=host.addresses[1], target="ff02::1")
+                self.wires.send(of_ipv6, 0x86DD, frames.advertisement(of_ipv6))
+            return not missing
+
+        wait_until("every host", are_known)
+
+    def random_frame(self):
+        """Returns a frame, and whether it is sent in fragments."""
+        chance, site, number = self.chance, self.site, next(self.numbers)
+        sender, family = chance.choice(self.hosts), chance.randrange(2)
+        tag, mac = sender.tag, sender.mac
+        if chance.random() < 0.1:
+            tag, mac = chance.choice((*VLANS, None)), f"02:01:00:00:{number >> 8:02x}:{number & 0xFF:02x}"
+        vlan = site.port(sender.place).enter(tag)
+        protocol = chance.choice(("icmp", "tcp", "tcp", "udp", "udp", "udp"))
+        others = [host for host in site.hosts if host != sender]
+        neighbours = [(host.mac, host.addresses[family]) for host in others if host.vlan == vlan]
+        routed = {gateway["vlan"] for gateway in self.file["gateways"]}
+        far = [host.addresses[family] for host in others if host.vlan != vlan and host.vlan in routed]
+        far += [REMOTE[family][1] for route in self.file["routes"][:1] if any(route["via"] in it.addresses for it in others)]
+        far = [(GATEWAY_MAC, address) for address in far if vlan == sender.vlan and vlan in routed]
+        anybody = chance.choice(self.hosts).addresses[family]
+        unknown = [("02:02:00:00:00:99", anybody), (BROADCAST, anybody), GROUPS[family]]
+        target_mac, target = chance.choice(chance.choice([it for it in (neighbours, neighbours, far, far, unknown) if it]))
+        if target_mac == BROADCAST and mac == sender.mac and chance.random() < 0.5:
+            return Frame(sender.place, tag, mac, BROADCAST, "arp", sender.addresses[0], "10.9.9.9"), False
+        frame = Frame(sender.place, tag, mac, target_mac, protocol, sender.addresses[family], target, 20000 + number, chance.choice(PORTS))
+        return frame, protocol == "udp" and chance.random() < 0.3
+
+    def receiver_of(self, frame):
+        """Returns the known host that a known host has addressed."""
+        is_known = any(host.mac == frame.source_mac for host in self.site.hosts)
+        hosts = (it for it in self.site.hosts if frame.target in it.addresses and frame.target_mac in (it.mac, GATEWAY_MAC))
+        return next(hosts, None) if is_known else None
+
+    def reply_to(self, frame):
+        host = self.receiver_of(frame)
+        target_mac = GATEWAY_MAC if frame.target_mac == GATEWAY_MAC else frame.source_mac
+        ends = (frame.target, frame.source, frame.target_port, frame.source_port)
+        return Frame(host.place, host.tag, host.mac, target_mac, frame.protocol, *ends, is_reply=True)
+
+    def send(self, batch):
+        """Sends each frame once, and compares where it arrives with the model; returns those that arrived."""
+        sent = {next(self.numbers): (frame, is_large, self.site.deliver(frame)) for frame, is_large in batch}
+        # `why` knows no connections. It also shows when every switch has learnt where the hosts are.
+        for frame, _, expected in sent.values():
+            if not frame.is_reply:
+                self.await_agreement(frame, expected)
+        subprocess.run(["ovs-appctl", "revalidator/purge"], check=True)
+        due = Counter((number, is_later, *at) for number, (_, is_large, expected) in sent.items() for is_later in {False, is_large} for at in expected)
+        arrived = Counter()
+        for number, (frame, is_large, _) in sent.items():
+            ethertype, packets = frames.packets(frame, number, is_large)
+            for packet in packets:
+                self.wires.send(frame, ethertype, packet)
+            arrived.update(self.wires.receive(0.001))
+        limit = time.monotonic() + ARRIVAL_LIMIT_S
+        while due - arrived and time.monotonic() < limit:
+            arrived.update(self.wires.receive(0.005))
+        arrived.update(self.wires.receive(QUIET_S))
+        for number, is_later, *at in (due - arrived) + (arrived - due):
+            frame, is_large, expected = sent[number]
+            # A later fragment has no ports, so it may pass where its first does not. It must stay in its VLAN.
+            if is_later and tuple(at) in self.site.deliver(frame, has_rules=False) - expected:
+                continue
+            got = [key[1:] for key in arrived.elements() if key[0] == number]
+            raise AssertionError(f"{frame}, large: {is_large}\narrived at {got}\nand the model says {expected}")
+        for frame, is_large, expected in sent.values():
+            self.count(frame, is_large, expected)
+        return [frame for frame, _, expected in sent.values() if expected]
+
+    def await_agreement(self, frame, expected):
+        said = {}
+
+        def agrees():
+            said.update(self.get("why", packet=as_match(frame), dpid=dpid(frame.place[0])))
+            copies = [((f"s{int(visit['dpid'], 16)}", it["port"]), it.get("tag")) for visit in said["visits"] for it in visit["departures"]]
+            return sorted((copy for copy in copies if copy[0] in self.edges), key=str) == sorted(expected, key=str)
+
+        try:
+            wait_until("baton why to agree", agrees, ARRIVAL_LIMIT_S)
+        except Failure as error:
+            outcomes = [(visit["dpid"], visit["outcome"]) for visit in said["visits"]]
+            raise AssertionError(f"{frame}\nbaton why says {outcomes}\nand the model says {expected}") from error
+
+    def count(self, frame, is_large, expected):
+        is_denied = expected != self.site.deliver(frame, has_rules=False)
+        kinds = {"frames": True, "delivered": expected, "denied": is_denied, "flooded": len(expected) > 1, "tagged": frame.tag}
+        kinds |= {"fragmented": is_large, "ipv6": ":" in frame.source, "routed": frame.target_mac == GATEWAY_MAC, "replies": frame.is_reply}
+        self.counts.update(kind for kind, applies in kinds.items() if applies)
+
+
+def as_match(frame):
+    """Returns a frame as `baton why` takes it."""
+    text = f"in_port={frame.place[1]},dl_src={frame.source_mac},dl_dst={frame.target_mac},"
+    text += "" if frame.tag is None else f"dl_vlan={frame.tag},"
+    if frame.protocol == "arp":
+        return f"{text}arp,arp_op=1,arp_spa={frame.source},arp_tpa={frame.target}"
+    six, names = ("6", "ipv6") if ":" in frame.source else ("", "nw")
+    text += f"{frame.protocol}{six},{names}_src={frame.source},{names}_dst={frame.target},"
+    if frame.protocol == "icmp":
+        return f"{text}icmp_type={frames.icmp_type(frame)}"
+    return f"{text}tp_src={frame.source_port},tp_dst={frame.target_port}"
+
+
+def dpid(switch):
+    return f"{int(switch[1:]):016x}"
+
+
+def ip(commands):
+    subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+if __name__ == "__main__":
+    main()
