@@ -7,9 +7,9 @@ export RUSTC_BOOTSTRAP=1
 most=200
 
 # What `decode` and `roundtrip` take is the same, and one corpus for both.
-mkdir -p grown/{decode,roundtrip,channel,framing,ofctl,ports}
+mkdir -p grown/{decode,roundtrip,channel,framing,ofctl,ports,rules}
 cp grown/roundtrip/* grown/decode/ 2>/dev/null || true
-for target in decode channel framing ofctl ports; do
+for target in decode channel framing ofctl ports rules; do
     mkdir fewest
     # How often a loop went round makes no message worth keeping, but says all about a stream.
     case $target in framing) counters=1 ;; *) counters=0 ;; esac

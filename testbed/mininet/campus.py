@@ -111,10 +111,16 @@ def count_multicast(net):
     for name in ("source", "member", "other"):
         net[name].cmd(f"ip address add fd00::{net[name].IP().split('.')[-1]}/64 dev {name}-eth0 nodad")
     for group in GROUPS:
-        before = packet_ins(net)
-        stream = Datagrams(net["source"], group, [net["member"]], [net["other"], net["client"]], 0.002, 2000, is_ready=lambda: has_member(group))  # noqa: B023
+        counts = [None]
+
+        def is_ready(group=group, counts=counts):
+            """The member has joined, and the hosts have finished announcing themselves."""
+            counts.append(packet_ins(net))
+            return has_member(group) and counts[-10:] == counts[-1:] * 10
+
+        stream = Datagrams(net["source"], group, [net["member"]], [net["other"], net["client"]], 0.002, 2000, is_ready=is_ready)
         sent, received = stream.wait()
-        result[group] = {"received": received, "packet_ins": packet_ins(net) - before}
+        result[group] = {"received": received, "packet_ins": packet_ins(net) - counts[-1]}
         assert received == [sent, 0, 0] and result[group]["packet_ins"] <= 20, result
         wait_until("the member to leave", lambda: not has_member(group))  # noqa: B023
     return result

@@ -33,7 +33,7 @@ from acceptance import (
     raw_socket,
 )
 from baton import wait_until
-from harness import Net, kill, metric, percentiles, reconnect_quickly, roles, say
+from harness import REACTIVE, Net, kill, metric, percentiles, reconnect_quickly, roles, say
 from mininet.topo import SingleSwitchTopo
 
 STAGES = ("detection", "take-over")
@@ -97,7 +97,7 @@ def receive(interface):
 
 def measure(arguments):
     threading.Thread(target=watch_the_machine, daemon=True).start()
-    with Net(SingleSwitchTopo(2)) as net:
+    with Net(SingleSwitchTopo(2), REACTIVE) as net:
         kills = run(net, net.cluster, arguments)
     leaders = [one["recovery_us"] for one in kills if one["led"]]
     others = [one["recovery_us"] for one in kills if not one["led"]]

@@ -17,18 +17,17 @@ import time
 
 import sandbox
 from baton import wait_until
-from harness import add_bridge, metric, ofctl, running_cluster, sh
+from harness import REACTIVE, add_bridge, metric, ofctl, running_cluster, sh
 
 BRIDGE = "floods"
 DPID = "00000000000000f1"
 RATE = 300
 EXTRA = f"[admission]\nswitch_rate = {RATE}\nswitch_burst = 100\nwaiting_packets = 200\n"
-EXTRA += '[openflow]\nforwarding = "reactive"\n'
 
 
 def main():
     sandbox.enter()
-    with running_cluster(3, EXTRA, tls=True) as cluster:
+    with running_cluster(3, EXTRA + REACTIVE, tls=True) as cluster:
         add_bridge(BRIDGE, DPID, cluster=cluster)
         sh(f"ip link set {BRIDGE} up")
         wait_until("an owner", lambda: cluster.owners().get(DPID))

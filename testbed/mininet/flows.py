@@ -13,7 +13,7 @@ import time
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, add_bridge, metric, ofctl, running_cluster, vsctl
+from harness import LONG_LEASES, REACTIVE, add_bridge, metric, ofctl, running_cluster, vsctl
 
 BRIDGE = "flows"
 DPID = "00000000000000f2"
@@ -31,7 +31,7 @@ EACH = 200
 
 def main():
     sandbox.enter()
-    with running_cluster(2, LONG_LEASES) as cluster:
+    with running_cluster(2, LONG_LEASES + REACTIVE) as cluster:
         result = {version: try_out(cluster, version) for version in ("OpenFlow13", "OpenFlow15", "OpenFlow10")}
     print(json.dumps(result), flush=True)
 

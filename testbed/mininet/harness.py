@@ -19,6 +19,8 @@ from mininet.topo import Topo
 # For tests in which no node fails. A shared machine can stall for longer than the default lease of 320 ms, and a node
 # without a lease answers no packet-in and aborts its migrations.
 LONG_LEASES = "[timing]\nlease_ms = 3000\ndetect_ms = 3600\nelection_min_ms = 700\nelection_max_ms = 1000\n"
+# For tests of what the controller answers: packet-ins, and the flow that raises them.
+REACTIVE = '[openflow]\nforwarding = "reactive"\n'
 
 
 class Net(Mininet):

@@ -189,6 +189,7 @@ def try_upgrade():
         reconnect_quickly()
         file = {"switches": {name: {"ports": ["port=1,tag=10", "port=2,tag=20"]} for name in ("s1", "s2")}, "rules": LISTS[0]}
         declare(cluster, file)
+        wait_until("the link", lambda: len(cluster.ask("link", "list")["links"]) == 2)
         wait_until("the hosts", lambda: not lost(sender, receiver.IP(), 1))
         wait_until("the file", lambda: Datagrams(sender, receiver.IP(), [receiver], count=1, port=69).wait() == (1, [0]) and lost(sender, stranger.IP(), 1))
         assert not lost(sender, receiver.IP(), 2)

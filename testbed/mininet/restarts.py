@@ -13,7 +13,7 @@ import sys
 import sandbox
 from acceptance import Agent, wait_for_all
 from baton import Cluster, wait_until
-from harness import LONG_LEASES, Line, Net, vsctl
+from harness import LONG_LEASES, REACTIVE, Line, Net, vsctl
 
 RATE = 100
 # Open vSwitch dials 1, 3, 7 and 15 s after a loss.
@@ -22,7 +22,7 @@ AWAY_S = 8
 
 def main() -> None:
     sandbox.enter()
-    with Net(Line(2), LONG_LEASES) as net:
+    with Net(Line(2), LONG_LEASES + REACTIVE) as net:
         receiver, sender = Agent(net.hosts[1], "receive"), Agent(net.hosts[0], "send", RATE)
         wait_until("traffic", lambda: receiver.count() > RATE)
         for node, away_s in ((1, AWAY_S), (2, 0), (3, 0)):

@@ -57,7 +57,7 @@ def try_rules(net, cluster):
     expect(net, {"h1": "h2 h4", "h2": "h1 h3 h4", "h3": "h1 h2 h4", "h4": "h1 h2"})
     for packet in PACKETS:
         said = cluster.ask("why", packet, "--at", "s1")["visits"][0]["decisions"]
-        said = [(decision["table"], priority(decision["flow"])) for decision in said]
+        said = [(decision["table"], priority(decision["flow"])) for decision in said if decision["flow"]]
         traced = trace("s1", packet)
         assert said == traced, f"{packet}: {said}, and Open vSwitch says {traced}"
     return len(PACKETS)

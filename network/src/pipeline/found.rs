@@ -1,10 +1,10 @@
 //! What a new owner reads from the pipeline that is at the switch, so that taking over changes no flow that is right.
 
-use super::Stage;
 use super::floods::{BLOCKED, Listeners, MEMBERS, UPLINKS};
 use super::hosts::HOST;
 use super::ports::{ADMITTED, ECHO};
 use super::registers::{ARGUMENT, vlan_in};
+use super::{PRIORITY_SHIFT, Stage};
 use crate::Station;
 use crate::declared::setup::actions_of;
 use openflow::nicira::ShortPort;
@@ -32,7 +32,7 @@ impl Found {
     pub(super) fn learn(&mut self, flow: &FlowStats) {
         let (port, vlan) = (flow.fields.in_port(), vlan_in(&flow.fields));
         let actions = || actions_of(&flow.instructions);
-        match (Stage::of(flow.cookie), flow.priority) {
+        match (Stage::of(flow.cookie), flow.priority.saturating_sub(PRIORITY_SHIFT)) {
             (Some(Stage::Port), ECHO) => self.links.extend(port),
             (Some(Stage::Port), priority) if priority & !1 == ADMITTED => {
                 self.open.extend(port.filter(|port| *port != PortNo::CONTROLLER));

@@ -101,6 +101,8 @@ pub(crate) const COPY_METER: (MeterId, u32) = (MeterId(0xba71), 5_000);
 pub(crate) const FLOOD_METER: (MeterId, u32) = (MeterId(0xba72), 20_000);
 /// The highest table that Open vSwitch gives to controllers.
 const LAST_TABLE: u8 = 253;
+/// Moves the priorities of stages away from round numbers, by which scripts find their own flows in a dump.
+const PRIORITY_SHIFT: u16 = 7_123;
 const DIGEST_BITS: u32 = 44;
 
 impl Stage {
@@ -159,6 +161,8 @@ impl Layout {
         fields: &Cube,
         actions: impl IntoIterator<Item = Action>,
     ) -> FlowMod {
+        let is_shifted = priority > 0 && !matches!(stage, Stage::Entry | Stage::Rules);
+        let priority = if is_shifted { priority + PRIORITY_SHIFT } else { priority };
         let flow = FlowMod::add().with_table(self.table(stage)).with_priority(priority);
         let actions: Vec<Action> = actions.into_iter().map(|it| self.in_version(it)).collect();
         let flow = if actions.is_empty() { flow } else { flow.with_actions(actions) };

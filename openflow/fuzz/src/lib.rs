@@ -36,3 +36,18 @@ pub fn ports(input: &[u8]) {
         assert_eq!(set.to_string().parse(), Ok(set));
     }
 }
+
+/// Checks that a list of rules, a line each, is refused or can be examined.
+pub fn rules(input: &[u8]) {
+    use network::rules::{Rule, RuleList, Sets, Verdict};
+    let text = String::from_utf8_lossy(input);
+    let verdicts = [Verdict::Deny, Verdict::Allow, Verdict::AllowStateful].into_iter().cycle();
+    let rules =
+        text.lines().zip(verdicts).map(|(text, verdict)| Rule { verdict, text: text.to_owned() });
+    let list = RuleList { rules: rules.collect(), denies_by_default: true };
+    let sets =
+        Sets::from([("red".to_owned(), vec!["10.0.0.0/8".to_owned(), "fd00::1".to_owned()])]);
+    if let Ok(parsed) = list.parse(&sets) {
+        parsed.warnings(list.rules.len());
+    }
+}

@@ -173,6 +173,26 @@ async fn the_page_about_declared_flows_works_as_it_stands_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_page_about_rules_works_and_a_long_list_is_replaced_as_a_whole() {
+    let lab = start_with(0, Options { nodes: 1, ..Options::default() }).await;
+    let (page, dir) = (include_str!("../../../docs/rules.md"), tempfile::tempdir().unwrap());
+    let file = dir.path().join("site.yaml");
+    fs::write(&file, &blocks(page, "yaml")[0]).unwrap();
+    run(page, dir.path(), &lab.cluster.admin()).await;
+    let apply = async |text: String| {
+        fs::write(&file, text).unwrap();
+        lab.cluster.baton(&["apply", "-f", file.to_str().unwrap()]).await.unwrap()
+    };
+    let refused = apply("switches: {s1: , s2: }\nrules: []".to_owned()).await;
+    assert!(refused.code == 4 && refused.stderr.contains("breaks expectation 2"), "{refused}");
+    let rules = (1..=3_000).map(|port| format!("  - deny: {{udp: {port}}}\n"));
+    let applied = apply(format!("expect: []\nswitches: {{s1: }}\nrules:\n{}", rules.collect::<String>())).await;
+    assert_eq!(applied.code, 0, "{applied}");
+    let listed = lab.cluster.call(&["rule", "list", "s1"]).await.unwrap();
+    assert_eq!(listed["rules"].as_array().unwrap().len(), 3_000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn one_impossible_flow_at_the_end_of_a_file_leaves_all_of_it_undone() {
     let lab = start(2).await;

@@ -4,7 +4,7 @@ from .answer import Answer
 from .audit import AuditEntry, AuditPlace, AuditTrail
 from .declared import Declaration, Declared, DeclaredChange, DeclaredObjects, DeclareReply
 from .migrations import Candidate, Mark, Migration, Phases
-from .network import Decision, Explanation, Host, HostChange, Link, Path, Transit, Visit
+from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
 from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
 from .switches import Change, Counted, Guest, Lack, Load, Seat, Session, Switch, SwitchDetails
@@ -26,6 +26,7 @@ __all__ = [
     "Declared",
     "DeclaredChange",
     "DeclaredObjects",
+    "Departure",
     "Drain",
     "DrainPlan",
     "Event",

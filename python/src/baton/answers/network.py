@@ -1,5 +1,7 @@
 """Hosts, links, paths, and what happens to a packet."""
 
+from typing import Optional
+
 from msgspec import field
 
 from .answer import Answer
@@ -60,6 +62,18 @@ class Decision(Answer):
     """Name of a declared flow."""
     actor: str
     """Who declared it."""
+    stage: str = ""
+    """Stage of a flow of Baton's pipeline."""
+    rule: str = ""
+    """Number and text of the access rule that the flow belongs to."""
+
+
+class Departure(Answer):
+    """A copy of a packet that leaves a switch."""
+
+    port: int
+    tag: Optional[int]
+    """VLAN id in its tag, if it has one."""
 
 
 class Visit(Answer):
@@ -72,6 +86,7 @@ class Visit(Answer):
     """What happens to the packet, in words."""
     notes: list[str]
     """What only the switch knows, such as the bucket that a group chooses."""
+    departures: list[Departure] = field(default_factory=list)
 
 
 class Explanation(Answer):

@@ -29,6 +29,8 @@ class Switch(Answer):
     """Name that its certificate must have."""
     name: Optional[str]
     """Name like s16, unless the datapath id is made from a MAC address."""
+    forwarding: str = ""
+    """switched if it forwards by itself, otherwise reactive; empty from older releases."""
 
 
 class Guest(Answer):
