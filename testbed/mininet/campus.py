@@ -15,7 +15,18 @@ from pathlib import Path
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Datagrams, Net, Ping, kill, lost, ofctl, reconnect_quickly, sh, vsctl
+from harness import (
+    LONG_LEASES,
+    Datagrams,
+    Net,
+    Ping,
+    kill,
+    lost,
+    ofctl,
+    reconnect_quickly,
+    sh,
+    vsctl,
+)
 from mininet.topo import Topo
 
 PLACES = {"server": 1, "client": 2, "first": 1, "second": 3, "router": 2, "source": 1, "member": 3, "other": 3}
@@ -162,6 +173,8 @@ def run_alone(net, seconds):
 
 def follow_the_master(net):
     """The shared address goes to the second router, and a connection to it follows."""
+    # The restarted nodes learn addresses from ARP.
+    net["client"].cmd(f"ip neighbour flush all; ping -n -c 1 {SHARED}")
     net.cluster.ask("connect", net["client"].IP(), SHARED)
 
     def leads_to(name):

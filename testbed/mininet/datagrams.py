@@ -9,6 +9,7 @@ import select
 import socket
 import struct
 import sys
+import time
 from ipaddress import ip_address
 
 verb, address, port = sys.argv[1], ip_address(sys.argv[2]), int(sys.argv[3])
@@ -37,7 +38,10 @@ if verb == "send":
 else:
     # SO_RCVBUFFORCE
     link.setsockopt(socket.SOL_SOCKET, 33, 16 << 20)
+    while sys.stdin not in select.select([link, sys.stdin], [], [])[0]:
+        count += mark in link.recv(2048)
     # The last datagrams may still be on their way when the input ends.
-    while link in select.select([link, sys.stdin], [], [])[0] or select.select([link], [], [], 0.2)[0]:
+    end = time.monotonic() + 0.2
+    while select.select([link], [], [], max(0, end - time.monotonic()))[0]:
         count += mark in link.recv(2048)
 print(count, flush=True)

@@ -33,7 +33,16 @@ from acceptance import (
     raw_socket,
 )
 from baton import wait_until
-from harness import REACTIVE, Net, kill, metric, percentiles, reconnect_quickly, roles, say
+from harness import (
+    REACTIVE,
+    Net,
+    kill,
+    metric,
+    percentiles,
+    reconnect_quickly,
+    roles,
+    say,
+)
 from mininet.topo import SingleSwitchTopo
 
 STAGES = ("detection", "take-over")

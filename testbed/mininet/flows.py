@@ -13,7 +13,15 @@ import time
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, REACTIVE, add_bridge, metric, ofctl, running_cluster, vsctl
+from harness import (
+    LONG_LEASES,
+    REACTIVE,
+    add_bridge,
+    metric,
+    ofctl,
+    running_cluster,
+    vsctl,
+)
 
 BRIDGE = "flows"
 DPID = "00000000000000f2"

@@ -14,7 +14,20 @@ from pathlib import Path
 
 import sandbox
 from baton import find_baton, wait_until
-from harness import LONG_LEASES, Datagrams, Line, Net, Ping, add_bridge, kill, lost, ofctl, reconnect_quickly, run_scenarios, running_cluster
+from harness import (
+    LONG_LEASES,
+    Datagrams,
+    Line,
+    Net,
+    Ping,
+    add_bridge,
+    kill,
+    lost,
+    ofctl,
+    reconnect_quickly,
+    run_scenarios,
+    running_cluster,
+)
 from mininet.topo import LinearTopo
 
 SWITCHES = {"s1": None, "s2": None, "s3": None}
@@ -204,15 +217,17 @@ def try_upgrade():
                 declare(cluster, file)
         wait_until("level 3", lambda: cluster.ask("status")["level"] == 3)
         assert cluster.ask("forwarding") == {"forwarding": "reactive"}
+        gone, ping = {"restarts": ping.stop()}, Ping(sender, receiver.IP())
         apply(cluster, {**file, "rules": LISTS[1]})
         wait_until("the old rules to go", lambda: "udp" not in ofctl("dump-flows", "s1", "table=0"))
+        gone["rules"], ping = ping.stop(), Ping(sender, receiver.IP())
         cluster.ask("forwarding", "switched")
         wait_until("switched mode", lambda: {it["forwarding"] for it in cluster.switches().values()} == {"switched"})
-        results, gone = [stream.stop() for stream in denied], ping.stop()
-        assert all(sent > 0 and received == [0] for sent, received in results) and gone == 0, (results, gone)
+        results, gone["mode"] = [stream.stop() for stream in denied], ping.stop()
+        assert all(sent > 0 and received == [0] for sent, received in results) and not any(gone.values()), (results, gone)
         declare(cluster, {"switches": file["switches"]}, "--prune")
         wait_until("port 69", lambda: Datagrams(sender, receiver.IP(), [receiver], count=1, port=69).wait() == (1, [1]))
-        return {"denied": [sent for sent, _ in results], "pings": ping.sent}
+        return {"denied": [sent for sent, _ in results]}
 
 
 def try_speed():

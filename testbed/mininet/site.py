@@ -54,6 +54,7 @@ def try_rules(net, cluster):
     file = cluster.place() / "site.json"
     file.write_text(json.dumps(RULES))
     cluster.ask("apply", "-f", str(file))
+    wait_until("the link", lambda: len(cluster.ask("link", "list")["links"]) == 2)
     expect(net, {"h1": "h2 h4", "h2": "h1 h3 h4", "h3": "h1 h2 h4", "h4": "h1 h2"})
     for packet in PACKETS:
         said = cluster.ask("why", packet, "--at", "s1")["visits"][0]["decisions"]

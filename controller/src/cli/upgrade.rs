@@ -16,7 +16,14 @@ pub(super) async fn execute(
 ) -> Result<(), Failure> {
     let UpgradeVerb::Check = verb;
     let failed = |status| Failure::from_status("the cluster could not be checked", &status);
-    let status = status::ask_newest(&mut client, common).await?;
+    let mut status = status::ask_newest(&mut client, common).await?;
+    if status.quorum && !status.problems.is_empty() {
+        // This node may lag behind the one that has just told `baton wait` that all is well.
+        let newest = ListSwitchesRequest { owner: None, linearizable: true };
+        if client.list_switches(request(common, newest)).await.is_ok() {
+            status = status::ask_newest(&mut client, common).await?;
+        }
+    }
     let wanted = ListSwitchesRequest { owner: None, linearizable: false };
     let switches = client.list_switches(request(common, wanted)).await;
     let switches = switches.map_err(failed)?.into_inner().switches;

@@ -186,7 +186,9 @@ async fn the_page_about_rules_works_and_a_long_list_is_replaced_as_a_whole() {
     let refused = apply("switches: {s1: , s2: }\nrules: []".to_owned()).await;
     assert!(refused.code == 4 && refused.stderr.contains("breaks expectation 2"), "{refused}");
     let rules = (1..=3_000).map(|port| format!("  - deny: {{udp: {port}}}\n"));
-    let applied = apply(format!("expect: []\nswitches: {{s1: }}\nrules:\n{}", rules.collect::<String>())).await;
+    let applied =
+        apply(format!("expect: []\nswitches: {{s1: }}\nrules:\n{}", rules.collect::<String>()))
+            .await;
     assert_eq!(applied.code, 0, "{applied}");
     let listed = lab.cluster.call(&["rule", "list", "s1"]).await.unwrap();
     assert_eq!(listed["rules"].as_array().unwrap().len(), 3_000);

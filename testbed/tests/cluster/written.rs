@@ -216,7 +216,7 @@ async fn an_export_changes_nothing_in_its_cluster_and_gives_an_empty_one_the_sam
         let done = apply(&cluster, text, " --prune").await;
         let is_same =
             |part: &Value| ["added", "changed", "removed"].iter().all(|it| part[it] == json!([]));
-        assert!(items(&done.json).count() == 4 && items(&done.json).all(is_same), "{done}");
+        assert!(items(&done.json).count() == 5 && items(&done.json).all(is_same), "{done}");
     }
     drop(cluster);
 

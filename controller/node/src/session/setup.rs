@@ -62,7 +62,9 @@ impl Builder {
                 revision: known.revision + 1,
                 has_pipeline: flat::Switch::has_pipeline(is_open_vswitch, version, has_guest),
                 has_standard_copy: version >= Version::V1_5,
-                vlans_changed_at: has_new_vlans.then_some(now).or(known.vlans_changed_at),
+                vlans_changed_at: (has_new_vlans && known.revision > 0)
+                    .then_some(now)
+                    .or(known.vlans_changed_at),
                 policy,
                 is_open_vswitch,
                 checks_addresses,
