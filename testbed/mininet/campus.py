@@ -119,6 +119,9 @@ def use_services(net, number):
 def count_multicast(net):
     """Streams reach the members only, and hardly any packet goes to a controller."""
     result = {}
+    # Hosts would check their neighbours, and look for IPv6 routers.
+    for host in net.hosts:
+        host.cmd(f"ip neighbour flush all; sysctl -w net.ipv6.conf.{host.name}-eth0.accept_ra=0")
     for name in ("source", "member", "other"):
         net[name].cmd(f"ip address add fd00::{net[name].IP().split('.')[-1]}/64 dev {name}-eth0 nodad")
     for group in GROUPS:

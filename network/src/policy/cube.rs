@@ -126,7 +126,7 @@ impl Cube {
 
     /// Returns the match.
     pub(crate) fn to_match(&self) -> Match {
-        self.0.iter().filter_map(Bits::to_field).collect()
+        self.0.iter().copied().filter_map(Bits::to_field).collect()
     }
 }
 
@@ -138,7 +138,7 @@ impl Bits {
         Some(Self { id: field.id(), bytes, value: number(field.value()) & mask, mask })
     }
 
-    fn to_field(&self) -> Option<Field> {
+    fn to_field(self) -> Option<Field> {
         let (value, mask, skipped) =
             (self.value.to_be_bytes(), self.mask.to_be_bytes(), 16 - self.bytes);
         let mask = (self.mask != ones(self.bytes)).then_some(&mask[skipped..]);

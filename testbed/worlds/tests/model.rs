@@ -347,6 +347,10 @@ fn no_run_goes_on_for_ever() {
     ];
     let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &mishaps);
     // `true` as long as the state is on the way from the start to here.
+    #[expect(
+        clippy::mutable_key_type,
+        reason = "a policy caches its parsed rules, and does not hash them"
+    )]
     let mut on_the_way: HashMap<World, bool> = HashMap::new();
     let mut way: Vec<(World, Vec<Move>)> = Vec::new();
     let moves = |world: &World| {

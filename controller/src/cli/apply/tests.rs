@@ -166,6 +166,7 @@ fn the_files_in_the_manual_are_read() {
         [include_str!("../../../../docs/flows.md"), include_str!("../../../../docs/rules.md")]
     {
         let files = page.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-        assert!(files.map(|file| file::parse(file).unwrap()).count() > 0);
+        let files: Vec<_> = files.map(|file| file::parse(file).unwrap()).collect();
+        assert_eq!(files.len(), 1);
     }
 }
