@@ -175,6 +175,10 @@ impl<P> Gate<P> {
     /// Carries `order` out; returns the packet-ins to process now, in the switch's order.
     #[must_use = "what is returned is held nowhere else"]
     pub fn order(&mut self, order: Order) -> VecDeque<P> {
+        // The winner of a race may see the markers of slower candidates after its release.
+        if self.mode == Mode::Process && matches!(order, Order::Buffer | Order::Shadow) {
+            self.marks.clear();
+        }
         match order {
             Order::Buffer => self.mode = Mode::Buffer,
             Order::Shadow => self.mode = Mode::Shadow,
@@ -264,6 +268,15 @@ mod tests {
         assert_eq!(gate.order(Order::Choose(NodeId(2))), [1]);
         assert_eq!((gate.mode(), gate.held()), (Mode::Shadow, 1));
         assert_eq!(gate.order(Order::Release), [2]);
+    }
+
+    #[test]
+    fn a_late_marker_of_one_race_does_not_count_in_the_next() {
+        let mut gate =
+            gate_with(&[Order::Buffer, Order::Release, Order::Mark(NodeId(1)), Order::Shadow]);
+        let _ = gate.offer(1, 10);
+        assert!(gate.order(Order::Mark(NodeId(1))).is_empty());
+        assert_eq!(gate.order(Order::Choose(NodeId(1))), [1]);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use super::{Event, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
+use migration::ownership::Op;
 use openflow::Role;
 use vswitch::ConnectionId;
 
@@ -80,7 +81,9 @@ impl World {
     pub(super) fn unrest(&self) -> Option<String> {
         let now = self.now();
         for node in &self.nodes {
-            if !node.reaches_log(now) || node.applied < self.log.entries.len() {
+            // The timing may change at any moment, also at rest.
+            let mut unapplied = self.log.entries.iter().skip(node.applied);
+            if !node.reaches_log(now) || unapplied.any(|it| !matches!(it.op, Op::Retime(_))) {
                 return Some(format!("node {} is behind", node.id));
             }
             if node.view != self.log.truth {
