@@ -237,12 +237,14 @@ def try_speed():
         for n, name in enumerate(names, 1):
             add_bridge(name, f"{n:016x}", cluster=cluster)
         wait_until("every switch", lambda: [it["forwarding"] for it in cluster.switches().values()] == ["switched"] * 20)
-        flows = [f"priority=100,ip,nw_dst=10.1.{n // 250}.{n % 250},actions=drop" for n in range(10_000)]
-        plain = timed(lambda: subprocess.run(["ovs-ofctl", "-O", "OpenFlow13", "add-flows", "s2", "-"], input="\n".join(flows), text=True, check=True))
-        declared = timed(lambda: install(cluster, {"switches": {"s1": {"flows": flows}}}, ["s1"], len(flows)))
         rules = [{"deny": f"tcp,nw_dst=10.2.{n // 250}.{n % 250},tp_dst=23"} for n in range(1_000)]
         ruled = timed(lambda: install(cluster, {"switches": dict.fromkeys(names), "rules": rules}, names, len(rules)))
         await_rules(cluster)
+        declare(cluster, {"switches": dict.fromkeys(names)}, "--prune")
+        wait_until("the rules to go", lambda: all(flow_count(name) < len(rules) for name in names))
+        flows = [f"priority=100,ip,nw_dst=10.1.{n // 250}.{n % 250},actions=drop" for n in range(10_000)]
+        plain = timed(lambda: subprocess.run(["ovs-ofctl", "-O", "OpenFlow13", "add-flows", "s2", "-"], input="\n".join(flows), text=True, check=True))
+        declared = timed(lambda: install(cluster, {"switches": {"s1": {"flows": flows}}}, ["s1"], len(flows)))
         return {"add_flows_s": plain, "declared_s": declared, "ratio": round(declared / plain, 2), "rules_s": ruled}
 
 

@@ -23,6 +23,10 @@ impl World {
                 self.trial = Some((firsts, due));
                 return self.queue.at(due, Event::Settle);
             }
+            if self.is_retiming() && now < due + REST_LIMIT {
+                self.trial = Some((firsts, due));
+                return self.queue.after(LOOK_EVERY, Event::Settle);
+            }
             return self.end_trial(&firsts);
         }
         match self.unrest() {
@@ -36,6 +40,13 @@ impl World {
                 self.queue.after(LOOK_EVERY, Event::Settle);
             }
         }
+    }
+
+    /// Returns whether a change of the timing is on its way to a node, which may happen at rest too.
+    fn is_retiming(&self) -> bool {
+        let entries = &self.log.entries;
+        entries.last().is_some_and(|last| matches!(last.op, Op::Retime(_)))
+            && self.nodes.iter().any(|node| node.applied < entries.len())
     }
 
     fn begin_trial(&mut self) {
@@ -81,9 +92,7 @@ impl World {
     pub(super) fn unrest(&self) -> Option<String> {
         let now = self.now();
         for node in &self.nodes {
-            // The timing may change at any moment, also at rest.
-            let mut unapplied = self.log.entries.iter().skip(node.applied);
-            if !node.reaches_log(now) || unapplied.any(|it| !matches!(it.op, Op::Retime(_))) {
+            if !node.reaches_log(now) || node.applied < self.log.entries.len() {
                 return Some(format!("node {} is behind", node.id));
             }
             if node.view != self.log.truth {
