@@ -13,7 +13,7 @@
 //! and the controller see it as it came; its VLAN is in a register. `Copy` and `Tag` are called just before a frame leaves.
 //!
 //! The stages take the highest 15 tables in a row that no declared flow uses. A flow's cookie is a digest of all of it, so the
-//! [installer](installer) compares cookies only:
+//! installer compares cookies only:
 //!
 //! ```text
 //! | 0xba02 16 | stage 4 | digest 44 |
