@@ -21,14 +21,27 @@ fn what_is_broken_on_purpose_is_detected() {
     // The fence is a second line: gate and lease stop everything before it does.
     let second_lines = [Mutant::NoFence];
     for &mutant in Mutant::value_variants().iter().filter(|mutant| !second_lines.contains(mutant)) {
+        // This one does harm only to a winner that an earlier move has left EQUAL.
+        let is_rare = mutant == Mutant::CommitMakesAnHeir;
+        let migrations = if is_rare { 60 } else { Scenario::default().migrations };
         let found =
             [(0, false), (2, false), (2, true)].into_iter().find_map(|(faults, everyday)| {
                 let mutant = Some(mutant);
-                let scenario =
-                    |seed| Scenario { seed, faults, everyday, mutant, ..Scenario::default() };
+                let scenario = |seed| Scenario {
+                    seed,
+                    migrations,
+                    faults,
+                    everyday,
+                    mutant,
+                    ..Scenario::default()
+                };
                 (1..=1_000).find_map(|seed| {
                     let violation = sim::run(&scenario(seed)).violations.into_iter().next()?;
-                    Some(format!("seed {seed}, at most {faults} faults: {violation}"))
+                    let without = sim::run(&Scenario { mutant: None, ..scenario(seed) });
+                    without
+                        .violations
+                        .is_empty()
+                        .then(|| format!("seed {seed}, at most {faults} faults: {violation}"))
                 })
             });
         let found = found.unwrap_or_else(|| panic!("{mutant:?} goes unnoticed"));
