@@ -100,16 +100,51 @@ impl<'a> Checker<'a> {
                     has_checked = true;
                 }
             }
-            let Some(checks) = &anywhere else { continue };
-            for packets in variant.cubes().flat_map(as_ip) {
-                // A deny may rest on the receiver's switch alone, so only a packet that every switch would treat wrongly counts.
-                for packets in self.ordinary(packets) {
+            if let Some(checks) = &anywhere {
+                has_checked |= self.check_unplaced(variant, checks)?;
+            }
+        }
+        ControlFlow::Continue(has_checked)
+    }
+
+    /// Checks packets wherever their hosts are; returns whether that settles them.
+    fn check_unplaced(
+        &mut self,
+        variant: &Variant,
+        checks: &[Check<'_>],
+    ) -> ControlFlow<Stop, bool> {
+        let all: Vec<Cube> =
+            variant.cubes().flat_map(as_ip).flat_map(|it| self.ordinary(it)).collect();
+        let may_be_apart =
+            !self.must_pass && self.site.switches.values().any(|switch| !switch.vlans.is_empty());
+        let mut is_settled = true;
+        for packets in all {
+            // A deny may rest on the receiver's switch alone, so only a packet that every switch would treat wrongly counts.
+            match self.check_anywhere(packets.clone(), checks) {
+                ControlFlow::Break(Stop::Found(_)) if may_be_apart => is_settled = false,
+                outcome => {
+                    outcome?;
+                    continue;
+                }
+            }
+            // No VLAN keeps apart what the gateways route.
+            for from in self.routed(&packets, 0) {
+                for packets in self.routed(&from, 1) {
                     self.check_anywhere(packets, checks)?;
                 }
             }
-            has_checked = true;
         }
-        ControlFlow::Continue(has_checked)
+        ControlFlow::Continue(is_settled)
+    }
+
+    /// Returns the packets from, or to, the network of each gateway.
+    fn routed(&self, packets: &Cube, side: usize) -> Vec<Cube> {
+        let networks = self.site.policy.routing.gateways.iter().map(|gateway| {
+            Cube::any()
+                .with(key::ETH_TYPE, ethertype(gateway.address.addr()))
+                .with_field(&in_network(gateway.address.trunc())[side])
+        });
+        networks.filter_map(|network| packets.intersect(&network)).collect()
     }
 
     /// Returns the packets that a host sends, or receives.
@@ -209,13 +244,9 @@ impl<'a> Checker<'a> {
             .filter_map(|dpid| site.flows_of(*dpid, Cube::any()))
             .filter(|_| !self.must_pass);
         let checks: Vec<Check<'_>> = rules.chain(flows).collect();
-        let is_unknown = match self.must_pass {
-            true => {
-                site.switches.keys().any(|dpid| site.policy.rules_of(*dpid).is_none())
-                    && !checks.is_empty()
-            }
-            false => site.switches.values().any(|switch| !switch.vlans.is_empty()),
-        };
+        let is_unknown = self.must_pass
+            && site.switches.keys().any(|dpid| site.policy.rules_of(*dpid).is_none())
+            && !checks.is_empty();
         (!is_unknown && !of_place(expectation) && !checks.iter().any(|it| is_placed(it.list)))
             .then_some(checks)
     }

@@ -118,3 +118,20 @@ fn a_change_lists_the_pairs_that_gain_or_lose() {
     assert_eq!(changes.pairs[1].packet, "udp,nw_src=10.0.3.3,nw_dst=10.0.1.1,tp_dst=69");
     assert_eq!(after.site().changes_to(&after.site()), AccessChanges::default());
 }
+
+#[test]
+fn a_deny_between_unknown_hosts_may_rest_on_vlans_unless_they_are_routed() {
+    let outcome = |rules: &[&str], gateways: &[(&str, u16)]| {
+        let mut bench = bench(rules, &["deny from=10.8.0.9,to=10.9.0.0/24,tcp=ssh"]);
+        bench.ports = &["port=1,tag=10", "port=3,tag=30"];
+        let gateways = gateways.iter().map(|&(it, vlan)| Gateway::read(it, vlan).unwrap());
+        bench.policy.routing.gateways = gateways.collect();
+        bench.outcome()
+    };
+    let both = [("10.8.0.1/24", 10), ("10.9.0.1/24", 30)];
+    assert_eq!(outcome(&[], &[]), "UnknownHosts");
+    assert_eq!(outcome(&[], &both[..1]), "UnknownHosts");
+    assert_eq!(outcome(&["deny tcp=22"], &[]), "Holds");
+    assert_eq!(outcome(&["deny tcp=22"], &both), "Holds");
+    assert!(outcome(&["deny tcp=23"], &both).ends_with("no rule denies it"));
+}
