@@ -192,6 +192,24 @@ def try_addresses():
         assert holders("10.0.0.3") == [] and not lost(h1, "10.0.0.3", 2) and holders("10.0.0.3") == [h3.MAC()]
 
 
+def try_downgrade():
+    """Switches that ran the pipeline are limited to OpenFlow 1.0: the pipeline goes, and the rules hold and can be edited."""
+    with Net(Line(), LONG_LEASES) as net:
+        h1, _, h3 = net.hosts
+        apply(net.cluster, {"switches": {**SWITCHES, "s2": {"flows": ["sctp,actions=drop"]}}, "rules": LISTS[0]})
+        ofctl("add-flow", "s2", "priority=7,tcp,tp_dst=7,actions=drop")
+        denied = Datagrams(h1, h3.IP(), [h3], every_s=0.002, port=69)
+        for name in SWITCHES:
+            subprocess.run(["ovs-vsctl", "set", "bridge", name, "protocols=OpenFlow10"], check=True)
+        wait_until("reactive mode", lambda: [it["forwarding"] for it in net.cluster.switches().values()] == ["reactive"] * 3)
+        wait_until("the pipeline to go", lambda: all("cookie=0xba02" not in ofctl("dump-flows", name) for name in SWITCHES))
+        assert all(it in ofctl("dump-flows", "s2") for it in ("sctp", "tp_dst=7 "))
+        wait_until("every host", lambda: net.missing() == [])
+        assert denied.stop()[1] == [0]
+        declare(net.cluster, {"switches": SWITCHES, "rules": []})
+        wait_until("port 69", lambda: Datagrams(h1, h3.IP(), [h3], count=1, port=69).wait() == (1, [1]))
+
+
 def try_upgrade():
     """A cluster of the last release with rules and VLANs upgrades under traffic, and nothing denied passes."""
     newest, named = find_baton(), os.environ.get("BATON")

@@ -25,7 +25,7 @@ env MININET_TLS=0 testbed/mininet/sites.py --sites 5
 testbed/mininet/policy.py edits
 testbed/mininet/policy.py addresses growth
 testbed/mininet/policy.py stateful expectations routing
-testbed/mininet/policy.py upgrade
+testbed/mininet/policy.py upgrade downgrade
 testbed/mininet/site.py
 env MININET_TLS=0 testbed/mininet/flows.py
 env MININET_TLS=0 testbed/readme.sh

@@ -4,8 +4,9 @@ use super::exit::Sending;
 use super::{Io, Right, Seat, SeatEvent};
 use crate::gate::Mode;
 use crate::ownership::Op;
-use network::App;
 use network::declared::{Kind, Reconciler, Sender, State, Status};
+use network::pipeline::{self, flat::RULE_FLOWS};
+use network::{App, AppEvent};
 use openflow::{ErrorMessage, FlowMod, FlowRemoved, Message, MultipartReply, Version, Xid};
 
 /// The way out for what is declared.
@@ -74,6 +75,23 @@ impl<A: App> Seat<A> {
             out.propose(op);
         }
         self.make_room_for_declared(out);
+        self.remove_pipeline(out);
+    }
+
+    /// Deletes the pipeline that an Open vSwitch may have from a time when it could run it, once it has its rules as flat flows.
+    fn remove_pipeline(&mut self, out: &mut impl Io) {
+        let setup = &self.declared.target().setup;
+        if self.has_removed_pipeline || setup.has_pipeline || !setup.is_open_vswitch {
+            return;
+        }
+        let is_awaited =
+            |it: &Status| it.name.starts_with(RULE_FLOWS) && it.state == State::Pending;
+        let removal = pipeline::removal(self.exit.version);
+        self.has_removed_pipeline = !self.declared.states().iter().any(is_awaited)
+            && self.with_reconciler(out, |_, sender| sender.send(&removal).is_some());
+        if self.has_removed_pipeline {
+            out.tell_cluster(AppEvent::Switching(false));
+        }
     }
 
     /// Takes in a part of an answer; returns whether it was about what is declared.

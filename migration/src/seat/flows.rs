@@ -57,6 +57,7 @@ impl<A: App> Seat<A> {
 
     /// Forgets what is known of the flow: another node answers for the switch, or nobody.
     pub(super) fn forget_flows(&mut self, out: &mut impl Io) {
+        self.has_removed_pipeline = false;
         self.declared.disowned();
         if std::mem::take(&mut self.exit.miss_flow).is_refused() {
             out.report(SeatEvent::MissFlow(Ok(())));

@@ -45,6 +45,12 @@ impl<A: App> Seat<A> {
                 let reason = AbortReason::Refused(me, why.to_owned());
                 return out.propose(Op::Abort { id, reason });
             }
+            // The cut is lost, and no second marker will come.
+            State::Open if migration.source == me && self.has_passed_marker(id, &migration) => {
+                let why = "the marker came before the source had heard of the migration: try again";
+                let reason = AbortReason::Refused(me, why.to_owned());
+                return out.propose(Op::Abort { id, reason });
+            }
             // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
             State::Open if migration.source == me && self.answers() => {
                 Engine::source(terms, &migration.candidates)
@@ -79,6 +85,10 @@ impl<A: App> Seat<A> {
             // it over instead.
             self.order(out, Order::Release);
         }
+    }
+
+    fn has_passed_marker(&self, id: MigrationId, migration: &Migration) -> bool {
+        self.passed_marker.is_some_and(|it| (it.migration, it.nonce) == (id, migration.nonce))
     }
 
     /// Returns whether the switch can say all that a protocol has it say: the cut of Direct is `ROLE_STATUS`.
@@ -164,8 +174,13 @@ impl<A: App> Seat<A> {
         }
         if self.marker_waits() {
             out.report(SeatEvent::StrayMarker);
-            let all = self.gate.order(Order::Release);
-            self.shadow(all.into_iter().filter(|held| matches!(held, Held::Packet(_))));
+            let mut all = self.gate.order(Order::Release);
+            all.retain(|held| {
+                let Held::Marker(marker) = held else { return true };
+                self.passed_marker = Some(*marker);
+                false
+            });
+            self.shadow(all);
             self.order(out, Order::Release);
         }
     }

@@ -85,6 +85,10 @@ pub struct Seat<A> {
     party: Option<Party>,
     /// The migration that was running when this session began: an earlier session may have taken part in it.
     began_in: Option<MigrationId>,
+    /// The last marker that came so long before the log told of its migration that this node has answered past it.
+    passed_marker: Option<Marker>,
+    /// Whether this node has deleted the pipeline at a switch that may not run it, since it began to answer.
+    has_removed_pipeline: bool,
     /// Whether this node was not the owner at some time since this session began. An owner whose session begins anew
     /// may face a switch that has restarted.
     stood_by: bool,
@@ -188,6 +192,8 @@ impl<A: App> Seat<A> {
             suspended: None,
             party: None,
             began_in,
+            passed_marker: None,
+            has_removed_pipeline: false,
             stood_by: false,
             words: Vec::new(),
             overdue: VecDeque::new(),

@@ -73,7 +73,13 @@ impl<A: App> Seat<A> {
 
     /// As [`Self::process`], for what was held back.
     fn process_held(&mut self, out: &mut impl Io, held: &Held) -> bool {
-        let Held::Packet(packet) = held else { return true };
+        let packet = match held {
+            Held::Packet(packet) => packet,
+            Held::Marker(marker) => {
+                self.passed_marker = Some(*marker);
+                return true;
+            }
+        };
         out.look_at_clock();
         self.process(out, packet)
     }

@@ -28,9 +28,11 @@ pub(crate) mod hosts;
 pub(crate) mod installer;
 pub(crate) mod ports;
 pub(crate) mod registers;
+mod removal;
 pub(crate) mod routes;
 pub(crate) mod rules;
 
+pub use removal::removal;
 pub use rules::rule_at;
 
 use crate::declared::{Setup, cookie};

@@ -48,3 +48,14 @@ fn what_is_broken_on_purpose_is_detected() {
         println!("{mutant:?}: {found}");
     }
 }
+
+/// In these runs the source's log is two migrations behind when a marker comes.
+#[test]
+#[ignore = "test-all: slow"]
+fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
+    for seed in [25, 43, 399, 424] {
+        let outcome =
+            sim::run(&Scenario { seed, migrations: 60, faults: 0, ..Scenario::default() });
+        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
+    }
+}
