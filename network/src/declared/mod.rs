@@ -19,6 +19,7 @@ mod reconciler;
 mod removals;
 pub(crate) mod setup;
 mod spec;
+pub(crate) mod standard;
 mod state;
 mod target;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A declared object, and the messages that install and delete it.
 
 use super::normal::{self, Form};
-use super::{Kind, cookie};
+use super::{Kind, cookie, standard};
 use bytes::Bytes;
 use openflow::{
     Action, BufferId, FlowMod, FlowModCommand, FlowModFlags, FlowStats, Frame, GroupId, GroupMod,
@@ -65,7 +65,8 @@ impl Spec {
             Spec::Meter(_) if version < Version::V1_3 => return None,
             Spec::Group(_) if version < Version::V1_3 => return None,
             Spec::Meter(meter) => normal::meter(meter.meter_id.0, meter.flags, &meter.bands),
-            Spec::Group(group) => {
+            Spec::Group(_) => {
+                let Message::GroupMod(group) = &message else { return None };
                 normal::group(group.group_id.0, group.kind, &group.buckets, version)
             }
             // OpenFlow 1.0 encodes some matches differently.
@@ -75,7 +76,10 @@ impl Spec {
                     _ => return None,
                 }
             }
-            Spec::Flow(flow) => flow_form(flow, version),
+            Spec::Flow(_) => {
+                let Message::FlowMod(flow) = &message else { return None };
+                flow_form(flow, version)
+            }
         })
     }
 
@@ -88,11 +92,19 @@ impl Spec {
             }
             Spec::Group(group) => {
                 let command = if changes { GroupModCommand::Modify } else { GroupModCommand::Add };
-                Message::GroupMod(GroupMod { command, ..GroupMod::clone(group) })
+                let mut group = GroupMod { command, ..GroupMod::clone(group) };
+                if version >= Version::V1_5 {
+                    let actions = group.buckets.iter_mut().flat_map(|bucket| &mut bucket.actions);
+                    actions.for_each(standard::rewrite);
+                }
+                Message::GroupMod(group)
             }
             Spec::Flow(flow) => {
                 let cookie = if let Key::Flow(cookie) = key { cookie } else { cookie::FLOW };
-                let flow = addition(flow, cookie);
+                let mut flow = addition(flow, cookie);
+                if version >= Version::V1_5 {
+                    standard::rewrite_instructions(&mut flow.instructions);
+                }
                 // A foreign flow with another cookie may have replaced it. OpenFlow 1.0 cannot filter by cookie.
                 Message::FlowMod(if changes && version > Version::V1_0 {
                     let command = FlowModCommand::ModifyStrict;

@@ -35,7 +35,7 @@ pub(crate) mod rules;
 pub use removal::removal;
 pub use rules::rule_at;
 
-use crate::declared::{Setup, cookie};
+use crate::declared::{Setup, cookie, standard};
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use openflow::nicira::{ControllerProperty, ShortPort};
@@ -175,8 +175,11 @@ impl Layout {
     }
 
     /// Returns an action as the switch's version of OpenFlow has it.
-    fn in_version(self, action: Action) -> Action {
-        self.has_standard_copy.then(|| registers::standard(&action)).flatten().unwrap_or(action)
+    fn in_version(self, mut action: Action) -> Action {
+        if self.has_standard_copy {
+            standard::rewrite(&mut action);
+        }
+        action
     }
 
     fn table(self, stage: Stage) -> TableId {

@@ -10,7 +10,7 @@
 use super::{nicira, short};
 use crate::policy::cube::Cube;
 use openflow::nicira::{FieldOffset, RegLoad, RegMove, Subfield};
-use openflow::{Action, CopyField, Field, Key, Match, NiciraAction, PortNo, nxm};
+use openflow::{Action, Key, Match, NiciraAction, PortNo, nxm};
 
 /// A bit of `reg15`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -94,23 +94,6 @@ pub(super) fn copy<S, T>(source: Key<S>, target: Key<T>, bits: u16) -> Action {
     let source = FieldOffset { field: source.into(), offset: 0 };
     let target = FieldOffset { field: target.into(), offset: 0 };
     nicira(NiciraAction::RegMove(RegMove { bits, source, target }))
-}
-
-/// Returns the action of OpenFlow 1.5 for a load or a move, which Open vSwitch refuses in that version.
-pub(super) fn standard(action: &Action) -> Option<Action> {
-    let Action::Nicira(action) = action else { return None };
-    match **action {
-        NiciraAction::RegMove(RegMove { bits, source, target }) => {
-            Some(Action::CopyField(Box::new(CopyField { bits, source, target })))
-        }
-        NiciraAction::RegLoad(RegLoad { target: Subfield { field, offset, bits }, value }) => {
-            let octets =
-                |bits: u64| (bits << offset).to_be_bytes()[8 - usize::from(field.width)..].to_vec();
-            let mask = (bits < 8 * u16::from(field.width)).then(|| octets((1 << bits) - 1));
-            Some(Action::SetField(Box::new(Field::raw(field.id, &octets(value), mask.as_deref())?)))
-        }
-        _ => None,
-    }
 }
 
 /// Returns `reg15` in a match that a switch has sent. From OpenFlow 1.5 on, it is the low half of `xreg7`.
