@@ -1,7 +1,13 @@
 //! The fuzz targets, which ordinary tests share.
 
+mod frames;
+#[expect(dead_code, reason = "the fuzzer reads no file")]
+#[path = "../../../controller/src/cli/apply/limits.rs"]
+mod limits;
 #[path = "../../tests/fuzz/mod.rs"]
 mod targets;
+
+pub use frames::frames;
 
 /// Checks what holds for any bytes read as one message.
 pub fn decode(input: &[u8]) {
@@ -49,5 +55,13 @@ pub fn rules(input: &[u8]) {
         Sets::from([("red".to_owned(), vec!["10.0.0.0/8".to_owned(), "fd00::1".to_owned()])]);
     if let Ok(parsed) = list.parse(&sets) {
         parsed.warnings(list.rules.len());
+    }
+}
+
+/// Checks that a file within the limits of `baton apply` is read, or refused, in little time and memory.
+pub fn files(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    if limits::check_shape(&text).and_then(|()| limits::check_aliases(&text)).is_ok() {
+        drop(serde_norway::from_str::<serde_norway::Value>(&text));
     }
 }

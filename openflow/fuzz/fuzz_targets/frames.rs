@@ -1,0 +1,5 @@
+#![no_main]
+
+use openflow_fuzz::frames;
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| frames(input));
