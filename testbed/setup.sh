@@ -51,7 +51,7 @@ for suite in "${suites[@]}"; do
         mininet) testbed/promtool.sh ;;
         interop | os-ken) venv rivals/os-ken <<<os-ken==4.2.2 ;;
         guests) testbed/guests/setup.sh ;;
-        page) venv page <<<selenium==4.51.0 ;;
+        page) venv page <<<$'pandas==2.3.3\nselenium==4.51.0' ;;
         openapi) venv openapi <<<$'openapi-python-client==0.29.1\nschemathesis==4.32.5' ;;
         lint) venv lint <<<$'mypy==2.4.1\nruff==0.17.7' ;;
         python) venv python <python/requirements.txt ;;

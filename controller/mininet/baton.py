@@ -4,9 +4,16 @@
     sudo mn --custom baton.py --controller baton,3 --switch baton --topo tree,2 --test pingall
 
 `--controller baton,N` starts N `baton run` processes on free loopback ports, with their data in a temporary
-directory. `--switch baton` is Open vSwitch with the user-space datapath, OpenFlow 1.3 and 1.4, fail mode
-"secure", and every node as a controller; it starts Open vSwitch if it is not running. The network is up
-when every switch has an owner. What was started here is stopped at the end.
+directory. `--switch baton` is Open vSwitch with the user-space datapath, OpenFlow 1.0, 1.3 and 1.4, and fail mode
+"secure". Mininet's own Open vSwitch works too, in user space if the kernel lacks its module. Each switch gets every
+node as a controller, and the network is up when every switch has an owner. Open vSwitch is started if it is not
+running, and what was started here is stopped at the end.
+
+`--topo baton,TOPOLOGY` takes what `baton experiment check` takes, with its nodes and the delays to and between them.
+In a script, that is `BatonTopo(TOPOLOGY)` and `BatonCluster("c0", topology=TOPOLOGY)`.
+
+In a script, `BatonCluster("c1", port=6633)` takes the place of Mininet's `Controller`. All controllers with a port are
+the nodes of one cluster, which has three at least. A switch that is started with one of them begins at that node.
 
 Everything that is needed is looked for before anything starts. When something fails, `mn` cleans up by killing
 processes by name and deleting every bridge of the machine; with this plugin it takes down its own network only.
@@ -24,9 +31,10 @@ With `guest=`, another OpenFlow controller runs beside each node and decides in 
     --controller 'baton,3,guest=./mine --listen 127.0.0.1:{port}'
 
 In a command line, {port} is the guest's OpenFlow port, {api_port} and {spare_port} are free ports, {node} is the number
-of its node, and {dir} is a directory of its own. The switches then offer OpenFlow 1.0 too, which POX needs.
+of its node, and {dir} is a directory of its own.
 `guest_timeout_ms=` sets how long a guest may be silent before its node gives up its switches.
 `guest_warm_up_ms=` sets how long a guest gets to know a switch before its node may take it.
+`guest_packet_ins=owner` gives packet-ins to the owner's guest alone.
 
 BATON names the executable. Without it, that is the one which has printed this file; for the file of the repository,
 target/{debug,release}/baton, the newer, or else the `baton` in the path.
@@ -62,6 +70,7 @@ from typing import Any, NamedTuple
 from mininet import clean, net
 from mininet.log import info
 from mininet.node import Controller, Node, OVSSwitch, Switch
+from mininet.topo import Topo
 from mininet.util import splitArgs
 
 # `mn --custom` executes this file without importing it, so that it has no `__file__`.
@@ -71,50 +80,99 @@ IS_RUN_BY_MN = "__file__" not in globals()
 PRINTED_BY = ""
 OVS_CTL = "/usr/share/openvswitch/scripts/ovs-ctl"
 START_LIMIT_S = 30
+MAX_NODES = 9
+# Open vSwitch takes the datapath id 0 for none. Baton knows this one as s0.
+DPID_OF_S0 = "ba70000000000000"
 
 
 class BatonCluster(Controller):
-    """A cluster of controller nodes, numbered from 1; to Mininet it is one controller."""
+    """A cluster of controller nodes, numbered from 1; to Mininet it is one controller. With a `port`, it is one node."""
+
+    # The topology of `mn --topo baton`.
+    usual_topology: str | None = None
+    # The cluster of the controllers that have a port.
+    shared: Cluster | None = None
 
     def __init__(
         self,
         name: str,
-        nodes: int | str = 3,
+        nodes: int | str | None = None,
         extra: str = "",
         tls: object = None,
         *,
         guest: str | None = None,
         guest_timeout_ms: int | None = None,
         guest_warm_up_ms: int | None = None,
+        guest_packet_ins: str | None = None,
+        topology: str | None = None,
+        port: int | str | None = None,
         **params: Any,
     ) -> None:
         tls = os.environ.get("MININET_TLS", "") if tls is None else tls
-        if not re.fullmatch("[1-9][0-9]*", str(nodes)):
+        tls = params.pop("protocol", "tcp") == "ssl" or str(tls) in ("1", "True")
+        if nodes is not None and not re.fullmatch("[1-9][0-9]*", str(nodes)):
             raise Failure(f"a cluster has one node or more, not {nodes}; nothing was started")
         # `mn` turns what looks like a number into one.
         guest = None if guest is None else str(guest)
-        self.cluster = Cluster(int(nodes), extra, tls=str(tls) in ("1", "True"), guest=guest)
-        self.cluster.guest_timeout_ms = guest_timeout_ms
-        self.cluster.guest_warm_up_ms = guest_warm_up_ms
+        topology = topology or self.usual_topology
+        size = len(describe_topology(topology, nodes)["nodes"]) if topology else int(nodes or 3)
+        is_node, shared = port is not None and nodes is None and not topology, BatonCluster.shared
+        if is_node and shared and not shared.is_over:
+            self.cluster = shared
+        else:
+            self.cluster = Cluster(size, extra, tls=tls, guest=guest, room=MAX_NODES if is_node else size)
+            self.cluster.guest_timeout_ms = guest_timeout_ms
+            self.cluster.guest_warm_up_ms = guest_warm_up_ms
+            self.cluster.guest_packet_ins = guest_packet_ins
+            self.cluster.topology = topology
+        self.node = self.cluster.assign(int(port)) if port is not None else None
+        self.is_node = is_node
+        if is_node:
+            BatonCluster.shared = self.cluster
+        params.pop("ip", None)
+        super().__init__(name, port=self.cluster.openflow_port(self.node or 1), **params)
+
+    @property
+    def endpoints(self) -> list[Endpoint]:
         protocol = "ssl" if self.cluster.tls else "tcp"
-        self.endpoints = [
-            Endpoint(f"{name}n{node}", protocol, port) for node, port in self.cluster.openflow_ports()
-        ]
-        super().__init__(name, port=self.endpoints[0].port, **params)
+        return [Endpoint(f"{self.name}n{node}", protocol, port) for node, port in self.cluster.openflow_ports()]
 
     def checkListening(self) -> None:
-        """The ports are reserved: nothing else can listen there."""
+        """The ports are reserved, or have been tried."""
 
     def start(self) -> None:
-        self.cluster.start()
+        if self.cluster.directory is None:
+            self.cluster.start()
+        elif self.node and self.cluster.processes[self.node].poll() is not None:
+            self.cluster.start_node(self.node)
+        self.cluster.started_by.add(self.name)
         # For commands that are typed in Mininet.
         os.environ.update(self.cluster.credentials())
         os.environ["PATH"] = f"{Path(self.cluster.baton).parent}{os.pathsep}{os.environ.get('PATH', '')}"
         info("(" + " ".join(f"{k}={v}" for k, v in self.cluster.credentials().items()) + ") ")
 
     def stop(self, *args: Any, **kwargs: Any) -> None:
-        self.cluster.stop()
+        """Stops the cluster; while other controllers share it, this one's node fails."""
+        self.cluster.started_by.discard(self.name)
+        if self.node and self.cluster.started_by:
+            self.cluster.processes[self.node].kill()
+            self.cluster.processes[self.node].wait()
+        else:
+            self.cluster.stop()
         super().stop(*args, **kwargs)
+
+
+class BatonTopo(Topo):
+    """A topology of `baton experiment`, with `hosts` hosts at each switch."""
+
+    def build(self, *topology: object, hosts: int = 1) -> None:
+        described = describe_topology(",".join(map(str, topology)))
+        for number, switch in enumerate(described["switches"]):
+            self.addSwitch(switch["name"])
+            for host in range(hosts):
+                self.addLink(self.addHost(f"h{number * hosts + host + 1}"), switch["name"])
+        for one, other in described["links"]:
+            self.addLink(one, other)
 
 
 class BatonSwitch(OVSSwitch):
@@ -123,7 +181,8 @@ class BatonSwitch(OVSSwitch):
     def __init__(self, name: str, **params: Any) -> None:
         self.has_default_protocols = "protocols" not in params
         params.setdefault("datapath", "user")
-        params.setdefault("protocols", "OpenFlow13,OpenFlow14")
+        # `ovs-ofctl` speaks OpenFlow 1.0 unless it is told otherwise, and so does POX.
+        params.setdefault("protocols", "OpenFlow10,OpenFlow13,OpenFlow14")
         params.setdefault("failMode", "secure")
         super().__init__(name, **params)
         self.cluster: Cluster | None = None
@@ -132,21 +191,6 @@ class BatonSwitch(OVSSwitch):
                 f"Open vSwitch has a bridge {name}, which Mininet would replace; nothing was changed. "
                 f"Next: rename it, or delete it with: ovs-vsctl del-br {name}"
             )
-
-    @classmethod
-    def setup(cls) -> None:
-        start_open_vswitch()
-        super().setup()
-
-    def start(self, controllers: Iterable[Any]) -> None:
-        endpoints: list[Any] = []
-        for controller in controllers:
-            endpoints += getattr(controller, "endpoints", [controller])
-            self.cluster = getattr(controller, "cluster", self.cluster)
-        if self.cluster and self.cluster.guests and self.has_default_protocols:
-            self.protocols = "OpenFlow10,OpenFlow13,OpenFlow14"
-        super().start(endpoints)
-        self.disable_checksum_offload()
 
     def disable_checksum_offload(self) -> None:
         """Has the kernel compute the checksums that are left to hardware by default.
@@ -159,21 +203,93 @@ class BatonSwitch(OVSSwitch):
             for end in [end for link in links for end in (link.intf1, link.intf2)]:
                 visitor.submit(checksum_in_software, end.node.pid, end.name).result()
 
-    def connected(self) -> bool:
-        """Is there a node that owns the switch, and is it the master here?"""
-        if self.cluster is None:
-            return bool(super().connected())
-        owner = self.cluster.owners().get(self.dpid)
-        return owner is not None and master_port(self.name) == self.cluster.openflow_port(owner)
-
     @classmethod
     def batchStartup(cls, switches: Any, **kwargs: Any) -> Any:
         started = super().batchStartup(switches, **kwargs)
         for switch in switches:
-            if switch.cluster and switch.cluster.guests:
-                switch.cluster.wait_for_guests(switch.dpid)
-            wait_until(f"an owner of {switch.name}", switch.connected)
+            wait_for_owner(switch)
         return started
+
+
+# Scripts name Mininet's own switch class, so that class learns of clusters. These are its own methods.
+STOCK = getattr(OVSSwitch, "stock", {name: vars(OVSSwitch)[name] for name in ("setup", "start", "connected", "batchStartup")})
+
+
+def set_up_switches(cls: Any) -> None:
+    start_open_vswitch()
+    STOCK["setup"].__func__(cls)
+
+
+def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
+    """Starts a switch with every node of its cluster."""
+    endpoints: list[Any] = []
+    switch.cluster, switch.first_owner = None, None
+    for controller in [node_behind(one) for one in controllers]:
+        cluster = getattr(controller, "cluster", None)
+        is_node = getattr(controller, "is_node", False)
+        if is_node and cluster is switch.cluster:
+            switch.first_owner = None
+            continue
+        endpoints += getattr(controller, "endpoints", [controller])
+        switch.cluster, switch.first_owner = cluster or switch.cluster, controller.node if is_node else None
+    if switch.cluster:
+        switch.dpid = switch.cluster.admit(switch)
+        endpoints = [switch.cluster.endpoint_for(switch.dpid, one) for one in endpoints]
+    if not os.path.isdir("/sys/module/openvswitch"):
+        switch.datapath = "user"
+    STOCK["start"](switch, endpoints)
+    if switch.datapath == "user":
+        BatonSwitch.disable_checksum_offload(switch)
+    # Scripts with several controllers start each switch themselves, and ping at once.
+    if switch.cluster and switch.cluster is BatonCluster.shared and switch.cluster.directory and not switch.batch:
+        wait_for_owner(switch)
+
+
+def node_behind(controller: Any) -> Any:
+    """Returns the Baton controller at whose port a remote one points, or else that one."""
+    nodes = [one for one in Node.outToNode.values() if getattr(one, "is_node", False) and not one.cluster.is_over]
+    is_local = not hasattr(controller, "cluster") and controller.IP() in ("127.0.0.1", "localhost")
+    return next((one for one in nodes if is_local and one.port == controller.port), controller)
+
+
+def is_connected(switch: Any) -> bool:
+    """Is there a node that owns the switch, and is it the master there?"""
+    cluster = getattr(switch, "cluster", None)
+    if cluster is None:
+        return bool(STOCK["connected"](switch))
+    owner = cluster.owners().get(switch.dpid)
+    return owner is not None and master_port(switch.name) == cluster.openflow_port(owner, switch.dpid)
+
+
+def start_batch(cls: Any, switches: Any, **kwargs: Any) -> Any:
+    started = STOCK["batchStartup"].__func__(cls, switches, **kwargs)
+    for switch in switches:
+        if getattr(switch, "cluster", None) and not isinstance(switch, BatonSwitch):
+            wait_for_owner(switch)
+    return started
+
+
+def wait_for_owner(switch: Any) -> None:
+    """Waits until a switch has an owner, and moves it to the node that it was started with."""
+    cluster, node = switch.cluster, switch.first_owner
+    if cluster and cluster.guests:
+        cluster.wait_for_guests(switch.dpid)
+    wait_until(f"an owner of {switch.name}", switch.connected)
+    if node and cluster.processes[node].poll() is None:
+        switch.first_owner = None
+        wait_until(f"{switch.name} to connect to node {node}", lambda: node in cluster.switches()[switch.dpid]["connected"])
+        cluster.ask("migrate", f"0x{switch.dpid}", "--to", str(node), "--reason", "its controller in Mininet")
+
+
+def dpctl(switch: Any, command: str, *arguments: str) -> Any:
+    """Runs `ovs-ofctl` with the newest version of OpenFlow that the switch has, unless the user names one."""
+    is_named = any(word.startswith(("-O", "--protocols")) for word in map(str, (command, *arguments)))
+    versions = [] if is_named else ["-O", switch.protocols or "OpenFlow10,OpenFlow13,OpenFlow14"]
+    return switch.cmd("ovs-ofctl", *versions, command, switch, *arguments)
+
+
+OVSSwitch.setup, OVSSwitch.batchStartup = classmethod(set_up_switches), classmethod(start_batch)
+OVSSwitch.start, OVSSwitch.connected, OVSSwitch.dpctl, OVSSwitch.stock = start_switch, is_connected, dpctl, STOCK
 
 
 class Endpoint:
@@ -191,31 +307,96 @@ class Endpoint:
 class Cluster:
     """Processes of `baton run`, their configuration, which ends with `extra`, and their logs."""
 
-    def __init__(self, size: int, extra: str = "", tls: bool = False, guest: str | None = None) -> None:
+    def __init__(self, size: int, extra: str = "", tls: bool = False, guest: str | None = None, room: int = 0) -> None:
         self.baton = find_baton()
-        self.size = size
         self.extra = extra
         self.tls = tls
-        self.lock, ports = reserve_ports(4 * size)
-        self.ports = [dict(zip(LISTENERS, ports[4 * i : 4 * i + 4])) for i in range(size)]
-        self.admin = ",".join(f"127.0.0.1:{p['admin']}" for p in self.ports)
+        self.guest = guest
+        self.lock, self.free_ports = reserve_ports(4 * max(size, room))
+        self.size = 0
+        self.ports: list[dict[str, int]] = []
+        self.guests: dict[int, Guest] = {}
+        for _ in range(size):
+            self.add_node()
         self.directory: Path | None = None
+        self.is_over = False
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        self.guests = {} if guest is None else {node: Guest(guest, node) for node in range(1, size + 1)}
         self.guest_timeout_ms: int | None = None
         self.guest_warm_up_ms: int | None = None
+        self.guest_packet_ins: str | None = None
+        # Mininet's controllers that have a node, those that run, and its switches by datapath id.
+        self.assigned = 0
+        self.started_by: set[str] = set()
+        self.admitted: dict[str, Any] = {}
+        # With a topology: the process that adds the delays, and the ports of its proxies.
+        self.topology: str | None = None
+        self.proxies: subprocess.Popen[bytes] | None = None
+        self.delayed: dict[str, Any] = {}
+
+    def add_node(self) -> None:
+        self.ports.append(dict(zip(LISTENERS, self.free_ports[4 * self.size :])))
+        self.size += 1
+        self.admin = ",".join(f"127.0.0.1:{p['admin']}" for p in self.ports)
+        if self.guest is not None:
+            self.guests[self.size] = Guest(self.guest, self.size)
+
+    def assign(self, port: int) -> int:
+        """Gives a controller the next node. That listens at `port`, unless an earlier one does."""
+        if self.directory or self.assigned == len(self.free_ports) // 4:
+            raise Failure(f"a cluster takes up to {MAX_NODES} controllers, all before the first one starts")
+        if self.assigned == self.size:
+            self.add_node()
+        if all(ports["openflow"] != port for ports in self.ports):
+            try:
+                socket.create_server(("127.0.0.1", port)).close()
+            except OSError as error:
+                raise Failure(f"port {port} cannot be used: {error}. Next: stop what listens there; ss -ltnp") from None
+            self.ports[self.assigned]["openflow"] = port
+        self.assigned += 1
+        return self.assigned
+
+    def admit(self, switch: Any) -> str:
+        """Returns the datapath id that a switch is to have, as Baton writes it, unless another switch has that."""
+        dpid = f"{int(switch.dpid, 16):016x}" if int(switch.dpid, 16) else DPID_OF_S0
+        other = self.admitted.get(dpid, switch)
+        if other is not switch and other.shell:
+            raise Failure(
+                f"the switches {other.name} and {switch.name} have the same datapath id, {switch.dpid}; Mininet takes it "
+                f"from the first number in a name. Next: give one of them its own, as in addSwitch('{switch.name}', dpid='a1')"
+            )
+        self.admitted[dpid] = switch
+        return dpid
 
     def openflow_ports(self) -> list[tuple[int, int]]:
         return [(node, ports["openflow"]) for node, ports in enumerate(self.ports, 1)]
 
-    def openflow_port(self, node: int) -> int:
-        return self.ports[node - 1]["openflow"]
+    def openflow_port(self, node: int, dpid: str = "0") -> int:
+        """Returns the port of a node, or that of the proxy by which this switch reaches it."""
+        proxies = self.delayed.get("openflow", [])
+        index = int(dpid, 16) - 1
+        return int(proxies[index][node - 1]) if 0 <= index < len(proxies) else self.ports[node - 1]["openflow"]
+
+    def endpoint_for(self, dpid: str, endpoint: Any) -> Any:
+        node = next((node for node, port in self.openflow_ports() if port == endpoint.port), None)
+        return Endpoint(endpoint.name, endpoint.protocol, self.openflow_port(node, dpid)) if node else endpoint
+
+    def start_proxies(self, topology: str) -> None:
+        openflow, peer = (",".join(f"127.0.0.1:{ports[name]}" for ports in self.ports) for name in ("openflow", "peer"))
+        command = [self.baton, "experiment", "proxies", topology, "--openflow", openflow, "--peer", peer]
+        pipe = subprocess.PIPE
+        self.proxies = subprocess.Popen(command, stdin=pipe, stdout=pipe, bufsize=0, start_new_session=True)
+        told = self.proxies.stdout.readline() if self.proxies.stdout else b""
+        if not told:
+            raise Failure(f"the proxies of the topology {topology} have not started")
+        self.delayed = json.loads(told)
 
     def start(self) -> None:
         self.directory = Path(tempfile.mkdtemp(prefix="baton-mininet-"))
         atexit.register(self.stop)
         if self.tls:
             self.make_certificates()
+        if self.topology:
+            self.start_proxies(self.topology)
         # Guests come first: a node offers switches only the versions that its guest speaks.
         for node in self.guests:
             self.start_guest(node)
@@ -273,6 +454,8 @@ class Cluster:
                 # Ctrl-C at Mininet's prompt is meant for what runs there.
                 start_new_session=True,
             )
+        if self.proxies and self.proxies.stdin:
+            self.proxies.stdin.write(f"{node} {self.processes[node].pid}\n".encode())
 
     def start_guest(self, node: int) -> None:
         self.guests[node].start(self.place() / f"guest{node}")
@@ -293,16 +476,15 @@ class Cluster:
 
     def configuration(self, node: int, place: Path) -> str:
         own = self.ports[node - 1]
-        members = ", ".join(
-            f'{other} = "127.0.0.1:{ports["peer"]}"' for other, ports in enumerate(self.ports, 1)
-        )
+        peers = self.delayed.get("peer") or [ports["peer"] for ports in self.ports]
+        members = ", ".join(f'{other} = "127.0.0.1:{port}"' for other, port in enumerate(peers, 1))
         listen = "".join(f'{name} = "127.0.0.1:{own[name]}"\n' for name in LISTENERS)
         certificates = self.place() / "pki" / f"node-{node}"
         tls = f'[tls]\ndir = "{certificates}"\n\n' if self.tls else ""
         guest = f'[guest]\naddress = "127.0.0.1:{self.guests[node].port}"\n' if self.guests else ""
-        for key, value in (("timeout_ms", self.guest_timeout_ms), ("warm_up_ms", self.guest_warm_up_ms)):
-            if guest and value is not None:
-                guest += f"{key} = {value}\n"
+        for key in ("timeout_ms", "warm_up_ms", "packet_ins"):
+            if guest and (value := getattr(self, f"guest_{key}")) is not None:
+                guest += f"{key} = {json.dumps(value)}\n"
         return (
             f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
             f"[listen]\n{listen}\n{tls}{guest}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
@@ -368,6 +550,9 @@ class Cluster:
                 process.kill()
                 process.wait()
         self.processes.clear()
+        if self.proxies:
+            self.proxies.communicate()
+        self.is_over, self.proxies = True, None
         for guest in self.guests.values():
             guest.stop()
         self.lock.close()
@@ -579,6 +764,15 @@ def find_baton() -> str:
     return str(found)
 
 
+def describe_topology(topology: str, nodes: int | str | None = None) -> Any:
+    """Returns the nodes, switches and links of a topology."""
+    command = [find_baton(), "experiment", "check", topology, "-o", "json", *(["--nodes", str(nodes)] if nodes else [])]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failure(done.stderr.strip())
+    return json.loads(done.stdout)
+
+
 def last_lines(log: Path) -> str:
     return "\n".join(log.read_text(errors="replace").splitlines()[-20:])
 
@@ -717,7 +911,9 @@ def validate(options: Any) -> None:
         needed += [find_baton, lambda: reserve_ports(4)[0].close()]
     settings = [splitArgs(text)[2] for text in filter(is_ours, options.controller)]
     needed += [partial(find_guest, str(one["guest"])) for one in settings if "guest" in one]
-    if is_ours(options.switch):
+    if is_ours(options.topo):
+        BatonCluster.usual_topology = ",".join(map(str, splitArgs(options.topo)[1]))
+    if is_ours(options.switch) or (needed and options.switch.split(",")[0] in ("default", "ovs", "ovsk")):
         needed.append(find_open_vswitch)
     if needed:
         needed.append(find_root)
@@ -789,3 +985,4 @@ if IS_RUN_BY_MN:
 
 controllers = {"baton": BatonCluster}
 switches = {"baton": BatonSwitch}
+topos = {"baton": BatonTopo}

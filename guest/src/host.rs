@@ -1,5 +1,6 @@
 //! What a relay needs of its node.
 
+use crate::Answered;
 use migration::NodeId;
 use migration::seat::{GuestNote, Say};
 use network::declared::Target;
@@ -39,6 +40,14 @@ pub trait Host {
 
     /// Returns whether the guest has read enough to be sent another packet-in.
     fn guest_has_room(&self) -> bool;
+
+    /// Returns whether the guest also gets the packet-ins that other guests answer.
+    fn wants_copies(&self) -> bool {
+        true
+    }
+
+    /// Records that the guest has answered a packet-in just now.
+    fn answered(&mut self, _answered: Answered) {}
 
     /// Counts one message.
     fn count(&mut self, count: Count);

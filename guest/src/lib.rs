@@ -28,6 +28,7 @@ mod recent;
 mod relay;
 mod reserved;
 mod settings;
+mod stopwatch;
 mod wanted;
 mod xids;
 
@@ -36,3 +37,4 @@ pub use formats::standard_packet_in;
 pub use host::{Count, Host};
 pub use liveness::{State, TICK_EVERY, Timeouts};
 pub use relay::{Disagreement, Memory, Relay, Violation};
+pub use stopwatch::Answered;

@@ -51,7 +51,7 @@ impl Recent {
     }
 }
 
-fn digest(buffer_id: BufferId, data: &[u8]) -> u64 {
+pub(crate) fn digest(buffer_id: BufferId, data: &[u8]) -> u64 {
     if buffer_id == BufferId::NO_BUFFER {
         SipHasher13::new().hash(data)
     } else {

@@ -9,12 +9,13 @@ cd "$(dirname "$0")"
 export RUSTC_BOOTSTRAP=1
 limit=-max_total_time=${FUZZ_SECONDS:-60}
 [ -z "${FUZZ_RUNS:-}" ] || limit=-runs=$FUZZ_RUNS
-[ $# -gt 0 ] || set -- decode roundtrip channel framing ofctl ports rules frames files
+[ $# -gt 0 ] || set -- decode roundtrip channel framing ofctl ports rules frames files experiment
 
 for target in "$@"; do
     mkdir -p "grown/$target"
     # Long conversations and streams say little that short ones do not, and take their time.
     case $target in channel | framing | ofctl | ports | rules | frames) longest=512 ;; *) longest=4096 ;; esac
-    cargo fuzz run --sanitizer none "$target" "grown/$target" "corpus/$target" -- \
+    case $target in experiment) features=lab ;; *) features=serde ;; esac
+    cargo fuzz run --sanitizer none --features $features "$target" "grown/$target" "corpus/$target" -- \
         "$limit" -max_len=$longest -timeout=10 -rss_limit_mb=1024 -print_final_stats=1
 done

@@ -22,7 +22,9 @@ at_a_time() {
 [ "${MININET_PART-}" = timed ] || at_a_time 3 <<LIST
 env MININET_TLS=0 testbed/mininet/harmless.py
 env MININET_TLS=0 testbed/mininet/sites.py --sites 5
+env MININET_TLS=0 testbed/mininet/habits.py examples in_band
 testbed/mininet/policy.py edits
+testbed/mininet/habits.py names stock
 testbed/mininet/policy.py addresses growth
 testbed/mininet/policy.py stateful expectations routing
 testbed/mininet/policy.py upgrade downgrade
@@ -61,6 +63,7 @@ LIST
 at_a_time 1 <<LIST
 testbed/mininet/network.py silent_move mends
 testbed/mininet/policy.py protection
+testbed/mininet/backbone.sh
 env MININET_TLS=0 testbed/mininet/policy.py speed
 testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
 testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1

@@ -52,6 +52,20 @@ def delay_of_a_migration(page, cluster):
     return seen - record["started_at_ms"]
 
 
+def shows_graphs_traffic_and_flows(page, *_):
+    assert "undefined" not in page.text("body")
+    heading, name = page.find(".columns [value=name]"), page.find(".list .name")
+    assert heading.text == "Switch" and abs(heading.location["x"] - name.location["x"]) <= 2
+    wait_until("a line for each node", lambda: len(page.all("#load-graph polyline")) == 3)
+    page.find("#time-graph circle")
+    wait_until("the traffic of a link", lambda: "bit/s" in page.text(".links title"))
+    page.find(".list [data-dpid='0000000000000001']").click()
+    page.find("#story summary").click()
+    wait_until("the flows", lambda: "actions=" in page.text("#story .flows"))
+    page.find("#story summary").click()
+    page.find("#story .close").click()
+
+
 def moves_by_drag(page, cluster, _):
     target = next(node for node in (1, 2, 3) if node != owner(cluster, 2))
     drag(page, 2, target)
@@ -220,6 +234,7 @@ def say(text):
 CHECKS = (
     shows_names_as_text,
     sees_migrations_at_once,
+    shows_graphs_traffic_and_flows,
     moves_by_drag,
     moves_by_keyboard,
     drains_a_node,

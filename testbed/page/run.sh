@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Tests the web page with Chromium, on a cluster of its own. BATON names the program.
+# Tests the web page and the report of an experiment with Chromium, each on a cluster of its own. BATON names the program.
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$root"
 
 testbed/setup.sh page
-exec target/page/bin/python testbed/page/check.py "$@"
+target/page/bin/python testbed/page/check.py "$@"
+[ $# -gt 0 ] || target/page/bin/python testbed/page/report.py

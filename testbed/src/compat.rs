@@ -3,7 +3,7 @@
 #![doc(hidden)]
 #![allow(missing_docs)]
 
-use crate::harness::{Cluster, Failure, Ledger, Proxy, VirtualSwitch};
+use crate::harness::{Cluster, Failure, Proxy, VirtualSwitch};
 use std::path::PathBuf;
 
 #[doc(hidden)]
@@ -68,30 +68,6 @@ impl Wired {
     pub async fn start(dpid: u64, cluster: &Cluster) -> Result<Self, Failure> {
         let (ways, controllers) = cluster.proxy_controllers().await?;
         Ok(Self { switch: VirtualSwitch::start(switches::Options::new(dpid, controllers)), ways })
-    }
-}
-
-#[doc(hidden)]
-impl VirtualSwitch {
-    pub fn deeds(&self, controller: u64) -> switches::Deeds {
-        self.counters(controller)
-    }
-    pub fn set_habits(&self, quirks: vswitch::Quirks) {
-        self.set_quirks(quirks);
-    }
-
-    pub fn be_usurped(&self) {
-        self.connect_foreign_master();
-    }
-
-    pub fn chronicle(&self) -> Vec<switches::Deed> {
-        self.write_log()
-    }
-    pub fn open_books(&self) -> Ledger {
-        self.reset_ledger()
-    }
-    pub async fn calm_down(&self, quiet: std::time::Duration) {
-        self.quiesce(quiet).await
     }
 }
 

@@ -12,7 +12,7 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 15] = [
+const DEPENDENCIES: [(&str, &str); 16] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
@@ -40,21 +40,24 @@ const DEPENDENCIES: [(&str, &str); 15] = [
     ("controller/server", "openflow network migration balance consensus baton-pki baton-proto
         baton-node axum base64 bytes form_urlencoded getrandom hyper-util postcard prost rustix
         rustls serde serde_json serde_norway strsim thiserror tokio-stream tokio tonic-health
-        tonic-reflection tonic tracing"),
+        tonic-reflection tonic tracing tracing-appender"),
+    // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
+    ("controller/lab", "openflow migration platform vswitch baton-node baton-pki baton-proto bytes
+        clap csv futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
+        serde_norway tempfile thiserror tokio tokio-rustls toml"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network migration balance consensus vswitch baton-pki baton-proto
-        baton-node baton-server axum bytes clap clap_complete clap_mangen comfy-table platform prost
+        baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
         rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
         tracing"),
     ("testbed/worlds", "openflow network migration vswitch bytes clap serde stateright"),
-    // `futures-util` waits for thousands of switches at once.
-    ("testbed", "openflow migration consensus baton-proto platform worlds vswitch bytes clap
-        futures-util hdrhistogram plotters rustix rustls serde serde_json tempfile thiserror tokio
+    ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch bytes clap
+        futures-util hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio
         tokio-rustls tonic"),
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 21] = [
+const PURE: [&str; 23] = [
     "guest/src",
     "balance/src",
     "openflow/src",
@@ -62,8 +65,8 @@ const PURE: [&str; 21] = [
     "network/src",
     "migration/src",
     "testbed/worlds/src",
-    "testbed/src/harness/oracle.rs",
-    "testbed/src/harness/proxy/distribution.rs",
+    "controller/lab/src/harness/oracle.rs",
+    "controller/lab/src/harness/proxy/distribution.rs",
     "testbed/src/faults/chaos/schedule.rs",
     "testbed/src/faults/chaos/check",
     "testbed/src/faults/chaos/network.rs",
@@ -71,9 +74,11 @@ const PURE: [&str; 21] = [
     "testbed/src/bench/handover/draw.rs",
     "testbed/src/bench/handover/outcome.rs",
     "testbed/src/bench/handover/plan.rs",
-    "testbed/src/bench/handover/preparation.rs",
+    "controller/lab/src/preparation.rs",
     "testbed/src/bench/handover/sample.rs",
-    "testbed/src/bench/stats.rs",
+    "controller/lab/src/stats.rs",
+    "controller/lab/src/topology",
+    "controller/lab/src/virtual_time.rs",
     "testbed/src/bench/handover/study.rs",
     "testbed/src/bench/handover/table.rs",
 ];
@@ -119,6 +124,8 @@ const CONFINED: [(&str, &str, &str); 4] = [
 const CHECKERS: [&str; 2] = ["testbed/worlds/src/model", "testbed/worlds/tests/model.rs"];
 
 const MAX_LINES: usize = 800;
+/// `mn --custom` takes the Mininet plugin as one file.
+const MAX_PLUGIN_LINES: usize = 1_000;
 
 #[test]
 fn crates_import_only_what_the_design_allows() {
@@ -228,7 +235,8 @@ fn what_is_confined_stays_where_it_is() {
 fn files_are_short() {
     for (path, text) in sources() {
         let lines = text.lines().count();
-        assert!(lines <= MAX_LINES, "{}: {lines} lines, at most {MAX_LINES}", path.display());
+        let most = if path.ends_with("mininet/baton.py") { MAX_PLUGIN_LINES } else { MAX_LINES };
+        assert!(lines <= most, "{}: {lines} lines, at most {most}", path.display());
     }
 }
 

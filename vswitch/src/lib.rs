@@ -29,8 +29,10 @@ mod header;
 mod numbered;
 mod quirks;
 mod replies;
+pub mod seeded;
 #[cfg(test)]
 mod tests;
+pub mod traffic;
 
 pub use compat::*;
 pub use connection::ConnectionId;

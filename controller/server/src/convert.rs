@@ -145,6 +145,7 @@ pub(super) fn switch_of(state: &Ownership, dpid: Dpid, switch: &Switch) -> proto
         tenant: switch.tenant.clone(),
         pinned: state.pins().get(&dpid).cloned(),
         name: bridge(dpid),
+        bridge: None,
         forwarding: if state.switching().contains(&dpid) {
             network::Mode::Switched
         } else {

@@ -110,6 +110,7 @@ files! {
     "controls.js" JS,
     "dom.js" JS,
     "drag.js" JS,
+    "graphs.js" JS,
     "health.js" JS,
     "icon.svg" SVG,
     "index.html" HTML,
@@ -124,6 +125,7 @@ files! {
     "question.js" JS,
     "story.js" JS,
     "switches.js" JS,
+    "traffic.js" JS,
     "view.js" JS,
     "words.js" JS,
 }

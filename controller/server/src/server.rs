@@ -1,7 +1,8 @@
 //! Connects the servers of this crate to a running node.
 
+use crate::events::history;
 use crate::{EventBuffer, HostNames, Node, http, port};
-use baton_node::config::Config;
+use baton_node::config::{Config, History};
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
 use consensus::{Revision, StateChange};
@@ -51,8 +52,20 @@ impl Api for Server {
         node: Handles,
         stop: oneshot::Receiver<()>,
     ) -> Serving {
-        let server = port::serve(listener, self.node(node), async { stop.await.unwrap_or(()) });
-        Box::pin(async { Ok(server.await?) })
+        let (History { dir, keep }, node) = (node.config.history.clone(), self.node(node));
+        Box::pin(async move {
+            if let Some(dir) = dir {
+                let files = history::Files::open(&dir, keep, node.id);
+                let files =
+                    files.map_err(|error| format!("history.dir {}: {error}", dir.display()))?;
+                tokio::spawn(history::run(
+                    files,
+                    Arc::clone(&node.chronicle),
+                    node.consensus.clone(),
+                ));
+            }
+            Ok(port::serve(listener, node, async { stop.await.unwrap_or(()) }).await?)
+        })
     }
 
     fn serve_http(&self, listener: TcpListener, node: Handles) -> Serving {

@@ -279,7 +279,7 @@ async fn refusals_keep_their_kind() {
     let unknown = proto::ShowMigrationRequest { id: 7, linearizable: true };
     let status = client.show_migration(unknown).await.unwrap_err();
     assert_eq!((status.code(), status.message()), (Code::NotFound, "no migration 7"));
-    let unknown = proto::ListSwitchesRequest { owner: Some(7), linearizable: true };
+    let unknown = proto::ListSwitchesRequest { owner: Some(7), linearizable: true, bridge: None };
     let status = client.list_switches(unknown).await.unwrap_err();
     assert_eq!((status.code(), status.message()), (Code::NotFound, "no node 7"));
 }
@@ -473,7 +473,7 @@ async fn without_a_majority_only_local_reads_succeed() {
     let mut client = bench.client().await;
     for linearizable in [false, true] {
         let nodes = client.list_nodes(proto::ListNodesRequest { linearizable }).await;
-        let switches = proto::ListSwitchesRequest { owner: None, linearizable };
+        let switches = proto::ListSwitchesRequest { owner: None, linearizable, bridge: None };
         let switches = client.list_switches(switches).await;
         let migrations = proto::ListMigrationsRequest { linearizable, ..Default::default() };
         let migrations = client.list_migrations(migrations).await;

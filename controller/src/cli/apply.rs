@@ -2,7 +2,7 @@
 
 mod file;
 mod json;
-mod limits;
+pub(super) mod limits;
 mod policy;
 mod rule_flows;
 mod rules;

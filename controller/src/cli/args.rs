@@ -5,6 +5,7 @@ mod balance;
 mod connection;
 mod context;
 mod declared;
+mod experiment;
 mod help;
 mod hosts;
 mod lab;
@@ -27,6 +28,7 @@ pub(super) use context::ContextVerb;
 pub(super) use declared::{
     Apply, ChangeOptions, FlowVerb, ForeignFlows, ObjectAdd, ObjectDelete, ObjectVerb,
 };
+pub(super) use experiment::ExperimentVerb;
 pub(super) use hosts::{HostForget, HostVerb, LinkVerb, Path, Why};
 pub(super) use lab::Lab;
 pub(super) use migrate::{Migrate, MigrateOptions};
@@ -38,7 +40,7 @@ pub(super) use run::Run;
 pub(super) use snapshot::{Restore, Save, SnapshotVerb};
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
 pub(super) use values::ADMIN_PORT;
-pub(super) use values::{Switch, admin};
+pub(super) use values::{DPID_FORMS, Switch, admin};
 pub(super) use wait::{Condition, Wait};
 
 use super::out::Format;
@@ -375,8 +377,12 @@ baton migrate [OPTIONS] <DPID> <--to <NODE>|--candidates <NODE,…>|--auto[=<NOD
     #[command(after_help = "Examples:
   baton lab
   baton lab --nodes 5 --switches 20
+  baton lab --topology fat-tree,4
   baton lab --port 7653")]
     Lab(Lab),
+    /// Compare protocols and policies on your topology and load; needs no root
+    #[command(subcommand)]
+    Experiment(ExperimentVerb),
     /// Decode OpenFlow messages from hexadecimal to JSON, one per line
     #[command(after_help = "Examples:
   echo 0402000800000001 | baton decode")]
@@ -403,22 +409,26 @@ impl Verb {
         match self {
             Self::Run(_) | Self::Decode | Self::Config(_) | Self::Context(_) | Self::Pki(_) => true,
             Self::Lab(_) | Self::Mininet | Self::Completion { .. } | Self::Manual { .. } => true,
+            Self::Experiment(_) => true,
+            Self::Migration(MigrationVerb::Stats { from, .. }) => !from.is_empty(),
             Self::Snapshot(verb) => !matches!(verb, SnapshotVerb::Save { .. }),
             _ => false,
         }
     }
 
     /// Returns the switches that the command names.
-    pub(super) fn switches(&self) -> Vec<Switch> {
+    pub(super) fn switches(&mut self) -> Vec<&mut Switch> {
         match self {
             Self::Migrate(Migrate { switches, subtree, .. }) => {
-                switches.iter().chain(subtree).copied().collect()
+                switches.iter_mut().chain(subtree).collect()
             }
-            Self::Migration(MigrationVerb::List { switch, .. }) => Vec::from_iter(*switch),
+            Self::Migration(
+                MigrationVerb::List { switch, .. } | MigrationVerb::Stats { switch, .. },
+            )
+            | Self::Rule(RuleVerb::List { dpid: switch, .. })
+            | Self::Why(Why { at: switch, .. }) => Vec::from_iter(switch),
             Self::Switch(verb) => Vec::from_iter(verb.switch()),
             Self::Flow(verb) => Vec::from_iter(verb.switch()),
-            Self::Rule(RuleVerb::List { dpid, .. }) => Vec::from_iter(*dpid),
-            Self::Why(Why { at, .. }) => Vec::from_iter(*at),
             Self::Group(verb) | Self::Meter(verb) | Self::Port(verb) => {
                 Vec::from_iter(verb.switch())
             }

@@ -28,7 +28,7 @@ pub(super) async fn execute(
 async fn list(mut client: Client, common: &Common, args: &AuditList) -> Result<(), Failure> {
     let mut reply = trail(&mut client, common, args.since, args.view).await?;
     narrow(&mut reply, args);
-    out::show(common.output, &reply, |reply| {
+    out::show_list(common.output, &reply, &reply.entries, |reply| {
         table(&reply.entries, common.output) + &footer(reply.answered_by, reply.applied, common)
     })
 }

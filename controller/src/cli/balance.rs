@@ -21,9 +21,7 @@ pub(super) async fn execute(
     verb: BalanceVerb,
 ) -> Result<(), Failure> {
     match verb {
-        BalanceVerb::Plan(options) => {
-            out::show(common.output, &plan(&mut client, common, &options).await?, describe)
-        }
+        BalanceVerb::Plan(options) => show(common, &plan(&mut client, common, &options).await?),
         BalanceVerb::Run(options) => run(client, common, &options).await,
         BalanceVerb::Replay { file } => replay(common, &file),
         BalanceVerb::On { moves, threshold, cooldown, quiet, reason } => {
@@ -58,13 +56,13 @@ pub(super) fn replay(common: &Common, file: &Path) -> Result<(), Failure> {
         Failure::new(Exit::Usage, file.display().to_string(), why)
             .hint("record a moment: baton balance plan --record FILE")
     })?;
-    out::show(common.output, &Plan::balance(&input), describe)
+    show(common, &Plan::balance(&input))
 }
 
 async fn run(mut client: Client, common: &Common, options: &BalanceOptions) -> Result<(), Failure> {
     let plan = plan(&mut client, common, options).await?;
     if plan.moves.is_empty() {
-        return out::show(common.output, &plan, describe);
+        return show(common, &plan);
     }
     out::notice(describe(&plan).trim_end());
     let step = |Move { dpid, to, reason, .. }| {
@@ -144,6 +142,13 @@ async fn plan(
         })?;
     }
     Ok(Plan::balance(&input))
+}
+
+fn show(common: &Common, plan: &Plan) -> Result<(), Failure> {
+    match common.output {
+        out::Format::Csv => out::csv(baton_lab::spreadsheet::Table::of(None, &plan.moves)),
+        format => out::show(format, plan, describe),
+    }
 }
 
 fn describe(plan: &Plan) -> String {

@@ -30,7 +30,8 @@ pub(super) async fn execute(
 ) -> Result<(), Failure> {
     match verb {
         ConnectionVerb::List { view } => {
-            out::show(common.output, &list(&mut client, common, view).await?, table)
+            let reply = list(&mut client, common, view).await?;
+            out::show_list(common.output, &reply, &reply.connections, table)
         }
         ConnectionVerb::Delete { names, options } => {
             let gone = |name| ConnectionChange { name, ..ConnectionChange::default() };

@@ -17,6 +17,8 @@ mod file;
 use super::args::{Common, ContextVerb};
 use super::exit::{Exit, Failure};
 use super::out;
+use super::out::Format;
+use baton_lab::spreadsheet::Table;
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 use file::{Context, Contexts};
@@ -73,7 +75,11 @@ pub(super) fn execute(
     let mut contexts = Contexts::read()?.unwrap_or_default();
     let (done, dry_run) = match verb {
         ContextVerb::List => {
-            return out::show(common.output, &List::of(&contexts), List::describe);
+            let list = List::of(&contexts);
+            return match common.output {
+                Format::Csv => out::csv(Table::of(None, &list.contexts)),
+                format => out::show(format, &list, List::describe),
+            };
         }
         ContextVerb::Use { name, dry_run } => {
             if !contexts.contexts.contains_key(&name) {

@@ -12,6 +12,15 @@ use migration::ownership::ObjectKind;
 use network::declared::Written;
 use prost::Message;
 use serde::Serialize;
+use std::borrow::Cow;
+
+/// An object with its switch, for CSV.
+#[derive(Default, Serialize)]
+struct Row<'a> {
+    dpid: &'a str,
+    #[serde(flatten)]
+    object: Cow<'a, Declared>,
+}
 
 pub(super) async fn execute(
     mut client: Client,
@@ -56,7 +65,15 @@ pub(super) async fn execute(
             let dpid = dpid.map(|it| it.dpid.to_string());
             let parts = list(&mut client, common, Some(kind), dpid, view, true).await?;
             let all = All { switches: parts };
-            out::show(common.output, &all, |all| table(all, common.output))
+            let rows = all.switches.iter().flat_map(|switch| {
+                switch
+                    .objects
+                    .iter()
+                    .map(|object| Row { dpid: &switch.dpid, object: Cow::Borrowed(object) })
+            });
+            out::show_list(common.output, &all, &Vec::from_iter(rows), |all| {
+                table(all, common.output)
+            })
         }
     }
 }

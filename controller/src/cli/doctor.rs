@@ -41,7 +41,7 @@ pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
         not_checked,
         timing: status.timing,
     };
-    out::show(common.output, &report, Report::describe)?;
+    out::show_list(common.output, &report, &report.findings, Report::describe)?;
     match report.findings.len() {
         0 => Ok(()),
         1 => Err(Failure::new(Exit::Failed, "not all is well", "1 thing needs attention")),

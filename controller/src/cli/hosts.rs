@@ -15,16 +15,21 @@ use openflow::PortNo;
 pub(super) async fn hosts(mut client: Client, common: &Common) -> Result<(), Failure> {
     let failed = |status| Failure::from_status("the hosts could not be listed", &status);
     let reply = client.list_hosts(request(common, ListHostsRequest {})).await.map_err(failed)?;
-    out::show(common.output, &reply.into_inner(), |ListHostsReply { hosts, .. }| {
-        let row = |host: &Host| {
-            let Host { mac, vlan, addresses, dpid, port, since_s, heard_s, .. } = host;
-            let vlan = if *vlan == 0 { "-".to_owned() } else { vlan.to_string() };
-            let [since, heard] = [since_s, heard_s].map(|at| out::moment(at * 1_000));
-            [mac.clone(), vlan, list(addresses), out::named(dpid), shown(*port), since, heard]
-        };
-        let header = ["MAC", "VLAN", "ADDRESSES", "SWITCH", "PORT", "SINCE", "HEARD"];
-        out::table(header, hosts.iter().map(row))
-    })
+    out::show_list(
+        common.output,
+        reply.get_ref(),
+        &reply.get_ref().hosts,
+        |ListHostsReply { hosts, .. }| {
+            let row = |host: &Host| {
+                let Host { mac, vlan, addresses, dpid, port, since_s, heard_s, .. } = host;
+                let vlan = if *vlan == 0 { "-".to_owned() } else { vlan.to_string() };
+                let [since, heard] = [since_s, heard_s].map(|at| out::moment(at * 1_000));
+                [mac.clone(), vlan, list(addresses), out::named(dpid), shown(*port), since, heard]
+            };
+            let header = ["MAC", "VLAN", "ADDRESSES", "SWITCH", "PORT", "SINCE", "HEARD"];
+            out::table(header, hosts.iter().map(row))
+        },
+    )
 }
 
 pub(super) async fn forget(
@@ -52,24 +57,29 @@ pub(super) async fn forget(
 pub(super) async fn links(mut client: Client, common: &Common) -> Result<(), Failure> {
     let failed = |status| Failure::from_status("the links could not be listed", &status);
     let reply = client.list_links(request(common, ListLinksRequest {})).await.map_err(failed)?;
-    out::show(common.output, &reply.into_inner(), |ListLinksReply { links, .. }| {
-        // One line for both directions.
-        let ends = |link: &Link| {
-            let from = (link.from.clone(), link.from_port);
-            (from, (link.to.clone(), link.to_port))
-        };
-        let is_first = |link: &&Link| {
-            let (from, to) = ends(link);
-            from <= to || !links.iter().any(|other| ends(other) == (to.clone(), from.clone()))
-        };
-        let row = |link: &Link| {
-            let kind = if link.bridged { "bridged" } else { "cable" };
-            let [from, to] = [&link.from, &link.to].map(|dpid| out::named(dpid));
-            [from, shown(link.from_port), to, shown(link.to_port), kind.to_owned()]
-        };
-        let header = ["SWITCH", "PORT", "SWITCH", "PORT", "KIND"];
-        out::table(header, links.iter().filter(is_first).map(row))
-    })
+    out::show_list(
+        common.output,
+        reply.get_ref(),
+        &reply.get_ref().links,
+        |ListLinksReply { links, .. }| {
+            // One line for both directions.
+            let ends = |link: &Link| {
+                let from = (link.from.clone(), link.from_port);
+                (from, (link.to.clone(), link.to_port))
+            };
+            let is_first = |link: &&Link| {
+                let (from, to) = ends(link);
+                from <= to || !links.iter().any(|other| ends(other) == (to.clone(), from.clone()))
+            };
+            let row = |link: &Link| {
+                let kind = if link.bridged { "bridged" } else { "cable" };
+                let [from, to] = [&link.from, &link.to].map(|dpid| out::named(dpid));
+                [from, shown(link.from_port), to, shown(link.to_port), kind.to_owned()]
+            };
+            let header = ["SWITCH", "PORT", "SWITCH", "PORT", "KIND"];
+            out::table(header, links.iter().filter(is_first).map(row))
+        },
+    )
 }
 
 pub(super) async fn path(mut client: Client, common: &Common, args: Path) -> Result<(), Failure> {
@@ -77,7 +87,7 @@ pub(super) async fn path(mut client: Client, common: &Common, args: Path) -> Res
     let failed = |status| Failure::from_status("no path was found", &status);
     let asked = ShowPathsRequest { from, to, vlan: vlan.map(u32::from) };
     let reply = client.show_paths(request(common, asked)).await.map_err(failed)?.into_inner();
-    out::show(common.output, &reply, |ShowPathsReply { paths, .. }| {
+    out::show_list(common.output, &reply, &reply.paths, |ShowPathsReply { paths, .. }| {
         paths.iter().map(|path| format_path(&path.transits) + "\n").collect()
     })
 }

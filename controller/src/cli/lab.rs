@@ -2,8 +2,8 @@
 
 use super::args::{self, Common, Condition, Wait};
 use super::exit::{Exit, Failure};
-use super::out;
 use super::wait::wait;
+use super::{experiment, out};
 use crate::lab::{ArpStats, Lab, LabError, Plan};
 use baton_pki::utc::unix_ms;
 use std::pin::pin;
@@ -12,22 +12,28 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
 /// Starts a lab, says what to do with it, and keeps it up.
-pub(super) async fn run(common: &Common, args: args::Lab) -> Result<(), Failure> {
-    let args::Lab { nodes, switches, rate, port } = args;
-    let plan = Plan { nodes, switches, rate, port };
+pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure> {
+    let network =
+        args.topology.as_deref().map(|name| experiment::network(name, args.nodes)).transpose()?;
+    let sizes =
+        network.as_ref().map(|it| (it.nodes.len() as u16, it.topology.switches.len() as u16));
+    let (nodes, switches) = sizes.unwrap_or((args.nodes.unwrap_or(3), args.switches));
+    let plan = Plan { nodes, switches, rate: args.rate, port: args.port };
+    super::run::raise_file_limit();
     let mut interrupted = pin!(interruption());
     // A killed lab leaves its folder behind, and process ids repeat.
     let name = format!("baton-lab-{}-{}", std::process::id(), unix_ms());
     let dir = std::env::temp_dir().join(name);
-    let mut lab = Lab::start(plan, dir).map_err(|error| not_started(&error))?;
+    let mut lab =
+        Lab::start(plan, network.as_ref(), dir).await.map_err(|error| not_started(&error))?;
     let admin = plan.admins().iter().map(ToString::to_string).collect();
     // Ignore the user's context and certificate.
     let common = Common { admin, tls: None, context: None, ..common.clone() };
     tokio::select! {
-        ready = ready(&common, &lab, args) => ready?,
+        ready = ready(&common, &lab, plan) => ready?,
         () = &mut interrupted => return Ok(()),
     }
-    out::notice(welcome(&common, &lab, args));
+    out::notice(welcome(&common, &lab, plan));
     lab.reset_stats();
     loop {
         tokio::select! {
@@ -50,9 +56,11 @@ pub(super) async fn run(common: &Common, args: args::Lab) -> Result<(), Failure>
 }
 
 /// Waits until all switches have an owner, and an ARP request was answered.
-async fn ready(common: &Common, lab: &Lab, args: args::Lab) -> Result<(), Failure> {
+async fn ready(common: &Common, lab: &Lab, plan: Plan) -> Result<(), Failure> {
     let conditions =
-        vec![Condition::Nodes(args.nodes.into()), Condition::Switches(args.switches.into())];
+        vec![Condition::Nodes(plan.nodes.into()), Condition::Switches(plan.switches.into())];
+    // Many switches, and distant nodes, take longer than other commands wait.
+    let common = &Common { timeout: common.timeout.or(Some(START_LIMIT)), ..common.clone() };
     let waited = wait(common, &Wait { conditions }).await;
     waited.map_err(|failure| {
         let why = format!("{}: {}", failure.what, failure.why);
@@ -68,8 +76,8 @@ async fn ready(common: &Common, lab: &Lab, args: args::Lab) -> Result<(), Failur
     Ok(())
 }
 
-fn welcome(common: &Common, lab: &Lab, args: args::Lab) -> String {
-    let args::Lab { nodes, switches, .. } = args;
+fn welcome(common: &Common, lab: &Lab, plan: Plan) -> String {
+    let Plan { nodes, switches, .. } = plan;
     let processes: Vec<_> = lab.processes().map(|id| id.to_string()).collect();
     let (admin, first) = (common.admin.join(","), &processes[0]);
     let mut text = format!(
@@ -98,14 +106,14 @@ fn not_started(error: &LabError) -> Failure {
         LabError::Port(..) => failure
             .hint("nothing was started")
             .hint("a node or another lab may be running; use other ports: baton lab --port 7653"),
-        LabError::Folder(..) | LabError::Start(_) => {
+        LabError::Folder(..) | LabError::Start(_) | LabError::Proxies(_) => {
             failure.hint("everything was stopped and deleted")
         }
     }
 }
 
 /// Returns once the process is asked to end.
-async fn interruption() {
+pub(super) async fn interruption() {
     let received = |kind| async move {
         match signal(kind) {
             Ok(mut signal) => drop(signal.recv().await),
@@ -119,6 +127,7 @@ async fn interruption() {
     }
 }
 
+const START_LIMIT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time from the end of a node to its next start: long enough to see what the others do.
 const RESTART_DELAY: Duration = Duration::from_secs(5);

@@ -4,13 +4,15 @@ use super::args::{Common, MigrationVerb, Switch, View};
 use super::exit::Failure;
 use super::out::{self, Format, duration_us, list, or_dash};
 use super::{actor, chart, footer, read_failure, request, summary};
+use baton_lab::spreadsheet::Table;
 use baton_proto::admin::{
-    CancelMigrationRequest, ListMigrationsReply, ListMigrationsRequest, Migration,
+    CancelMigrationRequest, ListMigrationsReply, ListMigrationsRequest, Migration, Phases,
     ShowMigrationRequest, WatchMigrationsRequest,
 };
 use baton_proto::client::Client;
 use baton_server::marks_from;
-use migration::ownership::MigrationId;
+use migration::ownership::{KEPT_MIGRATIONS, MigrationId};
+use serde::Serialize;
 use tokio_stream::StreamExt;
 
 pub(super) async fn execute(
@@ -21,8 +23,12 @@ pub(super) async fn execute(
     match verb {
         MigrationVerb::Group { id } => super::group::show(client, common, id).await,
         MigrationVerb::List { switch, running, view } => {
-            list_all(client, common, switch, running, view).await
+            show_all(common, &list_all(client, common, switch, running, view).await?)
         }
+        MigrationVerb::Stats { switch, view, .. } => super::stats::show(
+            common,
+            &list_all(client, common, switch, false, view).await?.migrations,
+        ),
         MigrationVerb::Show { id, view } => show(client, common, id, view).await,
         MigrationVerb::Watch { id } => watch(client, common, id).await,
         MigrationVerb::Cancel { id, reason, dry_run } => {
@@ -39,15 +45,89 @@ async fn list_all(
     switch: Option<Switch>,
     running: bool,
     view: View,
-) -> Result<(), Failure> {
+) -> Result<ListMigrationsReply, Failure> {
     let dpid = switch.map(|it| it.dpid.to_string());
     let message = ListMigrationsRequest { dpid, running, linearizable: view.is_linearizable() };
     let answer = client.list_migrations(request(common, message)).await;
     let failed = |status| read_failure("the migrations could not be listed", view, &status);
     let reply = answer.map_err(failed)?.into_inner();
-    out::show(common.output, &reply, |ListMigrationsReply { migrations, answered_by, applied }| {
-        table(migrations, common.output) + &footer(*answered_by, *applied, common)
-    })
+    if reply.omitted > 0 {
+        out::notice(format!(
+            "warning: the cluster keeps the last {KEPT_MIGRATIONS} migrations, and {} older ones are missing; {KEEP_ALL}",
+            reply.omitted
+        ));
+    }
+    Ok(reply)
+}
+
+fn show_all(common: &Common, reply: &ListMigrationsReply) -> Result<(), Failure> {
+    if common.output == Format::Csv {
+        let template =
+            Row::of(&Migration { phases: Some(Phases::default()), ..Migration::default() });
+        return out::csv(Table::of(
+            Some(&template),
+            &Vec::from_iter(reply.migrations.iter().map(Row::of)),
+        ));
+    }
+    out::show(
+        common.output,
+        reply,
+        |ListMigrationsReply { migrations, answered_by, applied, .. }| {
+            table(migrations, common.output) + &footer(*answered_by, *applied, common)
+        },
+    )
+}
+
+/// A migration in CSV: a plain value in each column, and the same columns whatever its protocol.
+#[derive(Serialize)]
+struct Row {
+    id: u64,
+    dpid: String,
+    switch_name: Option<String>,
+    protocol: String,
+    rule: String,
+    source: u64,
+    winner: Option<u64>,
+    candidates: Vec<u64>,
+    state: String,
+    started_at_ms: u64,
+    #[serde(flatten)]
+    phases: Option<Phases>,
+    buffered: u64,
+    shadowed: u64,
+    state_bytes: u64,
+    messages: u64,
+    token: u64,
+    actor: String,
+    reason: String,
+    aborted_because: Option<String>,
+}
+
+impl Row {
+    fn of(migration: &Migration) -> Self {
+        let it = migration.clone();
+        Self {
+            id: it.id,
+            dpid: it.dpid,
+            switch_name: it.switch_name,
+            protocol: it.protocol,
+            rule: it.rule,
+            source: it.source,
+            winner: it.winner,
+            candidates: it.candidates.iter().map(|candidate| candidate.node).collect(),
+            state: it.state,
+            started_at_ms: it.started_at_ms,
+            phases: it.phases,
+            buffered: it.buffered,
+            shadowed: it.shadowed,
+            state_bytes: it.state_bytes,
+            messages: it.messages.values().sum(),
+            token: it.token,
+            actor: it.actor,
+            reason: it.reason,
+            aborted_because: it.aborted_because,
+        }
+    }
 }
 
 pub(super) fn table(migrations: &[Migration], format: Format) -> String {
@@ -181,6 +261,7 @@ fn unknown(what: String, status: &tonic::Status) -> Failure {
     Failure::from_status(what, status).hint(KNOWN)
 }
 
+pub(super) const KEEP_ALL: &str = "to keep every migration, set history.dir at a node";
 const KNOWN: &str = "see which migrations there are: baton migration list";
 
 /// Maximum number of candidates that a table names. If there are more, it shows their number.
@@ -189,7 +270,7 @@ const MAX_LISTED: usize = 4;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use baton_proto::admin::{Candidate, Phases};
+    use baton_proto::admin::Candidate;
 
     #[test]
     fn a_list_fits_80_columns() {

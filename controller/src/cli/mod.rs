@@ -19,6 +19,7 @@ mod doctor;
 mod drain;
 mod events;
 mod exit;
+mod experiment;
 mod export;
 mod foreign;
 mod group;
@@ -37,6 +38,7 @@ mod policy;
 mod ready;
 mod run;
 mod snapshot;
+mod stats;
 mod status;
 mod summary;
 mod support;
@@ -53,7 +55,7 @@ pub use exit::{Exit, Failure};
 
 use crate::decode::decode_lines;
 use ::migration::ownership::ObjectKind::{Group, Meter, Port};
-use args::{BalanceVerb, Common, HostVerb, LinkVerb, Verb, View};
+use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
 use baton_proto::client;
 use baton_proto::client::{Client, ConnectError, Unreachable};
@@ -62,7 +64,8 @@ use out::Format;
 use rustls::ClientConfig;
 use std::io;
 use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use tokio::runtime::Runtime;
 use tonic::transport::Channel;
 
 /// Parses the command line and runs the command.
@@ -78,22 +81,31 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn execute(common: Common, explicit: context::Explicit, verb: Verb) -> Result<(), Failure> {
+fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Result<(), Failure> {
     let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
-    let switches = verb.switches();
+    let (mut switches, mut connected) = (verb.switches(), None);
+    if !switches.is_empty() {
+        connected = Some(block_on(async {
+            let mut client = connect(&common).await?;
+            switch::resolve(&mut client, &common, &mut switches).await.map(|()| client)
+        })?);
+    }
     let client = async {
-        let mut client = connect(&common).await?;
-        for switch in switches {
-            switch::warn_of_decimal(&mut client, &common, switch).await;
+        match connected {
+            Some(client) => Ok(client),
+            None => connect(&common).await,
         }
-        Ok::<_, Failure>(client)
     };
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
         Verb::Run(args) => run::run(args),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
-        Verb::Lab(args) => block_on(lab::run(&common, args)),
+        Verb::Lab(args) => block_on(lab::run(&common, &args)),
+        Verb::Experiment(verb) => experiment::execute(common.output, verb),
+        Verb::Migration(MigrationVerb::Stats { from, .. }) if !from.is_empty() => {
+            stats::of_files(&common, &from)
+        }
         Verb::Config(verb) => config::execute(verb, common.output),
         Verb::Snapshot(verb) => snapshot::execute(&common, verb),
         Verb::Pki(verb) => pki::execute(common.output, verb),
@@ -239,7 +251,7 @@ fn footer(answered_by: u64, applied: u64, common: &Common) -> String {
         Format::Wide => {
             format!("\nanswered by node {answered_by}, which had applied entry {applied}\n")
         }
-        Format::Table | Format::Json | Format::Yaml => String::new(),
+        Format::Table | Format::Json | Format::Yaml | Format::Csv => String::new(),
     }
 }
 
@@ -267,9 +279,11 @@ fn decode() -> Result<(), Failure> {
     }
 }
 
+/// Runs work on the runtime of the command line, which keeps connections from one call to the next.
 fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| {
+    static RUNTIME: LazyLock<io::Result<Runtime>> =
+        LazyLock::new(|| tokio::runtime::Builder::new_current_thread().enable_all().build());
+    let runtime = RUNTIME.as_ref().map_err(|error| {
         Failure::new(Exit::Failed, "the program could not start", error.to_string())
     })?;
     // With `dyn`, the scheduler is compiled once instead of once for each command.

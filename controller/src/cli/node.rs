@@ -26,7 +26,7 @@ pub(super) async fn execute(
             let answer = client.list_nodes(request(common, message)).await;
             let failed = |status| read_failure("the nodes could not be listed", view, &status);
             let reply = answer.map_err(failed)?.into_inner();
-            out::show(common.output, &reply, |reply| {
+            out::show_list(common.output, &reply, &reply.nodes, |reply| {
                 table(&reply.nodes, common.output)
                     + &super::footer(reply.answered_by, reply.applied, common)
             })

@@ -1,6 +1,7 @@
 //! All output of the command line: results on standard output, progress and errors on standard error.
 
 use super::exit::{Exit, Failure};
+use baton_lab::spreadsheet;
 use baton_node::config::{Named, bridge};
 use baton_node::visible::{Place, visible};
 pub(super) use baton_pki::utc::moment;
@@ -25,6 +26,8 @@ pub(super) enum Format {
     Json,
     /// YAML.
     Yaml,
+    /// CSV, with a flat row for each item of a list.
+    Csv,
 }
 
 /// Prints `record` as JSON or YAML, or the text that `text` returns for it.
@@ -40,6 +43,7 @@ pub(super) fn show<T: Serialize>(
     match format {
         Format::Table | Format::Wide => data(&visible(&text(record), Place::Lines)),
         Format::Json => data(&visible(&(json()? + "\n"), Place::Json)),
+        Format::Csv => csv(spreadsheet::Table::of_json("null", &json()?)),
         Format::Yaml => {
             let yaml = serde_norway::to_string(record).map_err(|error| unprintable(&error))?;
             match visible(&yaml, Place::Lines) {
@@ -49,6 +53,33 @@ pub(super) fn show<T: Serialize>(
             }
         }
     }
+}
+
+/// Does the same for a record that is a list of `items`, which are the rows of CSV.
+pub(super) fn show_list<T: Serialize, I: Default + Serialize>(
+    format: Format,
+    record: &T,
+    items: &[I],
+    text: impl FnOnce(&T) -> String,
+) -> Result<(), Failure> {
+    match format {
+        Format::Csv => csv(spreadsheet::Table::of(Some(&I::default()), items)),
+        _ => show(format, record, text),
+    }
+}
+
+/// Prints rows, and their header unless that is the same as before.
+pub(super) fn csv(table: serde_json::Result<spreadsheet::Table>) -> Result<(), Failure> {
+    static HEADER: Mutex<String> = Mutex::new(String::new());
+    let table = table.map_err(|error| {
+        Failure::new(Exit::Failed, "the answer could not be printed", error.to_string())
+    })?;
+    let header = table.header();
+    let is_new = std::mem::replace(
+        &mut *HEADER.lock().unwrap_or_else(PoisonError::into_inner),
+        header.clone(),
+    ) != header;
+    data(&if is_new { header + &table.body() } else { table.body() })
 }
 
 /// Clears the terminal before a refresh.

@@ -154,7 +154,10 @@ fn show(format: Format, path: &Path) -> Result<(), Failure> {
         return Err(Failure::new(Exit::NotFound, what, why));
     }
     let shown = Shown { certificates: certificates.iter().map(Entry::of).collect() };
-    out::show(format, &shown, |shown| table(&shown.certificates, format))?;
+    match format {
+        Format::Csv => out::csv(baton_lab::spreadsheet::Table::of(None, &shown.certificates))?,
+        _ => out::show(format, &shown, |shown| table(&shown.certificates, format))?,
+    }
     certificates.iter().filter_map(warning).for_each(out::notice);
     Ok(())
 }

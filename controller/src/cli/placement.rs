@@ -6,15 +6,27 @@ use super::{out, request};
 use baton_proto::admin::{ShowPlacementReply, ShowPlacementRequest};
 use baton_proto::client::Client;
 
+#[derive(Default, serde::Serialize)]
+struct Row {
+    rule: String,
+    holds: bool,
+}
+
 pub(super) async fn show(mut client: Client, common: &Common) -> Result<(), Failure> {
     let reply = ask(&mut client, common, false).await?;
-    out::show(common.output, &reply, |ShowPlacementReply { rules, broken, .. }| {
-        let state = |rule| if broken.contains(rule) { "broken" } else { "holds" };
-        out::table(
-            ["STATE", "RULE"],
-            rules.iter().map(|rule| [state(rule).to_owned(), rule.clone()]),
-        )
-    })
+    let row = |rule: &String| Row { rule: rule.clone(), holds: !reply.broken.contains(rule) };
+    out::show_list(
+        common.output,
+        &reply,
+        &Vec::from_iter(reply.rules.iter().map(row)),
+        |ShowPlacementReply { rules, broken, .. }| {
+            let state = |rule| if broken.contains(rule) { "broken" } else { "holds" };
+            out::table(
+                ["STATE", "RULE"],
+                rules.iter().map(|rule| [state(rule).to_owned(), rule.clone()]),
+            )
+        },
+    )
 }
 
 pub(super) async fn ask(

@@ -65,7 +65,7 @@ pub(super) async fn rules(
             "warning: switch {name} has rules that an older release declared as flows, see baton flow list; next: apply their file again"
         ));
     }
-    out::show(common.output, &reply, |reply| {
+    out::show_list(common.output, &reply, &reply.rules, |reply| {
         let row = |it: &CountedRule| {
             let (state, rule) =
                 (Some(&it.state).filter(|it| !it.is_empty()), it.rule.as_ref().map(describe_rule));

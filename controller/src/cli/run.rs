@@ -124,7 +124,7 @@ fn start_runtime(name: &str, mut builder: Builder) -> io::Result<Handle> {
 
 /// Raises the limit of open files to the permitted maximum, because each connection needs one. The usual soft limit is low
 /// only for programs that use select(2).
-fn raise_file_limit() {
+pub(super) fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
     if let Err(error) = raised {

@@ -100,7 +100,8 @@ impl Bundle {
         let status = self.add_reply("status.json", client.status(asked).await);
         let asked = request(common, ListNodesRequest { linearizable });
         let nodes = self.add_reply("nodes.json", client.list_nodes(asked).await);
-        let asked = request(common, ListSwitchesRequest { owner: None, linearizable });
+        let asked =
+            request(common, ListSwitchesRequest { owner: None, linearizable, bridge: None });
         self.add_reply("switches.json", client.list_switches(asked).await);
         let asked = ListMigrationsRequest { dpid: None, running: false, linearizable };
         let migrations = client.list_migrations(request(common, asked)).await;

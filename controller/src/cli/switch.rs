@@ -3,17 +3,18 @@
 use super::args::{
     self, ChangeOptions, Common, SwitchForget, SwitchLabel, SwitchPin, SwitchVerb, View,
 };
-use super::exit::Failure;
+use super::exit::{Exit, Failure};
 use super::out::{self, Format, list, or_dash};
 use super::{actor, footer, read_failure, request, table_request};
-use baton_node::config::Named;
+use baton_node::config::{self, Named};
 use baton_proto::admin::{
-    Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchRequest, HistoryReply,
-    HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply, ListSwitchesRequest,
+    Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchReply, ForgetSwitchRequest,
+    HistoryReply, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply, ListSwitchesRequest,
     PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
 };
 use baton_proto::client::Client;
 use migration::NodeId;
+use openflow::Dpid;
 
 pub(super) async fn execute(
     client: Client,
@@ -34,8 +35,51 @@ pub(super) async fn execute(
     }
 }
 
+/// Gives each switch that is named like a bridge of the cluster the datapath id of that bridge.
+pub(super) async fn resolve(
+    client: &mut Client,
+    common: &Common,
+    switches: &mut [&mut args::Switch],
+) -> Result<(), Failure> {
+    let names: Vec<_> = switches.iter().filter_map(|switch| switch.name).collect();
+    let bridge = (names.len() == 1).then(|| names[0].to_owned());
+    let mut known = Vec::new();
+    if !names.is_empty() {
+        // Without an answer the command itself says what is wrong.
+        let answer = client
+            .list_switches(request(common, ListSwitchesRequest { bridge, ..Default::default() }))
+            .await;
+        known = answer.map(|reply| reply.into_inner().switches).unwrap_or_default();
+    }
+    for switch in switches {
+        warn_of_decimal(client, common, **switch).await;
+        let Some(name) = switch.name else { continue };
+        let named = known
+            .iter()
+            .filter(|it| it.bridge.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(name)));
+        let found: Vec<Dpid> = named.filter_map(|it| it.dpid.parse().ok()).collect();
+        let wrong = |why: String| {
+            Failure::new(Exit::Usage, format!("switch {name}"), why)
+                .hint("nothing has changed")
+                .hint("see which switches there are: baton switch list")
+        };
+        switch.dpid = match (&found[..], config::switch(name)) {
+            (&[dpid], _) => dpid,
+            (_, Some(dpid)) if found.is_empty() || found.contains(&dpid) => dpid,
+            ([], _) => return Err(wrong(format!("no bridge has this name; {}", args::DPID_FORMS))),
+            _ => {
+                return Err(wrong(format!(
+                    "several bridges have this name; choose one of {}",
+                    list(&found)
+                )));
+            }
+        };
+    }
+    Ok(())
+}
+
 /// Warns if a bare number, which is hexadecimal, would be another known switch in decimal.
-pub(super) async fn warn_of_decimal(client: &mut Client, common: &Common, meant: args::Switch) {
+async fn warn_of_decimal(client: &mut Client, common: &Common, meant: args::Switch) {
     let Some(other) = meant.in_decimal else { return };
     // Only a hint: without an answer the command itself says what is wrong.
     let known = all(client, common).await.unwrap_or_default();
@@ -62,13 +106,18 @@ async fn list_all(
     view: View,
 ) -> Result<(), Failure> {
     let (owner, linearizable) = (owner.map(|node| node.0), view.is_linearizable());
-    let message = ListSwitchesRequest { owner, linearizable };
+    let message = ListSwitchesRequest { owner, linearizable, bridge: None };
     let answer = client.list_switches(request(common, message)).await;
     let failed = |status| read_failure("the switches could not be listed", view, &status);
     let reply = answer.map_err(failed)?.into_inner();
-    out::show(common.output, &reply, |ListSwitchesReply { switches, answered_by, applied }| {
-        table(switches, common.output) + &footer(*answered_by, *applied, common)
-    })
+    out::show_list(
+        common.output,
+        &reply,
+        &reply.switches,
+        |ListSwitchesReply { switches, answered_by, applied }| {
+            table(switches, common.output) + &footer(*answered_by, *applied, common)
+        },
+    )
 }
 
 fn table(switches: &[Switch], format: Format) -> String {
@@ -84,7 +133,7 @@ fn table(switches: &[Switch], format: Format) -> String {
             or_dash(Some(&switch.tenant).filter(|tenant| !tenant.is_empty())),
             or_dash(switch.pinned.as_ref()),
             list(&switch.connected),
-            out::bridge_of(&switch.dpid),
+            switch.bridge.clone().unwrap_or_else(|| out::bridge_of(&switch.dpid)),
         ]
     };
     let header = [
@@ -204,7 +253,7 @@ async fn dump(
     let asked = DumpSwitchRequest { dpid: dpid.dpid.to_string(), what };
     let reply =
         client.dump_switch(table_request(common, asked)).await.map_err(failed)?.into_inner();
-    out::show(common.output, &reply, |DumpSwitchReply { rows, .. }| {
+    out::show_list(common.output, &reply, &reply.rows, |DumpSwitchReply { rows, .. }| {
         let row = |row: &Counted| {
             let counters = row.counters.iter().map(|(name, count)| format!("{name}={count}"));
             let whose = if row.whose.is_empty() { "-" } else { &row.whose };
@@ -224,22 +273,34 @@ async fn history(
     let message = HistoryRequest { dpid: dpid.dpid.to_string(), linearizable };
     let answer = client.history(request(common, message)).await;
     let reply = answer.map_err(|status| unknown(dpid, view, &status))?.into_inner();
-    out::show(common.output, &reply, |HistoryReply { changes, answered_by, applied, .. }| {
-        let header = ["AT", "TOKEN", "FROM", "TO", "CAUSE", "MIGRATION", "ACTOR", "REASON"];
-        let row = |change: &Change| {
-            [
-                out::moment(change.at_ms),
-                change.token.to_string(),
-                or_dash(change.from),
-                change.to.to_string(),
-                change.cause.clone(),
-                or_dash(change.migration),
-                change.actor.clone(),
-                change.reason.clone(),
-            ]
-        };
-        out::table(header, changes.iter().map(row)) + &footer(*answered_by, *applied, common)
-    })
+    if reply.is_cut {
+        out::notice(format!(
+            "warning: only the last {} changes are kept; {}",
+            reply.changes.len(),
+            super::migration::KEEP_ALL
+        ));
+    }
+    out::show_list(
+        common.output,
+        &reply,
+        &reply.changes,
+        |HistoryReply { changes, answered_by, applied, .. }| {
+            let header = ["AT", "TOKEN", "FROM", "TO", "CAUSE", "MIGRATION", "ACTOR", "REASON"];
+            let row = |change: &Change| {
+                [
+                    out::moment(change.at_ms),
+                    change.token.to_string(),
+                    or_dash(change.from),
+                    change.to.to_string(),
+                    change.cause.clone(),
+                    or_dash(change.migration),
+                    change.actor.clone(),
+                    change.reason.clone(),
+                ]
+            };
+            out::table(header, changes.iter().map(row)) + &footer(*answered_by, *applied, common)
+        },
+    )
 }
 
 async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result<(), Failure> {
@@ -265,7 +326,8 @@ async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result
 }
 
 async fn forget(mut client: Client, common: &Common, args: SwitchForget) -> Result<(), Failure> {
-    let SwitchForget { dpid, options: ChangeOptions { reason, dry_run } } = args;
+    let SwitchForget { dpid, options: ChangeOptions { reason, dry_run }, .. } = args;
+    let Some(dpid) = dpid else { return forget_gone(client, common, &reason, dry_run).await };
     let message =
         ForgetSwitchRequest { dpid: dpid.dpid.to_string(), reason, actor: actor(), dry_run };
     let answer = client.forget_switch(request(common, message)).await;
@@ -279,6 +341,54 @@ async fn forget(mut client: Client, common: &Common, args: SwitchForget) -> Resu
     let reply = answer.map_err(unchanged)?.into_inner();
     let would = out::dry_run_prefix(dry_run);
     out::show(common.output, &reply, |_| format!("{would}switch {dpid} is forgotten\n"))
+}
+
+/// Forgets every switch without a session. One that connects meanwhile stays.
+async fn forget_gone(
+    mut client: Client,
+    common: &Common,
+    reason: &str,
+    dry_run: bool,
+) -> Result<(), Failure> {
+    let asked = request(common, ListSwitchesRequest { linearizable: true, ..Default::default() });
+    let failed = |status| Failure::from_status("no switch was forgotten", &status);
+    let switches = client.list_switches(asked).await.map_err(failed)?.into_inner().switches;
+    let (mut forgotten, mut failure) = (Vec::new(), None);
+    for Switch { dpid, .. } in switches.into_iter().filter(|switch| switch.connected.is_empty()) {
+        let what = format!("switch {} was not forgotten", out::named(&dpid));
+        let message =
+            ForgetSwitchRequest { dpid, reason: reason.to_owned(), actor: actor(), dry_run };
+        match client
+            .forget_switch(request(common, message))
+            .await
+            .map_err(|it| Failure::from_status(what, &it))
+        {
+            Ok(reply) => forgotten.push(reply.into_inner()),
+            Err(refused) if refused.exit == Exit::Refused => failure = failure.or(Some(refused)),
+            Err(other) => {
+                failure = Some(other);
+                break;
+            }
+        }
+    }
+    let line = |it: &ForgetSwitchReply| {
+        format!("{}switch {} is forgotten\n", out::dry_run_prefix(dry_run), out::named(&it.dpid))
+    };
+    out::show_list(
+        common.output,
+        &serde_json::json!({ "forgotten": forgotten }),
+        &forgotten,
+        |_| match failure {
+            None if forgotten.is_empty() => "no switch is gone\n".to_owned(),
+            _ => forgotten.iter().map(line).collect(),
+        },
+    )?;
+    match failure {
+        Some(failure) if !forgotten.is_empty() && !dry_run => {
+            Err(Failure { exit: Exit::Partly, hints: Vec::new(), ..failure })
+        }
+        failure => failure.map_or(Ok(()), Err),
+    }
 }
 
 async fn pin(
@@ -324,6 +434,7 @@ mod tests {
             forwarding: String::new(),
             pinned: None,
             name: None,
+            bridge: None,
         }
     }
 

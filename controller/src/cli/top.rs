@@ -37,7 +37,7 @@ struct BusyNode {
     rates: Rates,
 }
 
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, Default, PartialEq, Serialize)]
 struct BusySwitch {
     dpid: String,
     name: Option<String>,
@@ -52,7 +52,7 @@ struct Rates {
     /// Packet-ins dropped because the switch exceeded its limit.
     shed_per_s: f64,
     messages_per_s: f64,
-    /// Share of one processor.
+    /// Share of one processor, the guest's time included.
     processor: f64,
 }
 
@@ -71,7 +71,7 @@ pub(super) async fn top(mut client: Client, common: &Common, args: &Top) -> Resu
         let switches = switch::all(&mut client, common).await?;
         let page = Page::of(status, &switches, reply);
         out::clear(common.output)?;
-        out::show(common.output, &page, |page| page.describe(common.output))?;
+        out::show_list(common.output, &page, &page.switches, |page| page.describe(common.output))?;
     }
     Ok(())
 }
@@ -109,8 +109,8 @@ impl Page {
                 rates.add(load);
                 by_node.entry(load.node).or_default().add(load);
             }
-            let Switch { dpid, name, owner, .. } = switch.clone();
-            BusySwitch { dpid, name, owner, rates }
+            let Switch { dpid, name, owner, bridge, .. } = switch.clone();
+            BusySwitch { dpid, name: name.or(bridge), owner, rates }
         };
         let mut switches: Vec<_> = switches.iter().map(busy).collect();
         switches.sort_by_key(|switch| Reverse((switch.rates.packet_ins_per_s * 1e9) as u64));

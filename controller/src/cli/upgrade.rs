@@ -19,12 +19,12 @@ pub(super) async fn execute(
     let mut status = status::ask_newest(&mut client, common).await?;
     if status.quorum && !status.problems.is_empty() {
         // This node may lag behind the one that has just told `baton wait` that all is well.
-        let newest = ListSwitchesRequest { owner: None, linearizable: true };
+        let newest = ListSwitchesRequest { owner: None, linearizable: true, bridge: None };
         if client.list_switches(request(common, newest)).await.is_ok() {
             status = status::ask_newest(&mut client, common).await?;
         }
     }
-    let wanted = ListSwitchesRequest { owner: None, linearizable: false };
+    let wanted = ListSwitchesRequest { owner: None, linearizable: false, bridge: None };
     let switches = client.list_switches(request(common, wanted)).await;
     let switches = switches.map_err(failed)?.into_inner().switches;
     let check = Check::of(&status, &switches);

@@ -1,6 +1,7 @@
 //! The switches of a lab, their cables and hosts.
 
 use super::frames::{Arp, Host};
+use baton_lab::topology::Topology;
 use bytes::Bytes;
 use openflow::{Dpid, PortNo};
 use std::collections::{BTreeMap, VecDeque};
@@ -8,10 +9,12 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use vswitch::{ConnectionId, Output, Switch};
 
-/// Switches in a ring, each with two hosts that send ARP requests.
+/// Switches with their cables, each with two hosts that send ARP requests.
 #[derive(Debug)]
 pub(super) struct Fabric {
     switches: Vec<Switch>,
+    /// The other end of each port that has a cable.
+    cables: BTreeMap<End, End>,
     senders: BTreeMap<(usize, ConnectionId), UnboundedSender<Vec<u8>>>,
     /// Frames that arrive at a port of a switch.
     wire: VecDeque<(usize, PortNo, Bytes)>,
@@ -20,6 +23,9 @@ pub(super) struct Fabric {
     asked: u64,
     stats: ArpStats,
 }
+
+/// A switch and its port.
+type End = (usize, PortNo);
 
 /// Statistics of the hosts' ARP requests.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -33,10 +39,37 @@ pub(crate) struct ArpStats {
 }
 
 impl Fabric {
-    /// Returns `size` switches that have just started, with datapath ids from 1.
-    pub(super) fn new(size: u16) -> Self {
+    /// Returns a ring of `size` switches.
+    pub(super) fn ring(size: u16) -> Self {
+        let size = usize::from(size);
+        let cables = (0..size)
+            .filter(|_| size > 1)
+            .map(|at| [(at, TO_NEXT), ((at + 1) % size, TO_PREVIOUS)]);
+        Self::new(&vec![TO_PREVIOUS.0; size], cables.collect())
+    }
+
+    /// Returns the switches of a topology. Its links take the ports after those of the hosts, in their order.
+    pub(super) fn of(topology: &Topology) -> Self {
+        let mut ports = vec![u32::from(HOSTS); topology.switches.len()];
+        let mut plug = |switch: usize| {
+            ports[switch] += 1;
+            (switch, PortNo(ports[switch]))
+        };
+        let cables = topology.links.iter().map(|ends| ends.map(&mut plug)).collect();
+        Self::new(&ports, cables)
+    }
+
+    /// Returns switches that have just started, with datapath ids from 1 and these numbers of ports.
+    fn new(ports: &[u32], cables: Vec<[End; 2]>) -> Self {
         Self {
-            switches: (1..=size).map(|dpid| Switch::new(Dpid(dpid.into()), PORTS)).collect(),
+            switches: (1..)
+                .zip(ports)
+                .map(|(dpid, ports)| Switch::new(Dpid(dpid), *ports))
+                .collect(),
+            cables: cables
+                .into_iter()
+                .flat_map(|[one, other]| [(one, other), (other, one)])
+                .collect(),
             senders: BTreeMap::new(),
             wire: VecDeque::new(),
             open: BTreeMap::new(),
@@ -153,21 +186,10 @@ impl Fabric {
 
     /// A frame leaves by a port: to a host, or along a cable.
     fn emit(&mut self, switch: usize, port: PortNo, frame: Bytes, now: Duration) {
-        let last = self.switches.len() - 1;
-        match port {
-            TO_NEXT if last > 0 => {
-                let next = if switch == last { 0 } else { switch + 1 };
-                self.wire.push_back((next, TO_PREVIOUS, frame));
-            }
-            TO_PREVIOUS if last > 0 => {
-                let before = if switch == 0 { last } else { switch - 1 };
-                self.wire.push_back((before, TO_NEXT, frame));
-            }
-            PortNo(number @ 1..=2) => {
-                let host = Host(switch as u16 * HOSTS + number as u16 - 1);
-                self.receive(host, &frame, now);
-            }
-            _ => {}
+        if let Some(&(other, port)) = self.cables.get(&(switch, port)) {
+            self.wire.push_back((other, port, frame));
+        } else if let PortNo(number @ 1..=2) = port {
+            self.receive(Host(switch as u16 * HOSTS + number as u16 - 1), &frame, now);
         }
     }
 
@@ -189,7 +211,6 @@ impl Fabric {
 const HOSTS: u16 = 2;
 const TO_NEXT: PortNo = PortNo(3);
 const TO_PREVIOUS: PortNo = PortNo(4);
-const PORTS: u32 = 4;
 /// Time after which an ARP request counts as lost.
 const ARP_TIMEOUT: Duration = Duration::from_secs(1);
 const FRAMES_AT_ONCE: usize = 10_000;
@@ -220,7 +241,7 @@ mod tests {
 
     #[test]
     fn hosts_of_all_switches_answer_each_other() {
-        let mut fabric = Fabric::new(2);
+        let mut fabric = Fabric::ring(2);
         (0..2).for_each(|switch| floods(&mut fabric, switch));
         // The second cable would make a loop.
         fabric.switches[0].set_port(TO_PREVIOUS, false, &mut Vec::new());
@@ -232,7 +253,7 @@ mod tests {
 
     #[test]
     fn unanswered_requests_count_as_lost() {
-        let mut fabric = Fabric::new(1);
+        let mut fabric = Fabric::ring(1);
         fabric.send_arp(Duration::ZERO);
         fabric.tick(ARP_TIMEOUT / 2);
         assert_eq!(fabric.stats(), ArpStats::default());

@@ -4,7 +4,7 @@
 //!   node 1   node 2   node 3        processes, as `baton run` starts them
 //!      \        |        /
 //!       each switch knows all
-//!   ┌─ s1 ──── s2 ──── s3 ─┐        one ring in this process, with two hosts at each switch
+//!   ┌─ s1 ──── s2 ──── s3 ─┐        a ring or another topology in this process, with two hosts at each switch
 //!   └──────────────────────┘
 //! ```
 

@@ -1,7 +1,9 @@
 //! The nodes of a lab: processes of this program, and their folder.
 
-use super::fabric::ArpStats;
+use super::fabric::{ArpStats, Fabric};
 use super::wires::Running;
+use baton_lab::harness::{Diallers, Distances, Failure, Proxy};
+use baton_lab::topology::Network;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io;
@@ -29,6 +31,9 @@ pub(crate) struct Lab {
     dir: PathBuf,
     nodes: Vec<Child>,
     switches: Running,
+    diallers: Diallers,
+    /// Those between nodes, and then those of each switch; none without a topology.
+    _proxies: Vec<Vec<Proxy>>,
 }
 
 /// Why a lab does not start.
@@ -43,10 +48,15 @@ pub(crate) enum LabError {
     /// A node's process cannot be started.
     #[error("a node cannot be started: {0}")]
     Start(#[source] io::Error),
+    /// The proxies that add the delays cannot be started.
+    #[error(transparent)]
+    Proxies(#[from] Failure),
 }
 
 /// What each node listens for, at ports in this order.
 const LISTENERS: [&str; 4] = ["openflow", "peer", "admin", "http"];
+const OPENFLOW: u16 = 0;
+const PEER: u16 = 1;
 const ADMIN: u16 = 2;
 /// Ports from one node to the next.
 pub(crate) const PORTS_APART: u16 = 10;
@@ -60,7 +70,11 @@ impl Plan {
 
     /// Returns the admin address of each node.
     pub(crate) fn admins(self) -> Vec<SocketAddr> {
-        (1..=self.nodes).map(|node| self.address(node, ADMIN)).collect()
+        self.addresses(ADMIN)
+    }
+
+    fn addresses(self, listener: u16) -> Vec<SocketAddr> {
+        (1..=self.nodes).map(|node| self.address(node, listener)).collect()
     }
 
     /// Fails if something else uses a port of the lab.
@@ -74,7 +88,7 @@ impl Plan {
         Ok(())
     }
 
-    fn configuration(self, node: u16, dir: &Path) -> String {
+    fn configuration(self, node: u16, dir: &Path, members: &[SocketAddr]) -> String {
         // JSON's strings are TOML's too.
         let data = serde_json::Value::from(dir.join("data").to_string_lossy());
         let mut text = format!("[node]\nid = {node}\ndata_dir = {data}\n\n[listen]\n");
@@ -82,26 +96,41 @@ impl Plan {
             let _ = writeln!(text, "{name} = \"{}\"", self.address(node, listener));
         }
         text += "\n[cluster.members]\n";
-        for member in 1..=self.nodes {
-            let _ = writeln!(text, "{member} = \"{}\"", self.address(member, 1));
+        for (member, address) in (1..).zip(members) {
+            let _ = writeln!(text, "{member} = \"{address}\"");
         }
         text
     }
 }
 
 impl Lab {
-    /// Starts the nodes, in a new folder `dir`, and the switches.
-    pub(crate) fn start(plan: Plan, dir: PathBuf) -> Result<Self, LabError> {
+    /// Starts the nodes, in a new folder `dir`, and the switches: those of `network` with its delays, or a ring.
+    pub(crate) async fn start(
+        plan: Plan,
+        network: Option<&Network>,
+        dir: PathBuf,
+    ) -> Result<Self, LabError> {
         plan.check_ports()?;
-        let controllers: Vec<_> = (1..=plan.nodes).map(|node| plan.address(node, 0)).collect();
+        let (mut members, diallers, mut proxies) =
+            (plan.addresses(PEER), Diallers::default(), Vec::new());
+        let mut controllers = vec![plan.addresses(OPENFLOW); plan.switches.into()];
+        if let Some(distances) = network.map(Distances::new) {
+            proxies.push(distances.proxy_nodes(&members, &diallers).await?);
+            proxies.extend(distances.proxy_switches(&plan.addresses(OPENFLOW)).await?);
+            controllers =
+                proxies.iter().map(|own| own.iter().map(Proxy::address).collect()).collect();
+            members = controllers.remove(0);
+        }
         fs::create_dir(&dir).map_err(|error| LabError::Folder(dir.clone(), error))?;
-        let switches = Running::start(plan.switches, &controllers, plan.rate);
-        let mut lab = Self { dir, nodes: Vec::new(), switches };
+        let fabric =
+            network.map_or_else(|| Fabric::ring(plan.switches), |it| Fabric::of(&it.topology));
+        let switches = Running::start(fabric, &controllers, plan.rate);
+        let mut lab = Self { dir, nodes: Vec::new(), switches, diallers, _proxies: proxies };
         for node in 1..=plan.nodes {
             let node_dir = lab.node_dir(node);
             let file = node_dir.join("node.toml");
             fs::create_dir(&node_dir)
-                .and_then(|()| fs::write(&file, plan.configuration(node, &node_dir)))
+                .and_then(|()| fs::write(&file, plan.configuration(node, &node_dir, &members)))
                 .map_err(|error| LabError::Folder(file, error))?;
             let child = lab.start_node(node)?;
             lab.nodes.push(child);
@@ -136,7 +165,10 @@ impl Lab {
         }
         // The terminal sends Ctrl-C to the whole group, and the nodes are to end last.
         command.stdin(Stdio::null()).stdout(out).stderr(err).process_group(0);
-        command.spawn().map_err(LabError::Start)
+        command
+            .spawn()
+            .map_err(LabError::Start)
+            .inspect(|child| self.diallers.set(node.into(), child.id()))
     }
 
     /// Returns the process of each node.
@@ -193,7 +225,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         for node in 1..=3 {
             let file = dir.path().join("node.toml");
-            fs::write(&file, PLAN.configuration(node, dir.path())).unwrap();
+            fs::write(&file, PLAN.configuration(node, dir.path(), &PLAN.addresses(PEER))).unwrap();
             let (_, config) = Config::load(&file).unwrap();
             assert_eq!((config.node.0, config.members.len()), (node.into(), 3));
         }

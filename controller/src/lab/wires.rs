@@ -29,12 +29,12 @@ struct Shared {
 }
 
 impl Running {
-    /// Connects `switches` switches to all `controllers`, and sends `rate` ARP requests per second.
-    pub(super) fn start(switches: u16, controllers: &[SocketAddr], rate: u32) -> Self {
-        let fabric = Mutex::new(Fabric::new(switches));
+    /// Connects each switch to its `controllers`, and sends `rate` ARP requests per second.
+    pub(super) fn start(fabric: Fabric, controllers: &[Vec<SocketAddr>], rate: u32) -> Self {
+        let fabric = Mutex::new(fabric);
         let shared = Arc::new(Shared { fabric, started: Instant::now() });
         let mut tasks = JoinSet::new();
-        for switch in 0..usize::from(switches) {
+        for (switch, controllers) in controllers.iter().enumerate() {
             for (number, &controller) in (1..).zip(controllers) {
                 tasks.spawn(run_connection(
                     switch,

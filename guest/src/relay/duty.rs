@@ -75,6 +75,9 @@ const MAX_DELAYED: usize = 16_384;
 impl Relay {
     /// Takes in a packet-in that the seat has decided about.
     pub fn handle_heard(&mut self, host: &mut impl Host, heard: Heard) {
+        if matches!(heard, Heard::Copy(_)) && !host.wants_copies() {
+            return;
+        }
         if self.delayed.len() < MAX_DELAYED {
             self.delayed.push_back(heard);
         } else {
@@ -136,8 +139,11 @@ impl Relay {
     }
 
     /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
-    pub(super) fn judge(&mut self, message: &Message) -> Option<Need> {
+    pub(super) fn judge(&mut self, host: &mut impl Host, message: &Message) -> Option<Need> {
         let (buffer_id, data) = packet_of(message)?;
+        if let Some(answered) = self.stopwatch.stop(buffer_id, data) {
+            host.answered(answered);
+        }
         self.prolong_pause();
         let is_copy = self.copies.contains(buffer_id, data);
         Some(if self.owed.remove(buffer_id, data) {

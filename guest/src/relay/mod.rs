@@ -23,9 +23,10 @@ use crate::missed::Missed;
 use crate::opening::Opening;
 use crate::recent::Recent;
 use crate::settings::Settings;
+use crate::stopwatch::Stopwatch;
 use crate::wanted::{Request, Wanted};
 use crate::xids::Xids;
-use crate::{Count, Host, State, Timeouts};
+use crate::{Count, Host, State, TICK_EVERY, Timeouts};
 use bytes::Bytes;
 use comparison::Comparison;
 use duty::{Duty, Separator};
@@ -87,6 +88,7 @@ pub struct Relay {
     copies: Recent,
     /// The guest's own packet-ins that no packet-out has answered.
     owed: Recent,
+    stopwatch: Stopwatch,
     /// Packet-ins that wait until the guest has answered those of the other kind.
     delayed: VecDeque<Heard>,
 }
@@ -154,6 +156,7 @@ impl Relay {
             forwarded_at: Duration::ZERO,
             copies: Recent::default(),
             owed: Recent::default(),
+            stopwatch: Stopwatch::default(),
             delayed: VecDeque::new(),
         }
     }
@@ -203,7 +206,7 @@ impl Relay {
         self.work_off(host);
     }
 
-    /// Does what is due; to be called every [`TICK_EVERY`](crate::TICK_EVERY) while the guest's messages are read.
+    /// Does what is due; to be called every [`TICK_EVERY`] while the guest's messages are read.
     pub fn tick(&mut self, host: &mut impl Host) -> Result<(), Violation> {
         let now = host.now();
         if let Some(liveness) = &self.liveness {
@@ -222,10 +225,14 @@ impl Relay {
         }
         self.copies.expire(now);
         self.owed.expire(now);
+        self.stopwatch.expire(now.saturating_sub(self.timeouts.timeout + TICK_EVERY));
         self.view.expire(now);
         self.unsent.expire(now);
         self.ask_owner(host);
-        self.compare(host);
+        // A guest without copies is bound to differ from the switch.
+        if host.wants_copies() {
+            self.compare(host);
+        }
         Ok(())
     }
 

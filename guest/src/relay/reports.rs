@@ -2,7 +2,7 @@
 
 use super::{Relay, Tables};
 use crate::liveness::Liveness;
-use crate::{Count, Host, reserved};
+use crate::{Answered, Count, Host, reserved};
 use migration::seat::Say;
 use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
 use std::ops::Range;
@@ -48,6 +48,8 @@ impl Relay {
         if reserved::is_cookie(packet.cookie) {
             packet.cookie = PacketIn::NO_COOKIE;
         }
+        self.stopwatch
+            .start(&packet, Answered { given_at: host.now(), is_copy: count == Count::Copied });
         let standard = Message::PacketIn(packet);
         if self.is_wanted(&standard) {
             self.tell(host, Xid(0), original.unwrap_or(standard));

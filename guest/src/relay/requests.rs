@@ -75,7 +75,7 @@ impl Relay {
 
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
         self.follow_tenure(host);
-        match (self.judge(&request.message), host.say()) {
+        match (self.judge(host, &request.message), host.say()) {
             (Some(Need::Needless), _) => {
                 host.count(Count::Suppressed);
                 return self.follow(host);

@@ -33,6 +33,11 @@ impl PortNames {
         }
     }
 
+    /// Returns the name of a port.
+    pub fn name_of(&self, port: PortNo) -> Option<&str> {
+        self.0.iter().find(|(_, known)| **known == port).map(|(name, _)| name.as_str())
+    }
+
     /// Returns all names, sorted.
     pub fn names(&self) -> impl ExactSizeIterator<Item = &str> {
         self.0.keys().map(String::as_str)

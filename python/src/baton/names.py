@@ -9,6 +9,8 @@ from .errors import InvalidRequestError
 ADMIN_PORT = 6655
 # Larger ids are made from MAC addresses, and their bridges have other names.
 MAX_NUMBERED = 999_999
+# Open vSwitch takes the datapath id 0 for none, so the Mininet plugin gives this one to s0.
+S0 = 0xBA70 << 48
 MAX_DPID = 2**64 - 1
 
 
@@ -27,6 +29,8 @@ def dpid_of(switch: str | int) -> str:
 def name_of(dpid: str) -> str:
     """Returns the name of a switch, like `s16`, or its datapath id if that is no name."""
     number = int(dpid, 16)
+    if number == S0:
+        return "s0"
     return f"s{number}" if 1 <= number <= MAX_NUMBERED else dpid
 
 
@@ -40,7 +44,7 @@ def addresses_of(admin: str) -> list[str]:
 
 def _number_of(name: str) -> int | None:
     if match := re.fullmatch(r"(?:s|dec:)([0-9]+)", name):
-        return int(match[1])
+        return S0 if name == "s0" else int(match[1])
     name = name[3:] if name.startswith("of:") else name
     if re.fullmatch(r"[0-9a-f]{2}(:[0-9a-f]{2}){0,7}", name):
         return int(name.replace(":", ""), 16)

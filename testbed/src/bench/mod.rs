@@ -6,6 +6,6 @@ pub mod flood;
 pub mod handover;
 pub mod load;
 pub mod rivals;
-pub mod stats;
 
 pub use crate::compat::in_bench::*;
+pub use baton_lab::stats;

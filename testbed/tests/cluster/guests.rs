@@ -26,11 +26,15 @@ async fn hubs(nodes: u64, version: Version, behaviour: Behaviour) -> Hubs {
 
 /// Starts a node for each hub, and one switch that speaks every version.
 async fn start_hosting(hubs: &Hubs, options: Options, timeout_ms: u64) -> Lab {
+    start_hosting_with(hubs, options, &format!("timeout_ms = {timeout_ms}")).await
+}
+
+async fn start_hosting_with(hubs: &Hubs, options: Options, settings: &str) -> Lab {
     let options = Options { nodes: hubs.len() as u64, ..options };
     let mut cluster = prepare_cluster(options).await;
     for (&node, Hub { address, .. }) in hubs {
         let path = cluster.configuration(node);
-        let guest = format!("\n[guest]\naddress = '{address}'\ntimeout_ms = {timeout_ms}\n");
+        let guest = format!("\n[guest]\naddress = '{address}'\n{settings}\n");
         fs::write(&path, fs::read_to_string(&path).unwrap() + &guest).unwrap();
     }
     cluster.form().await.unwrap();
@@ -215,4 +219,38 @@ async fn the_session_changes_to_the_version_of_a_guest_that_starts_late() {
     hubs[&1].set(Behaviour::Prompt);
     lab.cluster.settled(&lab.switches[0]).await.unwrap();
     assert_eq!(version(), Some(Version::V1_0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_guests_time_is_its_switchs_load_and_a_move_can_relieve_it() {
+    let hubs = hubs(2, Version::V1_3, Behaviour::Prompt).await;
+    let settings = format!("timeout_ms = {LONG_TIMEOUT_MS}\npacket_ins = 'Owner'");
+    let lab = start_hosting_with(&hubs, long_leases(), &settings).await;
+    let (switch, cluster) = (&lab.switches[0], &lab.cluster);
+    lab.settled().await.unwrap();
+    let source = lab.owner(switch).await.unwrap();
+    let target = lab.another(source);
+
+    // The first of 20 packet-ins waits for 19 more, and they wait for 9.5 on average.
+    hubs[&source].set(Behaviour::Slow);
+    let before = hubs[&source].stats().packet_ins;
+    until_true("20 packet-ins", || {
+        switch.raise();
+        hubs[&source].stats().packet_ins >= before + 20
+    })
+    .await;
+    hubs[&source].set(Behaviour::Prompt);
+    until_metric(cluster, source, "baton_packet_in_seconds_sum", 2).await;
+    let is_busy = |top: &Value| top["switches"][0]["processor"].as_f64() > Some(0.02);
+    until_json(cluster, "top -n 1 --every 1ms", "the guest's time", is_busy).await;
+    assert_eq!(hubs[&target].stats().packet_ins, 0);
+
+    switch.set_rate(400);
+    place(&lab, switch, target).await;
+    until_true("packet-ins at the other guest", || hubs[&target].stats().packet_ins > 0).await;
+    let relieved = hubs[&source].stats().packet_ins;
+    switch.answers(100).await.unwrap();
+    assert_eq!(hubs[&source].stats().packet_ins, relieved);
+    assert!(lab.report(LONG).await.is_exactly_once());
 }

@@ -9,6 +9,6 @@ mod answering;
 mod compat;
 mod keyless;
 pub mod model;
-pub mod numbered;
-pub mod seeded;
 pub mod sim;
+
+pub use vswitch::{seeded, traffic as numbered};

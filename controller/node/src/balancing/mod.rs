@@ -14,11 +14,11 @@ use balance::{Input, Meter, Move, NodeId, Plan};
 use baton_proto::admin::ListLoadsReply;
 use migration::ownership::{GroupMove, GroupOrder, Motive, Op, Ownership};
 
-/// Feeds the switches' packet-in totals to `meter`.
+/// Feeds the switches' packet-in totals to `meter`. Each millisecond that a guest has spent counts as one more.
 pub fn count(meter: &mut Meter, reply: &ListLoadsReply, now_ms: u64) {
     for load in &reply.loads {
         if let Ok(dpid) = load.dpid.parse() {
-            meter.count(dpid, NodeId(load.node), load.packet_ins, now_ms);
+            meter.count(dpid, NodeId(load.node), load.packet_ins + load.guest_ms, now_ms);
         }
     }
 }

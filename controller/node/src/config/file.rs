@@ -42,6 +42,9 @@ pub struct File {
     /// `[backup]`
     #[serde(default)]
     pub backup: BackupSection,
+    /// `[history]`
+    #[serde(default)]
+    pub history: super::History,
     /// `[lab]`
     #[serde(default)]
     pub lab: LabSection,
@@ -62,6 +65,7 @@ impl File {
             ("node.data_dir", Some(&mut self.node.data_dir)),
             ("tls.dir", self.tls.dir.as_mut()),
             ("backup.dir", self.backup.dir.as_mut()),
+            ("history.dir", self.history.dir.as_mut()),
         ];
         for (key, path) in paths {
             if let Some(path) = path {

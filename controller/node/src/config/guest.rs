@@ -15,6 +15,8 @@ pub struct Guest {
     pub patience: Timeouts,
     /// Whether it may be on another machine.
     pub plain: bool,
+    /// Whether it also gets the packet-ins of other nodes' switches.
+    pub gets_copies: bool,
 }
 
 /// `[guest]`
@@ -30,11 +32,19 @@ pub struct GuestSection {
     pub warm_up_ms: u64,
     /// Whether plain text may cross the network.
     pub plain: bool,
+    /// Which packet-ins it gets: `all`, or those of which this node is the `owner`.
+    pub packet_ins: String,
 }
 
 impl Default for GuestSection {
     fn default() -> Self {
-        Self { address: None, timeout_ms: 600, warm_up_ms: 1_000, plain: false }
+        Self {
+            address: None,
+            timeout_ms: 600,
+            warm_up_ms: 1_000,
+            plain: false,
+            packet_ins: "all".to_owned(),
+        }
     }
 }
 
@@ -49,7 +59,17 @@ impl Guest {
             return Err(ConfigError::new("guest.timeout_ms", problem));
         }
         let patience = Timeouts { timeout, warm_up: Duration::from_millis(section.warm_up_ms) };
-        let guest = Self { address: None, patience, plain: section.plain };
+        let gets_copies = match section.packet_ins.to_ascii_lowercase().as_str() {
+            "all" => true,
+            "owner" => false,
+            other => {
+                return Err(ConfigError::new(
+                    "guest.packet_ins",
+                    format!("expected \"all\" or \"owner\", not {other:?}"),
+                ));
+            }
+        };
+        let guest = Self { address: None, patience, plain: section.plain, gets_copies };
         let Some(address) = &section.address else { return Ok(guest) };
         guest.at(address, listen).map_err(|problem| ConfigError::new("guest.address", problem))
     }
@@ -100,6 +120,7 @@ mod tests {
             ("address = '127.0.0.1:6653'", "own listen.openflow"),
             ("address = '192.0.2.1:6633'", "guest.plain = true"),
             ("timeout_ms = 10", "at least 200"),
+            ("packet_ins = 'mine'", "\"owner\""),
         ] {
             let error = read(section).unwrap_err();
             assert!(error.contains(remedy), "{error}");

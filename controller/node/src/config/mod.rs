@@ -7,6 +7,7 @@ mod env;
 mod error;
 mod file;
 mod guest;
+mod history;
 mod home;
 mod level;
 mod mistakes;
@@ -22,6 +23,7 @@ pub use baton_pki::port::Port;
 pub use error::ConfigError;
 pub use file::{File, LogFormat};
 pub use guest::Guest;
+pub use history::History;
 pub use home::{expand, folder};
 pub use level::directives;
 pub use names::{Named, bridge, in_decimal, switch};
@@ -71,6 +73,8 @@ pub struct Config {
     pub guest: Guest,
     /// Periodic snapshots, if the node saves any.
     pub backup: Option<Backup>,
+    /// The files with every migration.
+    pub history: History,
     /// Whether migrations may run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
     /// Log level and format.
@@ -296,6 +300,7 @@ impl TryFrom<File> for Config {
             })?,
             guest: Guest::of(&file.guest, &listen)?,
             backup: Backup::of(file.backup)?,
+            history: file.history.checked()?,
             unsafe_protocols: file.lab.unsafe_protocols,
             log: Log::try_from(file.log)?,
         })

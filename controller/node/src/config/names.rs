@@ -12,6 +12,7 @@ pub fn switch(name: &str) -> Option<Dpid> {
         digits.parse().ok().filter(|_| is_decimal).map(Dpid)
     };
     match (name.strip_prefix('s'), name.strip_prefix("dec:")) {
+        (Some("0"), _) => Some(S0),
         (Some(digits), _) | (_, Some(digits)) => decimal(digits),
         (None, None) => name.strip_prefix("of:").unwrap_or(&name).parse().ok(),
     }
@@ -28,7 +29,8 @@ pub fn in_decimal(number: &str) -> Option<Dpid> {
 ///
 /// A larger id derives from a MAC address, and its bridge has another name.
 pub fn bridge(dpid: Dpid) -> Option<String> {
-    (1..=MAX_BRIDGE_NUMBER).contains(&dpid.0).then(|| format!("s{}", dpid.0))
+    let number = Some(dpid.0).filter(|number| (1..=MAX_BRIDGE_NUMBER).contains(number));
+    number.or((dpid == S0).then_some(0)).map(|number| format!("s{number}"))
 }
 
 /// A switch in a message: its datapath id, and the name of its bridge.
@@ -44,6 +46,8 @@ impl fmt::Display for Named {
     }
 }
 
+/// Open vSwitch takes the datapath id 0 for none, so the Mininet plugin gives this one to `s0`.
+const S0: Dpid = Dpid(0xba70 << 48);
 /// Highest datapath id that is taken for the number of a bridge.
 const MAX_BRIDGE_NUMBER: u64 = 999_999;
 
@@ -90,5 +94,6 @@ mod tests {
         assert_eq!(Named(Dpid(16)).to_string(), "0000000000000010 (s16)");
         assert_eq!(Named(Dpid(0xa2b3_c4d5_e6f7)).to_string(), "0000a2b3c4d5e6f7");
         assert_eq!(bridge(Dpid(0)), None);
+        assert_eq!(Named(switch("S0").unwrap()).to_string(), "ba70000000000000 (s0)");
     }
 }

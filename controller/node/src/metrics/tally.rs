@@ -15,6 +15,8 @@ pub(crate) struct Tally {
     pub(crate) all_messages: u64,
     /// Time that its packet-ins took.
     pub(crate) busy: Duration,
+    /// Time that the guest spent on them.
+    pub(crate) guest_busy: Duration,
 }
 
 /// Messages of one type in one direction.
@@ -42,10 +44,16 @@ impl Tally {
         self.packet_ins += 1;
     }
 
+    /// Counts a packet-in that the guest has answered after `took`, of which it `spent` a part on this one.
+    pub(crate) fn guest_answered(&mut self, metrics: &Metrics, took: Duration, spent: Duration) {
+        metrics.0.switches.packet_in.observe_many(took, 1);
+        self.guest_busy += spent;
+    }
+
     /// Flushes the counts of an answered batch; returns how long its packet-ins took.
     ///
-    /// Answers are written together, so all have the latency of the last.
-    pub(crate) fn flush(&mut self, metrics: &Metrics, now: Instant) -> Duration {
+    /// Answers are written together, so all have the latency of the last. With a guest, the answers are still to come.
+    pub(crate) fn flush(&mut self, metrics: &Metrics, now: Instant, has_guest: bool) -> Duration {
         // Move frequent types to the front, to shorten the linear search.
         for later in 1..self.messages.len() {
             if self.messages[later].pending > self.messages[later - 1].pending {
@@ -61,7 +69,9 @@ impl Tally {
         let Some(began) = self.began.take() else { return Duration::ZERO };
         let took = now.saturating_duration_since(began);
         let switches = &metrics.0.switches;
-        switches.packet_in.observe_many(took, self.packet_ins);
+        if !has_guest {
+            switches.packet_in.observe_many(took, self.packet_ins);
+        }
         switches.packet_ins.inc_by(std::mem::take(&mut self.packet_ins));
         self.busy += took;
         took

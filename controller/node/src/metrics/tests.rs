@@ -71,8 +71,8 @@ fn used() -> Metrics {
     tally.sent(&metrics, "OFPT_PACKET_OUT");
     let (arrived, took) = (Instant::now(), Duration::from_micros(150));
     tally.packet_in(arrived);
-    assert_eq!(tally.flush(&metrics, arrived + took), took);
-    assert_eq!(tally.flush(&metrics, arrived + 2 * took), Duration::ZERO, "already flushed");
+    assert_eq!(tally.flush(&metrics, arrived + took, false), took);
+    assert_eq!(tally.flush(&metrics, arrived + 2 * took, false), Duration::ZERO, "already flushed");
     metrics.fenced("OFPT_FLOW_MOD");
     metrics.floods_refused(3);
     metrics.markers_forged("host", 4);

@@ -76,6 +76,8 @@ pub struct SessionView {
     pub packet_ins: u64,
     /// How many of them were shed for exceeding the ceiling.
     pub shed: u64,
+    /// The time that the guest has spent on them.
+    pub guest_ms: u64,
     /// Its load on this node, per second.
     pub usage: Usage,
     /// The current limit in packet-ins a second, if any.
@@ -119,6 +121,7 @@ pub struct SharedState {
     pub packet_ins: AtomicU64,
     /// Packet-ins shed.
     pub shed: AtomicU64,
+    pub(crate) guest_ms: AtomicU64,
     pub(crate) usage: Mutex<Smoother>,
     /// Set by the admission task. Only the session writes the other fields.
     pub(crate) ceiling: SharedCeiling,
@@ -273,6 +276,7 @@ impl SharedState {
             since: Instant::now(),
             packet_ins: AtomicU64::new(0),
             shed: AtomicU64::new(0),
+            guest_ms: AtomicU64::new(0),
             usage: Mutex::default(),
             ceiling: SharedCeiling::default(),
             fenced: AtomicU64::new(0),
@@ -333,6 +337,7 @@ impl SharedState {
             connected_for: self.since.elapsed(),
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
             shed: self.shed.load(Ordering::Relaxed),
+            guest_ms: self.guest_ms.load(Ordering::Relaxed),
             usage: self.usage().rates(),
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),

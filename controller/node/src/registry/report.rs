@@ -68,11 +68,12 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 /// Returns the load of the switches whose packet-ins this node answers.
 pub fn own_loads(node: NodeId, registry: &Registry) -> Loads {
     let served = registry.all().into_iter().filter(|session| session.gate != Mode::Discard);
-    let load = |SessionView { dpid, packet_ins, shed, usage, .. }| Load {
+    let load = |SessionView { dpid, packet_ins, shed, guest_ms, usage, .. }| Load {
         node: node.0,
         dpid: dpid.to_string(),
         packet_ins,
         shed,
+        guest_ms,
         packet_ins_per_s: usage.packet_ins,
         shed_per_s: usage.shed,
         messages_per_s: usage.messages,

@@ -1,15 +1,17 @@
 //! Connects a relay to a real node: the seat with its fence, the link to the guest, other nodes.
 
 use super::driver::Driver;
+use crate::clock::millis;
 use crate::guest::Link;
 use crate::log_target;
-use guest::{Count, Host};
+use guest::{Answered, Count, Host};
 use migration::ownership::{Level, Ownership};
 use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
 use openflow::{Frame, Message, Xid};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// A seat with its node, during one call.
@@ -128,6 +130,25 @@ impl Host for GuestDriver<'_, '_> {
 
     fn guest_has_room(&self) -> bool {
         self.link.has_room()
+    }
+
+    fn wants_copies(&self) -> bool {
+        self.ctx.driver.io.node.config.guest.gets_copies
+    }
+
+    fn answered(&mut self, Answered { given_at, is_copy }: Answered) {
+        let (now, io) = (self.now(), &mut *self.ctx.driver.io);
+        let spent = io.node.load.guest_answered(given_at, now);
+        if !is_copy {
+            io.node.load.add(spent);
+            io.tally.guest_answered(&io.node.metrics, now.saturating_sub(given_at), spent);
+            self.ctx
+                .driver
+                .state
+                .shared
+                .guest_ms
+                .store(millis(io.tally.guest_busy), Ordering::Relaxed);
+        }
     }
 
     fn count(&mut self, count: Count) {

@@ -184,7 +184,7 @@ impl Switch {
             packet_ins: self.seat.packet_ins() as f64,
             shed: shared.shed.load(Ordering::Relaxed) as f64,
             messages: io.tally.all_messages as f64,
-            processor: io.tally.busy.as_secs_f64(),
+            processor: (io.tally.busy + io.tally.guest_busy).as_secs_f64(),
         };
         shared.usage().note(totals, io.node.clock.elapsed());
     }

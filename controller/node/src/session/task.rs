@@ -247,7 +247,8 @@ impl Session {
             if end.is_none() {
                 end = self.fire_timers(now).err();
             }
-            self.io.node.load.add(self.io.tally.flush(&self.io.node.metrics, now.into_std()));
+            let SwitchIo { node, tally, .. } = &mut self.io;
+            node.load.add(tally.flush(&node.metrics, now.into_std(), node.registry.has_guest()));
             let is_ready = self.io.out.waiting() < HIGH_WATER && self.is_ready(now.into_std());
             let is_batching = is_ready && self.io.out.waiting() < WRITE_BATCH && end.is_none();
             // Output is written at once, unless the switch reads slowly or a batch is being filled.

@@ -13,6 +13,8 @@ use tokio::time::{Instant, sleep_until};
 pub(crate) struct Load {
     busy_ns: AtomicU64,
     permille: AtomicU32,
+    /// When the guest last answered a packet-in of any switch, in microseconds since the node started.
+    guest_answered_us: AtomicU64,
 }
 
 /// Timer lateness of the last windows. A message would have been delayed as long.
@@ -31,6 +33,12 @@ impl Load {
     pub(crate) fn add(&self, time: Duration) {
         // Half a millennium fits.
         self.busy_ns.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+    }
+
+    /// Returns the time that the guest has spent on the packet-in that it answers now, without its wait for earlier ones.
+    pub(crate) fn guest_answered(&self, given_at: Duration, now: Duration) -> Duration {
+        let last_us = self.guest_answered_us.fetch_max(now.as_micros() as u64, Ordering::Relaxed);
+        now.saturating_sub(given_at.max(Duration::from_micros(last_us)))
     }
 
     /// Returns the share of the last window that was spent on packet-ins, in thousandths of one core.
@@ -82,6 +90,14 @@ mod tests {
         let mut note = |ms| stalls.note(Duration::from_millis(ms));
         assert_eq!([9, 9, 9, 500, 0, 20, 30].map(&mut note), [0, 0, 0, 0, 0, 0, 20]);
         assert_eq!([0; 29].map(note)[27..], [20, 0]);
+    }
+
+    #[test]
+    fn a_guests_queue_is_not_its_work() {
+        let (load, ms) = (Load::default(), Duration::from_millis);
+        let spent = [(10, 60), (11, 110), (500, 520)]
+            .map(|(given, now)| load.guest_answered(ms(given), ms(now)));
+        assert_eq!(spent, [50, 50, 20].map(ms));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! resumes at another and misses nothing.
 
 mod builder;
+pub(crate) mod history;
 
 use baton_node::cluster::feed::{self, Feed};
 use baton_proto::admin::WatchReply;
@@ -21,6 +22,8 @@ pub struct EventBuffer {
     inner: Mutex<Inner>,
     /// Revision of the newest event.
     newest: watch::Sender<u64>,
+    /// Why the history files are not written.
+    history_failure: watch::Sender<Option<String>>,
 }
 
 #[derive(Debug, Default)]
@@ -59,7 +62,11 @@ const MAX_BYTES: usize = 64 << 20;
 
 impl Default for EventBuffer {
     fn default() -> Self {
-        Self { inner: Mutex::default(), newest: watch::Sender::new(0) }
+        Self {
+            inner: Mutex::default(),
+            newest: watch::Sender::new(0),
+            history_failure: watch::Sender::new(None),
+        }
     }
 }
 
@@ -100,6 +107,15 @@ impl EventBuffer {
         }
         let first = inner.events.partition_point(|event| event.revision <= revision);
         Ok(inner.events.range(first..).cloned().collect())
+    }
+
+    pub(crate) fn history_failure(&self) -> Option<String> {
+        self.history_failure.borrow().clone()
+    }
+
+    /// Returns the failure before this one.
+    fn set_history_failure(&self, failure: Option<String>) -> Option<String> {
+        self.history_failure.send_replace(failure)
     }
 
     /// Subscribes to the revision of the newest event.

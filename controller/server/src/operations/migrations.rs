@@ -44,13 +44,23 @@ impl Operations {
                 .await?;
         }
         let (answered_by, applied) = self.progress();
-        let migrations = self.node.consensus.read(|state| {
-            records(state, |_, migration| {
+        let (migrations, omitted) = self.node.consensus.read(|state| {
+            let migrations = records(state, |_, migration| {
                 wanted.is_none_or(|dpid| migration.dpid == dpid)
                     && !(request.running && migration.state.is_final())
-            })
+            });
+            // Ids count from 1, and only finished migrations are dropped.
+            let last = state.migrations().keys().next_back().map_or(0, |id| id.0);
+            (
+                migrations,
+                if request.running {
+                    0
+                } else {
+                    last.saturating_sub(state.migrations().len() as u64)
+                },
+            )
         });
-        Ok(proto::ListMigrationsReply { answered_by, applied, migrations })
+        Ok(proto::ListMigrationsReply { answered_by, applied, migrations, omitted })
     }
 
     /// Returns one migration.

@@ -69,7 +69,7 @@ impl Operations {
         Ok(reply)
     }
 
-    /// Returns a note for each switch where a declared flow takes every packet.
+    /// Returns a note for each switch where a declared flow takes every packet, and for what else is no problem of the cluster.
     fn notes(&self, state: &Ownership) -> Vec<String> {
         let note = |dpid| {
             format!(
@@ -78,8 +78,13 @@ impl Operations {
             )
         };
         let all = state.declared().iter();
+        let gone = unconnected(state).next().map(|_| {
+            "if the unreachable switches are gone for good: baton switch forget --gone".to_owned()
+        });
         all.filter(|(dpid, it)| takes_all(it, self.node.flow_tables.of(**dpid)))
             .map(|(dpid, _)| note(*dpid))
+            .chain(gone)
+            .chain(self.node.chronicle.history_failure())
             .collect()
     }
 

@@ -7,8 +7,8 @@ use crate::convert::{change_of, lacks_of, switch_of};
 use baton_node::cluster::query::peer_of;
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{Op, Ownership, Refusal};
-use openflow::Dpid;
+use migration::ownership::{KEPT_CHANGES, Op, Ownership, Refusal};
+use openflow::{Dpid, PortNo};
 use tonic::Status;
 
 impl Operations {
@@ -26,12 +26,25 @@ impl Operations {
             .await?;
         }
         let (answered_by, applied) = self.progress();
-        let switches = self.node.consensus.read(|state| {
+        let mut switches: Vec<proto::Switch> = self.node.consensus.read(|state| {
             let wanted = state.switches().iter();
             let wanted = wanted.filter(|(_, switch)| owner.is_none() || switch.owner == owner);
             wanted.map(|(&dpid, switch)| switch_of(state, dpid, switch)).collect()
         });
+        for switch in &mut switches {
+            switch.bridge = switch.dpid.parse().ok().and_then(|dpid| self.bridge(dpid));
+        }
+        if let Some(wanted) = &request.bridge {
+            switches.retain(|it| {
+                it.bridge.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(wanted))
+            });
+        }
         Ok(proto::ListSwitchesReply { answered_by, applied, switches })
+    }
+
+    /// Returns the name of a switch's own port, which Open vSwitch calls like the bridge.
+    fn bridge(&self, dpid: Dpid) -> Option<String> {
+        self.node.registry.port_names(dpid)?.name_of(PortNo::LOCAL).map(str::to_owned)
     }
 
     /// Returns one switch, as each node sees it.
@@ -64,7 +77,7 @@ impl Operations {
     ) -> Result<proto::HistoryReply, Status> {
         let dpid: Dpid = parse(&request.dpid)?;
         self.catch_up_if(request.linearizable).await?;
-        let changes = self
+        let changes: Vec<proto::Change> = self
             .lookup(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
                 Ok(switch.history.iter().map(change_of).collect())
@@ -72,7 +85,9 @@ impl Operations {
             .await?;
         let (answered_by, applied) = self.progress();
         let dpid = dpid.to_string();
-        Ok(proto::HistoryReply { answered_by, applied, dpid, changes })
+        let is_cut =
+            changes.len() == KEPT_CHANGES && (changes[0].from, changes[0].token) != (None, 1);
+        Ok(proto::HistoryReply { answered_by, applied, dpid, changes, is_cut })
     }
 
     /// Assigns a switch to a tenant.

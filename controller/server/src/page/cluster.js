@@ -1,5 +1,7 @@
 // What the page knows of the cluster: events of `/v1/watch`, and what only polls tell.
 
+import { Traffic } from "./traffic.js";
+
 export class Cluster {
   /** Index of the last entry of the log that this state has. */
   revision = 0;
@@ -13,6 +15,9 @@ export class Cluster {
   hosts = new Map();
   /** Packet-ins a second by datapath id. */
   rates = new Map();
+  /** The packet-ins a second of each node, at the last polls. */
+  loads = [];
+  traffic = new Traffic();
   counted = { at: 0, packets: new Map() };
 
   /** Takes an event of `/v1/watch`. */
@@ -54,6 +59,7 @@ export class Cluster {
   takeLoads(loads, now) {
     const packets = new Map(loads.map((load) => [`${load.node} ${load.dpid}`, load.packet_ins]));
     const seconds = (now - this.counted.at) / 1000;
+    const byNode = new Map();
     this.rates = new Map();
     for (const load of loads) {
       const before = this.counted.packets.get(`${load.node} ${load.dpid}`);
@@ -61,7 +67,9 @@ export class Cluster {
       if (before === undefined || load.packet_ins < before) continue;
       const rate = (load.packet_ins - before) / seconds;
       this.rates.set(load.dpid, (this.rates.get(load.dpid) ?? 0) + rate);
+      byNode.set(load.node, (byNode.get(load.node) ?? 0) + rate);
     }
+    if (this.counted.at) this.loads = [...this.loads.slice(1 - KEPT_LOADS), { at_ms: Date.now(), byNode }];
     this.counted = { at: now, packets };
   }
 
@@ -92,3 +100,4 @@ export function nameOf(it) {
 
 const STATES = ["open", "committed", "aborted", "done"];
 const KEPT_MIGRATIONS = 100;
+const KEPT_LOADS = 150;

@@ -1,12 +1,13 @@
 // The page: events and polls change the cluster's state, and each change draws what differs.
 //
-//   /v1/watch ──> Cluster ──> nodes, picture, switches, story, migrations
+//   /v1/watch ──> Cluster ──> nodes, picture, graphs, switches, story, migrations
 //   polls ──────────┘
 
 import { ask, pause, Watch } from "./api.js";
 import { Cluster } from "./cluster.js";
 import { Controls } from "./controls.js";
 import { dragSwitches } from "./drag.js";
+import { Graphs } from "./graphs.js";
 import { drawHealth, drawLost } from "./health.js";
 import { Migrations } from "./migrations.js";
 import { Nodes } from "./nodes.js";
@@ -29,6 +30,7 @@ class Page {
     const choose = (dpid, isPressed) => this.choose(dpid, isPressed);
     this.nodes = new Nodes(part("nodes"), controls && ((what, node) => controls[what](node)));
     this.picture = new Picture(part("picture"), (dpid) => choose(dpid, true));
+    this.graphs = new Graphs(part("graphs"));
     this.switches = new Switches(part("switches"), choose, () => this.draw());
     this.story = new Story(part("story"), controls && ((dpid) => controls.move(dpid)), () => choose(null));
     this.migrations = new Migrations(part("migrations"), controls && ((migration) => controls.cancel(migration)));
@@ -43,6 +45,8 @@ class Page {
     this.watch.run();
     this.poll(STATUS_MS, () => this.askStatus());
     this.poll(LOADS_MS, async () => this.cluster.takeLoads((await ask("v1/loads")).loads, performance.now()));
+    this.poll(LOADS_MS, () => this.cluster.traffic.poll(this.cluster.links));
+    this.poll(FLOWS_MS, () => this.story.askFlows());
     this.poll(HOSTS_MS, () => this.askNetwork());
   }
 
@@ -133,6 +137,7 @@ class Page {
     colour(this.cluster.nodes.keys());
     drawHealth(this.cluster);
     this.nodes.draw(this.cluster);
+    this.graphs.draw(this.cluster);
     this.migrations.draw(this.cluster);
     this.switches.draw(this.cluster, this.chosen);
     this.picture.draw(this.cluster, { chosen: this.chosen, matches: this.switches.matches });
@@ -145,6 +150,7 @@ class Page {
 const ONE_COLUMN = "(max-width: 800px)";
 const STATUS_MS = 5000;
 const LOADS_MS = 2000;
+const FLOWS_MS = 5000;
 const HOSTS_MS = 15_000;
 const SOON_MS = 300;
 const MAX_REST_MS = 100;

@@ -4,6 +4,7 @@ import { list, say, set, svg } from "./dom.js";
 import { classOf } from "./owner.js";
 import { nameOf } from "./cluster.js";
 import { View } from "./view.js";
+import { bits } from "./words.js";
 
 export class Picture {
   /** `choose` is told which switch somebody clicks. */
@@ -66,7 +67,12 @@ export class Picture {
       set(line, "x2", to[0]);
       set(line, "y2", to[1]);
       set(line, "class", it.bridged ? "bridged" : it.ports.length > 1 ? "several" : null);
-      say(line.firstChild, it.ports.join("\n") + (it.bridged ? "\nthrough other bridges" : ""));
+      const traffic = this.cluster.traffic.of(it.from, it.own);
+      // The width grows with each tenfold of the traffic, from that of discovery alone.
+      const level = Math.max(0, Math.min(MAX_LEVEL, Math.floor(Math.log10((traffic ?? 0) / IDLE_BITS)) + 1));
+      set(line, "data-traffic", level || null);
+      const notes = [it.bridged && "through other bridges", traffic !== undefined && bits(traffic)];
+      say(line.firstChild, [...it.ports, ...notes.filter(Boolean)].join("\n"));
     });
   }
 
@@ -146,9 +152,12 @@ function cablesOf(links) {
     const isForward = link.from < link.to;
     const [from, to] = isForward ? [link.from, link.to] : [link.to, link.from];
     const ports = isForward ? [link.from_port, link.to_port] : [link.to_port, link.from_port];
-    const cable = cables.get(`${from} ${to}`) ?? { from, to, bridged: link.bridged, ports: [] };
+    const cable = cables.get(`${from} ${to}`) ?? { from, to, bridged: link.bridged, ports: [], own: [] };
     const text = `port ${ports[0]} to port ${ports[1]}`;
-    if (!cable.ports.includes(text)) cable.ports.push(text);
+    if (!cable.ports.includes(text)) {
+      cable.ports.push(text);
+      cable.own.push(ports[0]);
+    }
     cables.set(`${from} ${to}`, cable);
   }
   return cables;
@@ -172,3 +181,6 @@ function short(name) {
 const UNIT = 72;
 /** More hosts than these are one mark with their number. */
 const FAN = 8;
+/** Less traffic than this, in bits a second, does not show. */
+const IDLE_BITS = 10_000;
+const MAX_LEVEL = 5;

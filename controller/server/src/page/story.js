@@ -1,10 +1,10 @@
-// The story of one switch: who owns it and who would take over, its sessions, its hosts and every change of ownership.
+// The story of one switch: who owns it and who would take over, its sessions, its hosts, every change of ownership, and its flows.
 
 import { ask } from "./api.js";
 import { html, say } from "./dom.js";
 import { nameOf } from "./cluster.js";
 import { badge } from "./owner.js";
-import { duration, rate, time } from "./words.js";
+import { count, duration, rate, time } from "./words.js";
 
 export class Story {
   dpid = null;
@@ -16,12 +16,15 @@ export class Story {
     this.facts = html("dl");
     this.seats = html("div");
     this.changes = html("ol", { class: "history" });
+    this.flows = html("div");
+    this.showsFlows = html("details", { class: "flows" }, html("summary", {}, "Flows"), this.flows);
+    this.showsFlows.addEventListener("toggle", () => this.askFlows());
     const closes = html("button", { type: "button", class: "close", "aria-label": "Close" }, "×");
     closes.addEventListener("click", close);
     this.moves = html("button", { type: "button", class: "move" }, "Move…");
     this.moves.hidden = !move;
     this.moves.addEventListener("click", () => move(this.dpid));
-    const parts = [this.facts, html("h3", {}, "Sessions"), this.seats, html("h3", {}, "History"), this.changes];
+    const parts = [this.facts, this.showsFlows, html("h3", {}, "Sessions"), this.seats, html("h3", {}, "History"), this.changes];
     section.append(html("header", {}, this.title, this.moves, closes), html("div", { class: "body", ...scrolls }, ...parts));
   }
 
@@ -34,10 +37,11 @@ export class Story {
     // Whatever changes its place in the log may change its story.
     const key = JSON.stringify(it);
     if (this.key === key) return;
-    if (this.dpid !== dpid) this.changes.replaceChildren();
+    if (this.dpid !== dpid) for (const part of [this.changes, this.flows]) part.replaceChildren();
     this.key = key;
     this.dpid = dpid;
     this.load();
+    this.askFlows();
   }
 
   drawFacts(cluster, it) {
@@ -58,6 +62,15 @@ export class Story {
     if (this.text === text) return;
     this.text = text;
     this.facts.replaceChildren(...shown.flatMap(([name, value]) => [html("dt", {}, name), html("dd", {}, value)]));
+  }
+
+  /** Reads the switch's flows while somebody looks at them: a large table is work for the switch. */
+  async askFlows() {
+    const { dpid } = this;
+    if (!dpid || !this.showsFlows.open) return;
+    const failed = (error) => [html("p", { class: "error" }, error.message)];
+    const parts = await ask(`v1/switches/${dpid}/counters/flows`).then((it) => flowsOf(it.rows, this.title.textContent), failed);
+    if (this.dpid === dpid) this.flows.replaceChildren(...parts);
   }
 
   /** Asks the nodes; an answer that comes after somebody has chosen another switch is dropped. */
@@ -82,6 +95,17 @@ function tableOf(seats) {
   const head = ["Node", "Role", "Gate", "Packet-ins", "For"].map((name) => html("th", { scope: "col" }, name));
   return html("table", {}, html("thead", {}, html("tr", {}, ...head)), html("tbody", {}, ...seats.map(seatOf)));
 }
+
+/** Shows the flows with the most packets. */
+function flowsOf(rows, name) {
+  const packets = (row) => row.counters.packets ?? 0;
+  const shown = rows.toSorted((a, b) => packets(b) - packets(a)).slice(0, MAX_FLOWS);
+  const flowOf = (row) => html("li", {}, html("span", { class: "why" }, `${count(packets(row), "packet")}, ${row.whose}`), html("code", {}, row.what));
+  const more = rows.length > shown.length ? `; these are the busiest. See all: baton switch dump ${name}` : "";
+  return [html("p", { class: "why" }, count(rows.length, "flow") + more), html("ol", {}, ...shown.map(flowOf))];
+}
+
+const MAX_FLOWS = 200;
 
 function seatOf({ node, session, error }) {
   const first = html("td", {}, badge(node));

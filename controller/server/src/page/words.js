@@ -27,3 +27,9 @@ export function time(at_ms) {
 export function count(number, one, many = `${one}s`) {
   return `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
 }
+
+/** Returns a rate of bits: 800 bit/s, 1.2 Mbit/s. */
+export function bits(perSecond) {
+  const step = Math.min(3, Math.floor(Math.log10(Math.max(1, perSecond)) / 3));
+  return `${rate(perSecond / 1000 ** step)} ${["", "k", "M", "G"][step]}bit/s`;
+}

@@ -17,7 +17,7 @@ const MAX_DEPTH: usize = 32;
 const MAX_ITEMS: usize = 2_000_000;
 
 /// Reads a file, or standard input for `-`.
-pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let mut read =
         |source: &mut dyn Read| source.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes);
@@ -36,7 +36,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
 }
 
 /// Refuses too deep nesting and too many items. It looks at indicators outside of quotes and comments only.
-pub(super) fn check_shape(text: &str) -> Result<(), String> {
+pub(crate) fn check_shape(text: &str) -> Result<(), String> {
     let bytes = text.as_bytes();
     let (mut at, mut depth, mut items) = (0, 0_usize, 0);
     // A quote within a plain text is an ordinary character.
@@ -98,7 +98,7 @@ fn end_of_quote(bytes: &[u8], mut at: usize, quote: u8) -> usize {
 }
 
 /// Refuses a document that exceeds the limits once its aliases are replaced.
-pub(super) fn check_aliases(text: &str) -> Result<(), String> {
+pub(crate) fn check_aliases(text: &str) -> Result<(), String> {
     if !(text.contains('&') && text.contains('*')) {
         return Ok(());
     }

@@ -144,24 +144,24 @@ pub(in crate::cli) struct Apply {
 
 impl ObjectVerb {
     /// Returns the switch that the command is about.
-    pub(in crate::cli) fn switch(&self) -> Option<Switch> {
+    pub(in crate::cli) fn switch(&mut self) -> Option<&mut Switch> {
         match self {
             Self::Add(ObjectAdd { dpid, .. }) | Self::Delete(ObjectDelete { dpid, .. }) => {
-                Some(*dpid)
+                Some(dpid)
             }
-            Self::Show { dpid, .. } => Some(*dpid),
-            Self::List { dpid, .. } => *dpid,
+            Self::Show { dpid, .. } => Some(dpid),
+            Self::List { dpid, .. } => dpid.as_mut(),
         }
     }
 }
 
 impl FlowVerb {
     /// Returns the switch that the command is about.
-    pub(in crate::cli) fn switch(&self) -> Option<Switch> {
+    pub(in crate::cli) fn switch(&mut self) -> Option<&mut Switch> {
         match self {
             Self::Object(verb) => verb.switch(),
-            Self::Diff { dpid } => Some(*dpid),
-            Self::Adopt(flows) | Self::Remove(flows) => Some(flows.dpid),
+            Self::Diff { dpid } => Some(dpid),
+            Self::Adopt(flows) | Self::Remove(flows) => Some(&mut flows.dpid),
         }
     }
 }

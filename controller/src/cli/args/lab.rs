@@ -3,14 +3,17 @@
 use crate::lab::{MAX_NODES, PORTS_APART};
 use clap::Args;
 
-#[derive(Args, Clone, Copy, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct Lab {
-    /// Controller nodes
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
-    pub(in crate::cli) nodes: u16,
+    /// Controller nodes [default: 3, or those of --topology]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
+    pub(in crate::cli) nodes: Option<u16>,
     /// Virtual switches, in a ring, with two hosts each
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=1_000))]
     pub(in crate::cli) switches: u16,
+    /// Switches, links and delays: a generated topology like tree,2,3, a file in GraphML or GML, or an experiment's file
+    #[arg(long, conflicts_with = "switches")]
+    pub(in crate::cli) topology: Option<String>,
     /// ARP requests per second
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(in crate::cli) rate: u32,

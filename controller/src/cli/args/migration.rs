@@ -4,6 +4,7 @@ use super::View;
 use super::values::{Switch, number, switch};
 use clap::Subcommand;
 use migration::ownership::MigrationId;
+use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 #[command(defer = true)]
@@ -26,6 +27,21 @@ pub(in crate::cli) enum MigrationVerb {
         /// Only running migrations
         #[arg(long)]
         running: bool,
+        #[command(flatten)]
+        view: View,
+    },
+    /// Show percentiles of the times of migrations, by protocol and phase
+    #[command(after_help = "Examples:
+  baton migration stats
+  baton migration stats --switch 1 -o csv
+  baton migration stats --from /var/log/baton/history")]
+    Stats {
+        /// Only migrations of this switch
+        #[arg(long, value_name = "DPID", value_parser = switch)]
+        switch: Option<Switch>,
+        /// Read these files of a node's history.dir, or that folder, and ask no cluster
+        #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = ["switch", "stale"])]
+        from: Vec<PathBuf>,
         #[command(flatten)]
         view: View,
     },

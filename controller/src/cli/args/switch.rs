@@ -60,7 +60,8 @@ pub(in crate::cli) enum SwitchVerb {
     /// refused while a node has a session with the switch, or while a migration moves it.
     #[command(visible_alias = "remove")]
     #[command(after_help = "Examples:
-  baton switch forget 1 --reason \"sold\"")]
+  baton switch forget 1 --reason \"sold\"
+  baton switch forget --gone --dry-run")]
     Forget(SwitchForget),
     /// Assign a switch to a tenant; its packet-ins count towards the tenant's limits
     #[command(after_help = "Examples:
@@ -85,16 +86,16 @@ pub(in crate::cli) enum SwitchVerb {
 
 impl SwitchVerb {
     /// Returns the switch that the command is about.
-    pub(in crate::cli) fn switch(&self) -> Option<Switch> {
+    pub(in crate::cli) fn switch(&mut self) -> Option<&mut Switch> {
         match self {
             Self::List { .. } => None,
+            Self::Forget(SwitchForget { dpid, .. }) => dpid.as_mut(),
             Self::Show { dpid, .. }
             | Self::History { dpid, .. }
             | Self::Dump { dpid, .. }
             | Self::Unpin { dpid, .. }
-            | Self::Forget(SwitchForget { dpid, .. })
             | Self::Label(SwitchLabel { dpid, .. })
-            | Self::Pin(SwitchPin { dpid, .. }) => Some(*dpid),
+            | Self::Pin(SwitchPin { dpid, .. }) => Some(dpid),
         }
     }
 }
@@ -102,8 +103,11 @@ impl SwitchVerb {
 #[derive(Args, Clone, Debug)]
 pub(in crate::cli) struct SwitchForget {
     /// Name of its bridge, like s1, or datapath id in hexadecimal
-    #[arg(value_parser = switch)]
-    pub(in crate::cli) dpid: Switch,
+    #[arg(value_parser = switch, required_unless_present = "gone")]
+    pub(in crate::cli) dpid: Option<Switch>,
+    /// Forget every switch that no node has a session with
+    #[arg(long, conflicts_with = "dpid")]
+    pub(in crate::cli) gone: bool,
     #[command(flatten)]
     pub(in crate::cli) options: ChangeOptions,
 }

@@ -14,6 +14,8 @@ pub(in crate::cli) struct Switch {
     pub(in crate::cli) dpid: Dpid,
     /// The switch that the number would name in decimal; it is read as hexadecimal.
     pub(in crate::cli) in_decimal: Option<Dpid>,
+    /// The text, if a bridge could have it as its name.
+    pub(in crate::cli) name: Option<&'static str>,
 }
 
 /// For messages; requests take the datapath id.
@@ -29,15 +31,23 @@ pub(super) fn node(text: &str) -> Result<NodeId, &'static str> {
 
 pub(super) fn switch(text: &str) -> Result<Switch, &'static str> {
     let in_decimal = config::in_decimal(text);
-    dpid(text).map(|dpid| Switch { dpid, in_decimal })
+    let is_name = text.len() <= MAX_BRIDGE_NAME
+        && text.starts_with(|c: char| c.is_ascii_alphabetic())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+    // Arguments live as long as the process.
+    let name = is_name.then(|| &*text.to_owned().leak());
+    let dpid = dpid(text).or_else(|why| name.map(|_| Dpid::default()).ok_or(why))?;
+    Ok(Switch { dpid, in_decimal, name })
 }
 
 pub(super) fn dpid(text: &str) -> Result<Dpid, &'static str> {
-    config::switch(text).ok_or(
-        "a datapath id is 1 to 16 hexadecimal digits, with 0x or in colon-separated pairs; \
-         names of bridges are understood too, like s1, and decimal numbers, like dec:1",
-    )
+    config::switch(text).ok_or(DPID_FORMS)
 }
+
+pub(in crate::cli) const DPID_FORMS: &str = "a datapath id is 1 to 16 hexadecimal digits, with 0x or in colon-separated pairs; \
+    names of bridges are understood too, like s1, and decimal numbers, like dec:1";
+/// The longest name of a network interface.
+const MAX_BRIDGE_NAME: usize = 15;
 
 /// Returns the address of an admin port, whose number may be left out.
 pub(in crate::cli) fn admin(text: &str) -> Result<String, &'static str> {

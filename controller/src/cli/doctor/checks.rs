@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// Something that needs attention.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
 pub(super) struct Finding {
     /// What is wrong.
     pub(super) what: String,
@@ -75,6 +75,7 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
         }
     }
     findings.extend(status.remedies.iter().map(|it| Finding::new(&it.what, &it.next)));
+    findings.extend(in_band(status));
     findings.extend(alarms(status));
     findings.extend(disks(answers));
     findings.extend(releases(&status.nodes));
@@ -134,6 +135,18 @@ fn explain(problem: &str, status: &StatusReply) -> Finding {
         |(_, next)| next,
     );
     Finding::new(problem, next)
+}
+
+/// Points to the recipe for nodes in band, if other nodes are silent. One that refuses the connection is reached.
+fn in_band(status: &StatusReply) -> Option<Finding> {
+    let is_silent = |it: &String| {
+        it.starts_with("no answer from ")
+            && !["refused", "127.0.0.1"].iter().any(|word| it.contains(word))
+    };
+    let what = "if the nodes reach each other through their own switches (in band), Raft and forwarding wait for each other";
+    let next = "at each switch, with the peer port: ovs-ofctl add-flow BRIDGE priority=65000,tcp,tp_dst=6654,actions=normal, and the same \
+                with tp_src; see \"In band\" in docs/mininet.md";
+    (!status.quorum && status.problems.iter().any(is_silent)).then(|| Finding::new(what, next))
 }
 
 fn unreached(node: u64, address: &str, failure: &Failure) -> Finding {

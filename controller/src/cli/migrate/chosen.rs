@@ -25,14 +25,20 @@ pub(super) async fn chosen(
         return Ok(switches);
     }
     let what = "no switch was moved";
-    let wanted = ListSwitchesRequest { owner: args.from.map(|node| node.0), linearizable: true };
+    let wanted = ListSwitchesRequest {
+        owner: args.from.map(|node| node.0),
+        linearizable: true,
+        bridge: None,
+    };
     let failed =
         |status| read_failure(what, View { stale: true }, &status).hint("nothing has changed");
     let reply = client.list_switches(request(common, wanted)).await.map_err(failed)?.into_inner();
     let is_wanted = |tenant: &str| args.tenant.as_ref().is_none_or(|wanted| wanted == tenant);
     let found = reply.switches.iter().filter(|switch| is_wanted(&switch.tenant));
     let mut switches: Vec<Switch> = found
-        .filter_map(|switch| Some(Switch { dpid: switch.dpid.parse().ok()?, in_decimal: None }))
+        .filter_map(|switch| {
+            Some(Switch { dpid: switch.dpid.parse().ok()?, in_decimal: None, name: None })
+        })
         .collect();
     if let Some(root) = args.subtree {
         let behind = subtree(client, common, root.dpid).await.map_err(failed)?;

@@ -121,7 +121,7 @@ fn a_change_lists_the_pairs_that_gain_or_lose() {
 
 #[test]
 fn a_deny_between_unknown_hosts_may_rest_on_vlans_unless_they_are_routed() {
-    let outcome = |rules: &[&str], gateways: &[(&str, u16)]| {
+    let outcome = |rules: &[&str], gateways: &[(&str, u32)]| {
         let mut bench = bench(rules, &["deny from=10.8.0.9,to=10.9.0.0/24,tcp=ssh"]);
         bench.ports = &["port=1,tag=10", "port=3,tag=30"];
         let gateways = gateways.iter().map(|&(it, vlan)| Gateway::read(it, vlan).unwrap());

@@ -31,6 +31,8 @@ class Switch(Answer):
     """Name like s16, unless the datapath id is made from a MAC address."""
     forwarding: str = ""
     """switched if it forwards by itself, otherwise reactive; empty from older releases."""
+    bridge: Optional[str] = None
+    """Name of its bridge in Open vSwitch, as Mininet calls it."""
 
 
 class Guest(Answer):
@@ -161,4 +163,6 @@ class Load(Answer):
     shed_per_s: float
     messages_per_s: float
     processor: float
-    """Share of one processor that its packet-ins take."""
+    """Share of one processor that its packet-ins take, at the node and at its guest."""
+    guest_ms: int = 0
+    """Time that the guest has spent on its packet-ins."""

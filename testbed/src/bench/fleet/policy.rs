@@ -5,12 +5,11 @@
 use super::{Common, SILENCE, start};
 use crate::harness::output::aligned;
 use crate::harness::{Context, Failure, Lab, Report, VirtualSwitch};
+use baton_lab::experiment::{Policy, Program, zipf};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
-use tokio::process::{Child, Command};
 
 /// What is compared.
 #[derive(Clone, Debug, clap::Args)]
@@ -62,7 +61,10 @@ type Loads = Vec<Vec<u64>>;
 pub async fn run(options: &Options) -> Result<Vec<Tried>, Failure> {
     let loads = match &options.recorded {
         Some(file) => recorded(file)?,
-        None => vec![zipf(options.switches, options.rate)],
+        None => {
+            let rates = zipf(options.switches as usize, options.rate as f64, 1.0);
+            vec![rates.into_iter().map(|rate| rate.round() as u64).collect()]
+        }
     };
     let mut rows = vec![
         ["FROM THE MEAN", "ON AVERAGE", "MOVES", "STILL FOR", "LOST", "POLICY"].map(str::to_owned),
@@ -111,11 +113,7 @@ async fn try_out(options: &Options, policy: &str, loads: &Loads) -> Result<Tried
         distances.push(distance(options.nodes, &now, rates));
         still_s = if now == before { still_s + 1 } else { 0 };
         before = now;
-        if let Some(Ok(Some(end))) = program.as_mut().map(Child::try_wait)
-            && !end.success()
-        {
-            return Err(Failure::new(format!("run the policy {policy:?}"), end));
-        }
+        program.as_mut().map(Program::check).transpose()?;
     }
     drop(program);
     let list = lab.cluster.call(&["migration", "list"]).await?;
@@ -133,14 +131,13 @@ async fn try_out(options: &Options, policy: &str, loads: &Loads) -> Result<Tried
 }
 
 /// Starts a policy; returns its process if it has one.
-async fn begin(lab: &Lab, policy: &str) -> Result<Option<Child>, Failure> {
-    match policy {
-        "none" | "round-robin" => Ok(None),
-        "built-in" => lab.cluster.baton(&["balance", "on"]).await?.done().map(|_| None),
-        command => {
-            let mut shell = Command::new("sh");
-            shell.args(["-c", &format!("exec {command}")]).env("BATON_ADMIN", lab.cluster.admin());
-            shell.stdout(Stdio::null()).kill_on_drop(true).spawn().map(Some).context(command)
+async fn begin(lab: &Lab, policy: &str) -> Result<Option<Program>, Failure> {
+    match Policy::of(policy) {
+        Policy::None | Policy::RoundRobin(..) => Ok(None),
+        Policy::BuiltIn => lab.cluster.call(&["balance", "on"]).await.map(|_| None),
+        Policy::Program(command) => {
+            let log = lab.cluster.log(1).with_file_name("policy.log");
+            Program::start(&command, Path::new("."), &lab.cluster.admin(), log).map(Some)
         }
     }
 }
@@ -161,11 +158,6 @@ fn distance(nodes: u64, masters: &[Option<u64>], rates: &[u64]) -> f64 {
         masters.iter().zip(rates).filter(|it| *it.0 == Some(node)).map(|it| it.1).sum::<u64>()
     };
     (1..=nodes).map(|node| (load(node) as f64 - mean).abs() / mean).fold(0.0, f64::max)
-}
-
-fn zipf(switches: u64, rate: u64) -> Vec<u64> {
-    let sum: f64 = (1..=switches).map(|rank| 1.0 / rank as f64).sum();
-    (1..=switches).map(|rank| (rate as f64 / rank as f64 / sum).round() as u64).collect()
 }
 
 /// Reads pages of `baton top`; the switches are those of the first.

@@ -19,7 +19,6 @@ pub mod figure;
 pub mod floor;
 pub mod outcome;
 pub mod plan;
-pub mod preparation;
 pub mod run;
 mod runner;
 pub mod sample;
@@ -28,6 +27,7 @@ pub mod table;
 mod traffic;
 mod virtual_time;
 
+pub use baton_lab::preparation;
 pub use cell::{Cell, Choice, Conditions, Delays, Glitch, Stall};
 pub use outcome::{Measured, Outcome};
 pub use run::{Request, run};

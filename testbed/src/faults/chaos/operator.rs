@@ -49,7 +49,7 @@ impl Operator {
         linearizable: bool,
     ) -> Result<ListSwitchesReply, Status> {
         let mut client = self.client(node)?;
-        let request = ListSwitchesRequest { owner: None, linearizable };
+        let request = ListSwitchesRequest { owner: None, linearizable, bridge: None };
         within(READ, client.list_switches(request)).await
     }
 

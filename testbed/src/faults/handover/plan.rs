@@ -145,13 +145,6 @@ impl Phase {
     }
 }
 
-impl What {
-    /// Returns whether it is of the same kind, whatever its number.
-    pub fn is_like(self, other: Self) -> bool {
-        self == other || matches!((self, other), (Self::Answer(_), Self::Answer(_)))
-    }
-}
-
 /// Returns what tells the `nth` moment when controller `by` asked for something like `what`.
 pub(super) fn nth(by: u64, what: What, nth: u32) -> impl FnMut(&Moment) -> bool + Send + 'static {
     let mut seen = 0;

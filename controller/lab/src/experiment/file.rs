@@ -1,0 +1,330 @@
+//! Reads and checks the file of an experiment. Every error names its key.
+
+use super::values::{Time, Value, Word, normal};
+use super::{Experiment, Slowdowns, case, faults, load, settings};
+use crate::topology::{GENERATED, MAX_DELAY, MAX_NODES, Network, Node, Place, Topology};
+use baton_node::config::text;
+use serde::Deserialize;
+use std::io::Read;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::time::Duration;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    name: Option<Word>,
+    topology: Word,
+    link_delay: Option<Time>,
+    nodes: Option<Value<Vec<Value<NodeEntry>>>>,
+    capacity: Option<u32>,
+    delays: Option<Vec<DelayEntry>>,
+    delay_log: Option<bool>,
+    slowdowns: Option<Slowdowns>,
+    load: Option<load::Entry>,
+    faults: Option<Vec<faults::Entry>>,
+    move_every: Option<Time>,
+    compare: Option<case::Compare>,
+    settings: Option<toml::Table>,
+    duration: Option<Time>,
+    repetitions: Option<u32>,
+    seed: Option<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NodeEntry {
+    at: Option<Word>,
+    capacity: Option<u32>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct DelayEntry {
+    from: Option<Word>,
+    to: Option<Word>,
+    delay: Time,
+}
+
+/// One end of an entry of `delays`.
+#[derive(Clone, Copy)]
+enum End {
+    Any,
+    Nodes,
+    Switches,
+    Only(Place),
+}
+
+const NODES: usize = 3;
+const LINK_DELAY: Duration = Duration::from_millis(1);
+const DURATIONS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(86_400);
+const MAX_REPETITIONS: u32 = 1_000;
+const MAX_SLOWDOWN: f64 = 100.0;
+/// Bytes of a topology or a trace.
+const MAX_FILE_BYTES: u64 = 64 << 20;
+
+impl Experiment {
+    /// Checks the text of a file, and reads the files that it names, relative to the folder `home`.
+    pub fn read(text: &str, home: &Path) -> Result<Self, String> {
+        let file = File::parse(text)?;
+        let network = file.network(home, None)?;
+        let (nodes, duration) =
+            (network.nodes.len(), file.duration.map_or(Duration::from_secs(10), |it| it.0));
+        let (move_every, repetitions) = (
+            file.move_every.map_or(Duration::from_millis(250), |it| it.0),
+            file.repetitions.unwrap_or(1),
+        );
+        within("duration", duration, DURATIONS)?;
+        within("move_every", move_every, Duration::from_millis(1)..=duration)?;
+        within("repetitions", repetitions, 1..=MAX_REPETITIONS)?;
+        if let Some(Slowdowns { share, factor }) = file.slowdowns {
+            within("slowdowns.share", share, 0.0..=1.0)?;
+            within("slowdowns.factor", factor, 1.0..=MAX_SLOWDOWN)?;
+        }
+        let experiment = Self {
+            name: file.name.map_or_else(|| "Experiment".to_owned(), |name| name.0),
+            cases: file.compare.unwrap_or_default().cases(nodes, home)?,
+            repetitions,
+            duration,
+            seed: file.seed.unwrap_or(1),
+            load: file.load.unwrap_or_default().check(&network.topology, duration, home)?,
+            faults: faults::check(&file.faults.unwrap_or_default(), nodes, duration)?,
+            move_every,
+            slowdowns: file.slowdowns,
+            settings: file.settings.unwrap_or_default(),
+            text: text.to_owned(),
+            home: home.to_owned(),
+            network,
+        };
+        settings::check(&experiment).map(|()| experiment)
+    }
+}
+
+impl Network {
+    /// Returns the network of an experiment's text. If the caller asks for a number of `nodes`, the text must not contradict it.
+    pub fn of_experiment(text: &str, home: &Path, nodes: Option<usize>) -> Result<Self, String> {
+        File::parse(text)?.network(home, nodes)
+    }
+}
+
+impl File {
+    fn parse(text: &str) -> Result<Self, String> {
+        serde_norway::from_str(text).map_err(|error| error.to_string())
+    }
+
+    fn network(&self, home: &Path, asked: Option<usize>) -> Result<Network, String> {
+        let topology = topology(&self.topology.0, home)
+            .map_err(|why| format!("topology {:?}: {why}", self.topology.0))?;
+        let nodes = self.nodes(&topology, asked.unwrap_or(NODES))?;
+        if let Some(asked) = asked.filter(|asked| *asked != nodes.len()) {
+            return Err(format!(
+                "nodes: it has {}, and {asked} are asked for; leave one of the two out",
+                nodes.len()
+            ));
+        }
+        let link_delay = self.link_delay.map_or(LINK_DELAY, |it| it.0);
+        within("link_delay", link_delay, Duration::ZERO..=MAX_DELAY)?;
+        let mut network = Network::new(topology, nodes, link_delay);
+        network.delays_log = self.delay_log.unwrap_or(true);
+        for (index, entry) in self.delays.iter().flatten().enumerate() {
+            entry.apply(&mut network).map_err(|why| format!("delays[{index}]: {why}"))?;
+        }
+        let longest = network.pairs().map(|(one, other)| network.delay(one, other)).max();
+        match longest.filter(|longest| *longest > MAX_DELAY) {
+            Some(longest) => Err(format!(
+                "the longest delay is {longest:?}, and {MAX_DELAY:?} is the most; lower link_delay or delays"
+            )),
+            None => Ok(network),
+        }
+    }
+
+    fn nodes(&self, topology: &Topology, usual: usize) -> Result<Vec<Node>, String> {
+        let node = |at: Option<&str>, capacity: Option<u32>| {
+            let at = at
+                .map(|name| topology.find(name))
+                .transpose()
+                .map_err(|why| format!("nodes: {why}"))?;
+            let capacity = capacity.or(self.capacity);
+            within("capacity", capacity.unwrap_or(1), 1..=u32::MAX).map(|()| Node { at, capacity })
+        };
+        let nodes = match &self.nodes {
+            None => vec![node(None, None)?; usual],
+            Some(Value::Word(count)) => {
+                let count: usize =
+                    count.parse().map_err(|_| "nodes: expected a number, or a list of places")?;
+                vec![node(None, None)?; count.min(MAX_NODES + 1)]
+            }
+            Some(Value::Nested(entries)) => {
+                let nodes = entries.iter().map(|entry| match entry {
+                    Value::Word(at) => node(Some(at), None),
+                    Value::Nested(NodeEntry { at, capacity }) => {
+                        node(at.as_ref().map(|it| &*it.0), *capacity)
+                    }
+                });
+                nodes.collect::<Result<_, _>>()?
+            }
+        };
+        within("nodes", nodes.len(), 1..=MAX_NODES).map(|()| nodes)
+    }
+}
+
+impl DelayEntry {
+    fn apply(&self, network: &mut Network) -> Result<(), String> {
+        let (from, to) =
+            (End::of(self.from.as_ref(), network)?, End::of(self.to.as_ref(), network)?);
+        let is_set = network.set_delays(|one, other| from.has(one) && to.has(other), self.delay.0);
+        let why = "no connection has these ends; one of them must be a node, like \"node 1\"";
+        if is_set { Ok(()) } else { Err(why.to_owned()) }
+    }
+}
+
+impl End {
+    fn of(word: Option<&Word>, network: &Network) -> Result<Self, String> {
+        let Some(Word(word)) = word else { return Ok(Self::Any) };
+        match (normal(word).as_str(), node_number(word)) {
+            ("nodes", _) => Ok(Self::Nodes),
+            ("switches", _) => Ok(Self::Switches),
+            (_, Some(node)) => within("a node", node, 1..=network.nodes.len() as u64)
+                .map(|()| Self::Only(Place::Node(node))),
+            _ => network.topology.find(word).map(|at| Self::Only(Place::Switch(at))),
+        }
+    }
+
+    fn has(self, place: Place) -> bool {
+        match (self, place) {
+            (Self::Only(only), _) => only == place,
+            (Self::Nodes, Place::Switch(_)) | (Self::Switches, Place::Node(_)) => false,
+            (Self::Any | Self::Nodes | Self::Switches, _) => true,
+        }
+    }
+}
+
+/// Reads `2` or `node 2`.
+pub(super) fn node_number(word: &str) -> Option<u64> {
+    normal(word).trim_start_matches("node").trim_start_matches('-').parse().ok()
+}
+
+fn topology(name: &str, home: &Path) -> Result<Topology, String> {
+    Topology::generate(name).unwrap_or_else(|| {
+        let text = read(name, home).map_err(|why| {
+            format!("{why}; name a file in GraphML or GML, or one of {GENERATED}")
+        })?;
+        Topology::read(&text)
+    })
+}
+
+/// Returns the text of a file in UTF-8 or UTF-16, or else in Latin-1, which GML prescribes and spreadsheets write.
+pub(super) fn read(name: &str, home: &Path) -> Result<String, String> {
+    let path =
+        home.join(baton_node::config::expand(Path::new(name)).map_err(|error| error.to_string())?);
+    let mut bytes = Vec::new();
+    let read = std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
+    if read.map_err(|error| error.to_string())? as u64 > MAX_FILE_BYTES {
+        return Err(format!("it has more than {} MiB", MAX_FILE_BYTES >> 20));
+    }
+    Ok(text::tidy(
+        &text::decode(&bytes).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect()),
+    ))
+}
+
+pub(super) fn within<T: PartialOrd + std::fmt::Debug>(
+    key: &str,
+    value: T,
+    range: RangeInclusive<T>,
+) -> Result<(), String> {
+    match range.contains(&value) {
+        true => Ok(()),
+        false => Err(format!("{key} must be from {:?} to {:?}", range.start(), range.end())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::experiment::EXAMPLES;
+    use proptest::prelude::*;
+
+    fn read(more: &str) -> Result<Experiment, String> {
+        Experiment::read(&format!("topology: abilene\n{more}"), Path::new("."))
+    }
+
+    #[test]
+    fn later_delays_replace_earlier_ones_and_geography() {
+        let more =
+            "delays: [{to: switches, delay: 2ms}, {from: seattle, to: Node 2, delay: 1.5 ms}]";
+        let network =
+            read(&format!("nodes: [Seattle, {{at: s1, capacity: 9}}]\ncapacity: 5\n{more}"))
+                .unwrap()
+                .network;
+        let us = |node, other| network.delay(Place::Node(node), other).as_micros();
+        assert_eq!([us(1, Place::Switch(3)), us(2, Place::Switch(3))], [2_000, 1_500]);
+        assert!(us(1, Place::Node(2)) > 20_000);
+        assert_eq!(
+            network.nodes,
+            [(3, 5), (0, 9)].map(|(at, it)| Node { at: Some(at), capacity: Some(it) })
+        );
+    }
+
+    #[test]
+    fn protocols_and_candidates_multiply_only_the_policy_that_uses_them() {
+        let compare = "compare: {protocol: [ERC, erc_early], candidates: [1, 2], policy: [Round Robin, none]}";
+        let names: Vec<_> =
+            read(compare).unwrap().cases.into_iter().map(|case| case.name).collect();
+        assert_eq!(
+            (names.len(), &*names[1], &*names[4]),
+            (5, "round-robin, erc, 2 candidates", "none")
+        );
+    }
+
+    #[test]
+    fn a_wrong_file_is_refused_with_its_key() {
+        for (more, reason) in [
+            ("repetition: 2", "unknown field `repetition`"),
+            ("duration: 10", "expected a time like"),
+            ("duration: 0s", "duration must be"),
+            ("nodes: 10", "nodes must be from 1 to 9"),
+            ("nodes: [Boston]", "no switch \"Boston\""),
+            ("nodes: [{at: s1, capacity: 0}]", "capacity must be"),
+            ("nodes: 1", "needs two nodes"),
+            ("delays: [{from: s1, to: s2, delay: 1ms}]", "delays[0]: no connection"),
+            ("delays: [{from: node 4, delay: 1ms}]", "a node must be from 1 to 3"),
+            ("delays: [{delay: 2s}]", "the longest delay"),
+            ("load: {kind: burst}", "unknown variant `burst`"),
+            ("load: {kind: poisson, rate: .nan}", "load.rate must be"),
+            ("load: {kind: poisson, share: 0.5}", "load.share belongs to"),
+            ("load: {rate: 100000}\nduration: 1h", "a run has at most"),
+            ("load: {kind: trace, file: none.csv}", "load.file \"none.csv\""),
+            ("faults: [{at: 11s, kill: 1}]", "faults[0].at must be"),
+            ("faults: [{at: 1s, kill: 4}]", "from 1 to 3"),
+            ("faults: [{at: 1s}]", "one of kill, freeze and isolate"),
+            ("faults: [{at: 1s, kill: 1}, {at: 2s, freeze: 1}]", "still has"),
+            ("compare: {protocol: ecr}", "unknown protocol"),
+            ("compare: {protocol: [erc, ERC]}", "twice"),
+            ("compare: {protocol: []}", "is empty"),
+            ("compare: {candidates: 3}", "compare.candidates must be from 1 to 2"),
+            ("compare: {protocol: direct, candidates: 2}", "takes one candidate"),
+            ("compare: {policy: none, protocol: direct}", "only the policy round-robin"),
+            ("compare: {policy: buildin}", "no program \"buildin\""),
+            ("compare: {guest: sh}", "{port}"),
+            ("settings: {timing: {lease: 1}}", "lease"),
+            ("settings: {listen: {peer: x}}", "the experiment sets"),
+        ] {
+            let error = read(more).unwrap_err();
+            assert!(error.contains(reason), "{more}: {error}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn an_example_is_valid_and_a_damaged_one_is_read_or_refused(example in 0..4_usize, at: usize, new in "[-0-9e.:, \n]{0,5}") {
+            let mut text = EXAMPLES[example].2.to_owned();
+            Experiment::read(&text, Path::new(".")).unwrap();
+            let at = at % text.len();
+            text.replace_range(at..=at, &new);
+            if let Ok(experiment) = Experiment::read(&text, Path::new(".")) {
+                prop_assert!(!experiment.runs().is_empty());
+            }
+        }
+    }
+}

@@ -1,0 +1,275 @@
+//! The load of an experiment: when which switch raises a packet-in.
+
+use super::file::{read, within};
+use super::trace;
+use super::values::{Time, Word, keyword};
+use crate::topology::Topology;
+use serde::Deserialize;
+use std::path::Path;
+use std::time::Duration;
+use vswitch::seeded::Seeded;
+
+/// The section `load`.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Entry {
+    #[serde(default, deserialize_with = "keyword")]
+    kind: Kind,
+    rate: Option<f64>,
+    exponent: Option<f64>,
+    share: Option<f64>,
+    every: Option<Time>,
+    file: Option<Word>,
+}
+
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+enum Kind {
+    #[default]
+    Constant,
+    Poisson,
+    Zipf,
+    #[serde(alias = "hotspot")]
+    HotSpot,
+    Trace,
+}
+
+/// A load, checked. Rates are packet-ins a second of all switches together.
+#[derive(Clone, Debug)]
+pub(super) enum Load {
+    Constant { rate: f64 },
+    Poisson { rate: f64 },
+    Zipf { rate: f64, exponent: f64 },
+    HotSpot { rate: f64, share: f64, every: Duration },
+    Trace(Vec<Change>),
+}
+
+/// From this time on, a switch has this rate.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Change {
+    pub(super) at: Duration,
+    pub(super) switch: usize,
+    pub(super) rate: f64,
+}
+
+/// The packet-ins of one run, in their order.
+pub(super) struct Arrivals {
+    changes: std::iter::Peekable<std::vec::IntoIter<Change>>,
+    rates: Vec<f64>,
+    /// The sum of the rates up to each switch.
+    sums: Vec<f64>,
+    /// The number of packet-ins so far, if they come in turn and at even intervals.
+    even: Option<usize>,
+    now_s: f64,
+    chance: Seeded,
+}
+
+/// A run keeps each of its packet-ins in memory.
+const MAX_PACKET_INS: f64 = 10e6;
+pub(super) const MAX_RATE: f64 = 1e6;
+const SHORTEST_STAY: Duration = Duration::from_millis(100);
+
+impl Entry {
+    pub(super) fn check(
+        self,
+        topology: &Topology,
+        duration: Duration,
+        home: &Path,
+    ) -> Result<Load, String> {
+        let Self { kind, rate, exponent, share, every, file } = self;
+        for (key, is_misplaced, kinds) in [
+            ("rate", rate.is_some() && kind == Kind::Trace, "every kind but trace"),
+            ("exponent", exponent.is_some() && kind != Kind::Zipf, "the kind zipf"),
+            ("share", share.is_some() && kind != Kind::HotSpot, "the kind hot-spot"),
+            ("every", every.is_some() && kind != Kind::HotSpot, "the kind hot-spot"),
+            ("file", file.is_some() && kind != Kind::Trace, "the kind trace"),
+        ] {
+            if is_misplaced {
+                return Err(format!("load.{key} belongs to {kinds}"));
+            }
+        }
+        let (rate, exponent, share) =
+            (rate.unwrap_or(100.0), exponent.unwrap_or(1.0), share.unwrap_or(0.5));
+        let every = every.map_or((duration / 4).max(SHORTEST_STAY), |it| it.0);
+        within("load.rate", rate, 0.0..=MAX_RATE)?;
+        within("load.exponent", exponent, 0.0..=10.0)?;
+        within("load.share", share, 0.0..=1.0)?;
+        within("load.every", every, SHORTEST_STAY..=duration)?;
+        let load = match kind {
+            Kind::Constant => Load::Constant { rate },
+            Kind::Poisson => Load::Poisson { rate },
+            Kind::Zipf => Load::Zipf { rate, exponent },
+            Kind::HotSpot => Load::HotSpot { rate, share, every },
+            Kind::Trace => {
+                let Word(name) =
+                    file.ok_or("load.file is missing: the kind trace needs a CSV file")?;
+                let changes = read(&name, home).and_then(|text| trace::read(&text, topology));
+                Load::Trace(changes.map_err(|why| format!("load.file {name:?}: {why}"))?)
+            }
+        };
+        match expected(&load.changes(topology, duration, &mut Seeded::new(0)), topology, duration) {
+            count if count > MAX_PACKET_INS => Err(format!(
+                "load: a run has at most {MAX_PACKET_INS} packet-ins, not {count:.0}; lower the rate or the duration, and add repetitions"
+            )),
+            _ => Ok(load),
+        }
+    }
+}
+
+impl Load {
+    pub(super) fn arrivals(
+        &self,
+        topology: &Topology,
+        duration: Duration,
+        mut chance: Seeded,
+    ) -> Arrivals {
+        Arrivals {
+            changes: self.changes(topology, duration, &mut chance).into_iter().peekable(),
+            rates: vec![0.0; topology.switches.len()],
+            sums: Vec::new(),
+            even: matches!(self, Self::Constant { .. }).then_some(0),
+            now_s: 0.0,
+            chance,
+        }
+    }
+
+    fn changes(&self, topology: &Topology, duration: Duration, chance: &mut Seeded) -> Vec<Change> {
+        let size = topology.switches.len();
+        let at_start = |rates: Vec<f64>| -> Vec<Change> {
+            rates
+                .into_iter()
+                .enumerate()
+                .map(|(switch, rate)| Change { at: Duration::ZERO, switch, rate })
+                .collect()
+        };
+        match *self {
+            Self::Constant { rate } | Self::Poisson { rate } => {
+                at_start(vec![rate / size as f64; size])
+            }
+            Self::Zipf { rate, exponent } => {
+                let mut rates = zipf(size, rate, exponent);
+                chance.shuffle(&mut rates);
+                at_start(rates)
+            }
+            Self::HotSpot { rate, share, every } => {
+                let (base, neighbours) =
+                    (rate * (1.0 - share) / size as f64, topology.neighbours());
+                let (mut changes, mut switch) = (at_start(vec![base; size]), chance.below(size));
+                for at in (0..).map(|stay| every * stay).take_while(|at| *at < duration) {
+                    changes.push(Change { at, switch, rate: base });
+                    switch = chance.pick(&neighbours[switch]).unwrap_or_else(|| chance.below(size));
+                    changes.push(Change { at, switch, rate: base + rate * share });
+                }
+                changes
+            }
+            Self::Trace(ref changes) => {
+                changes.iter().copied().take_while(|it| it.at < duration).collect()
+            }
+        }
+    }
+}
+
+/// Splits a rate among switches, so that the k-th has `1 / k^exponent` of the first one's.
+pub fn zipf(switches: usize, rate: f64, exponent: f64) -> Vec<f64> {
+    let weights = (1..=switches).map(|rank| (rank as f64).powf(-exponent));
+    let sum: f64 = weights.clone().sum();
+    weights.map(|weight| rate * weight / sum).collect()
+}
+
+/// Returns the mean number of packet-ins of a run.
+fn expected(changes: &[Change], topology: &Topology, duration: Duration) -> f64 {
+    let mut rates = vec![0.0; topology.switches.len()];
+    let more = |it: &Change| {
+        (it.rate - std::mem::replace(&mut rates[it.switch], it.rate))
+            * (duration - it.at).as_secs_f64()
+    };
+    changes.iter().map(more).sum()
+}
+
+impl Iterator for Arrivals {
+    type Item = (Duration, usize);
+
+    fn next(&mut self) -> Option<(Duration, usize)> {
+        loop {
+            let total = self.sums.last().copied().unwrap_or_default();
+            let gap = if self.even.is_some() { 1.0 } else { -(1.0 - self.chance.unit()).ln() };
+            let at_s = if total > 0.0 { self.now_s + gap / total } else { f64::INFINITY };
+            // Poisson arrivals have no memory, so the draw begins anew at a change.
+            let Some(changed) =
+                self.changes.peek().map(|it| it.at).filter(|at| at.as_secs_f64() <= at_s)
+            else {
+                self.now_s = at_s;
+                return Some((Duration::try_from_secs_f64(at_s).ok()?, self.choose(total)));
+            };
+            while let Some(change) = self.changes.next_if(|it| it.at == changed) {
+                self.rates[change.switch] = change.rate;
+            }
+            let sums = self.rates.iter().scan(0.0, |sum, rate| {
+                *sum += rate;
+                Some(*sum)
+            });
+            (self.now_s, self.sums) = (changed.as_secs_f64(), sums.collect());
+        }
+    }
+}
+
+impl Arrivals {
+    fn choose(&mut self, total: f64) -> usize {
+        let Some(count) = &mut self.even else {
+            let point = self.chance.unit() * total;
+            return self.sums.partition_point(|sum| *sum <= point).min(self.sums.len() - 1);
+        };
+        *count += 1;
+        (*count - 1) % self.rates.len()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const S: Duration = Duration::from_secs(1);
+
+    /// Returns the packet-ins of each of four switches in a line, in two periods of 50 s.
+    fn counts(load: &Load, seed: u64) -> [[f64; 4]; 2] {
+        let (topology, mut counts) =
+            (Topology::generate("linear,4").unwrap().unwrap(), [[0.0; 4]; 2]);
+        for (at, switch) in
+            load.arrivals(&topology, 100 * S, Seeded::new(seed)).take_while(|it| it.0 < 100 * S)
+        {
+            counts[at.as_secs() as usize / 50][switch] += 1.0 / 50.0;
+        }
+        counts
+    }
+
+    fn is_near(mut found: [f64; 4], sorted: [f64; 4]) -> bool {
+        found.sort_by(f64::total_cmp);
+        found.iter().zip(sorted).all(|(found, wanted)| (found - wanted).abs() <= 0.05 * wanted)
+    }
+
+    #[test]
+    fn each_kind_has_its_rates() {
+        assert!(is_near(counts(&Load::Constant { rate: 400.0 }, 1)[1], [100.0; 4]));
+        assert!(is_near(counts(&Load::Poisson { rate: 400.0 }, 1)[0], [100.0; 4]));
+        assert!(is_near(
+            counts(&Load::Zipf { rate: 2_500.0, exponent: 1.0 }, 1)[0],
+            [300.0, 400.0, 600.0, 1_200.0]
+        ));
+        assert_eq!(counts(&Load::Poisson { rate: 0.0 }, 1), [[0.0; 4]; 2]);
+        let change = |at: u32, switch, rate| Change { at: at * S, switch, rate };
+        let trace = counts(&Load::Trace(vec![change(50, 2, 200.0), change(75, 2, 0.0)]), 1);
+        assert!(
+            trace[0] == [0.0; 4] && is_near(trace[1], [0.0, 0.0, 0.0, 100.0]) && trace[1][2] > 0.0
+        );
+    }
+
+    #[test]
+    fn a_hot_spot_moves_to_a_neighbour_and_the_seed_decides() {
+        let load = Load::HotSpot { rate: 800.0, share: 0.5, every: 50 * S };
+        let periods = counts(&load, 1);
+        assert!(periods.iter().all(|it| is_near(*it, [100.0, 100.0, 100.0, 500.0])), "{periods:?}");
+        let [first, second] = periods.map(|it| it.iter().position(|rate| *rate > 400.0).unwrap());
+        assert_eq!(first.abs_diff(second), 1);
+        assert!(counts(&load, 1) == periods && counts(&load, 2) != periods);
+    }
+}

@@ -1,0 +1,116 @@
+//! The forms that values take in an experiment's file: one or a list, a word or a map, and times.
+
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor};
+use std::fmt;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+/// A number or a text, or else a list or a map.
+#[derive(Clone, Debug)]
+pub(super) enum Value<T> {
+    Word(String),
+    Nested(T),
+}
+
+/// A number or a text.
+#[derive(Clone, Debug)]
+pub(super) struct Word(pub(super) String);
+
+/// A time with its unit, like `250ms` or `1.5 s`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Time(pub(super) Duration);
+
+impl Value<Vec<Word>> {
+    pub(super) fn into_words(self) -> Vec<String> {
+        match self {
+            Self::Word(word) => vec![word],
+            Self::Nested(words) => words.into_iter().map(|word| word.0).collect(),
+        }
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Value<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(ValueVisitor(PhantomData))
+    }
+}
+
+struct ValueVisitor<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for ValueVisitor<T> {
+    type Value = Value<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a number, a text or a list")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Value<T>, E> {
+        Ok(Value::Word(text.trim().to_owned()))
+    }
+
+    fn visit_u64<E: de::Error>(self, number: u64) -> Result<Value<T>, E> {
+        Ok(Value::Word(number.to_string()))
+    }
+
+    fn visit_f64<E: de::Error>(self, number: f64) -> Result<Value<T>, E> {
+        Ok(Value::Word(number.to_string()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<Value<T>, A::Error> {
+        T::deserialize(SeqAccessDeserializer::new(items)).map(Value::Nested)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<Value<T>, A::Error> {
+        T::deserialize(MapAccessDeserializer::new(fields)).map(Value::Nested)
+    }
+}
+
+impl<'de> Deserialize<'de> for Word {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match Value::<de::IgnoredAny>::deserialize(deserializer)? {
+            Value::Word(word) => Ok(Self(word)),
+            Value::Nested(_) => Err(de::Error::custom("expected a number or a text")),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Time {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Word(text) = Word::deserialize(deserializer)?;
+        let expected =
+            || de::Error::custom(format!("expected a time like 250ms, 10s or 2m, not {text:?}"));
+        time(&text).map(Self).ok_or_else(expected)
+    }
+}
+
+/// Reads a name of an enum in any letter case, with dashes, underscores or spaces.
+pub(super) fn keyword<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    T::deserialize(normal(&Word::deserialize(deserializer)?.0).into_deserializer())
+}
+
+pub(super) fn normal(word: &str) -> String {
+    word.trim().to_lowercase().replace(['_', ' '], "-")
+}
+
+pub(super) fn time(text: &str) -> Option<Duration> {
+    let text = text.to_lowercase();
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let number: f64 = number.trim().parse().ok()?;
+    let seconds = match unit {
+        "us" | "µs" => 1e-6,
+        "ms" => 1e-3,
+        "s" => 1.0,
+        "m" | "min" => 60.0,
+        "h" => 3_600.0,
+        "" if number == 0.0 => 0.0,
+        _ => return None,
+    };
+    Duration::try_from_secs_f64(number * seconds).ok().filter(|time| *time <= MAX_TIME)
+}
+
+/// Longer than any run.
+const MAX_TIME: Duration = Duration::from_secs(86_400 * 365);

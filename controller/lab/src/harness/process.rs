@@ -1,0 +1,78 @@
+//! Signals, memory use, processor affinity and exit status of child processes.
+
+use crate::harness::{Context, Failure};
+use rustix::process::{Pid, Signal, kill_process};
+use std::process::{Command, Output};
+use std::{fmt, fs, io};
+
+/// A process that any thread can signal. The handle is valid until the process is waited for.
+#[derive(Clone, Copy, Debug)]
+pub struct Process(Pid);
+
+impl Process {
+    /// Returns the process with this id.
+    pub fn new(id: u32) -> Option<Self> {
+        Pid::from_raw(id.try_into().ok()?).map(Self)
+    }
+
+    /// Returns the process id.
+    pub fn pid(self) -> Pid {
+        self.0
+    }
+
+    /// Sends SIGKILL, unless it has ended. A node still needs [`super::Cluster::kill`] afterwards.
+    pub fn kill(self) {
+        let _ = self.signal(Signal::KILL);
+    }
+
+    /// Sends SIGSTOP, unless it has ended.
+    pub fn freeze(self) {
+        let _ = self.signal(Signal::STOP);
+    }
+
+    /// Sends SIGCONT, unless it has ended.
+    pub fn thaw(self) {
+        let _ = self.signal(Signal::CONT);
+    }
+
+    /// Sends a signal.
+    pub fn signal(self, signal: Signal) -> Result<(), Failure> {
+        kill_process(self.0, signal).context(format!("send {signal:?} to process {}", self.0))
+    }
+
+    /// Returns a memory figure of proc_pid_status(5), such as `VmRSS:`.
+    pub fn memory_kib(self, field: &str) -> Result<u64, Failure> {
+        let path = format!("/proc/{}/status", self.0);
+        let status = fs::read_to_string(&path).context(&path)?;
+        let value = status.lines().find_map(|line| line.strip_prefix(field)).unwrap_or_default();
+        value.trim().trim_end_matches(" kB").parse().context(path)
+    }
+}
+
+/// Runs a command to its end. Fails with its standard error unless it succeeds.
+pub fn run(command: &mut Command) -> Result<(), Failure> {
+    stdout(format!("{command:?}"), command.output()).map(drop)
+}
+
+/// Returns the standard output of a command that succeeded, or fails with its standard error.
+pub fn stdout(what: impl fmt::Display, output: io::Result<Output>) -> Result<String, Failure> {
+    let output = output.context(&what)?;
+    match output.status.success() {
+        true => Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned()),
+        false => Err(Failure::new(what, String::from_utf8_lossy(&output.stderr).trim())),
+    }
+}
+
+/// Pins the calling thread to one processor.
+pub fn pin(processor: usize) -> Result<(), Failure> {
+    platform::set_affinity(&[processor]).context(format!("pin to processor {processor}"))
+}
+
+/// Runs `work` on `processor`. The processes that it starts stay there.
+pub fn pinned<T>(processor: usize, work: impl FnOnce() -> T) -> Result<T, Failure> {
+    let before = platform::affinity(None).context("read the processor affinity")?;
+    pin(processor)?;
+    let done = work();
+    platform::set_affinity(&before).context("restore the processor affinity")?;
+    Ok(done)
+}

@@ -1,0 +1,15 @@
+//! Clusters on one machine: what `baton experiment` and Baton's own testbed run on.
+//!
+//! ```text
+//!   topology ──> experiment ──> harness: nodes, switches, proxies, oracle ──> stats, spreadsheet, figure
+//! ```
+
+mod compat;
+pub mod experiment;
+pub mod figure;
+pub mod harness;
+pub mod preparation;
+pub mod spreadsheet;
+pub mod stats;
+pub mod topology;
+pub mod virtual_time;

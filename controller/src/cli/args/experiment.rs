@@ -1,0 +1,65 @@
+//! Subcommands of `baton experiment`.
+
+use baton_lab::experiment::EXAMPLES;
+use clap::Subcommand;
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+#[derive(Debug, Subcommand)]
+#[command(defer = true)]
+pub(in crate::cli) enum ExperimentVerb {
+    /// Print a file to start from
+    #[command(after_help = "Examples:
+  baton experiment example > erc.yaml
+  baton experiment example meta > meta.yaml")]
+    Example {
+        #[arg(default_value = EXAMPLES[0].0, ignore_case = true)]
+        #[arg(value_parser = PossibleValuesParser::new(EXAMPLES.map(|(name, about, _)| PossibleValue::new(name).help(about))))]
+        name: String,
+    },
+    /// Check a file or a topology, and show its nodes and delays; starts nothing
+    #[command(after_help = "Examples:
+  baton experiment check erc.yaml
+  baton experiment check Geant2012.graphml --nodes 5
+  baton experiment check fat-tree,4 -o json")]
+    Check {
+        /// An experiment's file, a file in GraphML or GML, or a generated topology
+        file: String,
+        /// Number of nodes, if the file does not say [default: 3]
+        #[arg(long, value_parser = clap::value_parser!(u16).range(1..=9))]
+        nodes: Option<u16>,
+    },
+    /// Run an experiment, and write CSV files and a report; exits with 7 if it ends early
+    #[command(after_help = "Examples:
+  baton experiment run erc.yaml
+  sudo baton experiment run erc.yaml --mininet --out real")]
+    Run {
+        /// The experiment, or - for standard input
+        file: PathBuf,
+        /// Folder of the results; it must be new or empty [default: the file's name with -results]
+        #[arg(long, value_name = "DIR")]
+        out: Option<PathBuf>,
+        /// Use Open vSwitch in place of virtual switches; needs root
+        #[arg(long)]
+        mininet: bool,
+        /// Only check the file, as `baton experiment check` does
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Run the proxies of a topology for the Mininet plugin, until standard input ends
+    ///
+    /// It prints their addresses, and reads the number and the process id of a node from each line.
+    #[command(
+        hide = true,
+        after_help = "Examples:
+  baton experiment proxies abilene --openflow 127.0.0.1:6653 --peer 127.0.0.1:6654"
+    )]
+    Proxies {
+        file: String,
+        #[arg(long, required = true, value_delimiter = ',')]
+        openflow: Vec<SocketAddr>,
+        #[arg(long, required = true, value_delimiter = ',')]
+        peer: Vec<SocketAddr>,
+    },
+}

@@ -1,0 +1,293 @@
+//! `baton experiment`: checks and runs the files of experiments.
+
+use super::apply::limits;
+use super::args::ExperimentVerb;
+use super::exit::{Exit, Failure};
+use super::out::{self, Format, or_dash};
+use super::{block_on, lab, run};
+use baton_lab::experiment::{CaseSummary, EXAMPLES, Ending, Experiment, Folder, Kind};
+use baton_lab::harness::{Diallers, Distances, Proxy};
+use baton_lab::topology::{Network, Place};
+use baton_node::config::text;
+use serde_json::json;
+use std::cell::Cell;
+use std::io::{self, IsTerminal};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tokio::sync::watch;
+
+pub(super) fn execute(format: Format, verb: ExperimentVerb) -> Result<(), Failure> {
+    match verb {
+        ExperimentVerb::Example { name } => out::data(
+            EXAMPLES.iter().find(|it| it.0.eq_ignore_ascii_case(&name)).map_or("", |it| it.2),
+        ),
+        ExperimentVerb::Check { file, nodes } if nodes.is_none() && is_experiment(&file) => {
+            let experiment = read(Path::new(&file))?;
+            describe(format, &experiment.network, Some(&experiment))
+        }
+        ExperimentVerb::Check { file, nodes } => describe(format, &network(&file, nodes)?, None),
+        ExperimentVerb::Run { file, out, mininet, dry_run } => {
+            let (experiment, kind) =
+                (read(&file)?, if mininet { Kind::OpenVswitch } else { Kind::Virtual });
+            check_machine(kind)?;
+            let folder = folder(&file, out)?;
+            if dry_run {
+                return describe(format, &experiment.network, Some(&experiment));
+            }
+            run::raise_file_limit();
+            // Proxies and switches keep their time while this thread writes results.
+            let runtime = tokio::runtime::Runtime::new().map_err(|error| failed(&error))?;
+            runtime.block_on(run_all(format, &experiment, kind, &folder))
+        }
+        ExperimentVerb::Proxies { file, openflow, peer } => {
+            let network = network(&file, u16::try_from(peer.len()).ok())?;
+            run::raise_file_limit();
+            block_on(async {
+                serve_proxies(&network, &openflow, &peer).await.map_err(|it| failed(&it))
+            })
+        }
+    }
+}
+
+/// Returns the network of an experiment's file, of a file in GraphML or GML, or of a generated topology.
+pub(super) fn network(name: &str, nodes: Option<u16>) -> Result<Network, Failure> {
+    let path = Path::new(name);
+    let (text, home) = match is_experiment(name) {
+        true => (text_of(path)?, home_of(path)),
+        false => (json!({ "topology": name }).to_string(), Path::new(".")),
+    };
+    Network::of_experiment(&text, home, nodes.map(usize::from)).map_err(|why| wrong(path, why))
+}
+
+fn is_experiment(name: &str) -> bool {
+    name == "-" || [".yaml", ".yml", ".json"].iter().any(|it| name.to_lowercase().ends_with(it))
+}
+
+fn read(file: &Path) -> Result<Experiment, Failure> {
+    Experiment::read(&text_of(file)?, home_of(file)).map_err(|why| wrong(file, why))
+}
+
+fn text_of(file: &Path) -> Result<String, Failure> {
+    let text = limits::read(file).and_then(|bytes| text::decode(&bytes)).map(|it| text::tidy(&it));
+    let checked = text.and_then(|text| {
+        limits::check_shape(&text).and_then(|()| limits::check_aliases(&text)).map(|()| text)
+    });
+    checked.map_err(|why| wrong(file, why))
+}
+
+fn home_of(file: &Path) -> &Path {
+    file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn wrong(file: &Path, why: String) -> Failure {
+    let failure = Failure::new(Exit::Usage, file.display().to_string(), why);
+    failure.hint("nothing was started").hint("see a file that works: baton experiment example")
+}
+
+fn failed(error: &dyn std::fmt::Display) -> Failure {
+    Failure::new(Exit::Failed, "the experiment has stopped", error.to_string())
+}
+
+fn check_machine(kind: Kind) -> Result<(), Failure> {
+    let lacks = |what: &str, next: &str| {
+        Err(Failure::new(Exit::Failed, "--mininet", what).hint("nothing was started").hint(next))
+    };
+    match kind {
+        Kind::Virtual => Ok(()),
+        _ if !rustix::process::geteuid().is_root() => {
+            lacks("it needs root", "run it with sudo, or leave --mininet out")
+        }
+        _ if std::process::Command::new("ovs-vsctl").arg("--version").output().is_err() => {
+            lacks("it needs Open vSwitch", "apt-get install openvswitch-switch")
+        }
+        Kind::OpenVswitch => Ok(()),
+    }
+}
+
+/// Returns a folder for the results that has none yet.
+fn folder(file: &Path, asked: Option<PathBuf>) -> Result<PathBuf, Failure> {
+    let is_free = |path: &PathBuf| {
+        !path.exists() || path.read_dir().is_ok_and(|mut all| all.next().is_none())
+    };
+    let stem = file
+        .file_stem()
+        .filter(|it| *it != "-")
+        .map_or("experiment".into(), |it| it.to_string_lossy());
+    let numbered = (2..).map(|number| PathBuf::from(format!("{stem}-results-{number}")));
+    match asked {
+        None => Ok(std::iter::once(format!("{stem}-results").into())
+            .chain(numbered)
+            .find(is_free)
+            .unwrap_or_default()),
+        Some(path) if is_free(&path) => Ok(path),
+        Some(path) => {
+            let failure =
+                Failure::new(Exit::Usage, path.display().to_string(), "it is not an empty folder");
+            Err(failure.hint("nothing was started").hint("name a new folder, or leave --out out"))
+        }
+    }
+}
+
+async fn run_all(
+    format: Format,
+    experiment: &Experiment,
+    kind: Kind,
+    path: &Path,
+) -> Result<(), Failure> {
+    let (stopper, stop) = watch::channel(false);
+    tokio::spawn(async move {
+        lab::interruption().await;
+        stopper.send_replace(true);
+    });
+    let mut folder = Folder::create(experiment, kind, path.to_owned()).map_err(|it| failed(&it))?;
+    let (runs, mut failure) = (experiment.runs(), None);
+    for (number, run) in (1..).zip(&runs) {
+        let title = format!(
+            "run {number} of {}: {}, repetition {}",
+            runs.len(),
+            run.case.name,
+            run.repetition
+        );
+        out::notice(&title);
+        let shown_s = Cell::new(u64::MAX);
+        let progress = |time: Duration| show_progress(time, experiment.duration, &shown_s);
+        failure = match folder.run(*run, stop.clone(), &progress).await {
+            Ok(Ending::Complete) => continue,
+            Ok(Ending::Interrupted) => {
+                Some(Failure { exit: Exit::Partly, ..failed(&"it was interrupted") })
+            }
+            Err(_) if *stop.borrow() => {
+                Some(Failure { exit: Exit::Partly, ..failed(&"it was interrupted") })
+            }
+            Err(error) => {
+                let (text, exit) =
+                    (error.to_string(), if number > 1 { Exit::Partly } else { Exit::Failed });
+                let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
+                Some(Failure {
+                    exit,
+                    hints: rest.lines().map(str::to_owned).collect(),
+                    ..failed(&format!("{title}: {first}"))
+                })
+            }
+        };
+        break;
+    }
+    let (summaries, report) = (folder.summaries(), path.join("report.html"));
+    out::warn_once(&folder.warnings());
+    out::show_list(format, &json!({ "report": report, "cases": summaries }), &summaries, |_| {
+        table(&summaries)
+    })?;
+    out::notice(format!("the report is {}", report.display()));
+    failure.map_or(Ok(()), |failure| {
+        Err(failure.hint(format!("the results so far are in {}", path.display())))
+    })
+}
+
+/// Shows each second on a terminal, in one line, and else each tenth second.
+fn show_progress(time: Duration, duration: Duration, shown_s: &Cell<u64>) {
+    let (now_s, is_terminal) = (time.as_secs(), io::stderr().is_terminal());
+    if shown_s.replace(now_s) != now_s && (is_terminal || now_s.is_multiple_of(10)) {
+        let end = if is_terminal { '\r' } else { '\n' };
+        // Progress that cannot be shown is no failure.
+        let _ = io::Write::write_fmt(
+            &mut io::stderr(),
+            format_args!("  {now_s} of {} s{end}", duration.as_secs()),
+        );
+    }
+}
+
+fn table(summaries: &[CaseSummary]) -> String {
+    let row = |it: &CaseSummary| {
+        let times = [it.total.p50_ms, it.total.p95_ms, it.predicted_p50_ms, it.pause.p50_ms];
+        let [median, tail, predicted, pause] =
+            times.map(|ms| or_dash(ms.map(|ms| format!("{ms:.1} ms"))));
+        let [packet_ins, lost, repeated] =
+            [it.packet_ins, it.lost, it.repeated].map(|count| count.to_string());
+        [
+            it.case.clone(),
+            it.migrations.to_string(),
+            median,
+            tail,
+            predicted,
+            pause,
+            packet_ins,
+            lost,
+            repeated,
+        ]
+    };
+    out::table(
+        ["CASE", "MOVES", "MEDIAN", "P95", "PREDICTED", "PAUSE", "PACKET-INS", "LOST", "REPEATED"],
+        summaries.iter().map(row),
+    )
+}
+
+fn describe(
+    format: Format,
+    network: &Network,
+    experiment: Option<&Experiment>,
+) -> Result<(), Failure> {
+    let (topology, mut record) = (&network.topology, network.describe());
+    record["cases"] =
+        experiment.iter().flat_map(|it| &it.cases).map(|case| case.name.clone()).collect();
+    let placed = topology.switches.iter().filter(|switch| switch.position.is_some()).count();
+    let mut text = format!(
+        "{} switches, {placed} of them with coordinates, and {} links\n\n",
+        topology.switches.len(),
+        topology.links.len()
+    );
+    let row = |(id, node): (u64, &baton_lab::topology::Node)| {
+        let (place, ms) =
+            (Place::Node(id), |delay: Duration| format!("{:.1}", delay.as_secs_f64() * 1e3));
+        let nodes: Vec<_> = (1..=network.nodes.len() as u64)
+            .map(|other| ms(network.delay(place, Place::Node(other))))
+            .collect();
+        let furthest =
+            (0..topology.switches.len()).map(|at| network.delay(place, Place::Switch(at))).max();
+        [
+            id.to_string(),
+            topology.name(network.site(place)),
+            or_dash(node.capacity),
+            nodes.join(" "),
+            or_dash(furthest.map(ms)),
+        ]
+    };
+    text += &out::table(
+        ["NODE", "AT", "CAPACITY", "MS TO NODES", "MS TO FURTHEST SWITCH"],
+        (1..).zip(&network.nodes).map(row),
+    );
+    if let Some(experiment) = experiment {
+        text += &format!(
+            "\n{} runs of {:?}, with these cases:\n",
+            experiment.runs().len(),
+            experiment.duration
+        );
+        text.extend(experiment.cases.iter().map(|case| format!("  {}\n", case.name)));
+    }
+    out::show(format, &record, |_| text)
+}
+
+async fn serve_proxies(
+    network: &Network,
+    openflow: &[SocketAddr],
+    peer: &[SocketAddr],
+) -> Result<(), String> {
+    let (distances, diallers) = (Distances::new(network), Diallers::default());
+    let nodes = distances.proxy_nodes(peer, &diallers).await?;
+    let switches = distances.proxy_switches(openflow).await?;
+    let ports =
+        |proxies: &Vec<Proxy>| Vec::from_iter(proxies.iter().map(|proxy| proxy.address().port()));
+    let addresses =
+        json!({ "peer": ports(&nodes), "openflow": Vec::from_iter(switches.iter().map(ports)) });
+    out::data(&format!("{addresses}\n")).map_err(|failure| failure.why)?;
+    let read = move || {
+        for line in io::stdin().lines().map_while(Result::ok) {
+            if let Some((Ok(node), Ok(process))) =
+                line.split_once(' ').map(|(node, id)| (node.parse(), id.parse()))
+            {
+                diallers.set(node, process);
+            }
+        }
+    };
+    tokio::task::spawn_blocking(read).await.map_err(|error| error.to_string())
+}

@@ -1,0 +1,183 @@
+//! `baton migration stats`: percentiles of the times of migrations, by protocol and phase.
+
+use super::args::Common;
+use super::exit::{Exit, Failure};
+use super::out::{self, duration_us, or_dash};
+use baton_lab::stats::{Summary, quantile_of};
+use baton_proto::admin::{Migration, Phases};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader};
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, Serialize)]
+struct Stats {
+    stats: Vec<Row>,
+}
+
+/// One phase of one protocol. The times are those of the migrations that are done.
+#[derive(Debug, Default, PartialEq, Serialize)]
+struct Row {
+    protocol: String,
+    phase: &'static str,
+    done: usize,
+    aborted: usize,
+    mean_us: Option<u64>,
+    p50_us: Option<u64>,
+    p90_us: Option<u64>,
+    p95_us: Option<u64>,
+    p99_us: Option<u64>,
+    max_us: Option<u64>,
+}
+
+/// The phases of each finished migration, by protocol, id and start; none for an aborted one. Nodes record the same migrations.
+type Finished = BTreeMap<String, BTreeMap<(u64, u64), Option<Phases>>>;
+
+const PHASES: [&str; 6] = ["total", "invite", "drain", "commit", "take-over", "window"];
+
+pub(super) fn show(common: &Common, migrations: &[Migration]) -> Result<(), Failure> {
+    let mut finished = Finished::new();
+    migrations.iter().for_each(|migration| add(&mut finished, migration));
+    print(common, &finished)
+}
+
+/// Shows the statistics of history files, and of those in folders.
+pub(super) fn of_files(common: &Common, paths: &[PathBuf]) -> Result<(), Failure> {
+    let mut finished = Finished::new();
+    for path in paths {
+        read(path, &mut finished).map_err(|error| {
+            Failure::new(Exit::Usage, path.display().to_string(), error.to_string())
+                .hint("name a node's history.dir, or files in it")
+        })?;
+    }
+    print(common, &finished)
+}
+
+fn read(path: &Path, finished: &mut Finished) -> io::Result<()> {
+    if path.is_dir() {
+        let files = fs::read_dir(path)?.flatten().map(|entry| entry.path());
+        let files: Vec<_> = files
+            .filter(|it| it.extension().is_some_and(|it| it == "jsonl") && it.is_file())
+            .collect();
+        files.first().ok_or_else(|| io::Error::other("it has no file that ends in .jsonl"))?;
+        return files.iter().try_for_each(|file| read(file, finished));
+    }
+    let (mut good, mut damaged) = (0, 0);
+    for line in BufReader::new(File::open(path)?).split(b'\n') {
+        let line = line?;
+        match serde_json::from_slice::<Migration>(&line).ok().filter(|it| it.id > 0) {
+            Some(migration) => {
+                add(finished, &migration);
+                good += 1;
+            }
+            None => damaged += usize::from(!line.trim_ascii().is_empty()),
+        }
+    }
+    match (good, damaged) {
+        (_, 0) => {}
+        (0, 2..) => return Err(io::Error::other("none of its lines is a migration in JSON")),
+        _ => out::notice(format!(
+            "warning: {}: {damaged} damaged lines are left out",
+            path.display()
+        )),
+    }
+    Ok(())
+}
+
+fn add(finished: &mut Finished, migration: &Migration) {
+    if let Some(outcome) = &migration.outcome {
+        let phases = (outcome == "done").then(|| migration.phases.unwrap_or_default());
+        finished
+            .entry(migration.protocol.clone())
+            .or_default()
+            .insert((migration.id, migration.started_at_ms), phases);
+    }
+}
+
+fn rows(finished: &Finished) -> Vec<Row> {
+    let row = |protocol: &String, (index, phase)| {
+        let of = |it: &Phases| {
+            [it.total_us, it.invite_us, it.drain_us, it.commit_us, it.take_over_us, it.window_us]
+                [index]
+        };
+        let done = finished[protocol].values().flatten();
+        // A migration that another node has finished for its parties has no times.
+        let mut times: Vec<u64> = done.clone().filter(|it| it.total_us > 0).map(of).collect();
+        times.sort_unstable();
+        let mean_us =
+            (!times.is_empty()).then(|| Summary::of(times.iter().copied()).mean.round() as u64);
+        let [p50_us, p90_us, p95_us, p99_us, max_us] =
+            [0.5, 0.9, 0.95, 0.99, 1.0].map(|it| mean_us.map(|_| quantile_of(&times, it)));
+        let (done, protocol, all) = (done.count(), protocol.clone(), finished[protocol].len());
+        Row {
+            protocol,
+            phase,
+            done,
+            aborted: all - done,
+            mean_us,
+            p50_us,
+            p90_us,
+            p95_us,
+            p99_us,
+            max_us,
+        }
+    };
+    finished
+        .keys()
+        .flat_map(|protocol| PHASES.into_iter().enumerate().map(move |phase| row(protocol, phase)))
+        .collect()
+}
+
+fn print(common: &Common, finished: &Finished) -> Result<(), Failure> {
+    let stats = Stats { stats: rows(finished) };
+    let cells = |row: &Row| {
+        let [mean, p50, p90, p95, p99, max] =
+            [row.mean_us, row.p50_us, row.p90_us, row.p95_us, row.p99_us, row.max_us]
+                .map(|it| or_dash(it.map(duration_us)));
+        [
+            row.protocol.clone(),
+            row.phase.to_owned(),
+            row.done.to_string(),
+            row.aborted.to_string(),
+            mean,
+            p50,
+            p90,
+            p95,
+            p99,
+            max,
+        ]
+    };
+    let header =
+        ["PROTOCOL", "PHASE", "DONE", "ABORTED", "+MEAN", "P50", "P90", "+P95", "P99", "MAX"];
+    out::show_list(common.output, &stats, &stats.stats, |it| {
+        out::table_for(common.output, header, it.stats.iter().map(cells))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn percentiles_are_those_of_migrations_that_are_done_and_each_counts_once() {
+        let mut finished = Finished::new();
+        for id in (1..=102).chain(1..=5) {
+            let outcome = [(101, None), (102, Some("aborted"))]
+                .into_iter()
+                .find(|it| it.0 == id)
+                .map_or(Some("done"), |it| it.1);
+            let phases = Some(Phases { total_us: 10 * id, window_us: id, ..Phases::default() });
+            let (protocol, outcome) = ("erc".to_owned(), outcome.map(str::to_owned));
+            add(
+                &mut finished,
+                &Migration { id, protocol, outcome, phases, ..Migration::default() },
+            );
+        }
+        let rows = rows(&finished);
+        let figures =
+            |row: &Row| (row.phase, row.done, row.aborted, row.p50_us, row.p99_us, row.max_us);
+        assert_eq!(figures(&rows[0]), ("total", 100, 1, Some(500), Some(990), Some(1_000)));
+        assert_eq!(figures(&rows[5]), ("window", 100, 1, Some(50), Some(99), Some(100)));
+    }
+}

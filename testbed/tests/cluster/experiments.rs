@@ -1,0 +1,150 @@
+//! `baton experiment`, from its file to its results.
+
+use super::common::*;
+use super::pages::{blocks, chapter, run};
+use rustix::process::Signal;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::process::{Output, Stdio};
+use tokio::process::{Child, Command};
+
+const PARTLY: i32 = 7;
+/// Other tests share the machine.
+const LEASES: &str = "settings: {timing: {lease_ms: 1500, detect_ms: 1800, election_min_ms: 700, election_max_ms: 1000}}";
+
+fn begin(home: &Path, file: &str) -> Child {
+    fs::write(home.join("e.yaml"), file).unwrap();
+    let mut command = Command::new(beside_this_executable("baton").unwrap());
+    command
+        .args(["experiment", "run", "e.yaml", "-o", "json"])
+        .current_dir(home)
+        .kill_on_drop(true);
+    command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+}
+
+/// Waits for the end, and returns the summary of each case and standard error.
+async fn end(child: Child, code: i32) -> (Value, String) {
+    let Output { status, stdout, stderr } = child.wait_with_output().await.unwrap();
+    let stderr = String::from_utf8(stderr).unwrap();
+    assert_eq!(status.code(), Some(code), "{stderr}");
+    (serde_json::from_slice::<Value>(&stdout).unwrap_or_default()["cases"].take(), stderr)
+}
+
+fn rows(home: &Path, name: &str) -> Vec<BTreeMap<String, String>> {
+    let reader = csv::Reader::from_path(home.join("e-results").join(name));
+    reader.unwrap().deserialize().map(Result::unwrap).collect()
+}
+
+fn number(row: &BTreeMap<String, String>, column: &str) -> f64 {
+    row[column].parse().unwrap_or_default()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn protocols_meet_the_same_load_and_take_at_least_their_hops() {
+    admit(4).await;
+    let home = tempfile::tempdir().unwrap();
+    let gml = r#"graph [ node [ id 0 label "=1+1" ] node [ id 1 label "=1+1" ] edge [ source 0 target 1 ] ]"#;
+    fs::write(home.path().join("two.gml"), gml).unwrap();
+    let file = format!(
+        "\u{feff}topology: two.gml\r\ndelays: [{{delay: 5ms}}]\r\nload: {{kind: Poisson, rate: 200}}\r\nduration: 2s\r\n\
+         compare: {{protocol: [erc, erc-m2s-e2m]}}\r\n{LEASES}"
+    );
+    let (cases, _) = end(begin(home.path(), &file), DONE).await;
+    assert!(
+        cases[0]["packet_ins"].as_u64() > Some(300)
+            && cases[0]["packet_ins"] == cases[1]["packet_ins"],
+        "{cases}"
+    );
+    for case in cases.as_array().unwrap() {
+        assert!(case["lost"] == 0 && case["repeated"] == 0 && case["migrations"] != 0, "{case}");
+    }
+    for row in rows(home.path(), "migrations.csv") {
+        assert_eq!((&row["protocol"], &*row["label"]), (&row["case"], "'=1+1"));
+        // The leader may be the source, whose commit then hides behind the barrier.
+        assert!(
+            number(&row, "total_us") >= 35_000.0 && number(&row, "predicted_us") >= 35_000.0,
+            "{row:?}"
+        );
+    }
+    let timeline = rows(home.path(), "timeline.csv");
+    let answered = timeline.iter().filter(|row| !row["response_p50_ms"].is_empty());
+    assert!(answered.map(|row| number(row, "response_p50_ms")).fold(f64::MAX, f64::min) >= 10.0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_file_starts_nothing_and_leaves_nothing() {
+    let home = tempfile::tempdir().unwrap();
+    let (_, said) =
+        end(begin(home.path(), "topology: abilene\nnodes: [Denver, Boston]"), USAGE).await;
+    assert!(said.contains("\"Boston\"") && said.contains("nothing was started"), "{said}");
+    assert_eq!(fs::read_dir(home.path()).unwrap().count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn an_interrupted_experiment_keeps_its_finished_runs() {
+    admit(4).await;
+    let home = tempfile::tempdir().unwrap();
+    let child = begin(
+        home.path(),
+        &format!("topology: linear,1\nduration: 1s\nrepetitions: 100\n{LEASES}"),
+    );
+    until("the second run", async || {
+        ensure(home.path().join("e-results/logs/run2").exists(), "none")
+    })
+    .await;
+    Process::new(child.id().unwrap()).unwrap().signal(Signal::INT).unwrap();
+    let (cases, said) = end(child, PARTLY).await;
+    assert!(cases[0]["migrations"] != 0 && said.contains("of 100 runs are complete"), "{said}");
+    assert_eq!(rows(home.path(), "runs.csv")[0]["complete"], "true");
+    assert!(
+        fs::read_to_string(home.path().join("e-results/report.html")).unwrap().contains("<svg")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_program_relieves_an_overloaded_node_and_a_crash_loses_packet_ins() {
+    admit(4).await;
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("load.csv"), "Time;s1\r\n0;0\r\n1,5;100\r\n").unwrap();
+    let file = format!(
+        "topology: linear,1\nnodes: [{{capacity: 50}}, {{}}, {{}}]\nload: {{kind: trace, file: load.csv}}\nduration: 6s\n\
+         faults: [{{at: 5s, kill: 2}}]\ncompare: {{policy: [baton migrate s1 --to 1, baton migrate s1 --to 2]}}\n{LEASES}"
+    );
+    let (cases, _) = end(begin(home.path(), &file), DONE).await;
+    let (slow, killed) = (&cases[0], &cases[1]);
+    // At twice its capacity, the last packet-in of 4.5 s waits as long again.
+    assert!(slow["response_p99_ms"].as_f64() > Some(2_000.0) && slow["lost"] == 0, "{slow}");
+    assert!(
+        killed["response_p99_ms"].as_f64() < Some(2_000.0) && killed["lost"].as_u64() > Some(50),
+        "{killed}"
+    );
+    assert!(rows(home.path(), "faults.csv").iter().all(|row| row["event"] == "node 2 is killed"));
+    let (_, said) = end(
+        begin(home.path(), "topology: linear,1\ncompare: {policy: 'sh -c \"echo oops; exit 3\"'}"),
+        FAILED,
+    )
+    .await;
+    assert!(
+        said.contains("exit status: 3")
+            && said.contains("\n  oops")
+            && said.contains("e-results-2"),
+        "{said}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_tutorial_leads_to_a_figure() {
+    admit(6).await;
+    let (page, home) = (include_str!("../../../docs/experiments.md"), tempfile::tempdir().unwrap());
+    let tutorial = chapter(page, "From a topology to a figure");
+    fs::write(home.path().join("mine.yaml"), &blocks(tutorial, "yaml")[0]).unwrap();
+    run(tutorial, home.path(), "").await;
+    let figure =
+        fs::read_to_string(home.path().join("mine-results/figures/migration-time.svg")).unwrap();
+    assert!(figure.contains("elasticon") && figure.contains("<polyline"), "{figure}");
+}
