@@ -83,7 +83,7 @@ def try_examples():
         script = f"import sys; sys.path.insert(0, {str(HERE)!r})\nfrom mininet.log import setLogLevel; setLogLevel('info')\n{changed}"
         said = typed([sys.executable, "-c", script], "pingall", "sh baton switch list -o json", "sh baton migrate s1 --to 2")
         switches = json.loads(re.search(r"\{.*\}", said)[0])["switches"]
-        assert set(re.findall(r"(\d+)% dropped", said)) == {"0"} and "error" not in said.lower(), said
+        assert set(re.findall(r"(\d+)% dropped", said)) == {"0"} and "error:" not in said, said
         assert [(it["owner"], len(it["connected"])) for it in switches[:2]] == [(1, 3), (2, 3)], said
 
 

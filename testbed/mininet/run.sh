@@ -64,6 +64,7 @@ at_a_time 1 <<LIST
 testbed/mininet/network.py silent_move mends
 testbed/mininet/policy.py protection
 testbed/mininet/backbone.sh
+testbed/mininet/examples.sh
 env MININET_TLS=0 testbed/mininet/policy.py speed
 testbed/mininet/fabrics.py clos --seconds 3 --cuts 1
 testbed/mininet/declared.py upsets --migrations 20 --failovers 2 --restarts 1

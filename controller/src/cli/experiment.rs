@@ -232,7 +232,7 @@ fn describe(
         experiment.iter().flat_map(|it| &it.cases).map(|case| case.name.clone()).collect();
     let placed = topology.switches.iter().filter(|switch| switch.position.is_some()).count();
     let mut text = format!(
-        "{} switches, {placed} of them with coordinates, and {} links\n\n",
+        "switches: {} ({placed} with coordinates), links: {}\n\n",
         topology.switches.len(),
         topology.links.len()
     );
@@ -258,7 +258,7 @@ fn describe(
     );
     if let Some(experiment) = experiment {
         text += &format!(
-            "\n{} runs of {:?}, with these cases:\n",
+            "\nruns: {} of {:?}, with these cases:\n",
             experiment.runs().len(),
             experiment.duration
         );

@@ -85,10 +85,7 @@ fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Resul
     let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
     let (mut switches, mut connected) = (verb.switches(), None);
     if !switches.is_empty() {
-        connected = Some(block_on(async {
-            let mut client = connect(&common).await?;
-            switch::resolve(&mut client, &common, &mut switches).await.map(|()| client)
-        })?);
+        connected = Some(block_on(switch::resolve(&common, &mut switches))?);
     }
     let client = async {
         match connected {

@@ -35,24 +35,36 @@ pub(super) async fn execute(
     }
 }
 
-/// Gives each switch that is named like a bridge of the cluster the datapath id of that bridge.
+/// Connects, and gives each switch that is named like a bridge of the cluster the datapath id of that bridge.
 pub(super) async fn resolve(
-    client: &mut Client,
     common: &Common,
     switches: &mut [&mut args::Switch],
-) -> Result<(), Failure> {
+) -> Result<Client, Failure> {
     let names: Vec<_> = switches.iter().filter_map(|switch| switch.name).collect();
+    // Text that is no datapath id is a usage error, with or without a cluster.
+    let unresolved = |failure: Failure| {
+        let Some(name) = names.iter().find(|name| config::switch(name).is_none()) else {
+            return failure;
+        };
+        let why = format!("it is no datapath id, and bridges cannot be looked up: {}", failure.why);
+        Failure { exit: Exit::Usage, what: format!("switch {name}"), why, ..failure }
+    };
+    let mut client = super::connect(common).await.map_err(unresolved)?;
     let bridge = (names.len() == 1).then(|| names[0].to_owned());
     let mut known = Vec::new();
     if !names.is_empty() {
-        // Without an answer the command itself says what is wrong.
-        let answer = client
-            .list_switches(request(common, ListSwitchesRequest { bridge, ..Default::default() }))
-            .await;
-        known = answer.map(|reply| reply.into_inner().switches).unwrap_or_default();
+        let wanted = request(common, ListSwitchesRequest { bridge, ..Default::default() });
+        match client.list_switches(wanted).await {
+            Ok(reply) => known = reply.into_inner().switches,
+            Err(status) if names.iter().any(|name| config::switch(name).is_none()) => {
+                return Err(unresolved(Failure::from_status("", &status)));
+            }
+            // The command itself says what is wrong.
+            Err(_) => {}
+        }
     }
     for switch in switches {
-        warn_of_decimal(client, common, **switch).await;
+        warn_of_decimal(&mut client, common, **switch).await;
         let Some(name) = switch.name else { continue };
         let named = known
             .iter()
@@ -75,7 +87,7 @@ pub(super) async fn resolve(
             }
         };
     }
-    Ok(())
+    Ok(client)
 }
 
 /// Warns if a bare number, which is hexadecimal, would be another known switch in decimal.

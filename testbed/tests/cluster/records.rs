@@ -66,7 +66,7 @@ async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
 async fn every_list_is_a_table_in_csv_and_gone_switches_are_forgotten_together() {
     let mut lab = start_with(3, Options { nodes: 2, ..long_leases() }).await;
     let (cluster, target) = (&lab.cluster, lab.another(lab.owner(&lab.switches[0]).await.unwrap()));
-    expect(cluster, &format!("migrate s1 --to {target} --reason ==HYPERLINK(\"x\",1)"), DONE).await;
+    expect(cluster, &format!("migrate s1 --to {target} --reason =HYPERLINK(\"x\",1)"), DONE).await;
     expect(cluster, "flow add s1 tcp,actions=drop", DONE).await;
     for (list, column, count) in [
         ("node list", "state", 2),

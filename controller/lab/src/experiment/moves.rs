@@ -73,10 +73,9 @@ impl Admin {
             ..MigrateRequest::default()
         };
         self.ask(async |client| {
-            let mut updates = client.migrate(request).await.context("migrate")?.into_inner();
-            while updates.message().await.context("migrate")?.is_some_and(|it| it.outcome.is_none())
-            {
-            }
+            let failed = |status: tonic::Status| Failure::new("migrate", status.message());
+            let mut updates = client.migrate(request).await.map_err(failed)?.into_inner();
+            while updates.message().await.map_err(failed)?.is_some_and(|it| it.outcome.is_none()) {}
             Ok(())
         })
         .await

@@ -34,7 +34,7 @@ const QUANTITIES: [Quantity; 2] = [
 /// Points of a curve, at most.
 const MAX_POINTS: usize = 500;
 
-const STYLE: &str = ":root{color-scheme:light dark}body{font:15px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}\
+const STYLE: &str = ":root{color-scheme:light dark}body{font:15px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}h1,p,figcaption{overflow-wrap:anywhere}\
     svg{max-width:100%;height:auto}figure{margin:1.5rem 0}.table,pre{overflow-x:auto}table{border-collapse:collapse}\
     th,td{padding:.2rem .6rem;text-align:right;border-bottom:1px solid #8884;font-variant-numeric:tabular-nums}td{white-space:nowrap}\
     tr>:first-child{text-align:left}.warning{border-left:4px solid #d55e00;padding-left:.8rem}\

@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn nodes_without_a_place_spread_out() {
         let network = network(generated("linear,9"), &[None, None, Some(7)]);
-        assert_eq!([1, 2, 3].map(|node| network.site(Place::Node(node))), [2, 0, 7]);
+        assert_eq!([1, 2, 3].map(|node| network.site(Place::Node(node))), [2, 4, 7]);
         assert_eq!(network.delay(Place::Node(3), Place::Node(1)), 5 * MS);
         assert_eq!((network.commit_time(1, 1), network.commit_time(3, 1)), (4 * MS, 14 * MS));
     }

@@ -139,14 +139,15 @@ fn explain(problem: &str, status: &StatusReply) -> Finding {
 
 /// Points to the recipe for nodes in band, if other nodes are silent. One that refuses the connection is reached.
 fn in_band(status: &StatusReply) -> Option<Finding> {
-    let is_silent = |it: &String| {
-        it.starts_with("no answer from ")
+    let is_silent = |it: &str| {
+        it.contains("no answer from ")
             && !["refused", "127.0.0.1"].iter().any(|word| it.contains(word))
     };
     let what = "if the nodes reach each other through their own switches (in band), Raft and forwarding wait for each other";
     let next = "at each switch, with the peer port: ovs-ofctl add-flow BRIDGE priority=65000,tcp,tp_dst=6654,actions=normal, and the same \
                 with tp_src; see \"In band\" in docs/mininet.md";
-    (!status.quorum && status.problems.iter().any(is_silent)).then(|| Finding::new(what, next))
+    let mut parts = status.problems.iter().flat_map(|problem| problem.split("; "));
+    (!status.quorum && parts.any(is_silent)).then(|| Finding::new(what, next))
 }
 
 fn unreached(node: u64, address: &str, failure: &Failure) -> Finding {
