@@ -241,7 +241,7 @@ def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
     if switch.datapath == "user":
         BatonSwitch.disable_checksum_offload(switch)
     # Scripts with several controllers start each switch themselves, and ping at once.
-    if switch.cluster and switch.cluster is BatonCluster.shared and switch.cluster.directory and not switch.batch:
+    if (shared := BatonCluster.shared) and switch.cluster is shared and shared.directory and not switch.batch:
         wait_for_owner(switch)
 
 
@@ -261,7 +261,7 @@ def is_connected(switch: Any) -> bool:
     return owner is not None and master_port(switch.name) == cluster.openflow_port(owner, switch.dpid)
 
 
-def start_batch(cls: Any, switches: Any, **kwargs: Any) -> Any:
+def start_batch(cls: Any, /, switches: Any, **kwargs: Any) -> Any:
     started = STOCK["batchStartup"].__func__(cls, switches, **kwargs)
     for switch in switches:
         if getattr(switch, "cluster", None) and not isinstance(switch, BatonSwitch):

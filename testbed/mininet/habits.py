@@ -43,7 +43,7 @@ net.get('s3').start([])
 CLI(net)
 net.stop()
 """
-TIMING = "BatonCluster.__init__.__defaults__ = (None, {!r}, None)\n".format(LONG_LEASES)
+TIMING = f"BatonCluster.__init__.__defaults__ = (None, {LONG_LEASES!r}, None)\n"
 
 
 def try_names():
