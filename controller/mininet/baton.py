@@ -241,7 +241,7 @@ def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
     if switch.datapath == "user":
         BatonSwitch.disable_checksum_offload(switch)
     # Scripts with several controllers start each switch themselves, and ping at once.
-    if (shared := BatonCluster.shared) and switch.cluster is shared and shared.directory and not switch.batch:
+    if (shared := BatonCluster.shared) and shared.directory and switch.cluster is shared and not switch.batch:
         wait_for_owner(switch)
 
 
