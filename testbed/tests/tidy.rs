@@ -44,7 +44,7 @@ const DEPENDENCIES: [(&str, &str); 16] = [
     // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
     ("controller/lab", "openflow migration platform vswitch baton-node baton-pki baton-proto bytes
         clap csv futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
-        serde_norway tempfile thiserror tokio tokio-rustls toml"),
+        serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network migration balance consensus vswitch baton-pki baton-proto
         baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
