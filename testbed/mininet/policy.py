@@ -270,13 +270,14 @@ def try_growth():
     """Ten times the hosts cost at most ten times the flows."""
     with Net(Line(), LONG_LEASES) as net:
         counts = []
-        for hosts in (30, 300):
-            send = f"[s.send(bytes([255] * 6 + [2, 9, 0, 0, n >> 8, n & 255, 0x90, 0]) + bytes(50)) for n in range({hosts - 3})]"
+        # The switch's socket has no room for all frames at once.
+        for hosts in range(30, 301, 30):
+            send = f"[s.send(bytes([255] * 6 + [2, 9, 0, 0, n >> 8, n & 255, 0x90, 0]) + bytes(50)) for n in range({max(hosts - 33, 0)}, {hosts - 3})]"
             net["h1"].cmd(f"python3 -c 'from socket import *; s = socket(AF_PACKET, SOCK_RAW); s.bind((\"h1-eth0\", 0)); {send}'")
             wait_until("flows for all", lambda: all(ofctl("dump-flows", it.name).count("dl_dst=02:09") >= hosts - 3 for it in net.switches))  # noqa: B023
             counts.append(sum(flow_count(it.name) for it in net.switches))
-        assert counts[1] <= 10 * counts[0], counts
-        return {"flows": counts}
+        assert counts[-1] <= 10 * counts[0], counts
+        return {"flows": [counts[0], counts[-1]]}
 
 
 def install(cluster, file, names, count):
