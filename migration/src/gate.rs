@@ -154,6 +154,13 @@ impl<P> Gate<P> {
         self.held.drain(..count).map(|(packet, _)| packet).collect()
     }
 
+    /// Returns what came before `candidate`'s marker, once, and goes on holding it.
+    pub fn show_before(&mut self, candidate: NodeId) -> impl Iterator<Item = &P> {
+        let marked = self.marks.iter().position(|(marked, _)| *marked == candidate);
+        let count = marked.map_or(0, |place| self.marks.remove(place).1);
+        self.held.iter().take(count).map(|(packet, _)| packet)
+    }
+
     /// Decides what becomes of `packet`, which takes `bytes` bytes of memory.
     pub fn offer(&mut self, packet: P, bytes: usize) -> Verdict<P> {
         match self.mode {

@@ -7,10 +7,12 @@
 //! - [`ownership`] is the state that Raft replicates: nodes, switches, tokens, migrations.
 //! - [`protocol`] holds the hand-over protocols as tables; [`engine`] runs any of them for one party.
 //! - [`gate`] decides what becomes of a packet-in: processed, buffered, shadowed or discarded.
+//! - [`delivery`] lets a standby replay what a crashed owner has not answered.
 //! - [`seat`] is everything that one node decides at one switch, from those parts.
 //! - [`reconcile`] compares the role seen at the switch with the log, and repairs it.
 
 mod compat;
+pub mod delivery;
 pub mod engine;
 pub mod gate;
 pub mod ownership;

@@ -8,6 +8,7 @@
 //! |---|---|---|---|---|---|
 //! | `erc` | master to slave, slave to master | source | 13 | 8 | 5 |
 //! | `erc-early` | the same; the target answers before it is master | source | 13 | 8 | 3 |
+//! | `erc-precopy` | the same; the commit and the state come before the cut | source | 16 | 12 | 3 |
 //! | `erc-m2e-s2m` | master to equal, slave to master | source | 15 | 10 | 5 |
 //! | `erc-e2s-s2e` | equal to slave, slave to equal | target | 10 | 7 | 5 |
 //! | `erc-m2s-e2m` | master to slave, equal to master | target | 10 | 7 | 5 |
@@ -25,6 +26,7 @@ mod elasticon;
 mod erc;
 mod naive;
 mod name;
+mod precopy;
 mod variants;
 
 pub use crate::compat::protocol::*;
@@ -214,6 +216,7 @@ impl Protocol {
             Self::ElasticonFlowRemoved => &elasticon::FLOW_REMOVED,
             Self::Direct => &direct::TABLE,
             Self::Naive => &naive::TABLE,
+            Self::ErcPrecopy => &precopy::TABLE,
         }
     }
 }

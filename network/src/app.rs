@@ -97,6 +97,11 @@ pub trait App: Send {
     /// Handles a packet-in.
     fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out);
 
+    /// Handles a packet-in that the last owner has not answered. It may be seconds old.
+    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        self.packet_in(cx, packet, out);
+    }
+
     /// A port came, went or changed; `cx.ports` shows it already.
     fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out);
 
@@ -129,6 +134,16 @@ pub trait App: Send {
 
     /// Adopts the state of the switch's last owner.
     fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError>;
+
+    /// Returns what has changed since [`Self::export`] returned `copy`. Packet-ins wait while this is sent.
+    fn export_changes(&self, _copy: &[u8]) -> Vec<u8> {
+        self.export()
+    }
+
+    /// Applies such changes to the state that was imported last.
+    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
+        self.import(bytes)
+    }
 
     /// Another node owns the switch now.
     fn disowned(&mut self);

@@ -34,7 +34,7 @@ pub use hosts::directory::{
 pub use hosts::flapping::MacFlap;
 pub use hosts::state::ImportError;
 pub use hosts::transit::{MAX_PATHS, NoPath, Transit, next_ports, paths_between};
-pub use packet::ethernet::Station;
+pub use packet::ethernet::{Station, is_discovery};
 pub use policy::gateways::{
     GATEWAY_MAC, Gateway, MAX_GATEWAYS, MAX_ROUTES, NoRouting, Routing, StaticRoute,
 };

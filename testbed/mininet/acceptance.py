@@ -222,6 +222,7 @@ def run(net, cluster, arguments):
 PROGRAMME = [
     ("erc", "next"),
     ("erc-early", "next"),
+    ("erc-precopy", "next"),
     ("elasticon", "next"),
     ("direct", "next"),
     ("erc-m2e-s2m", "next"),

@@ -63,6 +63,7 @@ LIST
 at_a_time 1 <<LIST
 testbed/mininet/network.py silent_move mends
 testbed/mininet/policy.py protection
+testbed/mininet/delivery.py --times 3
 testbed/mininet/backbone.sh
 testbed/mininet/examples.sh
 env MININET_TLS=0 testbed/mininet/policy.py speed

@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
 use testbed::verbs::sim::{Options, Outcome, campaign};
 use worlds::sim::{self, Fault, Scenario};
@@ -30,6 +31,7 @@ short_and_full! {
     more_faults_at_once_lose_nothing_either,
     naive_loses_under_load_and_the_simulator_sees_it,
     a_changing_timing_never_allows_two_writers,
+    with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing,
 }
 
 fn run(options: Options) -> Outcome {
@@ -76,6 +78,20 @@ fn with_faults_everything_ends_and_no_node_drops_what_it_received(scale: u64) {
     assert!(outcome.tally.faults > 100 * scale, "hardly anything failed: {:?}", outcome.struck);
     let unseen: Vec<_> = outcome.struck.iter().filter(|(_, count)| **count == 0).collect();
     assert!(unseen.iter().all(|(fault, _)| *fault == "PowerCut"), "never struck: {unseen:?}");
+}
+
+fn with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing(scale: u64) {
+    let options = Options { runs: 20 * scale, power_cuts: true, ..Options::default() };
+    let without = run(options.clone()).tally;
+    assert!(without.lost > 0 && without.twice > 0, "{without:?}");
+    for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
+        let outcome = run(Options { delivery, ..options.clone() });
+        assert_faultless(&outcome);
+        // A gap excuses its run.
+        let tally = outcome.tally;
+        assert!(tally.replayed > 0 && tally.gaps * 5 < tally.faults, "{tally:?}");
+        assert_faultless(&run(Options { delivery, faults: 0, ..options.clone() }));
+    }
 }
 
 fn only(fault: Fault) -> Options {

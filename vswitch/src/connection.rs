@@ -11,13 +11,15 @@ pub struct ConnectionId(pub u64);
 pub(super) struct Connection {
     pub(super) end: SwitchEnd,
     pub(super) short_id: ShortId,
+    /// The messages of open bundles, each with its bundle.
+    pub(super) bundled: Vec<(u32, Frame)>,
 }
 
 impl Connection {
     /// Returns a connection that awaits the controller's hello, and the switch's own.
     pub(super) fn open(versions: &[Version]) -> (Self, Frame) {
         let (end, hello) = SwitchEnd::open(versions);
-        (Self { end, short_id: ShortId::UNDEFINED }, hello)
+        (Self { end, short_id: ShortId::UNDEFINED, bundled: Vec::new() }, hello)
     }
 
     /// Returns the message in the version agreed on.

@@ -20,6 +20,7 @@
 
 mod actions;
 mod buffers;
+mod bundles;
 mod compat;
 mod connection;
 mod counters;
@@ -334,6 +335,12 @@ impl Switch {
                 }
                 return Ok(());
             }
+            Message::BundleAdd(add) if !self.quirks.has_no_bundles => {
+                return self.add_to_bundle(from, xid, add);
+            }
+            Message::BundleControl(control) if !self.quirks.has_no_bundles => {
+                self.control_bundle(from, control, now, out)?
+            }
             Message::BarrierRequest => Message::BarrierReply,
             Message::RoleRequest(request) => self.change_role(from, request, out)?,
             Message::ShortId(id) if self.tells_controllers => {
@@ -458,6 +465,19 @@ impl Switch {
         if self.is_slave(id) { Err(ErrorCode::BAD_REQUEST_IS_SLAVE) } else { Ok(()) }
     }
 
+    fn check_flow_mod(&self, flow_mod: &FlowMod) -> Result<(), ErrorCode> {
+        actions::check(&flow_mod.instructions, &self.numbered)?;
+        if flow_mod.command == FlowModCommand::Add {
+            if flow_mod.table_id < self.quirks.first_table {
+                return Err(ErrorCode::FLOW_MOD_TABLE_ID);
+            }
+            if self.quirks.is_full && !self.flows.replaces(flow_mod) {
+                return Err(ErrorCode::FLOW_MOD_TABLE_FULL);
+            }
+        }
+        Ok(())
+    }
+
     fn flow_mod(
         &mut self,
         from: ConnectionId,
@@ -466,15 +486,7 @@ impl Switch {
         now: Duration,
         out: &mut Vec<Output>,
     ) -> Result<(), ErrorCode> {
-        actions::check(&flow_mod.instructions, &self.numbered)?;
-        if flow_mod.command == FlowModCommand::Add {
-            if flow_mod.table_id < self.quirks.first_table {
-                return Err(ErrorCode::FLOW_MOD_TABLE_ID);
-            }
-            if self.quirks.is_full && !self.flows.replaces(&flow_mod) {
-                return Err(ErrorCode::FLOW_MOD_TABLE_FULL);
-            }
-        }
+        self.check_flow_mod(&flow_mod)?;
         let removed = self.flows.apply(&flow_mod, version, now)?;
         let deletes =
             matches!(flow_mod.command, FlowModCommand::Delete | FlowModCommand::DeleteStrict);

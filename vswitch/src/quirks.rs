@@ -15,6 +15,8 @@ pub struct Quirks {
     pub refuses_markers: bool,
     /// Whether its tables have no room for a further flow; one that is there can be replaced.
     pub is_full: bool,
+    /// It knows no bundles.
+    pub has_no_bundles: bool,
     /// How many packets it keeps for controllers that ask for their first bytes only.
     pub buffers: u16,
 }

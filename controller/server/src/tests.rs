@@ -409,6 +409,9 @@ async fn a_switch_shows_the_seat_of_every_connected_node() {
         n_ports: 4,
         is_open_vswitch: false,
         probed: false,
+        delivery: Default::default(),
+        limitation: None,
+        is_in_step: false,
         guarantees: Guarantees { roles: true, generations: false, role_status: true },
     };
     let peer = "127.0.0.1:9".parse().unwrap();

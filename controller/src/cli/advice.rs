@@ -11,6 +11,9 @@ pub(super) fn on_protocol(protocol: Protocol) -> &'static str {
         Protocol::ErcEarly => {
             "like erc, but packet-ins wait less: the new owner answers two hops sooner, before it is MASTER"
         }
+        Protocol::ErcPrecopy => {
+            "for distant nodes, slow disks and much state: takes longer, but packet-ins wait for no commit"
+        }
         Protocol::ErcM2eS2m => {
             "like erc, but the old owner stays EQUAL as a hot peer, so that the switch can return soon"
         }

@@ -2,6 +2,7 @@
 
 mod audit;
 mod balance;
+mod cluster;
 mod connection;
 mod context;
 mod declared;
@@ -23,6 +24,7 @@ mod wait;
 
 pub(super) use audit::{AuditList, AuditVerb};
 pub(super) use balance::{BalanceOptions, BalanceVerb};
+pub(super) use cluster::ClusterVerb;
 pub(super) use connection::{Connect, ConnectionVerb};
 pub(super) use context::ContextVerb;
 pub(super) use declared::{
@@ -260,6 +262,9 @@ pub(super) enum Verb {
     /// Manage switches
     #[command(subcommand)]
     Switch(SwitchVerb),
+    /// Show and change the settings of the whole cluster
+    #[command(subcommand)]
+    Cluster(ClusterVerb),
     /// Show the hosts of the network
     #[command(subcommand)]
     Host(HostVerb),

@@ -37,6 +37,7 @@ mod placement;
 mod policy;
 mod ready;
 mod run;
+mod settings;
 mod snapshot;
 mod stats;
 mod status;
@@ -120,6 +121,7 @@ fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Resul
         Verb::Status { watch: true } => with(client, |it| status::watch(it, &common)),
         Verb::Top(args) => with(client, |it| top::top(it, &common, &args)),
         Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
+        Verb::Cluster(verb) => with(client, |it| settings::execute(it, &common, verb)),
         Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
         Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),
         Verb::Host(HostVerb::Forget(args)) => with(client, |it| hosts::forget(it, &common, args)),

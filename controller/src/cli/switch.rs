@@ -8,9 +8,9 @@ use super::out::{self, Format, list, or_dash};
 use super::{actor, footer, read_failure, request, table_request};
 use baton_node::config::{self, Named};
 use baton_proto::admin::{
-    Change, Counted, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchReply, ForgetSwitchRequest,
-    HistoryReply, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply, ListSwitchesRequest,
-    PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
+    Change, Counted, Delivery, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchReply,
+    ForgetSwitchRequest, HistoryReply, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply,
+    ListSwitchesRequest, PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
 };
 use baton_proto::client::Client;
 use migration::NodeId;
@@ -26,6 +26,10 @@ pub(super) async fn execute(
         SwitchVerb::Show { dpid, view } => show(client, common, dpid, view).await,
         SwitchVerb::History { dpid, view } => history(client, common, dpid, view).await,
         SwitchVerb::Dump { dpid, what } => dump(client, common, dpid, what).await,
+        SwitchVerb::Set { dpid, delivery, options } => {
+            let delivery = delivery.to_lowercase().parse().ok();
+            super::settings::set_switch(client, common, dpid, delivery, options).await
+        }
         SwitchVerb::Label(args) => label(client, common, args).await,
         SwitchVerb::Forget(args) => forget(client, common, args).await,
         SwitchVerb::Pin(SwitchPin { dpid, certificate, options }) => {
@@ -204,6 +208,7 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         or_dash(switch.pinned.as_ref().map(|name| format!("certificate {name}"))),
         or_dash(Some(&switch.forwarding).filter(|mode| !mode.is_empty())),
     );
+    text.insert_str(text.len() - 1, &reply.delivery.as_ref().map(delivery).unwrap_or_default());
     text.insert_str(text.len() - 1, &lacks(&reply.lacks));
     let header = [
         "NODE",
@@ -221,6 +226,16 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
     let sessions = reply.seats.iter().filter_map(|seat| seat.session.as_ref());
     text += &super::guests::table(sessions.filter_map(|session| session.guest.as_ref()));
     text + &footer(reply.answered_by, reply.applied, common)
+}
+
+fn delivery(Delivery { wanted, in_force, why, replayed, gaps }: &Delivery) -> String {
+    let less = if in_force == wanted { String::new() } else { format!(", not {wanted}: {why}") };
+    let counts = if replayed + gaps > 0 {
+        format!("replayed   {replayed}\ngaps       {gaps}\n")
+    } else {
+        String::new()
+    };
+    format!("delivery   {in_force}{less}\n{counts}")
 }
 
 /// Returns a line for each guarantee that the switch lacks.

@@ -292,6 +292,7 @@ mod tests {
         let expected = [
             (Protocol::Erc, 13, hops(2, 3, 3), 5),
             (Protocol::ErcEarly, 13, hops(2, 3, 3), 3),
+            (Protocol::ErcPrecopy, 16, hops(3, 5, 4), 3),
             (Protocol::ErcM2eS2m, 15, hops(3, 3, 4), 5),
             (Protocol::ErcE2sS2e, 10, hops(3, 2, 2), 5),
             (Protocol::ErcM2sE2m, 10, hops(2, 2, 3), 5),

@@ -44,6 +44,9 @@ impl Ownership {
         if candidates.is_empty() || candidates.len() > MAX_CANDIDATES || !distinct {
             return Err(Refusal::BadCandidates);
         }
+        if protocol.level() > self.level() {
+            return Err(Refusal::NeedsLevel { needs: protocol.level(), level: self.level() });
+        }
         let table = protocol.table();
         if table.probe == Probe::None && candidates.len() > 1 {
             return Err(Refusal::NoRace(protocol));
@@ -158,6 +161,7 @@ impl Entry<'_> {
             Op::DeclareExpiring { dpid, expects, changes, timeouts, reason: _ } => {
                 self.declare(dpid, expects, changes, timeouts)
             }
+            Op::Set { changes, reason: _ } => self.set(&changes),
             Op::Expire { dpid, flows } => self.expire(dpid, flows),
         }
     }

@@ -153,6 +153,11 @@ impl Op {
             },
             Self::SetPolicy { summary, reason, .. } => ("policy", summary.clone(), reason),
             Self::Protect(changes) => ("protect", format!("{} connections", changes.len()), ""),
+            Self::Set { changes, reason } => (
+                "set",
+                changes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
+                reason,
+            ),
             // Nodes ask these by themselves.
             Self::Stage(_) => ("stage", String::new(), ""),
             Self::Switching { dpid, .. } => ("switching", format!("switch {dpid}"), ""),

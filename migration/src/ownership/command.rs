@@ -276,6 +276,13 @@ pub enum Op {
         /// Its detours.
         detours: Arc<Detours>,
     },
+    /// Settings of the cluster are to change.
+    Set {
+        /// The changes.
+        changes: Vec<super::Setting>,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
 }
 
 /// A request to move a switch.
@@ -601,6 +608,11 @@ pub enum Refusal {
     /// The earlier pieces of a change are gone.
     #[error("too many large changes of the rules were made at once: ask again")]
     UploadLost,
+    /// The protocol cannot move every switch without loss.
+    #[error(
+        "{0} cannot be the protocol of drains and the balancer: take erc, erc-early or erc-precopy"
+    )]
+    NotForDrains(Protocol),
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -663,6 +675,7 @@ impl Refusal {
             | Self::TooManyGroups
             | Self::PolicyChanged { .. }
             | Self::UploadLost
+            | Self::NotForDrains(_)
             | Self::BadName(_) => Kind::Guard,
         }
     }

@@ -36,6 +36,7 @@ pub(super) struct Later {
     pub(super) uploads: Vec<super::policy::Upload>,
     pub(super) switching: BTreeSet<Dpid>,
     pub(super) protections: BTreeMap<String, super::Protection>,
+    pub(super) settings: super::ClusterSettings,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -77,6 +78,7 @@ const POLICY: u32 = 11;
 const UPLOADS: u32 = 12;
 const SWITCHING: u32 = 13;
 const PROTECTIONS: u32 = 14;
+const SETTINGS: u32 = 15;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -95,6 +97,7 @@ impl Later {
         put(&mut sections, UPLOADS, &self.uploads)?;
         put(&mut sections, SWITCHING, &self.switching)?;
         put(&mut sections, PROTECTIONS, &self.protections)?;
+        put(&mut sections, SETTINGS, &self.settings)?;
         Ok(sections)
     }
 
@@ -117,6 +120,7 @@ impl Later {
             uploads: take(&mut sections, UPLOADS)?,
             switching: take(&mut sections, SWITCHING)?,
             protections: take(&mut sections, PROTECTIONS)?,
+            settings: take(&mut sections, SETTINGS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -234,6 +238,7 @@ mod tests {
             .with::<network::PolicyChange>("policy-change")
             .with::<super::super::policy::Upload>("upload")
             .with::<super::super::Protection>("protection")
+            .with::<super::super::ClusterSettings>("settings")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

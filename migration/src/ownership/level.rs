@@ -9,7 +9,7 @@
 //!   its old program until the level is raised.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Op, Ownership, Refusal};
+use super::{Done, Op, Ownership, Protocol, Refusal};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -41,6 +41,13 @@ impl fmt::Display for Level {
     }
 }
 
+impl Protocol {
+    /// Returns the level from which on all nodes know it.
+    pub fn level(self) -> Level {
+        if self == Self::ErcPrecopy { Level::THIRD } else { Level::FIRST }
+    }
+}
+
 impl Op {
     /// Returns the level from which on this may be asked.
     pub fn level(&self) -> Level {
@@ -49,7 +56,6 @@ impl Op {
             | Self::Connected { .. }
             | Self::NodesDown { .. }
             | Self::Assign { .. }
-            | Self::Open(_)
             | Self::Commit { .. }
             | Self::Abort { .. }
             | Self::Finish { .. }
@@ -78,6 +84,8 @@ impl Op {
             Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
             Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
             Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,
+            Self::Set { .. } => Level::THIRD,
+            Self::Open(request) => request.protocol.level(),
             Self::Alarms(change) => change.level(),
         }
     }

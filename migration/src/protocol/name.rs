@@ -33,13 +33,16 @@ pub enum Protocol {
     Direct,
     /// Takes over without a hand-over, and loses answers: for comparison.
     Naive,
+    /// ERC that commits and copies the state before the cut. From the third level of the cluster on.
+    ErcPrecopy,
 }
 
 impl Protocol {
     /// Every protocol, in the order in which help texts list them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Erc,
         Self::ErcEarly,
+        Self::ErcPrecopy,
         Self::ErcM2eS2m,
         Self::ErcE2sS2e,
         Self::ErcM2sE2m,
@@ -55,6 +58,7 @@ impl Protocol {
         match self {
             Self::Erc => "erc",
             Self::ErcEarly => "erc-early",
+            Self::ErcPrecopy => "erc-precopy",
             Self::ErcM2eS2m => "erc-m2e-s2m",
             Self::ErcE2sS2e => "erc-e2s-s2e",
             Self::ErcM2sE2m => "erc-m2s-e2m",
@@ -64,6 +68,11 @@ impl Protocol {
             Self::Direct => "direct",
             Self::Naive => "naive",
         }
+    }
+
+    /// Returns whether the source goes on answering after it has sent the state, so that changes follow.
+    pub fn copies_early(self) -> bool {
+        self == Self::ErcPrecopy
     }
 
     /// Returns whether every packet-in is answered exactly once when nothing fails.

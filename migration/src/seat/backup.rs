@@ -22,12 +22,11 @@ impl<A: App> Seat<A> {
         self.drive(out, Event::Log(Standing::of(migration)));
     }
 
-    /// Sends `winner` what came before its marker.
+    /// Sends `winner` what came before its marker. This node keeps it too, because the winner may die as well.
     pub(super) fn tell_earlier(&mut self, out: &mut impl Io, winner: NodeId, id: MigrationId) {
-        let earlier = self.gate.take_before(winner);
+        let earlier: Vec<_> = self.gate.show_before(winner).filter_map(Held::message).collect();
         if !earlier.is_empty() {
-            let messages = earlier.iter().filter_map(Held::message);
-            self.tell_frames(out, winner, id, messages, Body::Earlier);
+            self.tell_frames(out, winner, id, earlier, Body::Earlier);
         }
     }
 
@@ -38,8 +37,11 @@ impl<A: App> Seat<A> {
         id: MigrationId,
         frames: Vec<Vec<u8>>,
     ) {
+        if Some(id) <= self.checkpoints.replayed_in {
+            return;
+        }
         let held = |message| match message {
-            Message::PacketIn(packet) => Some(Held::Packet(packet)),
+            Message::PacketIn(packet) => Some(Held::Packet(packet, None)),
             _ => None,
         };
         let packets: Vec<Held> = decode(out, id, frames).into_iter().filter_map(held).collect();

@@ -1,5 +1,6 @@
 //! The way out to the switch, for all that may change it: fence, the table of Baton's flows, what a version can say.
 
+use super::bundle::Bundles;
 use super::miss_flow::{self, MissFlow};
 use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
@@ -19,6 +20,7 @@ pub(super) struct Exit {
     pub(super) miss_flow: MissFlow,
     /// Messages that the fence has stopped.
     pub(super) fenced: u64,
+    pub(super) bundles: Bundles,
 }
 
 /// The same, while something is sent in one capacity.
@@ -40,6 +42,7 @@ impl Exit {
             has_guest,
             miss_flow: MissFlow::default(),
             fenced: 0,
+            bundles: Bundles::default(),
         }
     }
 
@@ -70,7 +73,12 @@ impl<O: Io> Sending<'_, O> {
                 Message::FlowMod(flow) if self.exit.version == Version::V1_0 => by_match(flow),
                 command => self.in_its_table(command),
             };
-            self.out.send_command(changed.as_ref().unwrap_or(command));
+            if self.exit.bundles.takes(command) {
+                let add = self.exit.bundles.add(changed.unwrap_or_else(|| command.clone()));
+                self.exit.bundles.added(self.out.send_command(&add));
+            } else {
+                self.out.send_command(changed.as_ref().unwrap_or(command));
+            }
             if let Message::FlowMod(flow) = command
                 && miss_flow::puts_miss(&self.exit.miss, flow)
             {

@@ -83,6 +83,7 @@ impl<A: App> Seat<A> {
             return;
         }
         match &reply.body {
+            MultipartReplyBody::Flow(flows) if self.hear_cursor(out, xid, flows) => {}
             MultipartReplyBody::Flow(flows) => {
                 let now = out.now();
                 self.exit.miss_flow.learn(xid, flows, &self.exit.miss, reply.has_more(), now);

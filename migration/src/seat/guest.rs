@@ -106,9 +106,7 @@ impl<A: App> Seat<A> {
 
     /// Makes copies of the packet-ins that `order` is about to leave to another node.
     pub(super) fn copy_dropped(&mut self, order: Order) {
-        self.heard.extend(self.gate.dropped_by(order).filter_map(|held| match held {
-            Held::Packet(packet) => Some(GuestPacket::Copy(packet.clone())),
-            Held::Marker(_) => None,
-        }));
+        let dropped = self.gate.dropped_by(order).filter_map(Held::packet);
+        self.heard.extend(dropped.cloned().map(GuestPacket::Copy));
     }
 }

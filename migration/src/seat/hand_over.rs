@@ -10,7 +10,7 @@ use crate::ownership::{AbortReason, Migration, Op, Protocol, State};
 use crate::protocol::Probe;
 use crate::reconcile::Wanted;
 use crate::{MigrationId, NodeId};
-use network::App;
+use network::{App, ImportError};
 use openflow::{ControllerStatus, ErrorCode, FlowRemoved, Frame, Message, Role, Xid};
 use std::time::Duration;
 
@@ -250,6 +250,9 @@ impl<A: App> Seat<A> {
     pub fn handle_peer(&mut self, out: &mut impl Io, message: HandOver) {
         let HandOver { dpid, migration: id, from, body } = message;
         let ours = self.party.as_ref().map(Party::id);
+        if body == Body::WantCheckpoint {
+            return self.want_checkpoint(out);
+        }
         if let Body::Start { terms, nonce } = body {
             return match &self.party {
                 // The log may have been quicker than the source.
@@ -334,6 +337,7 @@ impl<A: App> Seat<A> {
             | Body::Unplugged(_)
             | Body::Late(_)
             | Body::Guest(_)
+            | Body::WantCheckpoint
             | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
@@ -343,9 +347,16 @@ impl<A: App> Seat<A> {
             Body::LocalState { piece, last } => {
                 party.take_state(&piece);
                 if last {
-                    self.import(out, id);
+                    self.import(out, id, A::import);
                 }
                 last.then_some(PeerMessage::LocalState)
+            }
+            Body::Changes { piece, last } => {
+                party.take_state(&piece);
+                if last && !party.engine.has_all() {
+                    self.import(out, id, A::import_changes);
+                }
+                None
             }
             Body::Taken => Some(PeerMessage::Taken),
             Body::Nothing => Some(PeerMessage::Nothing),
@@ -361,17 +372,23 @@ impl<A: App> Seat<A> {
             Body::Rest(account) => {
                 let kept = party.take_over(account);
                 self.packet_ins += kept.len() as u64;
-                self.gate.take_over(kept.into_iter().map(Held::Packet).collect());
+                self.gate
+                    .take_over(kept.into_iter().map(|packet| Held::Packet(packet, None)).collect());
                 Some(PeerMessage::Rest)
             }
         }
     }
 
     /// Hands the application the state that has come in.
-    fn import(&mut self, out: &mut impl Io, id: MigrationId) {
+    fn import(
+        &mut self,
+        out: &mut impl Io,
+        id: MigrationId,
+        import: fn(&mut A, &[u8]) -> Result<(), ImportError>,
+    ) {
         let Some(party) = &mut self.party else { return };
         let state = party.finish_state();
-        if let Err(error) = self.app.import(&state) {
+        if let Err(error) = import(&mut self.app, &state) {
             // Addresses are learnt again from traffic: a hand-over does not fail for want of them.
             out.report(SeatEvent::Unreadable(id, &error));
         }
@@ -433,12 +450,22 @@ impl<A: App> Seat<A> {
         action.confirms() && !self.overdue.is_empty() && self.is_source()
     }
 
+    /// Returns whether `action` is a marker that must not be lost to the fence, because the migration can no longer be aborted.
+    pub(super) fn cuts_after_commit(&self, action: &engine::Action) -> bool {
+        let is_target =
+            |it: &Engine| it.side() == Side::Target && it.terms().protocol.copies_early();
+        matches!(action, engine::Action::SendMarker { .. })
+            && self.party.as_ref().is_some_and(|party| is_target(&party.engine))
+    }
+
     pub(super) fn is_source(&self) -> bool {
         self.party.as_ref().is_some_and(|party| party.engine.side() == Side::Source)
     }
 
     pub(super) fn carry_out(&mut self, out: &mut impl Io, action: engine::Action) {
-        if self.comes_too_early(&action) {
+        if self.comes_too_early(&action)
+            || (self.cuts_after_commit(&action) && !self.has_lease(out))
+        {
             return self.postponed.push(action);
         }
         out.report(SeatEvent::Step(&action));
@@ -485,13 +512,22 @@ impl<A: App> Seat<A> {
         let body = match message {
             PeerMessage::Start => Body::Start { terms: *party.engine.terms(), nonce: party.nonce },
             PeerMessage::Ready { .. } => Body::Ready { load: out.load() },
+            PeerMessage::LocalState if party.engine.terms().protocol.copies_early() => {
+                return self.tell_copy(out, to, id);
+            }
             PeerMessage::LocalState => return self.tell_state(out, to, id),
             PeerMessage::Earlier => return self.tell_earlier(out, to, id),
             PeerMessage::Taken => Body::Taken,
             PeerMessage::End => {
                 // Another controller may have taken the switch before all answers were there: the target sends them again.
                 let refused = party.refused.clone();
-                if !party.state_told || !refused.is_empty() {
+                if let Some(copy) = &party.copy {
+                    let changes = self.app.export_changes(copy);
+                    self.tell_pieces(out, to, id, &changes, |piece, last| Body::Changes {
+                        piece,
+                        last,
+                    });
+                } else if !party.state_told || !refused.is_empty() {
                     self.tell_state(out, to, id);
                 }
                 if !refused.is_empty() {
@@ -516,12 +552,32 @@ impl<A: App> Seat<A> {
         if let Some(party) = &mut self.party {
             party.state_told = true;
         }
-        let state = self.app.export();
-        let mut rest = state.as_slice();
+        self.tell_pieces(out, to, id, &self.app.export(), |piece, last| Body::LocalState {
+            piece,
+            last,
+        });
+    }
+
+    /// Sends the state that later changes refer to. If it was lost, the same is sent again.
+    fn tell_copy(&mut self, out: &mut impl Io, to: NodeId, id: MigrationId) {
+        let Some(party) = &mut self.party else { return };
+        party.copy.get_or_insert_with(|| self.app.export());
+        let copy = self.party.as_ref().and_then(|party| party.copy.as_deref()).unwrap_or_default();
+        self.tell_pieces(out, to, id, copy, |piece, last| Body::LocalState { piece, last });
+    }
+
+    fn tell_pieces(
+        &self,
+        out: &mut impl Io,
+        to: NodeId,
+        id: MigrationId,
+        mut rest: &[u8],
+        body: fn(Vec<u8>, bool) -> Body,
+    ) {
         loop {
             let (piece, after) = rest.split_at(rest.len().min(CHUNK));
             let last = after.is_empty();
-            self.tell(out, to, id, Body::LocalState { piece: piece.to_vec(), last });
+            self.tell(out, to, id, body(piece.to_vec(), last));
             if last {
                 return;
             }
@@ -586,7 +642,7 @@ impl<A: App> Seat<A> {
         let (id, me) = (party.id(), out.me());
         let op = match proposal {
             Proposal::Commit { winner } => Op::Commit { id, token: party.engine.token(), winner },
-            // A lapsed lease has stopped the release: nothing is done yet.
+            // A lapsed lease or a replay has stopped the release: nothing is done yet.
             Proposal::Finish if self.suspended.is_some() => return,
             Proposal::Finish => Op::Finish { id, winner: me, report: party.report.clone() },
             Proposal::Abort(reason) => Op::Abort { id, reason },
@@ -598,6 +654,9 @@ impl<A: App> Seat<A> {
     fn leave(&mut self, out: &mut impl Io, outcome: Outcome) {
         let Some(party) = self.party.take() else { return };
         self.postponed.clear();
+        if !party.refused.is_empty() && self.gate.mode() != Mode::Process {
+            self.checkpoints.copies.doubt_own();
+        }
         let (record, owner) = (self.log.ours.as_ref(), self.log.owner);
         out.report(SeatEvent::Left { party: &party, outcome, record, owner });
         out.give_place_back();

@@ -2,6 +2,7 @@
 
 use super::meter::MeterChange;
 use super::{Guarantees, HandOver, Party};
+use crate::delivery::{Delivery, Gap, Limitation};
 use crate::engine::{self, Engine, Outcome};
 use crate::gate::{Mode, Order};
 use crate::ownership::{Migration, Op, Ownership};
@@ -136,7 +137,7 @@ pub enum Timer {
     Look,
     /// The log should tell of a marker's migration by now.
     Early,
-    /// Time to see whether the lease has come back.
+    /// Time to see whether the lease has come back, or a replay can begin.
     Lease,
 }
 
@@ -164,6 +165,12 @@ pub struct SwitchStatus {
     pub probed: bool,
     /// Whether the switch has described itself as Open vSwitch.
     pub is_open_vswitch: bool,
+    /// The delivery that this session can give.
+    pub delivery: Delivery,
+    /// Why that is less than the settings ask for.
+    pub limitation: Option<Limitation>,
+    /// Whether this node knows which packet-ins are answered.
+    pub is_in_step: bool,
     /// What the switch has shown to keep.
     pub guarantees: Guarantees,
 }
@@ -201,6 +208,10 @@ pub enum SeatEvent<'a> {
         /// How many were held.
         held: usize,
     },
+    /// A take-over replays so many packet-ins.
+    Replayed(usize),
+    /// Packet-ins may be lost or repeated in spite of the settings.
+    Gap(Gap),
     /// The fence has kept a message of this type from the switch.
     Fenced(&'static str),
     /// This node has become a party of a migration.

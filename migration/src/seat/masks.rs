@@ -2,11 +2,11 @@
 
 use openflow::{AsyncConfig, AsyncKind, PacketInReason, Version};
 
-/// Returns the masks that every session sets, once.
+/// Returns the masks that a session sets.
 ///
 /// A standby hears of ports and of flows that are gone, so that it knows them when it takes over, and so
-/// that `FLOW_REMOVED` is not lost when masters change quickly. A standby with a guest hears packet-ins too.
-pub(super) fn masks(version: Version, has_guest: bool) -> AsyncConfig {
+/// that `FLOW_REMOVED` is not lost when masters change quickly. A standby that keeps copies, or has a guest, hears packet-ins too.
+pub(super) fn masks(version: Version, wants_copies: bool) -> AsyncConfig {
     let packet_ins =
         [PacketInReason::TABLE_MISS, PacketInReason::APPLY_ACTION, PacketInReason::INVALID_TTL];
     let newer = [PacketInReason::ACTION_SET, PacketInReason::GROUP, PacketInReason::PACKET_OUT];
@@ -17,7 +17,7 @@ pub(super) fn masks(version: Version, has_guest: bool) -> AsyncConfig {
     let later = if version >= Version::V1_4 { LATER_REMOVED_REASONS } else { 0 };
     let removed = ALL_REMOVED_REASONS | later;
     let config = AsyncConfig::default()
-        .with(AsyncKind::PACKET_IN_SLAVE, if has_guest { packet_in } else { 0 })
+        .with(AsyncKind::PACKET_IN_SLAVE, if wants_copies { packet_in } else { 0 })
         .with(AsyncKind::PACKET_IN_MASTER, packet_in)
         .with(AsyncKind::PORT_STATUS_SLAVE, ALL_PORT_REASONS)
         .with(AsyncKind::PORT_STATUS_MASTER, ALL_PORT_REASONS)

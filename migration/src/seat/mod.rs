@@ -9,6 +9,7 @@
 //!                  │ roles      has the switch agree with the log          │
 //!                  │ flows      the flow and the meter that Baton needs    │
 //!                  │ declared   flows, groups and meters that users want   │
+//!                  │ replay     answers what a crashed owner has not       │
 //!                  │ guest      another controller answers packet-ins      │
 //!                  └───────────────────────────────────────────────────────┘
 //! ```
@@ -20,6 +21,8 @@
 //! run this code, with any [`App`].
 
 mod backup;
+mod bundle;
+mod checkpoints;
 mod declared;
 mod exit;
 mod fence;
@@ -37,6 +40,7 @@ mod objections;
 mod packets;
 mod party;
 mod refused;
+mod replay;
 mod rest;
 mod roles;
 mod state_key;
@@ -54,11 +58,13 @@ pub use party::Party;
 pub use state_key::StateKey;
 pub use wire::{Account, Body, HandOver, WireError};
 
+use crate::delivery::{Delivery, Name, Stamp};
 use crate::engine::{self, SwitchEvent};
 use crate::gate::{Gate, Limit, Mode, Order};
 use crate::ownership::Ownership;
 use crate::reconcile::{self, Reconciler, Wanted};
 use crate::{MigrationId, Token};
+use checkpoints::Checkpoints;
 use exit::Exit;
 use masks::masks;
 use meter::Meter;
@@ -80,7 +86,8 @@ pub struct Seat<A> {
     may_meter: bool,
     status: SwitchStatus,
     gate: Gate<Held>,
-    /// What to do with the gate once the lease is back: this node may process, but for that.
+    checkpoints: Checkpoints,
+    /// What to do with the gate once the lease is back, or a replay can begin: this node may process, but for that.
     suspended: Option<Order>,
     party: Option<Party>,
     /// The migration that was running when this session began: an earlier session may have taken part in it.
@@ -96,7 +103,7 @@ pub struct Seat<A> {
     words: Vec<HandOver>,
     /// What this node is to answer before its cut, once the lease is back.
     overdue: VecDeque<Held>,
-    /// What a source asks of the switch once it has answered that.
+    /// What a source asks of the switch once it has answered that, and a marker that waits for the lease.
     postponed: Vec<engine::Action>,
     /// What the switch had refused another party, to be sent before what is released once the lease is back.
     unsent: Vec<Message>,
@@ -153,8 +160,10 @@ pub struct Settings {
 /// What is held back, in the switch's order.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 enum Held {
-    /// A packet-in.
-    Packet(PacketIn),
+    /// A packet-in, with its place in the stream if standbys keep copies.
+    Packet(PacketIn, Option<Stamp>),
+    /// A packet-in that the last owner has not answered.
+    Copy(PacketIn, Stamp),
     /// A marker whose time has not come: of a migration that is not in this node's log yet, or without a lease.
     /// What comes after it may be another's.
     Marker(Marker),
@@ -163,8 +172,20 @@ enum Held {
 impl Held {
     /// Returns the message by which a packet-in is handed to another node.
     fn message(&self) -> Option<Message> {
+        self.packet().cloned().map(Message::PacketIn)
+    }
+
+    fn packet(&self) -> Option<&PacketIn> {
         match self {
-            Self::Packet(packet) => Some(Message::PacketIn(packet.clone())),
+            Self::Packet(packet, _) | Self::Copy(packet, _) => Some(packet),
+            Self::Marker(_) => None,
+        }
+    }
+
+    fn stamp(&self) -> Option<Stamp> {
+        match *self {
+            Self::Packet(_, stamp) => stamp,
+            Self::Copy(_, stamp) => Some(stamp),
             Self::Marker(_) => None,
         }
     }
@@ -189,6 +210,7 @@ impl<A: App> Seat<A> {
             may_meter: settings.may_meter && !settings.has_guest && info.version >= Version::V1_3,
             status,
             gate: Gate::new(settings.held),
+            checkpoints: Checkpoints::new(settings.held, Name::first(out.me(), out.unix_us())),
             suspended: None,
             party: None,
             began_in,
@@ -222,7 +244,7 @@ impl<A: App> Seat<A> {
             metered_since: None,
         };
         // A standby hears what a later owner must know: ports, and flows that are gone.
-        out.send(&Message::SetAsync(masks(info.version, settings.has_guest)));
+        out.send(&seat.async_masks());
         seat.ask_description(out);
         seat.follow_log(out);
         out.set_timer(Timer::Look, LOOK_EVERY);
@@ -288,6 +310,7 @@ impl<A: App> Seat<A> {
         self.log = out.read(|state| LogView::of(state, self.dpid, ours));
         let owns = self.log.owner == Some(out.me());
         self.stood_by |= !owns;
+        self.follow_delivery(out);
         self.follow_declared(out);
         out.report(SeatEvent::Owns(owns.then_some(self.log.token)));
         if let Some(migration) = self.log.ours.clone() {
@@ -340,13 +363,19 @@ impl<A: App> Seat<A> {
         out.report(SeatEvent::Disowned);
     }
 
-    /// Takes in one message from the switch.
+    /// Takes in one message from the switch. [`Self::flush`] must follow each run of them.
     pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
+        if let Message::PacketIn(packet) = &frame.message {
+            self.wake(out);
+            return self.handle_packet_in(out, packet);
+        }
+        if let Message::BundleControl(_) = frame.message
+            && self.exit.bundles.settle(frame.xid).is_some()
+        {
+            return;
+        }
+        self.flush(out);
         match &frame.message {
-            Message::PacketIn(packet) => {
-                self.wake(out);
-                return self.handle_packet_in(out, packet);
-            }
             message if self.app.reply(frame.xid, message, out.now()) => self.advance_app(out),
             Message::RoleReply(reply) => {
                 self.handle_role(out, frame.xid, reply.role, reply.generation_id);
@@ -398,7 +427,9 @@ impl<A: App> Seat<A> {
 
     fn handle_error(&mut self, out: &mut impl Io, xid: Xid, error: &ErrorMessage) {
         let code = error.code;
-        if self.is_refused_barrier(out, xid, code)
+        if self.handle_commit_refused(out, xid, code)
+            || self.hear_cursor(out, xid, &[])
+            || self.is_refused_barrier(out, xid, code)
             || self.handle_role_refused(out, xid, code)
             || self.handle_marker_refused(out, xid, code)
             || self.exit.miss_flow.is_question(xid)
@@ -406,7 +437,7 @@ impl<A: App> Seat<A> {
         {
             return;
         }
-        let Some(command) = out.take_back(xid) else {
+        let Some(command) = out.take_back(xid).map(bundle::unwrap) else {
             return out.report(SeatEvent::Refused(Refused::Other, code));
         };
         if self.handle_flow_refused(out, &command, code) {
@@ -429,6 +460,7 @@ impl<A: App> Seat<A> {
             Timer::Early => self.forget_early(out),
             Timer::Look => {
                 self.reconcile(out, reconcile::Event::Tick);
+                self.ask_for_checkpoint(out);
                 if self.party.is_none() {
                     out.forget_commands();
                     // What it told another node or the log of a migration may have been lost.
@@ -450,6 +482,7 @@ impl<A: App> Seat<A> {
             self.forget_meter(out);
             self.forget_flows(out);
         } else if out.has_lease() {
+            self.send_due_checkpoint(out);
             for stations in unplugged {
                 self.with_app(out, |app, cx, commands| app.unplugged(cx, &stations, commands));
             }
@@ -494,6 +527,9 @@ impl SwitchStatus {
             n_ports: info.ports.len(),
             probed: false,
             is_open_vswitch: false,
+            delivery: Delivery::BestEffort,
+            limitation: None,
+            is_in_step: false,
             guarantees: Guarantees {
                 roles: true,
                 generations: info.version > Version::V1_0,

@@ -5,6 +5,7 @@ use super::{
     Disposition, Forger, GuestPacket, Held, Io, Marker, Party, Reading, Right, Seat, SeatEvent,
     Timer,
 };
+use crate::delivery::{Checkpoint, Stamp};
 use crate::engine::{self, Side};
 use crate::gate::{Mode, Order, Verdict};
 use network::{App, Context, Out};
@@ -16,12 +17,19 @@ use std::time::Duration;
 const LEASE_EVERY: Duration = Duration::from_millis(10);
 
 /// Bytes that a held packet-in takes besides its data.
-const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
+pub(super) const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
 
 impl<A: App> Seat<A> {
     pub(super) fn handle_packet_in(&mut self, out: &mut impl Io, packet: &PacketIn) {
+        if let Some(checkpoint) = Checkpoint::read(packet) {
+            return self.handle_checkpoint(out, checkpoint);
+        }
         if self.exit.has_guest && self.overhear(packet) {
             return;
+        }
+        let stamp = self.stamp(packet);
+        if self.hears_copies() {
+            return self.keep_copy(out, packet, stamp);
         }
         let reading = Marker::read(packet);
         if self.gate.mode() == Mode::Process && !out.had_lease() {
@@ -30,6 +38,7 @@ impl<A: App> Seat<A> {
         match reading {
             Reading::Ordinary => {}
             Reading::Marker(marker) => {
+                self.flush(out);
                 self.handle_marker(out, marker);
                 return out.look_at_clock();
             }
@@ -40,14 +49,16 @@ impl<A: App> Seat<A> {
         // What the gate would let through is not copied.
         if self.gate.mode() == Mode::Process {
             out.report(SeatEvent::Heard(Disposition::Processed));
-            if !self.process(out, packet) {
+            if !self.process(out, packet, stamp, A::packet_in) {
                 // The fence has stopped it.
-                self.hold_again(out, [Held::Packet(packet.clone())]);
+                self.keep_copy(out, packet, stamp);
+                self.hold_again(out, [Held::Packet(packet.clone(), stamp)]);
             }
             return;
         }
+        self.keep_copy(out, packet, stamp);
         let bytes = packet.data.len() + PACKET_OVERHEAD;
-        let disposition = match self.gate.offer(Held::Packet(packet.clone()), bytes) {
+        let disposition = match self.gate.offer(Held::Packet(packet.clone(), stamp), bytes) {
             Verdict::Process(_) => Disposition::Processed,
             Verdict::Held => Disposition::Held,
             Verdict::Discarded(_) => Disposition::Discarded,
@@ -60,28 +71,44 @@ impl<A: App> Seat<A> {
     }
 
     /// Has the application answer a packet-in; returns whether the fence let all of the answer through.
-    fn process(&mut self, out: &mut impl Io, packet: &PacketIn) -> bool {
+    fn process(
+        &mut self,
+        out: &mut impl Io,
+        packet: &PacketIn,
+        stamp: Option<Stamp>,
+        answer: impl FnOnce(&mut A, &Context<'_>, &PacketIn, &mut dyn Out),
+    ) -> bool {
         let fenced = self.exit.fenced;
         if self.exit.has_guest {
             self.heard.push(GuestPacket::Own(packet.clone()));
         } else {
-            self.with_app_now(out, |app, cx, commands| app.packet_in(cx, packet, commands));
+            self.exit.bundles.is_filling = self.checkpoints.bundles();
+            self.with_app_now(out, |app, cx, commands| answer(app, cx, packet, commands));
+            self.exit.bundles.is_filling = false;
         }
         out.report(SeatEvent::Processed);
-        self.exit.fenced == fenced
+        let has_passed = self.exit.fenced == fenced;
+        if has_passed {
+            self.note_answer(out, stamp);
+        }
+        has_passed
     }
 
     /// As [`Self::process`], for what was held back.
     fn process_held(&mut self, out: &mut impl Io, held: &Held) -> bool {
-        let packet = match held {
-            Held::Packet(packet) => packet,
+        // A bundle is filled and committed at one reading of the clock.
+        if !self.exit.bundles.is_open() {
+            out.look_at_clock();
+        }
+        match held {
+            _ if held.stamp().is_some_and(|it| self.checkpoints.copies.is_answered(it)) => true,
+            Held::Packet(packet, stamp) => self.process(out, packet, *stamp, A::packet_in),
+            Held::Copy(packet, stamp) => self.process(out, packet, Some(*stamp), A::replay),
             Held::Marker(marker) => {
                 self.passed_marker = Some(*marker);
-                return true;
+                true
             }
-        };
-        out.look_at_clock();
-        self.process(out, packet)
+        }
     }
 
     /// Processes packet-ins as far as the lease goes, which may lapse at any instruction; returns the rest.
@@ -96,6 +123,7 @@ impl<A: App> Seat<A> {
                 break;
             }
         }
+        self.flush(out);
         packets
     }
 
@@ -138,13 +166,15 @@ impl<A: App> Seat<A> {
         }
         if self.overdue.is_empty() {
             for action in std::mem::take(&mut self.postponed) {
-                if self.is_source() {
+                if self.is_source() || self.cuts_after_commit(&action) {
                     self.carry_out(out, action);
                 }
             }
         }
         if let Some(order) = self.suspended.take() {
-            out.report(SeatEvent::LeaseBack(self.gate.held()));
+            if self.checkpoints.recovery.is_none() {
+                out.report(SeatEvent::LeaseBack(self.gate.held()));
+            }
             self.order(out, order);
             // A migration that opened meanwhile waits for this, and the end of one that this node has won.
             if self.party.is_none() {
@@ -158,10 +188,15 @@ impl<A: App> Seat<A> {
     /// Changes what becomes of packet-ins, and processes what is let go.
     pub(super) fn order(&mut self, out: &mut impl Io, order: Order) {
         let releases = matches!(order, Order::Release | Order::ReleaseAll);
+        self.send_due_checkpoint(out);
         if releases && !out.has_lease() {
             // The party may be over by the time that the lease is back.
             self.unsent.extend(self.party.iter_mut().flat_map(|party| party.refused.drain(..)));
             return self.await_lease(out, order);
+        }
+        let replays = self.needs_replay(order) || (releases && self.checkpoints.recovery.is_some());
+        if replays && self.awaits_switch(out, order) {
+            return;
         }
         self.suspended = None;
         let held = self.gate.held();
@@ -173,6 +208,7 @@ impl<A: App> Seat<A> {
         self.show(out, |status| status.gate = mode);
         out.report(SeatEvent::Gate { order, released: released.len(), held });
         if !releases {
+            self.checkpoints.recovery = None;
             return self.answer_before_the_cut(out, released);
         }
         self.wake(out);
@@ -181,6 +217,17 @@ impl<A: App> Seat<A> {
             refused.append(&mut party.refused);
             if party.engine.side() != Side::Source {
                 party.report.buffered = released.len() as u64;
+            }
+        }
+        // It came before all that is held.
+        let mut unanswered = std::mem::take(&mut self.overdue);
+        unanswered.extend(released);
+        if replays && let Some(replay) = self.replay(out, &unanswered) {
+            unanswered = replay;
+            // The replay answers anew what the switch has refused another node.
+            let is_own = self.checkpoints.copies.own_position().is_some();
+            if !is_own || self.party.as_ref().is_some_and(Party::has_rest) {
+                refused.clear();
             }
         }
         // What the switch refused was answered before all that is held.
@@ -197,10 +244,8 @@ impl<A: App> Seat<A> {
             self.forget_meter(out);
             self.furnish(out);
         }
-        // It came before all that is held.
-        let mut overdue = std::mem::take(&mut self.overdue);
-        overdue.extend(released);
-        self.pass_all(out, overdue);
+        self.pass_all(out, unanswered);
+        self.send_due_checkpoint(out);
     }
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker
@@ -208,6 +253,7 @@ impl<A: App> Seat<A> {
     pub(super) fn pass_all(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
         while let Some(held) = released.pop_front() {
             if let Held::Marker(marker) = held {
+                self.flush(out);
                 self.handle_marker(out, marker);
             } else if self.gate.mode() != Mode::Process {
                 // A release let it in already: it is within the bounds.
@@ -217,6 +263,7 @@ impl<A: App> Seat<A> {
                 return self.hold_again(out, released);
             }
         }
+        self.flush(out);
     }
 
     /// Holds back what the fence has stopped, before all that comes, until the lease is back.

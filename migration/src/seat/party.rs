@@ -27,6 +27,10 @@ pub struct Party {
     kept: (Vec<PacketIn>, Vec<Message>),
     /// Whether the application's state is on its way to the target.
     pub(super) state_told: bool,
+    /// That state, if changes are to follow.
+    pub(super) copy: Option<Vec<u8>>,
+    /// Whether another party has handed over packet-ins that it could not finish.
+    has_rest: bool,
     me: NodeId,
     /// The application's state, as far as it has come.
     state: Vec<u8>,
@@ -46,6 +50,8 @@ impl Party {
             refused: Vec::new(),
             kept: (Vec::new(), Vec::new()),
             state_told: false,
+            copy: None,
+            has_rest: false,
             me,
             state: Vec::new(),
         }
@@ -117,7 +123,7 @@ impl Party {
 
     /// Returns the application's state, now that all of it has come.
     pub(super) fn finish_state(&mut self) -> Vec<u8> {
-        self.report.state_bytes = self.state.len() as u64;
+        self.report.state_bytes = self.report.state_bytes.max(self.state.len() as u64);
         std::mem::take(&mut self.state)
     }
 
@@ -137,8 +143,13 @@ impl Party {
             return Vec::new();
         }
         self.take_account(account);
+        self.has_rest = !packets.is_empty() || !commands.is_empty();
         self.refused.extend(commands);
         packets
+    }
+
+    pub(super) fn has_rest(&self) -> bool {
+        self.has_rest
     }
 
     /// Takes in the source's part of the report.

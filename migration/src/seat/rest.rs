@@ -36,6 +36,7 @@ impl<A: App> Seat<A> {
     pub(super) fn is_calm(&self, out: &impl Io) -> bool {
         self.gate.mode() == Mode::Process
             && self.party.is_none()
+            && !self.checkpoints.is_due()
             && (self.exit.has_guest || self.app.is_calm())
             && self.declared.is_owner()
             && self.declared.is_idle_at(out.now() + REST)

@@ -3,7 +3,7 @@
 //! A switch may have no roles, or answer as if it had. Then the log and the lease decide alone who serves it, and a
 //! hand-over's requests for a role count as granted once all that was sent before them has taken effect.
 
-use super::{Guarantees, Io, Refused, Seat, SeatEvent, masks};
+use super::{Guarantees, Io, Refused, Seat, SeatEvent};
 use crate::Token;
 use crate::engine::{self, SwitchEvent};
 use crate::gate::{Mode, Order};
@@ -121,7 +121,7 @@ impl<A: App> Seat<A> {
                 }
                 reconcile::Action::Restarted => {
                     out.report(SeatEvent::SwitchRestarted);
-                    out.send(&Message::SetAsync(masks(self.exit.version, self.exit.has_guest)));
+                    out.send(&self.async_masks());
                     self.forget_meter(out);
                     if self.gate.mode() == Mode::Process {
                         self.furnish(out);
@@ -173,7 +173,11 @@ impl<A: App> Seat<A> {
             generations: support.generations && self.exit.version > Version::V1_0,
             role_status: self.tells_role_status,
         };
+        let had_roles = self.status.guarantees.roles;
         self.show(out, |status| status.guarantees = guarantees);
+        if had_roles != guarantees.roles {
+            self.follow_delivery(out);
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! What the log says of one switch.
 
+use crate::delivery::Delivery;
 use crate::ownership::{Level, Migration, Ownership};
 use crate::{MigrationId, NodeId, Token};
 use openflow::Dpid;
@@ -13,6 +14,7 @@ pub(super) struct LogView {
     /// Whether the owner is up and connected.
     pub(super) is_served: bool,
     pub(super) token: Token,
+    pub(super) delivery: Delivery,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
     /// Whether an owner has probed the ports.
@@ -34,6 +36,7 @@ impl LogView {
         Self {
             level: state.level(),
             owner,
+            delivery: state.settings().delivery_of(dpid),
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),

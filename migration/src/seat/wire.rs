@@ -69,6 +69,16 @@ pub enum Body {
     /// Backup to winner: packet-ins that came before the winner's marker, each an OpenFlow message. From the third level of
     /// the cluster on.
     Earlier(Vec<Vec<u8>>),
+    /// Source to target: a piece of what has changed in the application's state since it was sent. From the third level of the
+    /// cluster on.
+    Changes {
+        /// The bytes.
+        piece: Vec<u8>,
+        /// Whether it is the last one.
+        last: bool,
+    },
+    /// Standby to owner, outside of migrations: send a checkpoint, so that I get in step. From the third level of the cluster on.
+    WantCheckpoint,
 }
 
 /// The source's part of a migration's report.

@@ -16,13 +16,15 @@ pub fn is_declared(cookie: u64) -> bool {
 
 /// Returns whether a flow with this cookie is one of Baton's own, such as those of the learning bridge.
 pub fn is_batons(cookie: u64) -> bool {
-    cookie >> 24 == BATON || cookie & MASK == PIPELINE
+    cookie >> 24 == BATON || [PIPELINE, CURSOR].contains(&(cookie & MASK))
 }
 
 /// The prefix of all cookies of declared flows.
 pub const FLOW: u64 = 0xba01 << 48;
 /// The prefix of all cookies of the [pipeline](crate::pipeline).
 pub const PIPELINE: u64 = 0xba02 << 48;
+/// The prefix of the cookie of the flow that records the last answered packet-in.
+pub const CURSOR: u64 = 0xba03 << 48;
 /// The mask of these prefixes.
 pub const MASK: u64 = 0xffff << 48;
 /// "baton", which Baton's own cookies start with.

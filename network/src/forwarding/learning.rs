@@ -30,7 +30,7 @@ impl Forwarding {
         out: &mut dyn Out,
     ) -> Learnt {
         let (station, is_edge) = (header.from(), self.is_edge(port));
-        if self.view.has_paths && !is_edge {
+        if (self.view.has_paths && !is_edge) || self.is_outdated(cx, header, port) {
             return Learnt::Known;
         }
         let learnt = self.hosts.learn(station, port, self.now);
@@ -54,6 +54,14 @@ impl Forwarding {
             }
         }
         learnt
+    }
+
+    /// Returns whether a replayed frame shows its sender at another place than the cluster knows: the host may have moved since.
+    pub(super) fn is_outdated(&self, cx: &Context<'_>, header: &Header, port: PortNo) -> bool {
+        let place = || cx.directory?.place_of(header.from());
+        self.is_replay
+            && self.is_edge(port)
+            && place().is_some_and(|it| (it.dpid, it.port) != (cx.dpid, port))
     }
 
     /// Reports a host at this switch, if the cluster's record needs an update.

@@ -111,6 +111,8 @@ pub struct Forwarding {
     term: Option<Term>,
     /// The last owner's state, kept until a call supplies the time and the ports.
     inherited: Option<State>,
+    /// Whether the packet-in at hand is replayed.
+    is_replay: bool,
     /// Until when there may be flows that an earlier owner has left.
     stale_flows_until: Duration,
     now: Duration,
@@ -155,6 +157,7 @@ impl Forwarding {
             guard: LoopGuard::new(seed),
             term: None,
             inherited: None,
+            is_replay: false,
             stale_flows_until: Duration::ZERO,
             now: Duration::ZERO,
             aged_at: Duration::ZERO,
@@ -204,6 +207,12 @@ impl App for Forwarding {
         if self.pipeline.is_switched() {
             self.keep_pipeline(cx, out);
         }
+    }
+
+    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        self.is_replay = true;
+        self.packet_in(cx, packet, out);
+        self.is_replay = false;
     }
 
     fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
@@ -299,12 +308,18 @@ impl App for Forwarding {
     }
 
     fn export(&self) -> Vec<u8> {
-        // The switch migrates again before any event arrived.
-        if let Some(inherited) = &self.inherited {
-            return inherited.write();
-        }
-        let View { digest, has_segments, .. } = self.view;
-        State::new(self.has_probed(), digest, &self.hosts, self.now, has_segments).write()
+        self.state().write()
+    }
+
+    fn export_changes(&self, copy: &[u8]) -> Vec<u8> {
+        State::read(copy)
+            .map_or_else(|_| self.export(), |copy| self.state().changes_since(&copy).write())
+    }
+
+    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
+        let changes = State::read(bytes)?;
+        self.inherited = self.inherited.take().map(|copy| copy.with_changes(changes));
+        Ok(())
     }
 
     fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
@@ -479,6 +494,10 @@ impl Forwarding {
         self.learn(cx, &header, in_port, arp, out);
         match way? {
             Egress::Flow(port) if port == in_port => Err(DropReason::Hairpin),
+            // Without a flow, the host's next frame tells where it is.
+            Egress::Flow(port) if self.is_outdated(cx, &header, in_port) => {
+                self.forward_once(cx, &header, packet, in_port, port, out)
+            }
             Egress::Flow(port) => {
                 let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
                 self.stats.forwarded += 1;
@@ -495,6 +514,13 @@ impl Forwarding {
             Egress::Unknown if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
             Egress::Unknown => self.flood(cx, &header, packet, in_port, out),
         }
+    }
+
+    fn state(&self) -> State {
+        let View { digest, has_segments, .. } = self.view;
+        // The switch may migrate again before any event has arrived.
+        let own = || State::new(self.has_probed(), digest, &self.hosts, self.now, has_segments);
+        self.inherited.clone().unwrap_or_else(own)
     }
 
     fn forward_once(

@@ -5,6 +5,8 @@
 //! version 2 | postcard: settled, topology, then VLAN,  address 6, port, age in seconds for each host
 //! ```
 //!
+//! Changes since an earlier state have the same form, with the port `ANY` for a host that is gone.
+//!
 //! Version 2 is used once all nodes support segments. Version 1 has only the latest location of each address. Links are not handed
 //! over: every node knows them, and the new owner gives each a full lifetime.
 
@@ -116,6 +118,31 @@ impl State {
         }
     }
 
+    /// Returns the same state with only the hosts that are new, have moved, were heard again, or are gone since `copy`.
+    pub(crate) fn changes_since(mut self, copy: &Self) -> Self {
+        let mut known = copy.by_station();
+        let is_same = |(port, age_s), (old_port, old_age_s)| port == old_port && age_s >= old_age_s;
+        self.hosts.retain(|&(station, port, age_s)| {
+            known.remove(&station).is_none_or(|old| !is_same((port, age_s), old))
+        });
+        self.hosts.extend(known.into_keys().map(|station| (station, PortNo::ANY, 0)));
+        // Hosts that are gone and do not fit age out at the next owner.
+        self.hosts.truncate(MAX_HOSTS);
+        self
+    }
+
+    /// Returns the state after `changes`.
+    pub(crate) fn with_changes(&self, changes: Self) -> Self {
+        let mut hosts = self.by_station();
+        hosts.append(&mut changes.by_station());
+        let hosts = hosts.into_iter().map(|(station, (port, age_s))| (station, port, age_s));
+        Self { hosts: hosts.filter(|(_, port, _)| *port != PortNo::ANY).collect(), ..changes }
+    }
+
+    fn by_station(&self) -> BTreeMap<Station, (PortNo, u16)> {
+        self.hosts.iter().map(|&(station, port, age_s)| (station, (port, age_s))).collect()
+    }
+
     /// Returns the hosts as of `now`.
     pub(crate) fn hosts(&self, now: Duration) -> impl Iterator<Item = (Station, Host)> {
         self.hosts.iter().map(move |&(station, port, age_s)| {
@@ -138,6 +165,25 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn changes_have_only_the_hosts_that_differ_and_bring_a_copy_up_to_date() {
+        let state = |hosts: &[(u8, u32, u16)]| {
+            let host = |&(n, port, age_s)| {
+                (Station { vlan: 0, address: MacAddr([n; 6]) }, PortNo(port), age_s)
+            };
+            State {
+                version: NEWEST,
+                settled: true,
+                topology: 1,
+                hosts: hosts.iter().map(host).collect(),
+            }
+        };
+        let copy = state(&[(1, 1, 5), (2, 1, 5), (3, 1, 5), (4, 1, 5)]);
+        let now = state(&[(1, 1, 5), (2, 2, 5), (3, 1, 0), (5, 1, 0)]);
+        let changes = State::read(&now.clone().changes_since(&copy).write()).unwrap();
+        assert_eq!((changes.hosts.len(), copy.with_changes(changes)), (4, now));
+    }
     use formats::Formats;
     use std::path::Path;
 

@@ -24,6 +24,7 @@ from .answers import (
     Migration,
     Node,
     NodeDetails,
+    Settings,
     Status,
     Switch,
     SwitchDetails,
@@ -177,6 +178,23 @@ class Client:
     def loads(self) -> list[Load]:
         """Returns how many packet-ins each switch has sent to its owner."""
         return self._nodes.read("/v1/loads", list[Load], "loads")
+
+    def settings(self) -> Settings:
+        """Returns the settings of the cluster, and the switches that have their own."""
+        return self._nodes.read("/v1/settings", Settings, query={"linearizable": True})
+
+    def change_settings(
+        self,
+        switch: str | int | None = None,
+        *,
+        delivery: str | None = None,
+        protocol: str | None = None,
+        reason: str = "",
+        dry_run: bool = False,
+    ) -> Settings:
+        """Changes settings of the cluster, or the delivery of one switch, which may be `default`."""
+        body = {"dpid": None if switch is None else dpid_of(switch), "delivery": delivery, "protocol": protocol}
+        return self._change("POST", "/v1/settings", Settings, reason, dry_run, body)
 
     def label(self, switch: str | int, tenant: str, *, reason: str = "", dry_run: bool = False) -> Switch:
         """Assigns a switch to a tenant, or to none if `tenant` is empty."""

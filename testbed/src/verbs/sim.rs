@@ -1,6 +1,7 @@
 //! `testbed sim`: seeded migrations in virtual time, with faults at every boundary.
 
 use crate::harness::{Failure, Form, output};
+use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -30,6 +31,9 @@ pub struct Options {
     /// Protocol of every migration; any exact one if not given.
     #[arg(long)]
     pub protocol: Option<Protocol>,
+    /// What becomes of packet-ins in a crash: best-effort, at-least-once or exactly-once.
+    #[arg(long, default_value_t)]
+    pub delivery: Delivery,
     /// Also cuts the power of machines, which may lose messages that they have sent.
     #[arg(long)]
     pub power_cuts: bool,
@@ -76,6 +80,7 @@ impl Default for Options {
             power_cuts,
             everyday,
             distance: scenario.distance,
+            delivery: scenario.delivery,
             only,
             level: level.0,
             mutant,
@@ -225,6 +230,7 @@ impl Options {
             power_cuts,
             everyday,
             distance: self.distance,
+            delivery: self.delivery,
             only,
             protocol,
             level: Level(self.level),

@@ -60,6 +60,31 @@ async fn distant_nodes_with_slow_disks_become_healthy_and_show_why_their_timing_
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
+async fn with_pre_copy_packet_ins_wait_for_no_commit() {
+    let cluster = found("", 40, 100).await;
+    until_slow(&cluster, "health", is_healthy).await;
+    let mut lab = Lab::new(cluster);
+    lab.add_switch(|switch| switch);
+    lab.settled().await.unwrap();
+    lab.set_rate(200);
+    let mut medians = Vec::new();
+    for protocol in ["erc", "erc-precopy"] {
+        let mut windows = Vec::new();
+        for _ in 0..5 {
+            let line = format!("migrate s1 --auto=1 --protocol {protocol}");
+            let moved = expect(&lab.cluster, &line, DONE).await.json;
+            windows.push(moved["phases"]["window_us"].as_u64().unwrap());
+        }
+        windows.sort_unstable();
+        println!("{protocol}: windows of {windows:?} us");
+        medians.push(windows[2]);
+    }
+    assert!(2 * medians[1] < medians[0], "{medians:?}");
+    once_and_in_order(&lab).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn the_longest_round_trips_and_syncs_allow_a_migration_and_an_election() {
     let cluster = found("", 300, 500).await;
     until_slow(&cluster, "health", is_healthy).await;

@@ -13,6 +13,7 @@ mod bench;
 mod chaos;
 mod common;
 mod declared;
+mod delivery;
 mod disk;
 mod distance;
 mod drain;

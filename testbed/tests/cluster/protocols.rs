@@ -46,7 +46,13 @@ pub(super) async fn race(lab: &Lab, protocol: &str, rule: &str) -> Migrated {
 async fn every_protocol_from_master_to_master_is_exact() {
     let lab = start(1).await;
     lab.switches[0].set_rate(RATE);
-    let protocols = [Protocol::Erc, Protocol::ErcEarly, Protocol::Elasticon, Protocol::Direct];
+    let protocols = [
+        Protocol::Erc,
+        Protocol::ErcEarly,
+        Protocol::ErcPrecopy,
+        Protocol::Elasticon,
+        Protocol::Direct,
+    ];
     for round in 0..8 {
         for protocol in protocols {
             let owner = lab.owner(&lab.switches[0]).await.unwrap();

@@ -23,7 +23,7 @@ fn assert_good(scenario: &Scenario, states: usize) {
 }
 
 /// Protocols that promise something, with the states of two packet-ins and no fault, and of one and one.
-const STATES: [(Protocol, usize, usize); 8] = [
+const STATES: [(Protocol, usize, usize); 9] = [
     (Protocol::Erc, EXACT[0], ONE[0]),
     (Protocol::ErcEarly, EXACT[1], ONE[1]),
     (Protocol::ErcM2eS2m, EXACT[2], ONE[2]),
@@ -32,9 +32,11 @@ const STATES: [(Protocol, usize, usize); 8] = [
     (Protocol::ErcM2eE2m, EXACT[5], ONE[5]),
     (Protocol::Elasticon, EXACT[6], ONE[6]),
     (Protocol::Direct, EXACT[7], ONE[7]),
+    (Protocol::ErcPrecopy, EXACT[8], ONE[8]),
 ];
-const EXACT: [usize; 8] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244];
-const ONE: [usize; 8] = [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398];
+const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_574];
+const ONE: [usize; 9] =
+    [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398, 447_927];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -90,6 +92,13 @@ fn one_fault_of_any_kind_loses_nothing_under_direct() {
 
 #[test]
 #[ignore = "test-all: slow"]
+fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
+    assert_one_fault(&[Protocol::ErcPrecopy]);
+    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 420_395);
+}
+
+#[test]
+#[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_under_every_protocol_that_races() {
     let races = [
         (Protocol::Erc, 43_156),
@@ -99,6 +108,7 @@ fn a_race_of_two_is_exact_under_every_protocol_that_races() {
         (Protocol::ErcM2sE2m, 68_948),
         (Protocol::ErcM2eE2m, 83_546),
         (Protocol::Elasticon, 24_319),
+        (Protocol::ErcPrecopy, 13_780),
     ];
     for (protocol, states) in races {
         assert_good(&Scenario::new(protocol, 2, 1), states);
@@ -123,8 +133,8 @@ fn every_loser_of_a_race_of_three_ends_a_slave() {
 #[ignore = "test-all: slow"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
-    assert_good(&killed(Protocol::Erc), 1_236_209);
-    assert_good(&killed(Protocol::Elasticon), 841_153);
+    assert_good(&killed(Protocol::Erc), 1_237_519);
+    assert_good(&killed(Protocol::Elasticon), 842_394);
     let lost =
         Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
     assert_good(&lost, 536_202);

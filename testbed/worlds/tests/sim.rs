@@ -49,13 +49,25 @@ fn what_is_broken_on_purpose_is_detected() {
     }
 }
 
-/// In these runs the source's log is two migrations behind when a marker comes.
+/// In this run a race loses its source, and then the heir that a backup has given its packet-ins to.
+#[test]
+fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
+    let outcome =
+        sim::run(&Scenario { seed: 500_008, faults: 3, trace: true, ..Scenario::default() });
+    assert_eq!(outcome.violations, [""; 0]);
+    assert!(
+        outcome.trace.lines().iter().any(|line| line.contains("Earlier")),
+        "another seed is needed"
+    );
+}
+
+/// In this run the source's log is two migrations behind when a marker comes.
 #[test]
 #[ignore = "test-all: slow"]
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
-    for seed in [25, 43, 399, 424] {
-        let outcome =
-            sim::run(&Scenario { seed, migrations: 60, faults: 0, ..Scenario::default() });
-        assert_eq!(outcome.violations, [""; 0], "seed {seed}");
-    }
+    let scenario = Scenario { seed: 143, migrations: 60, faults: 0, ..Scenario::default() };
+    let outcome = sim::run(&Scenario { trace: true, ..scenario });
+    assert_eq!(outcome.violations, [""; 0]);
+    let is_abort = |line: &String| line.contains("the marker came before");
+    assert!(outcome.trace.lines().iter().any(is_abort), "another seed is needed");
 }

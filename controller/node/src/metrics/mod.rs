@@ -24,6 +24,7 @@ use folder::Folder;
 pub use format::Format;
 use histogram::Histogram;
 use migration::NodeId;
+use migration::delivery::Gap;
 use migration::gate::Order;
 use migration::ownership::{self, AlarmKind, Migration, Ownership, Rule, State};
 use migration::report::Phases;
@@ -122,6 +123,16 @@ impl Metrics {
     /// Counts a message that the fence held back, by its type.
     pub fn fenced(&self, kind: &'static str) {
         self.0.switches.fenced.get_or_create(&Kind { kind }).inc();
+    }
+
+    /// Counts packet-ins that a take-over replays.
+    pub fn replayed(&self, n: u64) {
+        self.0.switches.replayed.inc_by(n);
+    }
+
+    /// Counts a gap in delivery.
+    pub fn delivery_gap(&self, gap: Gap) {
+        self.0.switches.gaps.get_or_create(&Reason { reason: gap.name() }).inc();
     }
 
     /// Counts floods beyond a switch's budget.
@@ -430,6 +441,8 @@ struct Switches {
     discarded: Counter,
     refused: Family<Reason, Counter>,
     fenced: Family<Kind, Counter>,
+    replayed: Counter,
+    gaps: Family<Reason, Counter>,
     floods_refused: Counter,
     discovery_refused: Family<Reason, Counter>,
     markers_forged: Family<Forger, Counter>,
@@ -457,6 +470,14 @@ impl Switches {
         registry.register("switches_refused", help, metrics.refused.clone());
         let help = "Messages to switches that the fence blocked";
         registry.register("fenced", help, metrics.fenced.clone());
+        let help = "Packet-ins that this node replayed when it took a switch over";
+        registry.register("packet_ins_replayed", help, metrics.replayed.clone());
+        let help =
+            "Times that a crash could lose or repeat packet-ins in spite of the delivery setting";
+        registry.register("delivery_gaps", help, metrics.gaps.clone());
+        for gap in Gap::ALL {
+            metrics.gaps.get_or_create_owned(&Reason { reason: gap.name() });
+        }
         let help = "Floods beyond a switch's budget";
         registry.register("floods_refused", help, metrics.floods_refused.clone());
         let help = "Discovery frames that look like Baton's and were rejected";

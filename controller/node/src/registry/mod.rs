@@ -84,6 +84,9 @@ pub struct SessionView {
     pub ceiling: Option<u32>,
     /// Messages that the fence kept from the switch.
     pub fenced: u64,
+    pub(crate) status: SwitchStatus,
+    pub(crate) replayed: u64,
+    pub(crate) gaps: u64,
     /// Ports that the switch has.
     pub n_ports: usize,
     /// Whether the switch is Open vSwitch.
@@ -127,6 +130,8 @@ pub struct SharedState {
     pub(crate) ceiling: SharedCeiling,
     /// Messages that the fence kept from the switch.
     pub fenced: AtomicU64,
+    pub(crate) replayed: AtomicU64,
+    pub(crate) gaps: AtomicU64,
     pub(crate) status: Mutex<SwitchStatus>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
@@ -280,6 +285,8 @@ impl SharedState {
             usage: Mutex::default(),
             ceiling: SharedCeiling::default(),
             fenced: AtomicU64::new(0),
+            replayed: AtomicU64::new(0),
+            gaps: AtomicU64::new(0),
             status: Mutex::new(status),
             identity: Mutex::new(identity),
             port_names: Mutex::default(),
@@ -341,6 +348,9 @@ impl SharedState {
             usage: self.usage().rates(),
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
+            status,
+            replayed: self.replayed.load(Ordering::Relaxed),
+            gaps: self.gaps.load(Ordering::Relaxed),
             n_ports: status.n_ports,
             is_open_vswitch: status.is_open_vswitch,
             guarantees: status.guarantees,

@@ -110,5 +110,10 @@ fn session_of(session: &SessionView, guest: Option<Guest>) -> Session {
         ceiling: session.ceiling,
         lacks: session.guarantees.lacking().map(|lack| lack.name().to_owned()).collect(),
         guest,
+        delivery: session.status.delivery.to_string(),
+        limitation: session.status.limitation.map(|it| it.to_string()).unwrap_or_default(),
+        is_in_step: session.status.is_in_step,
+        replayed: session.replayed,
+        gaps: session.gaps,
     }
 }

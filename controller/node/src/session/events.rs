@@ -2,6 +2,7 @@
 
 use super::driver::Driver;
 use crate::log_target;
+use migration::delivery::Gap;
 use migration::engine::{Outcome, Side};
 use migration::ownership::{AlarmKind, Migration, Ownership, Subject};
 use migration::seat::{Disposition, Guarantees, Io, Party, Refused, SeatEvent};
@@ -19,6 +20,19 @@ impl Driver<'_> {
             SeatEvent::Heard(Disposition::Overflowed) => metrics.overflowed(1),
             SeatEvent::Gate { order, released, held } => {
                 metrics.released(order, released as u64, held as u64);
+            }
+            SeatEvent::Replayed(count) => {
+                self.state.shared.replayed.fetch_add(count as u64, Ordering::Relaxed);
+                metrics.replayed(count as u64);
+                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, count, "replaying unanswered packet-ins");
+            }
+            SeatEvent::Gap(gap) => {
+                let gaps = self.state.shared.gaps.fetch_add(1, Ordering::Relaxed) + 1;
+                metrics.delivery_gap(gap);
+                // An overloaded switch has a gap at every checkpoint.
+                if gaps.is_power_of_two() || gap == Gap::UnknownPosition {
+                    tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, reason = gap.name(), gaps, "a gap in delivery: a crash may lose or repeat packet-ins");
+                }
             }
             SeatEvent::Fenced(kind) => {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);

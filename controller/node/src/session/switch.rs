@@ -83,6 +83,11 @@ impl Switch {
         self.publish_packet_ins();
     }
 
+    /// Ends a run of messages from the switch.
+    pub(crate) fn flush(&mut self, io: &mut SwitchIo) {
+        self.seat.flush(&mut Driver { io, state: &mut self.state });
+    }
+
     /// Handles an expired timer.
     pub(crate) fn handle_timer(&mut self, io: &mut SwitchIo, timer: Timer) {
         if timer == Timer::Tick {

@@ -343,6 +343,11 @@ impl Session {
 
     /// Handles messages in order.
     fn read_frames(&mut self, frames: Frames) -> Result<(), End> {
+        self.handle_frames(frames)?;
+        self.with_switch(Switch::flush)
+    }
+
+    fn handle_frames(&mut self, frames: Frames) -> Result<(), End> {
         for frame in frames {
             match frame {
                 // The fast path borrows the frame to avoid a move.

@@ -22,11 +22,13 @@ pub(super) async fn open(
 ) -> Vec<MigrationId> {
     // The parties must read of the migration, and then commit it.
     let within = within + 2 * log.consensus.worst_delays().commit();
+    let protocol = log.consensus.read(|state| state.settings().protocol);
     let request = |GroupMove { dpid, to, reason }| {
         let (deadline_ms, nonce) = (millis(within), getrandom::u64().ok()?);
         Some(MoveRequest {
             dpid,
             candidates: vec![to],
+            protocol,
             reason,
             deadline_ms,
             nonce,

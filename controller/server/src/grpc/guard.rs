@@ -137,7 +137,7 @@ fn article(role: Role) -> &'static str {
 }
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 43] = [
+const METHODS: [(&str, Role, &str); 45] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -158,6 +158,7 @@ const METHODS: [(&str, Role, &str); 43] = [
     ("ShowMigration", Role::Viewer, "migration show"),
     ("ShowGroupMigration", Role::Viewer, "migration group"),
     ("ShowPlacement", Role::Viewer, "placement"),
+    ("ShowSettings", Role::Viewer, "cluster show"),
     ("WatchMigrations", Role::Viewer, "migration watch"),
     ("ListAudit", Role::Viewer, "audit list"),
     ("Watch", Role::Viewer, "events"),
@@ -175,6 +176,7 @@ const METHODS: [(&str, Role, &str); 43] = [
     ("SetPlacement", Role::Operator, "placement"),
     ("Balance", Role::Operator, "balance"),
     ("CancelMigration", Role::Operator, "migration cancel"),
+    ("ChangeSettings", Role::Operator, "set"),
     ("LabelSwitch", Role::Operator, "switch label"),
     ("ForgetSwitch", Role::Operator, "switch forget"),
     ("PinSwitch", Role::Admin, "switch pin"),

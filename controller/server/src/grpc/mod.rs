@@ -225,6 +225,14 @@ impl Admin for Service {
         self.0.balance(Attributed::of(request)).await.map(Response::new)
     }
 
+    async fn show_settings(&self, request: Request<ShowSettingsRequest>) -> Reply<Settings> {
+        self.0.show_settings(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn change_settings(&self, request: Request<ChangeSettingsRequest>) -> Reply<Settings> {
+        self.0.change_settings(Attributed::of(request)).await.map(Response::new)
+    }
+
     async fn label_switch(&self, request: Request<LabelSwitchRequest>) -> Reply<Switch> {
         self.0.label_switch(Attributed::of(request)).await.map(Response::new)
     }

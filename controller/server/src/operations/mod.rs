@@ -37,6 +37,7 @@ mod quota;
 mod remedies;
 mod request;
 mod seats;
+mod settings;
 mod snapshot;
 mod status;
 mod switches;

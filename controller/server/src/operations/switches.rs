@@ -2,6 +2,7 @@
 
 use super::request::Attributed;
 use super::seats::seats;
+use super::settings::delivery_of;
 use super::{Operations, parse};
 use crate::convert::{change_of, lacks_of, switch_of};
 use baton_node::cluster::query::peer_of;
@@ -66,8 +67,10 @@ impl Operations {
         seats.extend(self.unready_seats(dpid).await);
         seats.sort_by_key(|seat| seat.node);
         seats.dedup_by_key(|seat| seat.node);
+        let wanted = self.node.consensus.read(|state| state.settings().delivery_of(dpid));
+        let delivery = Some(delivery_of(wanted, switch.owner, &seats));
         let (switch, lacks) = (Some(switch), lacks_of(&seats));
-        Ok(proto::ShowSwitchReply { answered_by, applied, switch, seats, lacks })
+        Ok(proto::ShowSwitchReply { answered_by, applied, switch, seats, lacks, delivery })
     }
 
     /// Returns the ownership history of a switch.

@@ -73,6 +73,8 @@ routes! {
         get "/v1/rules" ListRules, list_rules;
         get "/v1/loads" ListLoads, list_loads;
         put "/v1/balance" Balance, balance;
+        get "/v1/settings" ShowSettings, show_settings;
+        post "/v1/settings" ChangeSettings, change_settings;
         get "/v1/placement" ShowPlacement, show_placement;
         put "/v1/placement" SetPlacement, set_placement;
         post "/v1/group-migrations" MigrateGroup, migrate_group;

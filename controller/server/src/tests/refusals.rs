@@ -22,6 +22,7 @@ fn valid_body(method: &str, bench: &Bench) -> Value {
         "AddNode" => json!({ "node": 7, "address": bench.address }),
         "RemoveNode" => json!({ "force_dead": true }),
         "SetLogLevel" => json!({ "level": "info" }),
+        "ChangeSettings" => json!({ "delivery": "exactly-once" }),
         "LabelSwitch" => json!({ "tenant": "blue" }),
         "PinSwitch" => json!({ "certificate": "s10" }),
         "Declare" => json!({ "changes": [

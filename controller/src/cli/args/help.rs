@@ -22,7 +22,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "connection",
         ],
     ),
-    ("Cluster administration", &["node", "upgrade", "snapshot", "pki", "audit"]),
+    ("Cluster administration", &["cluster", "node", "upgrade", "snapshot", "pki", "audit"]),
     ("Troubleshooting", &["doctor", "why", "decode", "support-bundle"]),
     ("Settings and help", &["config", "context", "completion", "help"]),
 ];

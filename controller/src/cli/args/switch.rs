@@ -1,7 +1,9 @@
 //! Subcommands of `baton switch`.
 
+use super::cluster::deliveries;
 use super::values::{Switch, node, switch};
 use super::{ChangeOptions, View};
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, Subcommand};
 use migration::NodeId;
 
@@ -63,6 +65,21 @@ pub(in crate::cli) enum SwitchVerb {
   baton switch forget 1 --reason \"sold\"
   baton switch forget --gone --dry-run")]
     Forget(SwitchForget),
+    /// Give a switch a delivery of its own
+    #[command(after_help = "Examples:
+  baton switch set s1 --delivery exactly-once
+  baton switch set s1 --delivery default")]
+    Set {
+        /// Name of its bridge, like s1, or datapath id in hexadecimal
+        #[arg(value_parser = switch)]
+        dpid: Switch,
+        /// How often a packet-in is answered if its owner crashes
+        #[arg(long, value_name = "MODE", ignore_case = true)]
+        #[arg(value_parser = PossibleValuesParser::new(deliveries().into_iter().chain([PossibleValue::new("default").help("as the cluster")])))]
+        delivery: String,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
     /// Assign a switch to a tenant; its packet-ins count towards the tenant's limits
     #[command(after_help = "Examples:
   baton switch label 1 tenant=blue
@@ -93,6 +110,7 @@ impl SwitchVerb {
             Self::Show { dpid, .. }
             | Self::History { dpid, .. }
             | Self::Dump { dpid, .. }
+            | Self::Set { dpid, .. }
             | Self::Unpin { dpid, .. }
             | Self::Label(SwitchLabel { dpid, .. })
             | Self::Pin(SwitchPin { dpid, .. }) => Some(dpid),

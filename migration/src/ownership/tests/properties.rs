@@ -197,6 +197,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Route { .. }
         | Op::Detour { .. }
         | Op::Protect(_)
+        | Op::Set { .. }
         | Op::Stage(_)
         | Op::SetPolicy { .. }
         | Op::Switching { .. }

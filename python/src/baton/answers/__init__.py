@@ -7,7 +7,7 @@ from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
 from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
-from .switches import Change, Counted, Guest, Lack, Load, Seat, Session, Switch, SwitchDetails
+from .switches import Change, Counted, Delivery, Guest, Lack, Load, Seat, Session, Settings, Switch, SwitchDetails, SwitchSettings
 
 __all__ = [
     "Alarm",
@@ -26,6 +26,7 @@ __all__ = [
     "Declared",
     "DeclaredChange",
     "DeclaredObjects",
+    "Delivery",
     "Departure",
     "Drain",
     "DrainPlan",
@@ -51,9 +52,11 @@ __all__ = [
     "Remedy",
     "Seat",
     "Session",
+    "Settings",
     "Status",
     "Switch",
     "SwitchDetails",
+    "SwitchSettings",
     "Timing",
     "Transit",
     "Visit",

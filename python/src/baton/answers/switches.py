@@ -91,6 +91,14 @@ class Session(Answer):
     """Guarantees that the switch has not given: roles, generation-ids or role-status."""
     guest: Optional[Guest] = None
     """How the node's guest serves this switch."""
+    delivery: str = ""
+    """The delivery that this session can give."""
+    limitation: str = ""
+    """Why that is less than the settings ask for."""
+    is_in_step: bool = False
+    """Whether the node knows which packet-ins are answered."""
+    replayed: int = 0
+    gaps: int = 0
 
 
 class Seat(Answer):
@@ -110,6 +118,34 @@ class Lack(Answer):
     consequence: str
 
 
+class Delivery(Answer):
+    """What a crash of a switch's owner would cost now."""
+
+    wanted: str
+    """What the settings ask for: best-effort, at-least-once or exactly-once."""
+    in_force: str
+    why: str
+    """Why less is in force."""
+    replayed: int
+    gaps: int
+
+
+class SwitchSettings(Answer):
+    """A switch with a delivery of its own."""
+
+    dpid: str
+    delivery: str
+
+
+class Settings(Answer):
+    """The settings of the whole cluster."""
+
+    protocol: str
+    """The protocol of drains, groups of moves and the balancer."""
+    delivery: str
+    switches: list[SwitchSettings]
+
+
 class SwitchDetails(Answer):
     """A switch, and the session of every connected node with it."""
 
@@ -118,6 +154,7 @@ class SwitchDetails(Answer):
     switch: Switch
     seats: list[Seat]
     lacks: list[Lack]
+    delivery: Optional[Delivery] = None
 
 
 class Change(Answer):

@@ -92,6 +92,7 @@ fn fits(protocol: Protocol, victim: Victim) -> bool {
         protocol,
         Protocol::Erc
             | Protocol::ErcEarly
+            | Protocol::ErcPrecopy
             | Protocol::ErcM2eS2m
             | Protocol::ErcE2sS2e
             | Protocol::Elasticon

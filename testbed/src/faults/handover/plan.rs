@@ -137,6 +137,7 @@ impl Phase {
     pub fn all(protocol: Protocol) -> &'static [Self] {
         match protocol {
             Protocol::Erc | Protocol::ErcEarly | Protocol::ErcM2sE2m | Protocol::ErcM2eE2m => ERC,
+            Protocol::ErcPrecopy => ERC_PRECOPY,
             Protocol::ErcM2eS2m => ERC_M2E_S2M,
             Protocol::ErcE2sS2e => ERC_E2S_S2E,
             Protocol::Elasticon | Protocol::ElasticonFlowRemoved => ELASTICON,
@@ -163,6 +164,9 @@ const ANSWER: Phase = Phase::of("answer", Winner, What::Answer(0));
 const DRAIN: Phase = Phase::of("drain", Source, What::Barrier);
 
 const ERC: &[Phase] = &[Phase::OPENED, MARKER, DRAIN, MASTER, ANSWER];
+
+const ERC_PRECOPY: &[Phase] =
+    &[Phase::OPENED, Phase::of("probe", Winner, What::Barrier), MARKER, DRAIN, ANSWER, MASTER];
 
 const ERC_M2E_S2M: &[Phase] = &[
     Phase::OPENED,

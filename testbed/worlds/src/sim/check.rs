@@ -21,6 +21,7 @@ pub(super) struct Ledger {
     pub(super) twice: u64,
     pub(super) reordered: u64,
     pub(super) unheard: u64,
+    pub(super) gaps: u64,
     /// Packet-ins that some node should have held back, and could not.
     pub(super) overflowed: u64,
     /// Longest time from a packet-in to its answer.

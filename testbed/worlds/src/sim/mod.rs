@@ -21,6 +21,7 @@
 //! | P6 | the log's owner is in the end the switch's master, or an `EQUAL` where that is wanted, and answers | the same |
 //! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open | the same |
 //! | P8 | each switch has in the end what is declared for it | the same |
+//! | P9 | as P2 | with copies, none is lost unless a gap is reported; with bundles, none is repeated or out of order either |
 
 mod check;
 mod declared;
@@ -39,6 +40,7 @@ pub use faults::{Boundary, Coverage, Fault};
 pub use mutant::Mutant;
 pub use trace::Trace;
 
+use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -63,6 +65,8 @@ pub struct Scenario {
     pub only: Option<Fault>,
     /// The protocol of every migration that is not a preparation; any exact one if not given.
     pub protocol: Option<Protocol>,
+    /// What becomes of packet-ins in a crash.
+    pub delivery: Delivery,
     /// The cluster's level.
     pub level: Level,
     /// A rule that is broken on purpose.
@@ -82,6 +86,7 @@ impl Default for Scenario {
             distance: false,
             only: None,
             protocol: None,
+            delivery: Delivery::BestEffort,
             level: Level::NEWEST,
             mutant: None,
             trace: false,
@@ -124,6 +129,10 @@ pub struct Tally {
     pub twice: u64,
     /// Packet-ins answered after a later one.
     pub reordered: u64,
+    /// Packet-ins that take-overs have replayed.
+    pub replayed: u64,
+    /// Take-overs that have reported a gap.
+    pub gaps: u64,
     /// Packets for which the switch had no controller to ask.
     pub unheard: u64,
     /// Longest time from a packet-in to its answer, in microseconds of virtual time.
@@ -161,6 +170,8 @@ impl Tally {
         self.lost += other.lost;
         self.twice += other.twice;
         self.reordered += other.reordered;
+        self.replayed += other.replayed;
+        self.gaps += other.gaps;
         self.unheard += other.unheard;
         self.events += other.events;
         self.longest_gap_us = self.longest_gap_us.max(other.longest_gap_us);

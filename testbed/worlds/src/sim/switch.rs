@@ -6,6 +6,7 @@ use super::event_queue::Micros;
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use bytes::Bytes;
+use migration::delivery::cursor;
 use openflow::{Dpid, Message, PortNo, Version};
 use std::time::Duration;
 use vswitch::{self, ConnectionId, Output};
@@ -114,7 +115,9 @@ impl Switch {
     /// Returns a flow that no application and no user has asked for.
     pub(super) fn stray_flow(&self) -> Option<&vswitch::Flow> {
         let mut flows = self.inner.flows().iter();
-        flows.find(|flow| !flow.is_table_miss() && !is_declared(flow))
+        flows.find(|flow| {
+            !flow.is_table_miss() && !is_declared(flow) && cursor::read(flow.cookie).is_none()
+        })
     }
 }
 

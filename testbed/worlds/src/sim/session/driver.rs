@@ -8,6 +8,7 @@ use crate::sim::declared;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
 use bytes::Bytes;
+use migration::delivery::Gap;
 use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
 use migration::ownership::{AbortReason, Op, Ownership, State};
 use migration::seat::{self, Body, Excess, HandOver, Refused, SeatEvent, SwitchStatus};
@@ -179,7 +180,8 @@ impl seat::Io for Driver<'_, '_> {
         // Hand-overs send flows of their own.
         let is_declared =
             matches!(message, Message::FlowMod(flow) if cookie::is_declared(flow.cookie));
-        self.send_as(message, if is_declared { Kind::Answer } else { Kind::Step })
+        let is_commit = matches!(message, Message::BundleControl(_));
+        self.send_as(message, if is_declared || is_commit { Kind::Answer } else { Kind::Step })
     }
 
     fn send_command(&mut self, message: &Message) -> Xid {
@@ -258,6 +260,8 @@ impl seat::Io for Driver<'_, '_> {
                 let number = self.kept.heard.take();
                 self.io.out.extend(number.map(|number| Effect::Heard { number, disposition }));
             }
+            SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
+            SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
             SeatEvent::Owns(Some(token)) => self.kept.owner_token = token,
             SeatEvent::Joined(party) => {
                 self.note_token(party.engine());

@@ -67,6 +67,10 @@ pub(in crate::sim) enum Effect {
         number: u64,
         disposition: Disposition,
     },
+    /// A take-over replays so many packet-ins.
+    Replayed(usize),
+    /// A take-over cannot replay.
+    Gap,
     /// The switch is another's now, and what this node held back is forgotten.
     Lost {
         /// Who owes what this node has handed over.

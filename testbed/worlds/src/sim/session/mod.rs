@@ -162,7 +162,10 @@ impl Session {
                 return;
             }
         }
-        self.with_seat(io, |seat, driver| seat.handle_frame(driver, &frame));
+        self.with_seat(io, |seat, driver| {
+            seat.handle_frame(driver, &frame);
+            seat.flush(driver);
+        });
     }
 
     fn up(&mut self, io: &mut Io<'_>, info: SwitchInfo) {

@@ -61,7 +61,9 @@ impl World {
         match plan.fault {
             Fault::Kill | Fault::PowerCut => self.kill(victim, until, plan.fault),
             Fault::Pause => {
-                self.node_mut(victim).paused_until = until;
+                // A shorter pause would let new events overtake those that wait for the end of a longer one.
+                let node = self.node_mut(victim);
+                node.paused_until = node.paused_until.max(until);
                 self.harm(victim, until);
             }
             Fault::CutOff => {

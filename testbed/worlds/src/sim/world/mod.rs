@@ -28,8 +28,9 @@ use super::{Scenario, Tally};
 use crate::seeded::Seeded;
 use bytes::Bytes;
 use migration::NodeId;
+use migration::delivery::Delivery;
 use migration::gate::Limit;
-use migration::ownership::{Command, Level, Op};
+use migration::ownership::{Command, Level, Op, Setting};
 use migration::seat::HandOver;
 use openflow::{Dpid, Frame};
 use operator::Operator;
@@ -224,6 +225,11 @@ impl World {
         self.elect();
         if self.scenario.level > Level::FIRST {
             let (op, actor) = (Op::Raise(self.scenario.level), String::new());
+            self.append(Command { actor, at_ms: 0, origin: None, op });
+        }
+        if self.scenario.delivery != Delivery::default() {
+            let changes = vec![Setting::Delivery(self.scenario.delivery)];
+            let (op, actor) = (Op::Set { changes, reason: String::new() }, String::new());
             self.append(Command { actor, at_ms: 0, origin: None, op });
         }
         for id in self.node_ids() {

@@ -119,10 +119,12 @@ impl World {
     fn draw_request(&mut self, switch: usize) -> Option<MoveRequest> {
         let dpid = self.switches[switch].dpid();
         let only = self.scenario.protocol;
+        let known: Vec<_> =
+            EXACT.into_iter().filter(|it| it.level() <= self.scenario.level).collect();
         let operator = &mut self.operators[switch];
         let rng = &mut operator.rng;
         let (wanted, rule, many) = *operator.wanted.get_or_insert_with(|| {
-            let protocol = only.or_else(|| rng.pick(&EXACT)).unwrap_or_default();
+            let protocol = only.or_else(|| rng.pick(&known)).unwrap_or_default();
             (protocol, rng.pick(&Rule::ALL).unwrap_or_default(), rng.between(1, 4))
         });
         let truth = &self.log.truth;
@@ -233,7 +235,7 @@ impl World {
 }
 
 /// Protocols that a run draws from, if none is named.
-const EXACT: [Protocol; 9] = [
+const EXACT: [Protocol; 10] = [
     Protocol::Erc,
     Protocol::ErcEarly,
     Protocol::ErcM2eS2m,
@@ -244,4 +246,5 @@ const EXACT: [Protocol; 9] = [
     // On the virtual switch a flow-removed is in order with all else.
     Protocol::ElasticonFlowRemoved,
     Protocol::Direct,
+    Protocol::ErcPrecopy,
 ];

@@ -3,6 +3,7 @@
 use super::{Event, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
+use migration::delivery::Delivery;
 use migration::ownership::Op;
 use openflow::Role;
 use vswitch::ConnectionId;
@@ -174,11 +175,34 @@ impl World {
             tally.lost += ledger.lost();
             tally.twice += ledger.twice;
             tally.reordered += ledger.reordered;
+            tally.gaps += ledger.gaps;
             tally.unheard += ledger.unheard;
             tally.longest_gap_us = tally.longest_gap_us.max(ledger.longest);
             self.judge(switch);
+            self.judge_delivery(switch);
         }
         self.tally.hash = self.trace.hash();
+    }
+
+    fn judge_delivery(&mut self, switch: usize) {
+        let (ledger, delivery) = (&self.switches[switch].ledger, self.scenario.delivery);
+        // A foreign master answers packet-ins itself.
+        if ledger.gaps + ledger.overflowed > 0 || self.scenario.everyday {
+            return;
+        }
+        let (lost, twice, reordered) = (ledger.lost(), ledger.twice, ledger.reordered);
+        let wrong = match delivery {
+            Delivery::BestEffort => 0,
+            Delivery::AtLeastOnce => lost,
+            Delivery::ExactlyOnce => lost + twice + reordered,
+        };
+        if wrong > 0 {
+            let first = ledger.first_amiss_from(0);
+            self.violate_if_exact(format!(
+                "P9: switch {} with {delivery} and no gap: {lost} lost, {twice} twice, {reordered} out of order, first {first:?}",
+                switch + 1
+            ));
+        }
     }
 
     fn judge(&mut self, switch: usize) {

@@ -350,6 +350,16 @@ impl World {
                     )
                 });
             }
+            (Effect::Replayed(count), _) => {
+                self.tally.replayed += count as u64;
+                self.trace
+                    .say(self.queue.now(), || format!("node {node} replays {count} packet-ins"));
+            }
+            (Effect::Gap, Some(by)) => {
+                let switch = self.connection(by).switch;
+                self.switches[switch].ledger.gaps += 1;
+                self.trace.say(self.queue.now(), || format!("node {node} reports a gap"));
+            }
             (Effect::Lost { heir, handed_over }, Some(by)) => {
                 let switch = self.connection(by).switch;
                 let sound_since = self.node(node).sound_since;

@@ -1,0 +1,203 @@
+//! One session's view of the switch's stream: where it stands, what is answered, and copies of the rest.
+
+use super::{Gap, Name, Position};
+use crate::gate::Limit;
+use std::collections::VecDeque;
+
+/// Copies of the packet-ins that may be unanswered.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub struct Copies<P> {
+    /// The last entry of the stream; none before the first checkpoint.
+    head: Option<Stamp>,
+    /// The entry up to which everything is answered, if that is known.
+    answered: Option<Stamp>,
+    /// Whether that is known from this node's own answers, which the switch may have refused.
+    is_own: bool,
+    /// The number of the last entry that was dropped for lack of room.
+    dropped: u64,
+    /// The entries after `answered`, with their memory; checkpoints have no packet.
+    queue: VecDeque<(Stamp, Option<P>, usize)>,
+    bytes: usize,
+    limit: Limit,
+}
+
+/// An entry of the stream.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub struct Stamp {
+    /// Its number in this session.
+    pub number: u64,
+    /// Its position, which is the same at every node.
+    pub position: Position,
+}
+
+impl<P> Copies<P> {
+    /// Returns the view of a session that has seen no checkpoint.
+    pub fn new(limit: Limit) -> Self {
+        let queue = VecDeque::new();
+        Self { head: None, answered: None, is_own: false, dropped: 0, queue, bytes: 0, limit }
+    }
+
+    /// Forgets the stream. Stamps that were given out stay older than all later ones.
+    pub fn reset(&mut self) {
+        let dropped = self.last_number();
+        *self = Self { dropped, ..Self::new(self.limit) };
+    }
+
+    /// Returns whether a replay would begin at the right packet-in, and leave none out.
+    pub fn is_in_step(&self) -> bool {
+        self.answered.is_some_and(|answered| answered.number >= self.dropped)
+    }
+
+    /// Returns the position of this node's last answer, unless another node has answered since.
+    pub fn own_position(&self) -> Option<Position> {
+        self.answered.filter(|_| self.is_own).map(|stamp| stamp.position)
+    }
+
+    /// Returns whether an entry is known to be answered.
+    pub fn is_answered(&self, stamp: Stamp) -> bool {
+        self.answered.is_some_and(|answered| stamp.number <= answered.number)
+    }
+
+    /// Counts a packet-in. It has no position before the first checkpoint.
+    pub fn stamp_packet(&mut self, frame: &[u8]) -> Option<Stamp> {
+        let head = self.head.as_mut()?;
+        *head = Stamp { number: head.number + 1, position: head.position.then(frame) };
+        Some(*head)
+    }
+
+    /// Counts a checkpoint.
+    pub fn stamp_checkpoint(&mut self, name: Name) -> Stamp {
+        *self.head.insert(Stamp { number: self.last_number() + 1, position: Position::at(name) })
+    }
+
+    /// Keeps the newest entry, which this node does not answer now.
+    pub fn keep(&mut self, stamp: Stamp, packet: Option<P>, bytes: usize) -> Result<(), Gap> {
+        if self.queue.len() < self.limit.packets && self.bytes + bytes <= self.limit.bytes {
+            self.bytes += bytes;
+            self.queue.push_back((stamp, packet, bytes));
+            return Ok(());
+        }
+        let was_in_step = self.is_in_step();
+        (self.queue, self.bytes, self.dropped) = (VecDeque::new(), 0, stamp.number);
+        if was_in_step { Err(Gap::Overflow) } else { Ok(()) }
+    }
+
+    /// Records that this node has answered everything up to an entry.
+    pub fn answer(&mut self, stamp: Stamp) {
+        if !self.is_answered(stamp) {
+            self.advance(stamp);
+            self.is_own = true;
+        }
+    }
+
+    /// Records that another node has answered everything up to a position.
+    pub fn confirm(&mut self, position: Position) -> Result<(), Gap> {
+        let was_sure = self.is_in_step() && !self.is_own;
+        let found = self.find(position);
+        self.is_own = false;
+        match found {
+            Some(stamp) => self.advance(stamp),
+            None => self.answered = None,
+        }
+        let agrees = found.is_some_and(|stamp| stamp.position == position);
+        if was_sure && !agrees { Err(Gap::Mismatch) } else { Ok(()) }
+    }
+
+    /// As [`Self::confirm`] for the cursor, which has no digest, and lies before answers that the switch refused this node.
+    pub fn follow_cursor(&mut self, position: Position) {
+        match self.find(position) {
+            Some(stamp) if self.is_answered(stamp) => {}
+            Some(stamp) => {
+                self.advance(stamp);
+                self.is_own = false;
+            }
+            None if self.is_own => {}
+            None => self.answered = None,
+        }
+    }
+
+    /// Forgets what is answered, because the switch has refused this node's answers.
+    pub fn doubt_own(&mut self) {
+        self.answered.take_if(|_| self.is_own);
+    }
+
+    /// Returns the packet-ins after the last answered one, in the switch's order.
+    pub fn unanswered(&self) -> impl Iterator<Item = (Stamp, &P)> {
+        self.queue.iter().filter_map(|(stamp, packet, _)| Some((*stamp, packet.as_ref()?)))
+    }
+
+    fn last_number(&self) -> u64 {
+        self.head.map_or(self.dropped, |head| head.number)
+    }
+
+    fn find(&self, position: Position) -> Option<Stamp> {
+        let mut stamps = self.answered.iter().chain(self.queue.iter().map(|(stamp, ..)| stamp));
+        stamps.find(|stamp| stamp.position.is_at(position)).copied()
+    }
+
+    fn advance(&mut self, to: Stamp) {
+        while let Some((.., bytes)) =
+            self.queue.pop_front_if(|(stamp, ..)| stamp.number <= to.number)
+        {
+            self.bytes -= bytes;
+        }
+        self.answered = Some(to);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FIRST: u32 = 7;
+
+    fn position(frames: &[u8]) -> Position {
+        frames.iter().fold(Position::at(FIRST.into()), |at, &frame| at.then(&[frame; 60]))
+    }
+
+    /// Returns a standby that is in step, and has received these frames since the first checkpoint.
+    fn standby(frames: &[u8]) -> (Copies<u8>, Result<(), Gap>) {
+        let mut copies = Copies::new(Limit { packets: 4, bytes: 100 });
+        assert_eq!(copies.stamp_packet(&[0; 60]), None);
+        let stamp = copies.stamp_checkpoint(FIRST.into());
+        assert_eq!(copies.keep(stamp, None, 0).and(copies.confirm(stamp.position)), Ok(()));
+        let kept = frames.iter().try_for_each(|&frame| {
+            let stamp = copies.stamp_packet(&[frame; 60]).unwrap();
+            copies.keep(stamp, Some(frame), 1)
+        });
+        (copies, kept)
+    }
+
+    fn unanswered(copies: &Copies<u8>) -> Vec<u8> {
+        copies.unanswered().map(|(_, frame)| *frame).collect()
+    }
+
+    #[test]
+    fn equal_frames_are_told_apart_by_their_count() {
+        let (mut copies, _) = standby(&[1, 1, 1, 2]);
+        assert_eq!(copies.confirm(position(&[1, 1])), Ok(()));
+        assert_eq!((unanswered(&copies), copies.is_in_step()), (vec![1, 2], true));
+        copies.follow_cursor(Position { digest: 0, ..position(&[1, 1, 1]) });
+        assert_eq!((unanswered(&copies), copies.is_in_step()), (vec![2], true));
+    }
+
+    #[test]
+    fn a_missing_packet_in_is_a_gap_once() {
+        assert_eq!(standby(&[1, 3, 4]).0.confirm(position(&[1, 2, 3])), Err(Gap::Mismatch));
+        let (mut copies, _) = standby(&[1]);
+        assert_eq!(copies.confirm(position(&[1, 2])), Err(Gap::Mismatch));
+        assert_eq!((copies.confirm(position(&[1, 2, 3])), copies.is_in_step()), (Ok(()), false));
+        let stamp = copies.stamp_checkpoint(9.into());
+        assert_eq!(copies.keep(stamp, None, 0).and(copies.confirm(stamp.position)), Ok(()));
+        assert_eq!((unanswered(&copies), copies.is_in_step()), (vec![], true));
+    }
+
+    #[test]
+    fn too_many_copies_are_a_gap_and_a_cursor_beyond_them_is_no_position() {
+        let (copies, kept) = standby(&[1, 2, 3, 4, 5]);
+        assert_eq!((kept, copies.is_in_step()), (Err(Gap::Overflow), false));
+        let (mut copies, _) = standby(&[1]);
+        copies.follow_cursor(position(&[1, 2]));
+        assert!(!copies.is_in_step());
+    }
+}

@@ -1,0 +1,91 @@
+//! Settings that hold for the whole cluster, whichever node leads.
+
+use super::apply::{Entry, Outcome};
+use super::{Done, Ownership, Protocol, Refusal};
+use crate::delivery::Delivery;
+use openflow::Dpid;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The cluster's settings.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct ClusterSettings {
+    /// The protocol of drains, groups and the balancer.
+    pub protocol: Protocol,
+    /// The delivery of switches without one of their own.
+    pub delivery: Delivery,
+    /// The delivery of single switches.
+    pub switches: BTreeMap<Dpid, Delivery>,
+}
+
+/// A change of one setting.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Setting {
+    /// See [`ClusterSettings::protocol`].
+    Protocol(Protocol),
+    /// See [`ClusterSettings::delivery`].
+    Delivery(Delivery),
+    /// The delivery of a switch; none for that of the cluster.
+    SwitchDelivery(Dpid, Option<Delivery>),
+}
+
+impl ClusterSettings {
+    /// The protocols that lose nothing, and can move any switch from a master to a standby.
+    pub const PROTOCOLS: [Protocol; 3] = [Protocol::Erc, Protocol::ErcEarly, Protocol::ErcPrecopy];
+
+    /// Returns the delivery that is set for a switch.
+    pub fn delivery_of(&self, dpid: Dpid) -> Delivery {
+        self.switches.get(&dpid).copied().unwrap_or(self.delivery)
+    }
+}
+
+impl fmt::Display for Setting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Protocol(protocol) => write!(f, "protocol={protocol}"),
+            Self::Delivery(delivery) => write!(f, "delivery={delivery}"),
+            Self::SwitchDelivery(dpid, delivery) => {
+                write!(f, "switch {dpid} delivery={}", delivery.map_or("default", Delivery::name))
+            }
+        }
+    }
+}
+
+impl Ownership {
+    /// Returns the cluster's settings.
+    pub fn settings(&self) -> &ClusterSettings {
+        &self.later.settings
+    }
+
+    /// Returns the settings after these changes, or why they are refused.
+    pub fn settings_after(&self, changes: &[Setting]) -> Result<ClusterSettings, Refusal> {
+        let mut settings = self.settings().clone();
+        for &change in changes {
+            match change {
+                Setting::Protocol(it) if ClusterSettings::PROTOCOLS.contains(&it) => {
+                    settings.protocol = it
+                }
+                Setting::Protocol(other) => return Err(Refusal::NotForDrains(other)),
+                Setting::Delivery(delivery) => settings.delivery = delivery,
+                Setting::SwitchDelivery(dpid, _) if !self.switches.contains_key(&dpid) => {
+                    return Err(Refusal::UnknownSwitch(dpid));
+                }
+                Setting::SwitchDelivery(dpid, Some(it)) => drop(settings.switches.insert(dpid, it)),
+                Setting::SwitchDelivery(dpid, None) => drop(settings.switches.remove(&dpid)),
+            }
+        }
+        Ok(settings)
+    }
+}
+
+impl Entry<'_> {
+    pub(super) fn set(&mut self, changes: &[Setting]) -> Outcome {
+        let after = self.state.settings_after(changes)?;
+        let before = std::mem::replace(&mut self.state.later.settings, after);
+        let after = self.state.settings();
+        let differs = |dpid: &&Dpid| before.delivery_of(**dpid) != after.delivery_of(**dpid);
+        self.changes.switches.extend(self.state.switches.keys().filter(differs));
+        Ok(Done::Applied)
+    }
+}

@@ -1,0 +1,54 @@
+//! ERC with pre-copy: the race, the commit and most of the state come before the cut. 16 messages, 12 hops, a window of 3.
+//!
+//! ```text
+//!       S                      W                      T
+//!       |-------------------- start ------------------>|        S goes on answering
+//!       |                      |<- BARRIER_REQ --------|        the probe; T stays a slave
+//!       |                      |-- BARRIER_REPLY ----->|
+//!       |<------------------- ready -------------------|        S chooses, and proposes the commit
+//!       |------------------ local_state x k ---------->|
+//!       |                      |<- ROLE_REQ(EQUAL) ----|        once T has the commit and the state
+//!       |                      |<- PACKET_OUT(nonce) --|
+//!       |<- PACKET_IN(nonce) --|-- PACKET_IN(nonce) -->|        the cut
+//!       |-- BARRIER_REQ ------>|                       |
+//!       |<- BARRIER_REPLY -----|                       |
+//!       |--------------- changes, end_migration ------>|        T processes what it held back
+//!       |                      |<- ROLE_REQ(MASTER,t+1)|
+//! ```
+//!
+//! Packet-ins wait for one round trip to the switch and one hop between nodes, and for no disk. Until the cut the source is the only
+//! node that holds or answers anything, so a winner that dies before it costs nothing. The marker proves the commit to the source,
+//! which may not have read of it yet.
+
+use super::erc::{CUT, PUBLISHED};
+use super::{Barrier, Fact, Probe, Rule, Step, Table};
+use crate::gate::Order;
+
+pub(super) const TABLE: Table = Table {
+    source: &[
+        Rule { needs: &[Fact::Opened], steps: &[Step::TellStart] },
+        Rule { needs: &[Fact::Chosen], steps: &[Step::Commit, Step::TellState] },
+        Rule {
+            needs: &[Fact::Marked],
+            steps: &[Step::Gate(Order::Shadow), Step::SendBarrier(Barrier::Drain)],
+        },
+        Rule { needs: &[Fact::Chosen, Fact::Drained], steps: &[Step::TellEnd] },
+        Rule { needs: &[Fact::Done], steps: &[Step::Gate(Order::Drop)] },
+    ],
+    target: &[
+        Rule { needs: &[Fact::Started], steps: &[Step::SendBarrier(Barrier::Fence)] },
+        Rule { needs: &[Fact::Fenced], steps: &[Step::TellReady] },
+        Rule {
+            needs: &[Fact::Committed, Fact::Handed],
+            steps: &[Step::Gate(Order::Buffer), Step::AskEqual, Step::SendMarker],
+        },
+        CUT,
+        Rule {
+            needs: &[Fact::Marked, Fact::Ended],
+            steps: &[Step::Gate(Order::Release), Step::AskMaster],
+        },
+        Rule { needs: &[Fact::Granted], steps: &[Step::Finish] },
+    ],
+    probe: Probe::Ready,
+    ..PUBLISHED
+};

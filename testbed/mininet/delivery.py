@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""Crashes of owners on real Open vSwitch, counted at the hosts: what each mode of delivery loses and repeats, and what it costs.
+
+    sudo python3 testbed/mininet/delivery.py [--times 100] [--modes exactly-once]
+
+Every frame needs the controller. Owners are killed and frozen in turn, and every third time during a migration. At the end a standby
+stalls until the switch drops its copies. Ends with one JSON object; exits 0 only if all is well.
+"""
+
+import argparse
+import json
+import random
+import signal
+import threading
+import time
+from pathlib import Path
+
+import sandbox
+from acceptance import Agent
+from baton import wait_until
+from harness import REACTIVE, Net, kill, say
+from mininet.topo import SingleSwitchTopo
+
+RATE = 1_000
+MOST_TWICE = 64
+PROTOCOLS = ("erc", "erc-precopy", "direct", "erc-early")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--times", type=int, default=6, help="crashes in each mode")
+    parser.add_argument("--modes", default="best-effort,at-least-once,exactly-once")
+    parser.add_argument("--protocols", default="OpenFlow13,OpenFlow14", help="versions that the switch speaks")
+    parser.add_argument("--seed", type=int, default=1)
+    arguments = parser.parse_args()
+    sandbox.enter()
+    # In the sandbox's own network namespace: a stalled standby fills its buffers within a second.
+    for name in ("tcp_rmem", "tcp_wmem"):
+        Path("/proc/sys/net/ipv4", name).write_text("4096 65536 131072")
+    with Net(SingleSwitchTopo(2), REACTIVE, protocols=arguments.protocols) as net:
+        result = {mode: crash(net, mode, arguments.times, random.Random(arguments.seed)) for mode in arguments.modes.split(",")}
+        result["gaps_of_a_stalled_standby"] = stall(net)
+    print(json.dumps(result), flush=True)
+    assert result.get("best-effort", {"lost": 1})["lost"] > 0, "the test sees no loss without copies"
+    for mode, most in (("at-least-once", MOST_TWICE * arguments.times), ("exactly-once", 0)):
+        if counts := result.get(mode):
+            assert counts["lost"] == 0 and counts["twice"] <= most and (most or counts["reordered"] == 0), (mode, counts)
+
+
+def crash(net, mode, times, rng):
+    cluster = net.cluster
+    cluster.ask("cluster", "set", "--delivery", mode)
+    until_in_force(cluster, mode)
+    receiver, sender = Agent(net["h2"], "receive"), Agent(net["h1"], "send", RATE)
+    cost, leaders = processor_us(cluster, receiver), 0
+    for number in range(times):
+        victim = until_in_force(cluster, mode)["switch"]["owner"]
+        move = threading.Thread()
+        if number % 3 == 2:
+            target = victim % 3 + 1
+            how = ("migrate", "s1", "--to", str(target), "--protocol", rng.choice(PROTOCOLS))
+            move, victim = threading.Thread(target=cluster.call, args=how), rng.choice((victim, target))
+        leaders += cluster.call("status")[1]["leader"] == victim
+        move.start()
+        # The moment of the crash is the random variable.
+        time.sleep(rng.uniform(0, 0.06))
+        if number % 2:
+            cluster.processes[victim].send_signal(signal.SIGSTOP)
+        else:
+            kill(cluster, [victim])
+        until_down(cluster, victim)
+        if number % 2:
+            cluster.processes[victim].send_signal(signal.SIGCONT)
+        else:
+            cluster.start_node(victim)
+        move.join()
+    until_in_force(cluster, mode)
+    sent = sender.finish()["sent"]
+    deadline = time.monotonic() + 5
+    wait_until("the last frames", lambda: receiver.count() == sent or time.monotonic() > deadline)
+    heard = receiver.finish()
+    counts = {"sent": sent, "lost": sent - heard["different"], "twice": heard["n_twice"], "reordered": heard["reordered"]}
+    say(f"{mode}: {counts} {heard['missing']}")
+    return {"crashes": times, "of_leaders": leaders, **counts, "processor_us": cost}
+
+
+def until_down(cluster, victim):
+    other = victim % 3 + 1
+    nodes = lambda: (cluster.call("node", "list", "--stale", "--admin", f"127.0.0.1:{cluster.ports[other - 1]['admin']}")[1] or {}).get("nodes", [])
+    wait_until(f"node {victim} to be down", lambda: any(it["id"] == victim and it["state"] == "down" for it in nodes()))
+
+
+def until_in_force(cluster, mode):
+    """Waits until all nodes have sessions and the mode is in force; returns what `switch show` says."""
+    shown = {}
+
+    def holds():
+        shown.update(cluster.call("switch", "show", "s1")[1] or {})
+        is_whole = len([it for it in shown.get("seats", []) if it["session"]]) == 3 and shown["switch"]["migration"] is None
+        return is_whole and shown["delivery"]["in_force"] == mode and cluster.is_healthy()
+
+    wait_until(f"{mode} in force", holds)
+    return shown
+
+
+def processor_us(cluster, receiver):
+    """Returns the processor time for each packet-in at the switch, the owner and a standby."""
+    owner = cluster.switches()["0000000000000001"]["owner"]
+    switch = int(Path("/var/run/openvswitch/ovs-vswitchd.pid").read_text())
+    pids = {"switch": switch, "owner": cluster.processes[owner].pid, "standby": cluster.processes[owner % 3 + 1].pid}
+    used = lambda: {name: sum(int(it.read_text().split()[0]) for it in Path(f"/proc/{pid}/task").glob("*/schedstat")) for name, pid in pids.items()}
+    first, before = receiver.count(), used()
+    wait_until("traffic", lambda: receiver.count() >= first + 2 * RATE)
+    return {name: round((ns - before[name]) / 1e3 / (receiver.count() - first)) for name, ns in used().items()}
+
+
+def stall(net):
+    """Freezes a standby for longer than the buffers on its way last; returns the gaps that it then reports."""
+    cluster = net.cluster
+    cluster.ask("switch", "set", "s1", "--delivery", "at-least-once")
+    standby = until_in_force(cluster, "at-least-once")["switch"]["standbys"][0]
+    gaps = lambda: sum(it["session"]["gaps"] for it in until_in_force(cluster, "at-least-once")["seats"] if it["node"] == standby)
+    before = gaps()
+    receiver, sender = Agent(net["h2"], "receive"), Agent(net["h1"], "send", 3 * RATE)
+    cluster.processes[standby].send_signal(signal.SIGSTOP)
+    wait_until("frames", lambda: receiver.count() > 6 * RATE)
+    cluster.processes[standby].send_signal(signal.SIGCONT)
+    wait_until("a gap", lambda: gaps() > before)
+    sender.finish()
+    receiver.finish()
+    return gaps() - before
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,72 @@
+//! Crashes with copies at the standbys, and moves that commit before their cut.
+
+use super::common::*;
+use serde_json::Value;
+use vswitch::Quirks;
+
+const RATE: u64 = 300;
+
+async fn until_in_force(lab: &Lab, mode: &str) -> Value {
+    let holds = |it: &Value| it["delivery"]["in_force"] == mode && items(&it["seats"]).count() == 3;
+    until_json(&lab.cluster, "switch show s1", mode, holds).await
+}
+
+async fn kill_the_owner(lab: &mut Lab) {
+    lab.set_rate(RATE);
+    lab.answers(100).await.unwrap();
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
+    lab.cluster.kill(owner).await.unwrap();
+    master_but(&lab.switches[0], owner).await;
+    lab.answers(100).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
+    let mut lab = start(1).await;
+    expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
+    until_in_force(&lab, "exactly-once").await;
+    kill_the_owner(&mut lab).await;
+    once_and_in_order(&lab).await;
+    let delivery = &expect(&lab.cluster, "switch show s1", DONE).await.json["delivery"];
+    assert!(delivery["replayed"].as_u64() > Some(0) && delivery["gaps"] == 0, "{delivery}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
+    let mut lab = start(1).await;
+    lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });
+    expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
+    let shown = until_in_force(&lab, "at-least-once").await;
+    assert!(shown["delivery"]["why"].as_str().unwrap().contains("bundle"), "{shown}");
+    kill_the_owner(&mut lab).await;
+    let report = lab.report(LONG).await;
+    assert!(report.lost == 0 && report.twice <= 32, "{report:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn every_command_of_the_page_works_and_a_drain_takes_the_cluster_s_protocol() {
+    let lab = start(1).await;
+    let page = include_str!("../../../docs/delivery.md");
+    lab.set_rate(RATE);
+    for line in page.lines().filter_map(|line| line.strip_prefix("baton ")) {
+        expect(&lab.cluster, line.split('#').next().unwrap().trim(), DONE).await;
+    }
+    expect(&lab.cluster, "cluster set --protocol naive", 2).await;
+    expect(&lab.cluster, "switch set s9 --delivery exactly-once", 3).await;
+    expect(&lab.cluster, "cluster set --protocol erc-precopy --delivery exactly-once", DONE).await;
+    expect(&lab.cluster, "cluster set --protocol erc --dry-run", DONE).await;
+    let owner = until_in_force(&lab, "exactly-once").await["switch"]["owner"].clone();
+    expect(&lab.cluster, &format!("node drain {owner}"), DONE).await;
+    let listed = expect(&lab.cluster, "migration list", DONE).await.json;
+    assert_eq!(listed["migrations"][0]["protocol"], "erc-precopy", "{listed}");
+    expect(&lab.cluster, "cluster set --delivery best-effort", DONE).await;
+    until("the cursor to go", async || {
+        let cursors =
+            |it: &vswitch::Switch| it.flows().iter().filter(|it| it.cookie >> 48 == 0xba03).count();
+        ensure(lab.switches[0].look(cursors) == 0, "it is there")
+    })
+    .await;
+    once_and_in_order(&lab).await;
+}
