@@ -34,9 +34,9 @@ const STATES: [(Protocol, usize, usize); 9] = [
     (Protocol::Direct, EXACT[7], ONE[7]),
     (Protocol::ErcPrecopy, EXACT[8], ONE[8]),
 ];
-const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_574];
+const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_990];
 const ONE: [usize; 9] =
-    [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398, 447_927];
+    [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398, 450_719];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -94,7 +94,7 @@ fn one_fault_of_any_kind_loses_nothing_under_direct() {
 #[ignore = "test-all: slow"]
 fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
     assert_one_fault(&[Protocol::ErcPrecopy]);
-    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 420_395);
+    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 579_949);
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_race_of_two_is_exact_under_every_protocol_that_races() {
         (Protocol::ErcM2sE2m, 68_948),
         (Protocol::ErcM2eE2m, 83_546),
         (Protocol::Elasticon, 24_319),
-        (Protocol::ErcPrecopy, 13_780),
+        (Protocol::ErcPrecopy, 18_570),
     ];
     for (protocol, states) in races {
         assert_good(&Scenario::new(protocol, 2, 1), states);

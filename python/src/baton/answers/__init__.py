@@ -7,7 +7,20 @@ from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
 from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
-from .switches import Change, Counted, Delivery, Guest, Lack, Load, Seat, Session, Settings, Switch, SwitchDetails, SwitchSettings
+from .switches import (
+    Change,
+    Counted,
+    Delivery,
+    Guest,
+    Lack,
+    Load,
+    Seat,
+    Session,
+    Settings,
+    Switch,
+    SwitchDetails,
+    SwitchSettings,
+)
 
 __all__ = [
     "Alarm",
