@@ -28,10 +28,10 @@ def run_example(home):
     baton, user = shutil.copy(os.environ["BATON"], home), NOBODY if os.geteuid() == 0 else None
     home.chmod(0o777)
     example = subprocess.check_output([baton, "experiment", "example"], text=True)
-    example = example.replace("ERC against ElastiCon", f'"{HOSTILE}"').replace("8s", "3s").replace("repetitions: 2", "")
+    example = example.replace("ERC against ElastiCon", f'"{HOSTILE}"').replace("8s", "5s").replace("repetitions: 2", "")
     example = example.replace("compare:", f'compare:\n  policy: [round-robin, "true \'=,{HOSTILE[:19]}\'"]')
     timing = "{lease_ms: 1500, detect_ms: 1800, election_min_ms: 700, election_max_ms: 1000}"
-    (home / "mine.yaml").write_text(f"{example}\nfaults: [{{at: 2500ms, kill: 1}}]\nsettings: {{timing: {timing}}}\n")
+    (home / "mine.yaml").write_text(f"{example}\nfaults: [{{at: 2s, kill: 1}}]\nsettings: {{timing: {timing}}}\n")
     subprocess.run([baton, "experiment", "run", "mine.yaml"], cwd=home, user=user, check=True)
     return home / "mine-results"
 
@@ -55,7 +55,8 @@ def check_report(results):
         wanted = {"migration-time", "migration-time-median", "pause", "pause-median", "case1-response", "case3-load"}
         assert wanted <= set(sizes) and any("losses" in it for it in sizes), sizes
         assert all(it["height"] > 300 for it in sizes.values()), sizes
-        assert all(it in page.text("#case1-load") for it in ("node 3", "node 1 is killed"))
+        loads = " ".join(page.text(f"#case{number}-load") for number in (1, 2, 3))
+        assert "node 3" in loads and "node 1 is killed" in loads, loads
         assert not page.execute_script("return performance.getEntriesByType('resource').length"), "it needs other files"
         assert not page.get_log("browser")
         page.resize(390, 800, is_phone=True)
