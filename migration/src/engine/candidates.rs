@@ -109,6 +109,10 @@ impl Engine {
         if self.side != Side::Source || self.knows(Fact::Chosen) {
             return;
         }
+        // It has asked for an abort, and would not hear the marker that follows a commit.
+        if self.terms.protocol.copies_early() && self.knows(Fact::Demoted) {
+            return;
+        }
         self.target = node;
         if self.terms.rule == Choice::Score {
             actions.push(Action::ClearTimer(Timer::Poll));
