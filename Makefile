@@ -3,7 +3,7 @@
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test test-all test-rest tools computing waiting slow models slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
+.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -28,7 +28,7 @@ test-all: test ## Everything, real Open vSwitch and Mininet included (installs t
 # Suites that compute use the time that those which wait leave idle. Suites that judge timing follow, by themselves.
 test-rest: build ## What `test` leaves out
 	$(MAKE) --jobs=2 --output-sync computing waiting
-	$(MAKE) slow-tests
+	$(MAKE) instructions slow-tests
 	MININET_PART=timed testbed/mininet/run.sh
 
 computing:
@@ -43,10 +43,13 @@ waiting: tools
 tools:
 	testbed/setup.sh --all
 
-slow: models slow-tests ## The Rust tests that are slow, or need root or other programs
+slow: models instructions slow-tests ## The Rust tests that are slow, or need root or other programs
 
 models:
-	$(CARGO) test --locked --profile model -p worlds --test '*' -- --ignored
+	$(CARGO) test --locked --profile model -p worlds --test model --test sim -- --ignored
+
+instructions: setup ## Count the instructions of a packet-in, and compare them with the recorded counts (installs Valgrind)
+	$(CARGO) test --locked --profile model -p worlds --test instructions -- --ignored --nocapture
 
 slow-tests: setup
 	testbed/released.sh 1bd40ad

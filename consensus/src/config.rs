@@ -105,7 +105,7 @@ pub struct Timing {
     pub heartbeat: Duration,
     /// Minimum election timeout: the leader's silence after which a follower starts an election.
     pub election_min: Duration,
-    /// Maximum election timeout. Each follower picks a random value in the range.
+    /// Maximum election timeout. Followers take turns in the range, and pick random values after a failed round.
     pub election_max: Duration,
     /// How long a lease lasts after contact with a majority.
     pub lease: Duration,

@@ -91,7 +91,17 @@ impl Timer {
             return Some(Duration::ZERO);
         }
         let timing = core.timing();
-        let spread = (timing.election_max - timing.election_min).mul_f64(self.position);
+        let silence = core.leader_silence().min(self.vote.1.elapsed());
+        let is_first_round = self.last_round.is_none_or(|at| at.elapsed() > silence);
+        let leader =
+            self.vote.0.filter(|vote| vote.committed && !self.is_resumed && is_first_round);
+        let position = leader.map_or(self.position, |vote| {
+            turn(
+                core.node.0,
+                server.membership_config.voter_ids().filter(|id| *id != vote.leader_id.node_id),
+            )
+        });
+        let spread = (timing.election_max - timing.election_min).mul_f64(position);
         let mut timeout = timing.election_min + spread;
         let retry = timeout.saturating_sub(timing.election_max / 2);
         if self.is_resumed && !core.has_seen_leader() {
@@ -103,7 +113,6 @@ impl Timer {
             let backoff = BACKOFF * ((1 << failed.min(MAX_DOUBLINGS)) - 1);
             timeout += 2 * core.worst_delays().commit() + backoff;
         }
-        let silence = core.leader_silence().min(self.vote.1.elapsed());
         let retry = self.last_round.map_or(Duration::ZERO, |at| retry.saturating_sub(at.elapsed()));
         Some(timeout.saturating_sub(silence).max(retry))
     }
@@ -125,6 +134,14 @@ impl Timer {
     fn begin_round(&mut self) {
         (self.last_round, self.position) = (Some(Instant::now()), random());
     }
+}
+
+/// Returns where in its range the first timeout after a leader lies. The `followers` stand in the order of their numbers, so that
+/// the first does not wait longer than it must, and no two split the vote.
+fn turn(me: u64, followers: impl Iterator<Item = u64>) -> f64 {
+    let (before, all) =
+        followers.fold((0, 0), |(before, all), id| (before + u32::from(id < me), all + 1));
+    f64::from(before) / f64::from(all.max(1))
 }
 
 /// Asks the voters, and returns whether a majority would elect this node and nothing has happened meanwhile.

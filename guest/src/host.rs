@@ -49,6 +49,12 @@ pub trait Host {
     /// Records that the guest has answered a packet-in just now.
     fn answered(&mut self, _answered: Answered) {}
 
+    /// Records that the guest was sent an echo request, behind all packet-ins so far.
+    fn guest_was_asked(&mut self) {}
+
+    /// Records its reply, and that its writes before it have gone to the switch.
+    fn guest_has_replied(&mut self) {}
+
     /// Counts one message.
     fn count(&mut self, count: Count);
 }

@@ -6,7 +6,7 @@ use crate::{
     Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Topology,
     Vlans,
 };
-use openflow::{Dpid, ErrorCode, Message, PacketIn, PortNo, PortStatus, Xid};
+use openflow::{Answer, Dpid, ErrorCode, Message, PacketIn, PortNo, PortStatus, Xid};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -37,6 +37,11 @@ pub struct Context<'a> {
 pub trait Out {
     /// Sends a message to the switch.
     fn send(&mut self, message: &Message);
+
+    /// Sends a usual answer to a packet-in.
+    fn answer(&mut self, answer: Answer<'_>) {
+        self.send(&answer.into());
+    }
 
     /// Sends a message as it is, whose reply or error goes to [`App::reply`]; `None` if it may not be sent now.
     fn request(&mut self, _message: &Message) -> Option<Xid> {

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::frame::HEADER;
 use crate::wire::{DecodeError, Structure};
-use crate::{Frame, Refusal};
+use crate::{Frame, Message, MessageType, Refusal, Xid};
 
 /// Takes all whole messages off the front of `buffer`, to be read one by one.
 ///
@@ -41,6 +41,26 @@ impl Frames {
     /// Returns the messages that `bytes` are.
     pub fn of(bytes: Bytes) -> Self {
         Frames { bytes, at: 0 }
+    }
+
+    /// Reads the next message into `frame`, if both are packet-ins of one version that have no field but the port; returns whether it
+    /// has. In a flood this is much faster than [`Iterator::next`], which must read all other messages.
+    #[inline]
+    pub fn next_packet_in(&mut self, frame: &mut Frame) -> bool {
+        let (rest, Message::PacketIn(packet)) = (&self.bytes[self.at..], &mut frame.message) else {
+            return false;
+        };
+        let Some(&[version, kind, high, low, xid @ ..]) = rest.first_chunk::<HEADER>() else {
+            return false;
+        };
+        let length = usize::from(u16::from_be_bytes([high, low]));
+        let is_same = version == frame.version.wire() && kind == MessageType::PACKET_IN.0;
+        let Some(body) = rest.get(HEADER..length).filter(|_| is_same) else { return false };
+        let Some(read) = packet.overwrite(frame.version, body) else { return false };
+        packet.data = self.bytes.slice(self.at + HEADER + read..self.at + length);
+        frame.xid = Xid(u32::from_be_bytes(xid));
+        self.at += length;
+        true
     }
 }
 
@@ -94,9 +114,39 @@ pub fn first_length(buffer: &[u8]) -> Result<Option<usize>, Refusal> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ErrorCode, Xid};
+    use crate::ErrorCode;
+    use proptest::prelude::*;
 
     const ECHO: [u8; 10] = [4, 2, 0, 10, 0, 0, 0, 7, 0xab, 0xcd];
+
+    /// Returns a packet-in with the values in `body`, and sometimes one wrong byte.
+    fn packet_in(version: u8, mut body: Vec<u8>, (at, byte): (usize, u8)) -> Vec<u8> {
+        if version > 1 {
+            body.splice(16..16, [0, 1, 0, 12, 0x80, 0, 0, 4]);
+        }
+        let mut message =
+            [&[version, 10, 0, 8 + body.len() as u8, 1, 2, 3, byte][..], &body].concat();
+        message.get_mut(at).into_iter().for_each(|it| *it = byte);
+        message
+    }
+
+    proptest! {
+        #[test]
+        fn a_flood_is_read_in_place_as_it_is_read_anew(
+            version in prop::sample::select(vec![1, 4, 5, 6]),
+            parts in prop::collection::vec((prop::collection::vec(any::<u8>(), 16..60), (0..200_usize, any::<u8>())), 1..9),
+        ) {
+            let stream: Vec<u8> = parts.into_iter().flat_map(|(body, flaw)| packet_in(version, body, flaw)).collect();
+            let (mut frames, mut read) = (Frames::of(stream.clone().into()), Vec::new());
+            while let Some(mut frame) = frames.next() {
+                read.push(frame.clone());
+                while frame.as_mut().is_ok_and(|frame| frames.next_packet_in(frame)) {
+                    read.push(frame.clone());
+                }
+            }
+            prop_assert_eq!(read, Frames::of(stream.into()).collect::<Vec<_>>());
+        }
+    }
 
     #[test]
     fn a_stream_gives_the_same_messages_however_it_arrives() {

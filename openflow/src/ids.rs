@@ -35,6 +35,7 @@ impl PortNo {
     pub const ANY: PortNo = PortNo(0xffff_ffff);
 
     /// Returns whether the number is that of a port of the switch and not a reserved one.
+    #[inline]
     pub fn is_ordinary(self) -> bool {
         (1..=PortNo::MAX.0).contains(&self.0)
     }

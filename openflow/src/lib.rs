@@ -21,6 +21,7 @@
 
 mod action;
 mod action_1_0;
+mod answer;
 mod async_config;
 mod bucket;
 mod bundle;
@@ -76,6 +77,7 @@ mod version;
 mod wire;
 
 pub use action::{Action, Actions, CopyField, UnknownAction};
+pub use answer::{Answer, PairFlow};
 pub use async_config::{AsyncConfig, AsyncKind, AsyncProperty};
 pub use bucket::Bucket;
 pub use bundle::{BundleAdd, BundleControl, BundleControlType, BundleFlags, BundleProperty};

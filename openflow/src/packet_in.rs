@@ -1,5 +1,6 @@
 use bytes::Bytes;
 
+use crate::nicira::ShortPort;
 use crate::wire::{DecodeError, Reader, Wire, Writer};
 use crate::{BufferId, Match, PortNo, TableId, Version, key};
 
@@ -55,6 +56,34 @@ impl PacketIn {
         let (table_id, cookie) = (TableId(0), PacketIn::NO_COOKIE);
         let data = r.rest();
         Ok(PacketIn { buffer_id, total_len, reason, table_id, cookie, fields, data })
+    }
+
+    /// Takes all but the packet from `body`, if neither has a field but the port; returns where the packet begins.
+    #[inline(always)]
+    pub(crate) fn overwrite(&mut self, version: Version, body: &[u8]) -> Option<usize> {
+        let (&[buffer_id @ .., high, low], rest) = body.split_first_chunk::<6>()?;
+        let data_at = if version == Version::V1_0 {
+            let &[port @ .., reason, _] = rest.first_chunk::<4>()?;
+            self.fields.replace_only_port(ShortPort(u16::from_be_bytes(port)).into())?;
+            (self.reason, self.table_id) = (PacketInReason(reason), TableId(0));
+            self.cookie = Self::NO_COOKIE;
+            10
+        } else {
+            let (&[reason, table, cookie @ ..], rest) = rest.split_first_chunk::<10>()?;
+            // A match of one field, the port, and six bytes of padding.
+            let &[0, 1, 0, 12, 0x80, 0, 0, 4, port @ .., _, _, _, _, _, _] =
+                rest.first_chunk::<18>()?
+            else {
+                return None;
+            };
+            self.fields.replace_only_port(PortNo(u32::from_be_bytes(port)))?;
+            (self.reason, self.table_id) = (PacketInReason(reason), TableId(table));
+            self.cookie = u64::from_be_bytes(cookie);
+            34
+        };
+        self.buffer_id = BufferId(u32::from_be_bytes(buffer_id));
+        self.total_len = u16::from_be_bytes([high, low]);
+        Some(data_at)
     }
 
     fn encode_1_0(&self, w: &mut Writer<'_>) {

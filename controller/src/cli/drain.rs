@@ -57,6 +57,7 @@ async fn follow(
     let mut printed = String::new();
     loop {
         let message = request_within(REQUEST_TIMEOUT, ShowNodeRequest { node: args.node.0 });
+        let asked = Instant::now();
         match timeout(REQUEST_TIMEOUT, client.show_node(message)).await {
             Ok(Ok(reply)) => {
                 let drain = drain_of(reply.into_inner()).filter(|drain| drain.id == id);
@@ -80,8 +81,10 @@ async fn follow(
         if Instant::now() >= deadline {
             return Err(still_running(args, &printed));
         }
+        // Each question makes the node count all switches, which must not slow the drain down.
+        let pause = (asked.elapsed() * 10).min(MAX_PAUSE);
         tokio::select! {
-            () = changes.next(POLL_INTERVAL) => {}
+            _ = async { tokio::join!(changes.next(POLL_INTERVAL), tokio::time::sleep(pause)) } => {}
             _ = tokio::signal::ctrl_c() => return Err(still_running(args, &printed)),
         }
     }
@@ -186,3 +189,5 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 const GRACE_PERIOD: Duration = Duration::from_secs(6);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);
+/// The longest time between two questions while the log changes.
+const MAX_PAUSE: Duration = Duration::from_millis(50);

@@ -237,7 +237,7 @@ impl Relay {
     }
 
     fn ask_for_echo(&mut self, host: &mut impl Host) {
-        self.note_echo_request(host.now());
+        self.note_echo_request(host);
         self.tell(host, Xid(0), Message::EchoRequest(Bytes::new()));
     }
 

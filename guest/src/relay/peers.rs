@@ -110,9 +110,10 @@ impl Relay {
     }
 
     /// Records that the guest was sent an echo request, behind all events so far.
-    pub(super) fn note_echo_request(&mut self, now: Duration) {
-        self.peers.echoed_at = now;
+    pub(super) fn note_echo_request(&mut self, host: &mut impl Host) {
+        self.peers.echoed_at = host.now();
         if self.delayed.is_empty() {
+            host.guest_was_asked();
             self.peers.echoed.append(&mut self.peers.asked);
         }
     }
@@ -120,6 +121,9 @@ impl Relay {
     pub(super) fn note_echo_reply(&mut self, host: &mut impl Host) {
         self.missed.caught_up(self.peers.echoed_at, host.now());
         let has_answered = host.say() == Say::Ours && self.waiting.is_empty();
+        if has_answered {
+            host.guest_has_replied();
+        }
         for (node, stamp_us) in std::mem::take(&mut self.peers.echoed) {
             if has_answered {
                 host.send_note(node, GuestNote::Confirm { stamp_us, writes: self.peers.writes });

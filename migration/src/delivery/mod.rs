@@ -95,7 +95,7 @@ impl FromStr for Delivery {
 impl fmt::Display for Limitation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Guest => "a guest answers, and only its own replay of missed writes applies",
+            Self::Guest => "a guest answers, and its writes do not name their packet-ins",
             Self::OldVersion => "OpenFlow 1.0 sends no packet-ins to standbys",
             Self::NoRoles => "the switch gives no roles",
             Self::NoBundles => "the switch has not carried out a bundle with a packet-out",

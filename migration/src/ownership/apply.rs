@@ -23,6 +23,7 @@ impl Ownership {
             at_ms: command.at_ms,
             changes: Changes::default(),
             served: None,
+            stalling: Vec::new(),
         };
         let result = early.and_then(|()| entry.carry_out(command.op));
         let changes = entry.changes;
@@ -111,6 +112,8 @@ pub(super) struct Entry<'a> {
     pub(super) changes: Changes,
     /// How many switches each node serves, once that was asked: one entry may orphan thousands.
     served: Option<Loads>,
+    /// Nodes that this entry gives switches to last.
+    stalling: Vec<NodeId>,
 }
 
 impl Entry<'_> {
@@ -119,6 +122,10 @@ impl Entry<'_> {
             Op::Register { node, boot, addresses } => self.register(node, boot, addresses),
             Op::Connected { node, boot, up, down } => self.connected(node, boot, up, &down),
             Op::NodesDown { nodes } => self.nodes_down(&nodes),
+            Op::NodesDownAvoiding { nodes, stalling } => {
+                self.stalling = stalling;
+                self.nodes_down(&nodes)
+            }
             Op::Assign { dpid, token } => self.assign(dpid, token),
             Op::Open(request) => self.open(request).map(Done::Opened),
             Op::Commit { id, token, winner } => self.commit(id, token, winner),
@@ -378,6 +385,7 @@ impl Entry<'_> {
     /// Gives a switch that no migration moves to the best node; without one, it keeps its owner.
     pub(super) fn give_to_best(&mut self, dpid: Dpid, cause: Cause) {
         let served = self.served.get_or_insert_with(|| self.state.served());
+        served.stalling.clone_from(&self.stalling);
         let Some(best) = self.state.best_owner(dpid, served) else { return };
         let Some(switch) = self.state.switches.get(&dpid) else { return };
         if switch.owner != Some(best) && switch.migration.is_none() {

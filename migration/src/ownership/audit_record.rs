@@ -169,7 +169,7 @@ impl Op {
             }
             Self::Register { node, .. } => ("register", format!("node {node}"), ""),
             Self::Connected { node, .. } => ("sessions", format!("node {node}"), ""),
-            Self::NodesDown { nodes } => {
+            Self::NodesDown { nodes } | Self::NodesDownAvoiding { nodes, .. } => {
                 let nodes: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
                 ("declare dead", format!("node {}", list(&nodes)), "")
             }

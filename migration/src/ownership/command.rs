@@ -283,6 +283,13 @@ pub enum Op {
         /// Why, in the words of whoever asks.
         reason: String,
     },
+    /// As [`Op::NodesDown`], while other nodes stall.
+    NodesDownAvoiding {
+        /// Node and run of its process.
+        nodes: Vec<(NodeId, u64)>,
+        /// Nodes that get a switch only if no other keeps the rules as well.
+        stalling: Vec<NodeId>,
+    },
 }
 
 /// A request to move a switch.

@@ -111,7 +111,11 @@ impl Ownership {
     /// Plans where the switches that `node` serves should go: each to the best of the willing nodes, which counts what this
     /// plan has given it already. A node that is to be `avoided` for a switch is chosen only
     /// if there is no other that keeps the rules as well.
-    pub fn drain_plan(&self, node: NodeId, avoided: impl Fn(Dpid, NodeId) -> bool) -> DrainPlan {
+    pub fn drain_plan<A: Ord>(
+        &self,
+        node: NodeId,
+        avoided: impl Fn(Dpid, NodeId) -> A,
+    ) -> DrainPlan {
         let mut loads = self.expected();
         let mut plan = DrainPlan::default();
         let served =

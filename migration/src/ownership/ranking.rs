@@ -12,6 +12,8 @@ pub(super) struct Loads {
     counts: BTreeMap<NodeId, usize>,
     /// Which ones, if there are rules.
     placement: Option<Placement<'static>>,
+    /// Nodes that stall.
+    pub(super) stalling: Vec<NodeId>,
 }
 
 impl Loads {
@@ -38,10 +40,10 @@ impl Loads {
 }
 
 /// How good a choice a node is: the least is the best.
-pub(super) type Rank = (usize, usize, Option<usize>, NodeId);
+pub(super) type Rank = (usize, bool, usize, Option<usize>, NodeId);
 
 impl Ownership {
-    /// Ranks `node` as an owner of `dpid`: by the rules that it would break, then by the switches that it has to serve, then by its
+    /// Ranks `node` as an owner of `dpid`: by the rules that it would break, then by whether it stalls, then by the switches that it has to serve, then by its
     /// place among the standbys, then by its number.
     ///
     /// The log's entries depend on it, so that all builds must compute the same.
@@ -50,6 +52,7 @@ impl Ownership {
         let place = standbys.and_then(|all| all.iter().position(|standby| *standby == node));
         (
             loads.breaks(dpid, node),
+            loads.stalling.contains(&node),
             loads.counts.get(&node).copied().unwrap_or_default(),
             place,
             node,
@@ -75,7 +78,7 @@ impl Ownership {
                 *served.entry(owner).or_default() += 1;
             }
         }
-        Loads { counts: served, placement: self.placement() }
+        Loads { counts: served, placement: self.placement(), stalling: Vec::new() }
     }
 
     /// Returns the same as it will be once all migrations are over, as far as that is known: a switch on the move counts for its
@@ -90,6 +93,6 @@ impl Ownership {
                 *loads.entry(node).or_default() += 1;
             }
         }
-        Loads { counts: loads, placement: self.placement() }
+        Loads { counts: loads, placement: self.placement(), stalling: Vec::new() }
     }
 }

@@ -39,6 +39,8 @@ pub(super) struct Checkpoints {
     pub(super) recovery: Option<Recovery>,
     /// The last migration that this node has ended with a replay.
     pub(super) replayed_in: Option<MigrationId>,
+    /// The last packet-in before each of the guest's last two echo requests, if it is news.
+    pub(super) given: [Option<Position>; 2],
 }
 
 /// Answers after which a checkpoint is due. A crash repeats at most so many.
@@ -63,6 +65,7 @@ impl Checkpoints {
             cursor: None,
             recovery: None,
             replayed_in: None,
+            given: [None; 2],
         }
     }
 
@@ -100,18 +103,22 @@ impl<A: App> Seat<A> {
     /// Follows the settings, as far as the switch allows.
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
         let limitation = [
-            (self.exit.has_guest, Limitation::Guest),
             (self.exit.version == Version::V1_0, Limitation::OldVersion),
             (!self.status.guarantees.roles, Limitation::NoRoles),
         ];
         let limitation = limitation.into_iter().find_map(|(holds, it)| holds.then_some(it));
-        let mode = if limitation.is_some() { Delivery::BestEffort } else { self.log.delivery };
+        let (most, limitation) = match limitation {
+            Some(_) => (Delivery::BestEffort, limitation),
+            None if self.exit.has_guest => (Delivery::AtLeastOnce, Some(Limitation::Guest)),
+            None => (Delivery::ExactlyOnce, None),
+        };
+        let mode = self.log.delivery.min(most);
         self.checkpoints.limitation = limitation.filter(|_| mode != self.log.delivery);
         let (before, was_on) = (self.checkpoints.mode, self.checkpoints.is_on());
         self.checkpoints.mode = mode;
         if was_on != self.checkpoints.is_on() {
             self.checkpoints.copies.reset();
-            self.checkpoints.asked = None;
+            (self.checkpoints.asked, self.checkpoints.given) = (None, [None; 2]);
             out.send(&self.async_masks());
         }
         if before == Delivery::ExactlyOnce && mode != before && self.may_write(out) {
@@ -144,11 +151,30 @@ impl<A: App> Seat<A> {
     /// Sends a checkpoint if one is due and this node answers.
     pub(super) fn send_due_checkpoint(&mut self, out: &mut impl Io) {
         self.flush(out);
-        if self.checkpoints.is_due() {
+        if self.checkpoints.is_due() && (!self.exit.has_guest || self.checkpoints.is_wanted) {
             out.look_at_clock();
             if self.may_write(out) {
                 self.send_checkpoint(out);
             }
+        }
+    }
+
+    /// Takes in that the guest was sent an echo request, behind all of its packet-ins.
+    pub fn guest_was_asked(&mut self) {
+        let state = &mut self.checkpoints;
+        if std::mem::take(&mut state.unconfirmed) > 0 {
+            state.given[1] = state.copies.own_position();
+        }
+    }
+
+    /// Takes in the reply. It confirms the packet-ins before the echo request before, because some guests answer echoes out of turn.
+    pub fn guest_has_replied(&mut self, out: &mut impl Io) {
+        let [answered, next] = self.checkpoints.given;
+        self.checkpoints.given = [next, None];
+        if answered.is_some() && self.may_write(out) {
+            let name = self.checkpoints.next;
+            self.checkpoints.next = name.next();
+            out.send(&Checkpoint { by: out.me(), name, is_bundled: false, answered }.packet_out());
         }
     }
 
@@ -159,8 +185,10 @@ impl<A: App> Seat<A> {
     /// Sends a checkpoint, and commits the open bundle. The fence has let its answers through at the same reading of the clock.
     fn send_checkpoint(&mut self, out: &mut impl Io) {
         let (state, bundles) = (&mut self.checkpoints, &mut self.exit.bundles);
-        let (name, answered) = (state.next, state.copies.own_position());
-        (state.next, state.unconfirmed) = (name.next(), 0);
+        // A guest may not have answered yet: a later checkpoint tells.
+        let has_guest = self.exit.has_guest;
+        let (name, answered) = (state.next, state.copies.own_position().filter(|_| !has_guest));
+        (state.next, state.unconfirmed) = (name.next(), has_guest.into());
         if std::mem::take(&mut state.is_wanted) {
             state.first_of_two.get_or_insert(name);
         }
@@ -188,9 +216,9 @@ impl<A: App> Seat<A> {
         let state = &mut self.checkpoints;
         if let Some(stamp) = stamp.filter(|_| state.is_on()) {
             state.copies.answer(stamp);
-            state.unconfirmed += 1;
+            state.unconfirmed = state.unconfirmed.saturating_add(1);
         }
-        if state.unconfirmed >= MAX_UNCONFIRMED {
+        if state.unconfirmed >= MAX_UNCONFIRMED && !self.exit.has_guest {
             self.send_checkpoint(out);
         }
     }

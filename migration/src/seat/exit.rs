@@ -5,7 +5,7 @@ use super::miss_flow::{self, MissFlow};
 use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
 use network::{AppEvent, Out};
-use openflow::{FlowMod, FlowModCommand, Message, PortNo, TableId, Version, Xid};
+use openflow::{Answer, FlowMod, FlowModCommand, Message, PortNo, TableId, Version, Xid};
 
 /// What all that is sent depends on.
 #[derive(Clone, Debug)]
@@ -108,6 +108,17 @@ impl<O: Io> Sending<'_, O> {
 impl<O: Io> Out for Sending<'_, O> {
     fn send(&mut self, message: &Message) {
         self.command(message);
+    }
+
+    fn answer(&mut self, answer: Answer<'_>) {
+        let is_elsewhere =
+            matches!(answer, Answer::Flow(pair) if pair.table_id != self.exit.miss.table_id);
+        let is_plain = !self.exit.bundles.is_filling && !is_elsewhere;
+        if is_plain && fence::permits_change(self.right, self.gate, self.out.had_lease()) {
+            self.out.answer(answer);
+        } else {
+            self.command(&answer.into());
+        }
     }
 
     fn request(&mut self, message: &Message) -> Option<Xid> {

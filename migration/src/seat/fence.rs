@@ -20,7 +20,13 @@ pub(super) fn permits(
     gate: Mode,
     has_lease: impl FnOnce() -> bool,
 ) -> bool {
-    !message.changes_switch() || (has_lease() && (right == Right::Party || gate == Mode::Process))
+    !message.changes_switch() || permits_change(right, gate, has_lease())
+}
+
+/// Returns whether a message that changes the switch may be written now.
+#[inline]
+pub(super) fn permits_change(right: Right, gate: Mode, has_lease: bool) -> bool {
+    has_lease && (right == Right::Party || gate == Mode::Process)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::ownership::{Migration, Op, Ownership};
 use crate::{MigrationId, NodeId, Token};
 use network::declared::Target;
 use network::{AppEvent, Directory, Keyring, Station, Topology};
-use openflow::{ErrorCode, GenerationId, Message, Role, TableId, Xid};
+use openflow::{Answer, ErrorCode, GenerationId, Message, Role, TableId, Xid};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -69,6 +69,11 @@ pub trait Io {
 
     /// As [`Self::send`]; if the switch refuses the message soon, [`Self::take_back`] returns it.
     fn send_command(&mut self, message: &Message) -> Xid;
+
+    /// As [`Self::send_command`], for a usual answer to a packet-in.
+    fn answer(&mut self, answer: Answer<'_>) -> Xid {
+        self.send_command(&answer.into())
+    }
 
     /// Returns the command that was sent with `xid`, once, if it is still known.
     fn take_back(&mut self, xid: Xid) -> Option<Message>;

@@ -360,6 +360,7 @@ impl<A: App> Seat<A> {
     /// Another node answers for the switch from now on.
     fn disown(&mut self, out: &mut impl Io) {
         self.app.disowned();
+        self.checkpoints.given = [None; 2];
         out.report(SeatEvent::Disowned);
     }
 

@@ -24,11 +24,8 @@ impl<A: App> Seat<A> {
         if let Some(checkpoint) = Checkpoint::read(packet) {
             return self.handle_checkpoint(out, checkpoint);
         }
-        if self.exit.has_guest && self.overhear(packet) {
-            return;
-        }
         let stamp = self.stamp(packet);
-        if self.hears_copies() {
+        if (self.exit.has_guest && self.overhear(packet)) || self.hears_copies() {
             return self.keep_copy(out, packet, stamp);
         }
         let reading = Marker::read(packet);

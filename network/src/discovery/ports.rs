@@ -97,6 +97,7 @@ impl PortTable {
     }
 
     /// Returns a port by its number.
+    #[inline]
     pub fn get(&self, port_no: PortNo) -> Option<&PortEntry> {
         self.ports.get(&port_no)
     }
@@ -113,6 +114,7 @@ impl PortTable {
     }
 
     /// Returns a real port that is up, and since when it has been.
+    #[inline]
     pub fn find_up(&self, port_no: PortNo) -> Option<(&PortEntry, Duration)> {
         let entry = self.get(port_no).filter(|_| is_real(port_no))?;
         Some((entry, entry.up_since?))

@@ -4,8 +4,8 @@ use crate::packet::ethernet::Header;
 use crate::{Out, Station};
 use bytes::Bytes;
 use openflow::{
-    Action, BufferId, FlowMod, FlowModFlags, Instruction, Match, Message, PacketIn, PacketOut,
-    PortNo, key,
+    Action, BufferId, FlowMod, FlowModFlags, Match, Message, PacketIn, PacketOut, PairFlow, PortNo,
+    TableId, key,
 };
 
 /// Returns the table-miss flow, which sends packets to the controller. The switch reports its removal.
@@ -15,47 +15,26 @@ pub fn miss() -> FlowMod {
     flow.with_flags(FlowModFlags::SEND_FLOW_REM)
 }
 
-/// The flow for packets to a known host.
-///
-/// Such flows differ in a few values only, and there may be a million a second: one is kept, and changed for each packet.
-#[derive(Debug)]
-pub(super) struct UnicastFlow(Message);
-
-impl Default for UnicastFlow {
-    fn default() -> Self {
-        let flow = FlowMod::add()
-            .with_cookie(COOKIE)
-            .with_priority(PRIORITY)
-            .with_actions([Action::output(PortNo::ANY)]);
-        let (idle_timeout, hard_timeout) = (IDLE_TIMEOUT_S, HARD_TIMEOUT_S);
-        Self(Message::FlowMod(FlowMod { idle_timeout, hard_timeout, ..flow }))
-    }
-}
-
-impl UnicastFlow {
-    /// Returns the flow from `in_port` to `out_port` for these addresses, which also releases `buffer_id`; `retag` sets the egress tag.
-    pub(super) fn to(
-        &mut self,
-        header: &Header,
-        in_port: PortNo,
-        out_port: PortNo,
-        retag: &[Action],
-        buffer_id: BufferId,
-    ) -> &Message {
-        if let Message::FlowMod(flow) = &mut self.0 {
-            flow.buffer_id = buffer_id;
-            flow.fields.set(key::IN_PORT, in_port);
-            flow.fields.set(key::ETH_DST, header.dst);
-            flow.fields.set(key::ETH_SRC, header.src);
-            flow.fields.set(key::VLAN_VID, header.vlan_vid());
-            let output = Action::output(out_port);
-            flow.instructions[0] = if retag.is_empty() {
-                Instruction::apply_actions([output])
-            } else {
-                Instruction::apply_actions(retag.iter().cloned().chain([output]))
-            };
-        }
-        &self.0
+/// Returns the flow from `in_port` to `out_port` for these addresses, which also releases `buffer_id`.
+#[inline]
+pub(super) fn pair(
+    header: &Header,
+    in_port: PortNo,
+    out_port: PortNo,
+    buffer_id: BufferId,
+) -> PairFlow {
+    PairFlow {
+        in_port,
+        dst: header.dst,
+        src: header.src,
+        vlan_vid: header.vlan_vid(),
+        out_port,
+        buffer_id,
+        table_id: TableId(0),
+        priority: PRIORITY,
+        cookie: COOKIE,
+        idle_timeout: IDLE_TIMEOUT_S,
+        hard_timeout: HARD_TIMEOUT_S,
     }
 }
 

@@ -64,6 +64,7 @@ mod plan;
 pub(crate) mod probes;
 mod proxy_arp;
 mod recent;
+mod sent;
 mod snooping;
 pub(crate) mod stats;
 mod switched;
@@ -87,13 +88,16 @@ use crate::{
 };
 use addresses::AddressChecks;
 use answered::Answered;
-use flows::{HARD_TIMEOUT_S, UnicastFlow, delete_flows_of, miss, packet_out};
+use flows::{HARD_TIMEOUT_S, delete_flows_of, miss, packet_out, pair};
 use gateway::Unresolved;
 use loop_guard::LoopGuard;
-use openflow::{Action, BufferId, Dpid, Message, PacketIn, PortNo, PortStatus, Xid};
+use openflow::{
+    Action, Answer, BufferId, Dpid, FlowMod, Message, PacketIn, PortNo, PortStatus, Xid,
+};
 use paths::Paths;
 use plan::Pipeline;
 use probes::{HOLD_DOWN, Probes};
+use sent::SentFlows;
 use snooping::Snooping;
 use stats::{DropReason, Stats};
 use std::time::Duration;
@@ -132,7 +136,7 @@ pub struct Forwarding {
     /// Ports that are blocked for a loop, as last reported.
     loops: Vec<Loop>,
     stats: Stats,
-    answer: UnicastFlow,
+    sent: SentFlows,
     pipeline: Box<Pipeline>,
     snooping: Snooping,
     unresolved: Unresolved,
@@ -171,7 +175,7 @@ impl Forwarding {
             floods: TokenBucket::new(FLOODS_PER_SECOND, FLOOD_BURST),
             loops: Vec::new(),
             stats: Stats::default(),
-            answer: UnicastFlow::default(),
+            sent: SentFlows::default(),
             pipeline: Box::default(),
             snooping: Snooping::default(),
             unresolved: Unresolved::default(),
@@ -498,18 +502,7 @@ impl Forwarding {
             Egress::Flow(port) if self.is_outdated(cx, &header, in_port) => {
                 self.forward_once(cx, &header, packet, in_port, port, out)
             }
-            Egress::Flow(port) => {
-                let retag = self.retag(cx, &header, port).ok_or(DropReason::OtherVlan)?;
-                self.stats.forwarded += 1;
-                let buffer_id = packet.buffer_id;
-                out.send(self.answer.to(&header, in_port, port, &retag, buffer_id));
-                // The flow-mod releases a buffered packet.
-                if buffer_id == BufferId::NO_BUFFER {
-                    let actions = retag.into_iter().chain([Action::output(port)]);
-                    out.send(&packet_out(packet, in_port, actions));
-                }
-                Ok(())
-            }
+            Egress::Flow(port) => self.forward(cx, &header, packet, in_port, port, out),
             Egress::Once(port) => self.forward_once(cx, &header, packet, in_port, port, out),
             Egress::Unknown if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
             Egress::Unknown => self.flood(cx, &header, packet, in_port, out),
@@ -521,6 +514,33 @@ impl Forwarding {
         // The switch may migrate again before any event has arrived.
         let own = || State::new(self.has_probed(), digest, &self.hosts, self.now, has_segments);
         self.inherited.clone().unwrap_or_else(own)
+    }
+
+    fn forward(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        packet: &PacketIn,
+        in_port: PortNo,
+        port: PortNo,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
+        self.stats.forwarded += 1;
+        let pair = pair(header, in_port, port, packet.buffer_id);
+        let is_news = self.sent.insert(&pair, self.now, self.hosts.revision());
+        // The flow-mod releases a buffered packet.
+        let waits = !is_news || packet.buffer_id == BufferId::NO_BUFFER;
+        if retag.is_empty() {
+            is_news.then(|| out.answer(Answer::Flow(&pair)));
+            waits.then(|| out.answer(Answer::Forward { packet, in_port, out_port: port }));
+        } else {
+            let actions = || retag.iter().cloned().chain([Action::output(port)]);
+            is_news
+                .then(|| out.send(&Message::FlowMod(FlowMod::from(&pair).with_actions(actions()))));
+            waits.then(|| out.send(&packet_out(packet, in_port, actions())));
+        }
+        Ok(())
     }
 
     fn forward_once(

@@ -188,3 +188,33 @@ fn a_new_owner_without_state_adopts_the_hosts_of_the_directory() {
     told.sort_unstable();
     assert_eq!(told, [(1, 1), (7, 2)]);
 }
+
+#[test]
+fn a_replayed_frame_is_forwarded_and_does_not_move_its_sender_back() {
+    let mut bench = bench();
+    bench.ask(1, 1, ip(9));
+    bench.pass(Duration::from_secs(1));
+    bench.elsewhere(2, 2, None);
+    let old = packet_in(2, frame(host(1), host(2), 0x0800, b"data"));
+    let replayed = bench.call(|app, cx, out| app.replay(cx, &old, out));
+    assert!(matches!(replayed[..], [Command::Send(Message::PacketOut(_))]), "{replayed:?}");
+    let is_seen = |command: &Command| matches!(command, Command::Tell(AppEvent::HostSeen(_)));
+    assert!(bench.receive(&old).iter().any(is_seen), "a new frame moves it");
+}
+
+#[test]
+fn packet_ins_that_wait_together_get_one_flow_mod_for_each_flow() {
+    let mut bench = Bench::settled();
+    (1..=200).for_each(|number| drop(bench.broadcast(1 + u32::from(number % 2), number)));
+    let round = |bench: &mut Bench| {
+        let sent: Vec<_> = (1..=199)
+            .flat_map(|it| bench.send(1 + u32::from(it % 2), host(it), host(it + 1)))
+            .collect();
+        let flows =
+            sent.iter().filter(|it| matches!(it, Command::Send(Message::FlowMod(_)))).count();
+        (flows, sent.len() - flows)
+    };
+    assert_eq!([round(&mut bench), round(&mut bench)], [(199, 199), (0, 199)]);
+    bench.pass(Duration::from_millis(1));
+    assert_eq!(round(&mut bench), (199, 199), "these flows are missing");
+}

@@ -1,5 +1,6 @@
 //! Frames of hosts, at a switch that forwards by itself and is their gateway.
 
+use migration::delivery::Checkpoint;
 use network::declared::Setup;
 use network::{
     App, AppEvent, Context, Directory, Forwarding, Gateway, Key, Keyring, Mode, Out, Policy,
@@ -57,6 +58,11 @@ pub fn frames(input: &[u8]) {
         setup: &setup,
         keys: &Keyring::new(Signer(1), Key::new(1, AnySecret)),
     };
+    let own = packet_in(PortNo::CONTROLLER.0, input);
+    if let Some(checkpoint) = Checkpoint::read(&own) {
+        let Message::PacketOut(sent) = checkpoint.packet_out() else { panic!("{checkpoint:?}") };
+        assert_eq!(Checkpoint::read(&PacketIn { data: sent.data, ..own }), Some(checkpoint));
+    }
     let mut app = Forwarding::new(0);
     app.owned(&cx, &mut Switch);
     // The same frame at a second port is a host that has moved, or a loop.

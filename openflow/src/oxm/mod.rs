@@ -98,6 +98,14 @@ impl Match {
         Some(value)
     }
 
+    /// Makes this the match of a port, if it has one field.
+    #[inline(always)]
+    pub(crate) fn replace_only_port(&mut self, port: PortNo) -> Option<()> {
+        let [only] = &mut self.fields[..] else { return None };
+        *only = Field::exact(key::IN_PORT, port);
+        Some(())
+    }
+
     /// Returns the port where the packet came in.
     #[inline]
     pub fn in_port(&self) -> Option<PortNo> {

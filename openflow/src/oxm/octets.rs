@@ -43,6 +43,7 @@ impl Octets {
 impl Deref for Octets {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
         match self {
             Octets::Inline { length, bytes } => &bytes[..usize::from(*length)],

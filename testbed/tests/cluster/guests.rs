@@ -254,3 +254,24 @@ async fn a_guests_time_is_its_switchs_load_and_a_move_can_relieve_it() {
     assert_eq!(hubs[&source].stats().packet_ins, relieved);
     assert!(lab.report(LONG).await.is_exactly_once());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn what_a_dead_node_s_guest_has_not_answered_is_given_to_the_next() {
+    let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
+    let mut lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
+    lab.settled().await.unwrap();
+    expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
+    let is_in_force = |it: &Value| it["delivery"]["in_force"] == "at-least-once";
+    until_json(&lab.cluster, "switch show s1", "at least once", is_in_force).await;
+    lab.set_rate(300);
+    lab.answers(600).await.unwrap();
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
+    hubs[&owner].set(Behaviour::Hung);
+    until_true("unanswered packet-ins", || lab.switches[0].waiting() >= 100).await;
+    lab.cluster.kill(owner).await.unwrap();
+    master_but(&lab.switches[0], owner).await;
+    lab.answers(100).await.unwrap();
+    let report = lab.report(LONG).await;
+    assert!(report.lost == 0 && report.twice < 600, "{report:?}");
+}

@@ -106,8 +106,14 @@ async fn a_node_that_stalls_is_no_candidate() {
             _ => Err(call.to_string()),
         }
     };
+    let is_avoided = async {
+        wait_until("one candidate", LONG, is_left_out).await.unwrap();
+        // Of two equal nodes, a drain would take the first.
+        expect(&lab.cluster, &format!("node drain {leader}"), DONE).await;
+        assert_eq!(lab.owner(&lab.switches[0]).await.unwrap(), others[1]);
+    };
     tokio::select! {
-        left_out = wait_until("one candidate", LONG, is_left_out) => left_out.unwrap(),
+        () = is_avoided => {}
         never = bursts(stalling, Duration::from_millis(200), Seeded::new(1)) => match never {},
     }
     stalling.thaw();

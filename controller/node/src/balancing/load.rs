@@ -7,7 +7,7 @@ use crate::clock::{millis, unix_ms};
 use crate::cluster::member::Member;
 use crate::cluster::query;
 use crate::registry::Registry;
-use balance::{Input, Meter, Oversized, Plan};
+use balance::{Input, Meter, NodeState, Oversized, Plan};
 use migration::ownership::{AlarmKind, Motive, Subject};
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,10 @@ pub(crate) async fn run(member: Member, registry: Arc<Registry>, alarms: Alarms,
             let outlook =
                 log.consensus.read(|state| super::is_idle(state).then(|| state.outlook()));
             // The switches of a node that did not answer would have a stale or zero load.
-            let Some(input) = outlook.filter(|_| loads.silent.is_empty()) else { continue };
+            let Some(mut input) = outlook.filter(|_| loads.silent.is_empty()) else { continue };
+            for stalling in log.consensus.read(|state| registry.busy.stalling(state)) {
+                input.nodes.entry(stalling).and_modify(|node| node.state = NodeState::Cordoned);
+            }
             meter.retain(|dpid| input.switches.contains_key(&dpid));
             let plan = Plan::balance(&Input {
                 now_ms: unix_ms(),

@@ -199,7 +199,7 @@ impl Default for LimitsSection {
             held_packets: held.packets,
             held_bytes: held.bytes,
             inbound_migrations: 16,
-            sessions: 1_024,
+            sessions: 8_192,
             declared_bytes: 128 << 20,
         }
     }

@@ -30,12 +30,17 @@ struct Messages {
 impl Tally {
     /// Counts a message from the switch.
     pub(crate) fn received(&mut self, metrics: &Metrics, type_name: &'static str) {
-        self.message(metrics, Message { r#type: type_name, direction: "in" });
+        self.received_many(metrics, type_name, 1);
+    }
+
+    /// Counts messages of one type from the switch.
+    pub(crate) fn received_many(&mut self, metrics: &Metrics, type_name: &'static str, count: u64) {
+        self.message(metrics, Message { r#type: type_name, direction: "in" }, count);
     }
 
     /// Counts a message to the switch.
     pub(crate) fn sent(&mut self, metrics: &Metrics, type_name: &'static str) {
-        self.message(metrics, Message { r#type: type_name, direction: "out" });
+        self.message(metrics, Message { r#type: type_name, direction: "out" }, 1);
     }
 
     /// Counts a packet-in of a batch that came at `arrived`, or later.
@@ -78,17 +83,22 @@ impl Tally {
     }
 
     #[inline]
-    fn message(&mut self, metrics: &Metrics, label: Message) {
+    fn message(&mut self, metrics: &Metrics, label: Message, count: u64) {
         // A session sees few types, and their names are static, so pointers can be compared.
         let same = |known: &&mut Messages| {
             std::ptr::eq(known.label.r#type, label.r#type)
                 && std::ptr::eq(known.label.direction, label.direction)
         };
         if let Some(known) = self.messages.iter_mut().find(same) {
-            known.pending += 1;
+            known.pending += count;
             return;
         }
+        self.add_type(metrics, label, count);
+    }
+
+    #[cold]
+    fn add_type(&mut self, metrics: &Metrics, label: Message, pending: u64) {
         let counter = metrics.0.switches.messages.get_or_create_owned(&label);
-        self.messages.push(Messages { label, counter, pending: 1 });
+        self.messages.push(Messages { label, counter, pending });
     }
 }

@@ -240,9 +240,15 @@ async fn serve(
     tokio::spawn(hosts::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), clock));
     tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
     let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
-    let leader = Leader { log: log.clone(), timing, metrics: metrics.clone(), clock };
+    let leader = Leader {
+        log: log.clone(),
+        timing,
+        metrics: metrics.clone(),
+        clock,
+        registry: Arc::clone(&registry),
+    };
     threads.log.spawn(failures::run(leader));
-    tokio::spawn(drain::run(log.clone()));
+    tokio::spawn(drain::run(log.clone(), Arc::clone(&registry)));
     tokio::spawn(groups::run(log.clone()));
     tokio::spawn(balancing::enforce_rules(log.clone()));
     tokio::spawn(load::run(Arc::clone(&load), Arc::clone(&peers)));
@@ -286,6 +292,7 @@ async fn serve(
         links,
         discovery,
         slots: MigrationSlots::new(config.limits.inbound_migrations),
+        retention: Default::default(),
         guest_versions: Versions::default(),
         load,
         topology,

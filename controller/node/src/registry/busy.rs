@@ -1,6 +1,7 @@
 //! The load that nodes have reported to this one. An idle node reports nothing.
 
 use migration::NodeId;
+use migration::ownership::Ownership;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -20,6 +21,8 @@ pub(crate) struct NodeLoad {
 
 /// How long a report is valid: usually longer than the pause between two bursts.
 const REPORT_TTL: Duration = Duration::from_secs(3);
+/// Recurring stalls from this length on change where switches go.
+const LONG_STALL_MS: u32 = 50;
 
 impl Busy {
     pub(crate) fn note(&self, node: NodeId, load: NodeLoad) {
@@ -39,6 +42,20 @@ impl Busy {
         let stall_ms = |node: &NodeId| stalls.get(node).copied().unwrap_or_default();
         let least_ms = candidates.iter().map(stall_ms).min().unwrap_or_default();
         candidates.retain(|node| stall_ms(node) <= least_ms.saturating_mul(2));
+    }
+
+    /// Returns the nodes that drains, failovers and the balancer avoid. Short stalls come and go, and must not skew their plans.
+    pub(crate) fn stalling(&self, state: &Ownership) -> Vec<NodeId> {
+        let takers = state.nodes().iter().filter(|(_, node)| node.takes_switches());
+        self.stalling_among(takers.map(|(id, _)| *id).collect())
+    }
+
+    fn stalling_among(&self, nodes: Vec<NodeId>) -> Vec<NodeId> {
+        let mut steady = nodes.clone();
+        self.keep_steady(&mut steady);
+        let stalls = self.now(|load| load.stall_ms);
+        let is_long = |node: &NodeId| stalls.get(node).is_some_and(|ms| *ms >= LONG_STALL_MS);
+        nodes.into_iter().filter(|node| is_long(node) && !steady.contains(node)).collect()
     }
 
     fn now(&self, figure: fn(NodeLoad) -> u32) -> BTreeMap<NodeId, u32> {
@@ -66,5 +83,8 @@ mod tests {
         assert_eq!(steady(&[5, 2, 1]), [5, 1]);
         assert_eq!(steady(&[4, 3, 2]), [3, 2]);
         assert_eq!(steady(&[4]), [4]);
+        busy.note(NodeId(5), NodeLoad { tenths: 0, stall_ms: LONG_STALL_MS });
+        assert_eq!(busy.stalling_among((1..=5).map(NodeId).collect()), [NodeId(5)]);
+        assert_eq!(busy.stalling_among(vec![NodeId(4), NodeId(5)]), []);
     }
 }

@@ -1,5 +1,6 @@
 //! What sessions need of their node.
 
+use super::outbox::Retention;
 use super::slots::MigrationSlots;
 use crate::alarms::Alarms;
 use crate::audit::Audit;
@@ -31,6 +32,7 @@ pub(crate) struct Dependencies {
     pub(crate) links: Arc<Links>,
     pub(crate) discovery: Arc<Discovery>,
     pub(crate) slots: MigrationSlots,
+    pub(crate) retention: Retention,
     pub(crate) guest_versions: Versions,
     pub(crate) load: Arc<Load>,
     /// The links between switches, as the log has them.

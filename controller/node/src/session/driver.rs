@@ -10,11 +10,12 @@ use crate::clock::unix_ms;
 use crate::registry::{Ceiling, HostEvent, SharedState};
 use crate::tasks::links::Kind;
 use migration::NodeId;
+use migration::delivery::Delivery;
 use migration::ownership::{Op, Ownership};
-use migration::seat::{Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
+use migration::seat::{Disposition, Excess, HandOver, Io, SeatEvent, SwitchStatus, Timer};
 use network::declared::Target;
 use network::{AppEvent, Directory, Keyring, Station, Stats, Topology};
-use openflow::{Dpid, Message, Xid};
+use openflow::{Answer, Dpid, Message, Xid};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -153,6 +154,11 @@ impl Io for Driver<'_> {
         self.io.send_command(message)
     }
 
+    fn answer(&mut self, answer: Answer<'_>) -> Xid {
+        self.io.tally.sent(&self.io.node.metrics, answer.kind().name());
+        self.io.out.answer(answer)
+    }
+
     fn take_back(&mut self, xid: Xid) -> Option<Message> {
         self.io.out.take_back(xid)
     }
@@ -229,13 +235,22 @@ impl Io for Driver<'_> {
         if before.guarantees != status.guarantees {
             self.log_guarantees(before.guarantees, status.guarantees);
         }
+        if before.delivery != status.delivery {
+            self.io.out.keep_all(status.delivery == Delivery::ExactlyOnce);
+        }
         // The log keeps these two.
         if (before.generation, before.probed) != (status.generation, status.probed) {
             self.io.node.registry.touch(self.state.dpid);
         }
     }
 
+    #[inline(always)]
     fn report(&mut self, event: SeatEvent<'_>) {
-        self.handle_event(event);
+        match event {
+            // Both come with every packet-in.
+            SeatEvent::Heard(Disposition::Processed) => {}
+            SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
+            event => self.handle_event(event),
+        }
     }
 }

@@ -151,6 +151,14 @@ impl Host for GuestDriver<'_, '_> {
         }
     }
 
+    fn guest_was_asked(&mut self) {
+        self.ctx.seat.guest_was_asked();
+    }
+
+    fn guest_has_replied(&mut self) {
+        self.ctx.seat.guest_has_replied(&mut self.ctx.driver);
+    }
+
     fn count(&mut self, count: Count) {
         self.counts[count as usize] += 1;
     }

@@ -10,9 +10,11 @@
 
 use crate::log_target;
 use bytes::Bytes;
-use openflow::{Frame, Message, Version, Xid, framing};
+use openflow::{Answer, EncodeError, Frame, Message, Version, Xid, framing};
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::Arc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Unwritten and recently written messages for one switch.
 #[derive(Debug)]
@@ -29,6 +31,19 @@ pub(crate) struct Outbox {
     waiting: usize,
     /// Number of chunks that were already done at the last rotation.
     old: usize,
+    retention: Retention,
+    /// Whether chunks are kept beyond the node's budget.
+    keeps_all: bool,
+}
+
+/// The budget for written chunks that all sessions of a node share. Each session keeps its last one anyway.
+#[derive(Clone, Debug)]
+pub(crate) struct Retention(Arc<Semaphore>);
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(KEPT_BY_NODE)))
+    }
 }
 
 /// Whole messages.
@@ -37,16 +52,20 @@ struct Chunk {
     bytes: Vec<u8>,
     /// The last number before those in this chunk.
     after: u32,
+    /// Its part of the node's budget.
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 /// Bytes that may wait for a switch that reads slowly; beyond it nothing more is read from that switch.
 pub(crate) const HIGH_WATER: usize = 256 << 10;
 /// Bytes of a chunk, as long as no message is longer.
-const CHUNK: usize = 64 << 10;
+const CHUNK: usize = 32 << 10;
 /// A new chunk begins when fewer bytes are free.
 const ROOM: usize = 2 << 10;
 /// Chunks that are kept at most.
-const KEPT: usize = 8;
+const KEPT: usize = 16;
+/// Chunks that a node keeps beyond the last of each session: 4 MiB.
+const KEPT_BY_NODE: usize = 128;
 /// The counter bits of a transaction id. The top bit belongs to the channel.
 const NUMBER: u32 = 0x3fff_ffff;
 /// Bit of a command's transaction id.
@@ -55,9 +74,24 @@ const COMMAND: u32 = 0x4000_0000;
 const XID: Range<usize> = 4..8;
 
 impl Outbox {
-    pub(crate) fn new(version: Version) -> Self {
+    pub(crate) fn new(version: Version, retention: Retention) -> Self {
         let chunks = VecDeque::from([Chunk::default()]);
-        Self { version, last_number: 0, chunks, done: 0, written: 0, waiting: 0, old: 0 }
+        Self {
+            version,
+            last_number: 0,
+            chunks,
+            done: 0,
+            written: 0,
+            waiting: 0,
+            old: 0,
+            retention,
+            keeps_all: false,
+        }
+    }
+
+    /// Sets whether commands are retained whatever other sessions retain: a hand-over or a bundle may need them.
+    pub(crate) fn keep_all(&mut self, keeps_all: bool) {
+        self.keeps_all = keeps_all;
     }
 
     /// Appends `message` under the next transaction id, and returns that.
@@ -70,9 +104,15 @@ impl Outbox {
         self.send_marked(COMMAND, message)
     }
 
+    /// As [`Self::send_command`], for a usual answer to a packet-in.
+    #[inline]
+    pub(crate) fn answer(&mut self, answer: Answer<'_>) -> Xid {
+        self.send_with(COMMAND, |version, xid, bytes| answer.encode(version, xid, bytes))
+    }
+
     /// Appends a frame that has its transaction id already.
     pub(crate) fn send_frame(&mut self, frame: &Frame) {
-        self.append(frame.version, frame.xid, &frame.message);
+        self.append(|bytes| frame.encode(bytes));
     }
 
     /// Returns the command that was sent with `xid`, once, if it is still known.
@@ -95,8 +135,7 @@ impl Outbox {
         if self.waiting == 0 && self.written > 0 {
             self.begin_chunk(Vec::new());
         }
-        self.chunks.drain(..self.old);
-        self.done -= self.old;
+        self.forget(self.old);
         self.old = self.done;
     }
 
@@ -120,35 +159,66 @@ impl Outbox {
         self.waiting -= n;
         if self.waiting > 0 && self.pending().is_empty() {
             self.next_chunk();
+            self.trim();
         }
     }
 
     fn send_marked(&mut self, mark: u32, message: &Message) -> Xid {
-        let number = (self.last_number + 1) & NUMBER;
+        self.send_with(mark, |version, xid, bytes| openflow::encode(version, xid, message, bytes))
+    }
+
+    #[inline]
+    fn send_with(
+        &mut self,
+        mark: u32,
+        encode: impl FnOnce(Version, Xid, &mut Vec<u8>) -> Result<(), EncodeError>,
+    ) -> Xid {
+        let (version, number) = (self.version, (self.last_number + 1) & NUMBER);
         let xid = Xid(number | mark);
-        self.append(self.version, xid, message);
+        self.append(|bytes| encode(version, xid, bytes));
         self.last_number = number;
         xid
     }
 
-    fn append(&mut self, version: Version, xid: Xid, message: &Message) {
+    #[inline]
+    fn append(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), EncodeError>) {
         if self.chunks.back().is_none_or(|chunk| chunk.bytes.len() + ROOM > CHUNK) {
-            let spare = if self.done < KEPT { None } else { self.forget() };
-            self.begin_chunk(spare.unwrap_or_else(|| Vec::with_capacity(CHUNK)));
+            self.make_room();
         }
         let Some(Chunk { bytes, .. }) = self.chunks.back_mut() else { return };
         let before = bytes.len();
-        if let Err(error) = openflow::encode(version, xid, message, bytes) {
+        if let Err(error) = encode(bytes) {
             // Not expected: our messages fit the length limit and their version.
-            tracing::error!(target: log_target::OUTBOX, %error, kind = message.type_name(), "message not sent");
+            tracing::error!(target: log_target::OUTBOX, %error, "message not sent");
         }
         self.waiting += bytes.len() - before;
     }
 
+    #[cold]
+    fn make_room(&mut self) {
+        self.begin_chunk(Vec::with_capacity(CHUNK));
+        self.trim();
+    }
+
     fn begin_chunk(&mut self, bytes: Vec<u8>) {
-        self.chunks.push_back(Chunk { bytes, after: self.last_number });
+        self.chunks.push_back(Chunk { bytes, after: self.last_number, permit: None });
         if self.waiting == 0 {
             self.next_chunk();
+        }
+    }
+
+    /// Forgets the written chunks for which this session or the node has no room.
+    fn trim(&mut self) {
+        if self.done > KEPT {
+            self.forget(self.done - KEPT);
+        }
+        let Some(last) = self.done.checked_sub(1).filter(|_| !self.keeps_all) else { return };
+        let permit = &mut self.chunks[last].permit;
+        if permit.is_none() {
+            *permit = Arc::clone(&self.retention.0).try_acquire_owned().ok();
+        }
+        if permit.is_none() {
+            self.forget(self.done);
         }
     }
 
@@ -158,13 +228,11 @@ impl Outbox {
         self.written = 0;
     }
 
-    /// Forgets the oldest chunk, and returns its memory.
-    fn forget(&mut self) -> Option<Vec<u8>> {
-        let mut bytes = self.chunks.pop_front()?.bytes;
-        self.done -= 1;
-        self.old = self.old.saturating_sub(1);
-        bytes.clear();
-        Some(bytes)
+    /// Forgets the oldest chunks.
+    fn forget(&mut self, count: usize) {
+        self.chunks.drain(..count);
+        self.done -= count;
+        self.old = self.old.saturating_sub(count);
     }
 }
 
@@ -205,7 +273,7 @@ mod tests {
     fn messages_of_any_size_are_written_in_order() {
         let big = PacketOut::new(vec![Action::output(PortNo(1))], vec![7; 60_000].into());
         for at_once in [1_000, usize::MAX] {
-            let mut out = Outbox::new(Version::V1_3);
+            let mut out = Outbox::new(Version::V1_3, Retention::default());
             let (mut expected, mut written) = (Vec::new(), Vec::new());
             for number in 0..2_000 {
                 let message = if number % 500 == 3 {
@@ -226,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_written_command_can_be_taken_back_once() {
-        let mut out = Outbox::new(Version::V1_3);
+        let mut out = Outbox::new(Version::V1_3, Retention::default());
         let xids: Vec<Xid> = (0..2_000).map(|number| out.send_command(&command(number))).collect();
         let own = out.send(&Message::BarrierRequest);
         assert_eq!(out.take_back(xids[0]), None, "the switch has not seen it");
@@ -242,7 +310,7 @@ mod tests {
 
     #[test]
     fn a_command_is_retained_for_one_to_two_rotations() {
-        let mut out = Outbox::new(Version::V1_3);
+        let mut out = Outbox::new(Version::V1_3, Retention::default());
         let (first, second) = (out.send_command(&command(1)), out.send_command(&command(2)));
         write(&mut out, usize::MAX);
         out.rotate();
@@ -259,7 +327,7 @@ mod tests {
 
     #[test]
     fn unwritten_commands_survive_rotation() {
-        let mut out = Outbox::new(Version::V1_3);
+        let mut out = Outbox::new(Version::V1_3, Retention::default());
         let xid = out.send_command(&command(1));
         out.advance(10);
         for _ in 0..3 {
@@ -271,7 +339,7 @@ mod tests {
 
     #[test]
     fn a_flood_is_remembered_within_bounds() {
-        let mut out = Outbox::new(Version::V1_3);
+        let mut out = Outbox::new(Version::V1_3, Retention::default());
         let mut last = Xid(0);
         let fewest = KEPT * (CHUNK - ROOM) / 56;
         for number in 0..3 * fewest {
@@ -285,8 +353,30 @@ mod tests {
     }
 
     #[test]
+    fn many_floods_share_a_budget_that_a_hand_over_may_exceed() {
+        let retention = Retention::default();
+        let flood = |keeps_all| {
+            let mut out = Outbox::new(Version::V1_3, retention.clone());
+            out.keep_all(keeps_all);
+            let big = Message::EchoRequest(vec![0; CHUNK / 4].into());
+            for _ in 0..8 * KEPT {
+                out.send(&big);
+                write(&mut out, usize::MAX);
+            }
+            out
+        };
+        let floods: Vec<Outbox> = (0..100).map(|_| flood(false)).collect();
+        let chunks: usize = floods.iter().map(|out| out.chunks.len()).sum();
+        assert!(chunks <= KEPT_BY_NODE + floods.len(), "{chunks}");
+        assert!(flood(true).chunks.len() > KEPT);
+    }
+
+    #[test]
     fn transaction_ids_wrap_around() {
-        let mut out = Outbox { last_number: NUMBER - 1_000, ..Outbox::new(Version::V1_3) };
+        let mut out = Outbox {
+            last_number: NUMBER - 1_000,
+            ..Outbox::new(Version::V1_3, Retention::default())
+        };
         out.chunks[0].after = out.last_number;
         let xids: Vec<Xid> = (0..2_000).map(|number| out.send_command(&command(number))).collect();
         write(&mut out, usize::MAX);

@@ -13,6 +13,7 @@ use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::Forwarding;
 use network::declared::{PortNames, Status};
 use openflow::channel::SwitchInfo;
+use openflow::framing::Frames;
 use openflow::{Dpid, FlowMod, Frame, Message};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -57,6 +58,26 @@ impl Switch {
         self.seat.follow_log(&mut Driver { io, state: &mut self.state });
         self.with_guest(io, GuestSession::follow_log);
         self.with_guest(io, GuestSession::follow_seat);
+    }
+
+    /// Handles a packet-in, and those like it that follow in `rest`.
+    pub(crate) fn handle_packet_ins(
+        &mut self,
+        io: &mut SwitchIo,
+        frame: &mut Frame,
+        rest: &mut Frames,
+    ) {
+        self.handle_frame(io, frame);
+        if self.guest.is_some() {
+            return;
+        }
+        let (mut driver, mut count) = (Driver { io, state: &mut self.state }, 0);
+        while rest.next_packet_in(frame) {
+            self.seat.handle_frame(&mut driver, frame);
+            count += 1;
+        }
+        io.tally.received_many(&io.node.metrics, frame.message.type_name(), count);
+        self.publish_packet_ins();
     }
 
     /// Handles one message from the switch.

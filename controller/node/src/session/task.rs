@@ -210,7 +210,7 @@ impl Session {
         let queue = Queue::new(&node.config.admission);
         let now = std::time::Instant::now();
         let io = SwitchIo {
-            out: Outbox::new(Version::V1_4),
+            out: Outbox::new(Version::V1_4, node.retention.clone()),
             timers: Timers::default(),
             tally: Tally::default(),
             now,
@@ -273,7 +273,9 @@ impl Session {
             if let Some(next) = next.filter(|next| *next != sleep.deadline()) {
                 sleep.as_mut().reset(next);
             }
-            let reads = self.io.out.waiting() < HIGH_WATER;
+            // A flood waits in the kernel until its answers have left.
+            let most = if last_read >= FAIR_SHARE { FAIR_SHARE } else { HIGH_WATER };
+            let reads = self.io.out.waiting() < most;
             // Ready packet-ins in the queue come before new input.
             let may_read = reads && !is_ready && self.may_read(now.into_std());
             if may_read {
@@ -319,7 +321,12 @@ impl Session {
                     self.io.look_at_clock();
                     last_read = n;
                     should_yield = n >= FAIR_SHARE;
-                    self.read(&mut inbox)
+                    let result = self.read(&mut inbox);
+                    if should_yield {
+                        // The next session takes over the large buffer, which is in the processor's cache.
+                        inbox = BytesMut::from(&inbox[..]);
+                    }
+                    result
                 }
                 Wakeup::Read(Err(error)) => Err(End::Broken(error)),
                 Wakeup::QueueReady => {
@@ -347,11 +354,15 @@ impl Session {
         self.with_switch(Switch::flush)
     }
 
-    fn handle_frames(&mut self, frames: Frames) -> Result<(), End> {
-        for frame in frames {
+    fn handle_frames(&mut self, mut frames: Frames) -> Result<(), End> {
+        while let Some(mut frame) = frames.next() {
             match frame {
                 // The fast path borrows the frame to avoid a move.
-                Ok(ref frame) if self.channel.passes(frame) => self.deliver(frame)?,
+                Ok(ref mut frame) if self.channel.passes(frame) => {
+                    self.with_switch(|switch, io| {
+                        switch.handle_packet_ins(io, frame, &mut frames);
+                    })?
+                }
                 Ok(frame) => self.drive(Event::Frame(frame))?,
                 Err(refusal) => {
                     let is_lost = refusal.loses_framing();

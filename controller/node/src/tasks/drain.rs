@@ -6,12 +6,14 @@
 use super::moves::{self, MOVE_TIMEOUT};
 use crate::cluster::log::Log;
 use crate::log_target;
+use crate::registry::Registry;
 use migration::ownership::{
     Drain, DrainId, GroupMove, Motive, Occasion, Op, Ownership, Protocol, State,
 };
 use migration::{MigrationId, NodeId};
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -39,7 +41,7 @@ enum Action {
 }
 
 /// Runs all drains whenever this node leads.
-pub(crate) async fn run(log: Log) {
+pub(crate) async fn run(log: Log, registry: Arc<Registry>) {
     let mut drains = BTreeMap::<DrainId, Progress>::new();
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
@@ -49,7 +51,8 @@ pub(crate) async fn run(log: Log) {
             continue;
         }
         feed.take();
-        let actions = log.consensus.read(|state| round(state, &mut drains));
+        let actions =
+            log.consensus.read(|state| round(state, &registry.busy.stalling(state), &mut drains));
         for action in actions {
             apply(&log, &mut drains, action).await;
         }
@@ -74,7 +77,11 @@ pub(crate) async fn run(log: Log) {
     }
 }
 
-fn round(state: &Ownership, drains: &mut BTreeMap<DrainId, Progress>) -> Vec<Action> {
+fn round(
+    state: &Ownership,
+    stalling: &[NodeId],
+    drains: &mut BTreeMap<DrainId, Progress>,
+) -> Vec<Action> {
     let running = || {
         let nodes = state.nodes().iter();
         nodes.filter_map(|(&id, node)| Some((id, node.running_drain()?)))
@@ -85,7 +92,7 @@ fn round(state: &Ownership, drains: &mut BTreeMap<DrainId, Progress>) -> Vec<Act
     for (node, drain) in running() {
         let progress = drains.entry(drain.id).or_insert_with(Progress::new);
         progress.record_aborts(state);
-        actions.extend(progress.next(state, node, drain));
+        actions.extend(progress.next(state, stalling, node, drain));
     }
     actions
 }
@@ -112,7 +119,13 @@ impl Progress {
         });
     }
 
-    fn next(&mut self, state: &Ownership, node: NodeId, drain: &Drain) -> Option<Action> {
+    fn next(
+        &mut self,
+        state: &Ownership,
+        stalling: &[NodeId],
+        node: NodeId,
+        drain: &Drain,
+    ) -> Option<Action> {
         let under_way = state.moves_of(node);
         let end = Action::End { node, drain: drain.id };
         let is_up = state.nodes().get(&node).is_some_and(|it| it.is_up());
@@ -131,7 +144,10 @@ impl Progress {
                 && state.check_open(dpid, &[to], Protocol::Erc).is_ok()
         };
         if self.planned.is_empty() || !self.planned.iter().take(slots).all(is_valid) {
-            let plan = state.drain_plan(node, |dpid, to| self.avoided.contains_key(&(dpid, to)));
+            // A node that stalls is better than one that has declined.
+            let plan = state.drain_plan(node, |dpid, to| {
+                (self.avoided.contains_key(&(dpid, to)), stalling.contains(&to))
+            });
             if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {
                 return Some(end);
             }

@@ -13,11 +13,13 @@ use crate::cluster::log::Log;
 use crate::config::Timing;
 use crate::log_target;
 use crate::metrics::Metrics;
+use crate::registry::Registry;
 use consensus::{StateChange, Status};
-use migration::ownership::{AbortReason, LeaseTiming, NodeId, Op, Ownership, State};
+use migration::ownership::{AbortReason, LeaseTiming, Level, NodeId, Op, Ownership, State};
 use migration::{MigrationId, Token};
 use openflow::Dpid;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
@@ -57,6 +59,7 @@ pub(crate) struct Leader {
     pub(crate) timing: Timing,
     pub(crate) metrics: Metrics,
     pub(crate) clock: Clock,
+    pub(crate) registry: Arc<Registry>,
 }
 
 /// Runs the failure detector whenever this node leads.
@@ -105,7 +108,10 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
     let (log, started) = (&leader.log, Instant::now());
     let silent = log.consensus.deny_leases(&dead.iter().map(|(id, _)| *id).collect::<Vec<_>>());
     let nodes: Vec<_> = dead.into_iter().filter(|(id, _)| silent.contains(id)).collect();
-    if !nodes.is_empty() && decide(log, Op::NodesDown { nodes }).await.is_none() {
+    let is_due = !nodes.is_empty();
+    if is_due
+        && decide(log, log.consensus.read(|state| nodes_down(leader, state, nodes))).await.is_none()
+    {
         // The entry may still commit: keep denying their leases, and retry in the next round.
         return;
     }
@@ -113,6 +119,15 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
     for id in silent {
         let silence = status.silence.get(&id).copied().unwrap_or_default() + started.elapsed();
         leader.metrics.detected(silence.as_secs_f64());
+    }
+}
+
+fn nodes_down(leader: &Leader, state: &Ownership, nodes: Vec<(NodeId, u64)>) -> Op {
+    let stalling = leader.registry.busy.stalling(state);
+    if stalling.is_empty() || state.level() < Level::THIRD {
+        Op::NodesDown { nodes }
+    } else {
+        Op::NodesDownAvoiding { nodes, stalling }
     }
 }
 

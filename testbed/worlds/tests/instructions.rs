@@ -1,0 +1,64 @@
+//! Counts the instructions of a packet-in with Valgrind, which gives the same number on any machine that is busy or idle.
+
+use migration::delivery::Delivery::{self, AtLeastOnce, BestEffort};
+use openflow::Version::{self, V1_0, V1_3, V1_4, V1_5};
+use std::process::Command;
+use worlds::flood::{self, HOSTS};
+
+/// The count of each case in the profile `model` on x86-64. Change one with the code that changes it, and say why.
+const COUNTS: [(Version, Delivery, u64); 5] = [
+    (V1_0, BestEffort, 1),
+    (V1_3, BestEffort, 1),
+    (V1_4, BestEffort, 1),
+    (V1_5, BestEffort, 1),
+    (V1_3, AtLeastOnce, 1),
+];
+/// Room for another release of the compiler, in percent.
+const TOLERANCE: u64 = 8;
+const ROUNDS: u32 = 50;
+const NAME: &str = "instructions_of_a_packet_in_stay_as_recorded";
+
+#[test]
+fn every_packet_in_of_the_flood_gets_a_flow() {
+    for (version, delivery, _) in COUNTS {
+        assert_eq!(
+            flood::answer(version, delivery, 2),
+            2 * u64::from(HOSTS),
+            "{version} {delivery}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs Valgrind and an optimised build: make instructions"]
+fn instructions_of_a_packet_in_stay_as_recorded() {
+    if let Ok(order) = std::env::var("FLOOD") {
+        let (case, rounds) = order.split_once(' ').unwrap();
+        let (version, delivery, _) = COUNTS[case.parse::<usize>().unwrap()];
+        flood::answer(version, delivery, rounds.parse().unwrap());
+        return;
+    }
+    let mut have_changed = false;
+    for (case, (version, delivery, recorded)) in COUNTS.into_iter().enumerate() {
+        // The difference of two runs leaves out the start of the process.
+        let more = count(case, 2 * ROUNDS) - count(case, ROUNDS);
+        let each = more / u64::from(ROUNDS) / u64::from(HOSTS);
+        println!("OpenFlow {version}, {delivery}: {each} instructions (recorded: {recorded})");
+        have_changed |= each.abs_diff(recorded) * 100 > recorded * TOLERANCE;
+    }
+    assert!(!have_changed, "a count has changed by more than {TOLERANCE} %");
+}
+
+fn count(case: usize, rounds: u32) -> u64 {
+    let output = Command::new("valgrind")
+        .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null"])
+        .arg(std::env::current_exe().expect("a test has a path"))
+        .args(["--ignored", "--exact", NAME])
+        .env("FLOOD", format!("{case} {rounds}"))
+        .output()
+        .expect("Valgrind is missing: testbed/setup.sh installs it");
+    let report = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{report}");
+    let (_, rest) = report.split_once("refs:").expect("Valgrind reports a count");
+    rest.lines().next().unwrap_or_default().trim().replace(',', "").parse().expect("it is a number")
+}
