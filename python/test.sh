@@ -13,6 +13,15 @@ export BATON
 ../testbed/setup.sh python
 place=$PWD/../target/python
 
+# The messages of applications are checked in, so that the package builds without a compiler. BLESS=1 writes them again.
+made=$place/generated
+mkdir -p "$made"
+"$place/bin/python" -m grpc_tools.protoc -Ibaton/app=../controller/proto --python_out="$made" --pyi_out="$made" baton/app/app.proto
+for file in baton/app/app_pb2.py{,i}; do
+    [ -z "${BLESS-}" ] || cp "$made/$file" "src/$file"
+    cmp "$made/$file" "src/$file"
+done
+
 "$place/bin/ruff" format --quiet --no-cache --check .
 "$place/bin/ruff" check --quiet --no-cache .
 "$place/bin/mypy" --no-error-summary --cache-dir "$place/mypy"

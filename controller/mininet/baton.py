@@ -21,6 +21,8 @@ processes by name and deleting every bridge of the machine; with this plugin it 
 With `--controller baton,3,tls=1`, or MININET_TLS=1 in the environment, everything speaks TLS: `baton pki` makes
 the certificates of nodes, of Open vSwitch and of whoever calls `baton`.
 
+With `app=learn.py`, or `app=knock.py+scans.py`, your applications run beside each node. `python=` names their interpreter.
+
 With `guest=`, another OpenFlow controller runs beside each node and decides in its place:
 
     --controller baton,3,guest=faucet                 with $FAUCET_CONFIG, or else with all ports in one VLAN
@@ -100,6 +102,8 @@ class BatonCluster(Controller):
         extra: str = "",
         tls: object = None,
         *,
+        app: str | None = None,
+        python: str = "python3",
         guest: str | None = None,
         guest_timeout_ms: int | None = None,
         guest_warm_up_ms: int | None = None,
@@ -125,6 +129,7 @@ class BatonCluster(Controller):
             self.cluster.guest_warm_up_ms = guest_warm_up_ms
             self.cluster.guest_packet_ins = guest_packet_ins
             self.cluster.topology = topology
+            self.cluster.apps, self.cluster.python = find_apps(app), python
         self.node = self.cluster.assign(int(port)) if port is not None else None
         self.is_node = is_node
         if is_node:
@@ -312,6 +317,8 @@ class Cluster:
         self.extra = extra
         self.tls = tls
         self.guest = guest
+        self.apps: list[str] = []
+        self.python = "python3"
         self.lock, self.free_ports = reserve_ports(4 * max(size, room))
         self.size = 0
         self.ports: list[dict[str, int]] = []
@@ -485,9 +492,12 @@ class Cluster:
         for key in ("timeout_ms", "warm_up_ms", "packet_ins"):
             if guest and (value := getattr(self, f"guest_{key}")) is not None:
                 guest += f"{key} = {json.dumps(value)}\n"
+        apps = f"[apps]\nchain = {json.dumps(self.apps)}\npython = {json.dumps(self.python)}\n" if self.apps else ""
+        if apps and self.tls:
+            apps += f'tls = "{self.place() / "pki" / "person-mininet"}"\n'
         return (
             f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
-            f"[listen]\n{listen}\n{tls}{guest}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
+            f"[listen]\n{listen}\n{tls}{guest}{apps}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
         )
 
     def is_healthy(self) -> bool:
@@ -710,6 +720,15 @@ RECIPES = {
 }
 
 
+def find_apps(wanted: object) -> list[str]:
+    """Returns the files of the applications that are named with + between them."""
+    files = [Path(name).expanduser().absolute() for name in str(wanted or "").split("+") if name]
+    for file in files:
+        if not file.is_file():
+            raise Failure(f"the application {file} is no file; nothing was started")
+    return list(map(str, files))
+
+
 def find_guest(wanted: str) -> tuple[Recipe, list[str]]:
     """Returns the recipe and the command line of a guest whose program is installed."""
     name, _, given = wanted.strip().partition(" ")
@@ -911,6 +930,7 @@ def validate(options: Any) -> None:
         needed += [find_baton, lambda: reserve_ports(4)[0].close()]
     settings = [splitArgs(text)[2] for text in filter(is_ours, options.controller)]
     needed += [partial(find_guest, str(one["guest"])) for one in settings if "guest" in one]
+    needed += [partial(find_apps, one.get("app")) for one in settings]
     if is_ours(options.topo):
         BatonCluster.usual_topology = ",".join(map(str, splitArgs(options.topo)[1]))
     if is_ours(options.switch) or (needed and options.switch.split(",")[0] in ("default", "ovs", "ovsk")):

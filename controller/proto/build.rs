@@ -9,7 +9,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_source_info(true).include_imports(true);
     let admin = compiler.open_file("admin.proto")?.encode_file_descriptor_set();
-    let descriptors = compiler.open_file("peer.proto")?.file_descriptor_set();
+    let descriptors =
+        compiler.open_file("peer.proto")?.open_file("app.proto")?.file_descriptor_set();
     let out = PathBuf::from(std::env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
     std::fs::write(out.join("admin.bin"), admin)?;
     std::fs::write(out.join("admin.json"), schemas::of(&descriptors).to_string())?;
@@ -26,9 +27,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
         // Its own `Debug` hides the secret.
         .skip_debug([".baton.peer.v1.DiscoveryKey"])
+        .bytes(".baton.app.v1")
         .btree_map(".baton.admin.v1")
         .compile_fds(descriptors)?;
     println!("cargo::rerun-if-changed=admin.proto");
+    println!("cargo::rerun-if-changed=app.proto");
     println!("cargo::rerun-if-changed=peer.proto");
     println!("cargo::rerun-if-changed=build");
     Ok(())

@@ -11,6 +11,7 @@
 //! - [`seat`] is everything that one node decides at one switch, from those parts.
 //! - [`reconcile`] compares the role seen at the switch with the log, and repairs it.
 
+pub mod apps;
 mod compat;
 pub mod delivery;
 pub mod engine;

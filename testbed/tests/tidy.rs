@@ -12,7 +12,7 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 16] = [
+const DEPENDENCIES: [(&str, &str); 18] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
@@ -20,9 +20,11 @@ const DEPENDENCIES: [(&str, &str); 16] = [
     ("vswitch", "openflow bytes"),
     // The hashes are pure: the caller supplies their seeds.
     ("network", "openflow bytes foldhash ipnet postcard serde siphasher thiserror"),
+    ("apps/interface", "openflow bytes serde serde_json thiserror"),
+    ("apps/examples", "baton-app controller"),
     ("balance", "openflow good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
-    ("migration", "openflow network balance bytes postcard serde sha2 thiserror"),
+    ("migration", "openflow network balance baton-app bytes postcard serde sha2 thiserror"),
     ("guest", "openflow network migration bytes siphasher thiserror"),
     ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
         tokio tokio-stream tonic tonic-prost tracing"),
@@ -32,12 +34,12 @@ const DEPENDENCIES: [(&str, &str); 16] = [
     ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
-    ("controller/node", "openflow network migration guest balance consensus platform baton-pki
+    ("controller/node", "openflow network migration guest balance consensus platform baton-app baton-pki
         baton-proto aws-lc-rs bytes getrandom procfs-core prometheus-client prost rustls serde
         serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
-    ("controller/server", "openflow network migration balance consensus baton-pki baton-proto
+    ("controller/server", "openflow network migration balance consensus baton-app baton-pki baton-proto
         baton-node axum base64 bytes form_urlencoded getrandom hyper-util postcard prost rustix
         rustls serde serde_json serde_norway strsim thiserror tokio-stream tokio tonic-health
         tonic-reflection tonic tracing tracing-appender"),
@@ -46,7 +48,7 @@ const DEPENDENCIES: [(&str, &str); 16] = [
         clap csv futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
         serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
-    ("controller", "openflow network migration balance consensus vswitch baton-pki baton-proto
+    ("controller", "openflow network migration balance consensus vswitch baton-app baton-pki baton-proto
         baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
         rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
         tracing"),
@@ -57,7 +59,8 @@ const DEPENDENCIES: [(&str, &str); 16] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 23] = [
+const PURE: [&str; 24] = [
+    "apps/interface/src",
     "guest/src",
     "balance/src",
     "openflow/src",

@@ -37,3 +37,4 @@ pub(crate) const SERVICE: &str = "controller::node::service";
 pub(crate) const SESSION: &str = "controller::session::task";
 pub(crate) const SESSION_EVENTS: &str = "controller::session::news";
 pub(crate) const SUSPICIONS: &str = "controller::session::suspicions";
+pub(crate) const APPS: &str = "controller::apps";

@@ -6,6 +6,7 @@ pub mod connector;
 pub mod http;
 
 pub use baton::admin::v1 as admin;
+pub use baton::app::v1 as app;
 pub use baton::peer::v1 as peer;
 use std::fmt;
 
@@ -34,6 +35,13 @@ mod baton {
     pub mod admin {
         pub mod v1 {
             tonic::include_proto!("baton.admin.v1");
+        }
+    }
+
+    /// Between a node and a user's application: `app.proto`.
+    pub mod app {
+        pub mod v1 {
+            tonic::include_proto!("baton.app.v1");
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! `operations` has one function for each request of the admin API; `grpc` and `rest` serve them on one `port`. [`http`] is the other port.
 
+mod apps;
 mod compat;
 mod convert;
 mod events;
@@ -22,6 +23,7 @@ mod tenancy;
 mod tests;
 mod traffic;
 
+pub use apps::Factory;
 pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
 pub use events::{EventBuffer, log_observer};

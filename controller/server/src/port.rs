@@ -38,8 +38,9 @@ pub async fn serve(
     let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });
     let ofctl = ofctl::router(Ofctl { service: Arc::clone(&service), audit: audit.clone() });
     let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
-    // Reflection streams its requests, so it comes after the layer that reads them whole.
+    // Reflection and applications stream their requests, so they come after the layer that reads them whole.
     let routes = probes::add(limits::apply(routes.into_axum_router()).into(), node.clone());
+    let routes = routes.add_service(super::apps::stream::service(node.clone()));
     let routes =
         if is_plain { node.host_names.protect(routes.into_axum_router()).into() } else { routes };
 

@@ -1,7 +1,7 @@
 //! Connects the servers of this crate to a running node.
 
 use crate::events::history;
-use crate::{EventBuffer, HostNames, Node, http, port};
+use crate::{EventBuffer, Factory, HostNames, Node, http, port};
 use baton_node::config::{Config, History};
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
@@ -12,12 +12,24 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
 /// Baton's API, for [`baton_node::node::run`].
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Server {
     events: Arc<EventBuffer>,
+    apps: Vec<(String, Factory)>,
+}
+
+impl std::fmt::Debug for Server {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Server").field("events", &self.events).finish_non_exhaustive()
+    }
 }
 
 impl Server {
+    /// Returns an API that also runs these applications, which the node's chain must name.
+    pub fn with_apps(apps: Vec<(String, Factory)>) -> Self {
+        Self { apps, ..Self::default() }
+    }
+
     fn node(&self, handles: Handles) -> Node {
         let certified = handles.security.certificates().into_iter().flat_map(|it| it.hosts);
         Node {
@@ -53,7 +65,11 @@ impl Api for Server {
         stop: oneshot::Receiver<()>,
     ) -> Serving {
         let (History { dir, keep }, node) = (node.config.history.clone(), self.node(node));
+        let apps = self.apps.clone();
         Box::pin(async move {
+            for (name, factory) in apps {
+                crate::apps::start(name, factory, Arc::clone(&node.registry))?;
+            }
             if let Some(dir) = dir {
                 let files = history::Files::open(&dir, keep, node.id);
                 let files =

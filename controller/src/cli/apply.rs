@@ -14,7 +14,7 @@ pub(super) use rule_flows::rules_among;
 use super::args::{Apply, ChangeOptions, Common, View};
 use super::declared::{BATCH_BYTES, Room, declare, list, requests};
 use super::exit::{Exit, Failure};
-use super::{actor, connection, out, request};
+use super::{actor, apps, connection, out, request};
 use baton_proto::admin::{
     AccessChange, ConnectionChange, Declaration, DeclareRequest, Declared, GroupMove,
     ListDeclaredReply, Placement, Planned, Policy, SetPlacementReply, SetPlacementRequest,
@@ -117,7 +117,42 @@ impl Pass<'_> {
         if let Some(placement) = &file.placement {
             done.push(self.placement(placement.clone()).await?);
         }
+        if let Some(wanted) = &file.apps {
+            done.push(self.apps(wanted).await?);
+        }
         Ok(done)
+    }
+
+    /// Gives each application its section.
+    async fn apps(
+        &mut self,
+        wanted: &BTreeMap<String, serde_json::Value>,
+    ) -> Result<Difference, Failure> {
+        let known = apps::configs(&mut self.client, self.common).await?;
+        let mut difference = Difference { section: "apps", ..Difference::default() };
+        let pruned = known.keys().filter(|name| self.prune && !wanted.contains_key(*name));
+        for name in wanted.keys().chain(pruned).cloned().collect::<Vec<_>>() {
+            let names = match (known.get(&name), wanted.get(&name)) {
+                (before, after) if before == after => {
+                    difference.same += 1;
+                    continue;
+                }
+                (None, _) => &mut difference.added,
+                (_, None) => &mut difference.removed,
+                (Some(_), Some(_)) => &mut difference.changed,
+            };
+            apps::configure(
+                &mut self.client,
+                self.common,
+                &name,
+                wanted.get(&name),
+                self.options.clone(),
+            )
+            .await?;
+            self.has_changed |= !self.options.dry_run;
+            names.push(name);
+        }
+        Ok(difference)
     }
 
     /// Changes the objects of a switch. Without a `known_policy`, its rules are flows among them.

@@ -1,5 +1,6 @@
 //! The commands and options of `baton`: a noun, then a verb, as in `baton switch list`.
 
+mod app;
 mod audit;
 mod balance;
 mod cluster;
@@ -22,6 +23,7 @@ mod synonyms;
 mod values;
 mod wait;
 
+pub(super) use app::{AppKey, AppVerb};
 pub(super) use audit::{AuditList, AuditVerb};
 pub(super) use balance::{BalanceOptions, BalanceVerb};
 pub(super) use cluster::ClusterVerb;
@@ -265,6 +267,9 @@ pub(super) enum Verb {
     /// Show and change the settings of the whole cluster
     #[command(subcommand)]
     Cluster(ClusterVerb),
+    /// Show your applications, and show and change their state
+    #[command(subcommand)]
+    App(AppVerb),
     /// Show the hosts of the network
     #[command(subcommand)]
     Host(HostVerb),
@@ -431,6 +436,7 @@ impl Verb {
                 MigrationVerb::List { switch, .. } | MigrationVerb::Stats { switch, .. },
             )
             | Self::Rule(RuleVerb::List { dpid: switch, .. })
+            | Self::App(AppVerb::State { switch, .. })
             | Self::Why(Why { at: switch, .. }) => Vec::from_iter(switch),
             Self::Switch(verb) => Vec::from_iter(verb.switch()),
             Self::Flow(verb) => Vec::from_iter(verb.switch()),

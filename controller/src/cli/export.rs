@@ -27,6 +27,8 @@ struct File {
     connections: Option<Vec<Value>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     placement: Option<Value>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    apps: BTreeMap<String, Value>,
 }
 
 /// What one switch has, by its keys in the file.
@@ -51,6 +53,8 @@ pub(super) async fn export(mut client: Client, common: &Common, view: View) -> R
         switches,
         connections: if_permitted("connections", connections(&mut client, common, view).await)?,
         placement: if_permitted("placement", placement(&mut client, common, view).await)?,
+        apps: if_permitted("apps", super::apps::configs(&mut client, common).await)?
+            .unwrap_or_default(),
     };
     let format = if common.output == Format::Json { Format::Json } else { Format::Yaml };
     out::show(format, &file, |_| String::new())

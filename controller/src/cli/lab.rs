@@ -19,13 +19,21 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
         network.as_ref().map(|it| (it.nodes.len() as u16, it.topology.switches.len() as u16));
     let (nodes, switches) = sizes.unwrap_or((args.nodes.unwrap_or(3), args.switches));
     let plan = Plan { nodes, switches, rate: args.rate, port: args.port };
+    let find = |file: &std::path::PathBuf| {
+        let wrong =
+            |error| Failure::new(Exit::Usage, "--app", format!("{}: {error}", file.display()));
+        std::fs::File::open(file)
+            .and_then(|_| std::path::absolute(file))
+            .map_err(|error| wrong(error).hint("nothing was started"))
+    };
+    let apps: Vec<_> = args.app.iter().map(find).collect::<Result<_, _>>()?;
     super::run::raise_file_limit();
     let mut interrupted = pin!(interruption());
     // A killed lab leaves its folder behind, and process ids repeat.
     let name = format!("baton-lab-{}-{}", std::process::id(), unix_ms());
     let dir = std::env::temp_dir().join(name);
     let mut lab =
-        Lab::start(plan, network.as_ref(), dir).await.map_err(|error| not_started(&error))?;
+        Lab::start(plan, network.as_ref(), apps, dir).await.map_err(|error| not_started(&error))?;
     let admin = plan.admins().iter().map(ToString::to_string).collect();
     // Ignore the user's context and certificate.
     let common = Common { admin, tls: None, context: None, ..common.clone() };

@@ -5,6 +5,7 @@
 
 mod advice;
 mod apply;
+mod apps;
 mod args;
 mod audit;
 mod balance;
@@ -71,9 +72,14 @@ use tonic::transport::Channel;
 
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
+    main_with(Vec::new())
+}
+
+/// The same for a program that has these applications.
+pub(crate) fn main_with(apps: run::BuiltIn) -> ExitCode {
     let matches = args::matches();
     let Cli { common, verb } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    match execute(common, context::Explicit::of(&matches), verb) {
+    match execute(common, context::Explicit::of(&matches), verb, apps) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             out::notice(&failure);
@@ -82,7 +88,12 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Result<(), Failure> {
+fn execute(
+    common: Common,
+    explicit: context::Explicit,
+    mut verb: Verb,
+    apps: run::BuiltIn,
+) -> Result<(), Failure> {
     let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
     let (mut switches, mut connected) = (verb.switches(), None);
     if !switches.is_empty() {
@@ -96,7 +107,7 @@ fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Resul
     };
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
-        Verb::Run(args) => run::run(args),
+        Verb::Run(args) => run::run(args, apps),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
         Verb::Lab(args) => block_on(lab::run(&common, &args)),
@@ -121,6 +132,7 @@ fn execute(common: Common, explicit: context::Explicit, mut verb: Verb) -> Resul
         Verb::Status { watch: true } => with(client, |it| status::watch(it, &common)),
         Verb::Top(args) => with(client, |it| top::top(it, &common, &args)),
         Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
+        Verb::App(verb) => with(client, |it| apps::execute(it, &common, verb)),
         Verb::Cluster(verb) => with(client, |it| settings::execute(it, &common, verb)),
         Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
         Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),

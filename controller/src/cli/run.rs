@@ -4,7 +4,7 @@ use super::args::{ADMIN_PORT, Run};
 use super::exit::{Exit, Failure};
 use super::out;
 use baton_node::cluster::joining::Join;
-use baton_node::config::{Config, is_host_port};
+use baton_node::config::{Config, Port, is_host_port};
 use baton_node::disk;
 use baton_node::logging;
 use baton_node::node::{RunError, Source, Threads};
@@ -15,9 +15,13 @@ use std::sync::Arc;
 use std::thread::{self, available_parallelism};
 use tokio::runtime::{Builder, Handle};
 
+/// The applications that are part of this program, by name.
+pub(crate) type BuiltIn = Vec<(String, baton_server::Factory)>;
+
 /// Runs a node until it stops. With `join` it first joins that cluster, unless it is a member already.
-pub(super) fn run(args: Run) -> Result<(), Failure> {
-    let Run { config: path, join: members, replace: replaces, protocols: versions, guest } = args;
+pub(super) fn run(args: Run, built_in: BuiltIn) -> Result<(), Failure> {
+    let Run { config: path, join: members, replace: replaces, protocols: versions, guest, app } =
+        args;
     if let Some(wrong) = members.iter().find(|address| !is_host_port(address)) {
         let why = format!("expected HOST:PORT, like 10.0.0.1:6654, not {wrong:?}");
         return Err(Failure::new(Exit::Usage, "--join", why));
@@ -33,6 +37,9 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
         let wrong = |why| Failure::new(Exit::Usage, "--guest", why).hint("nothing was started");
         config.guest = config.guest.at(&address, &config.listen).map_err(wrong)?;
     }
+    add_apps(&mut config, &app, &built_in).map_err(|why| {
+        Failure::new(Exit::Usage, "applications", why).hint("nothing was started")
+    })?;
     if source.is_none() {
         welcome(&config);
     }
@@ -61,7 +68,7 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
     let log = start_runtime(LOG, Builder::new_current_thread())
         .map_err(|error| failed(error.to_string()))?;
     let threads = Threads { log, sessions, doors: doors.handle().clone() };
-    let api = Arc::new(baton_server::Server::default());
+    let api = Arc::new(baton_server::Server::with_apps(built_in));
     match runtime.block_on(baton_node::node::run(config.clone(), source, join, &threads, api)) {
         Ok(()) => Ok(()),
         Err(RunError::Certificates(error)) => {
@@ -84,6 +91,28 @@ pub(super) fn run(args: Run) -> Result<(), Failure> {
         }
         Err(error) => Err(failed(error.to_string())),
     }
+}
+
+/// Completes the chain, and checks that its programs can start.
+fn add_apps(config: &mut Config, entries: &[String], built_in: &BuiltIn) -> Result<(), String> {
+    let apps = &mut config.apps;
+    entries.iter().try_for_each(|entry| apps.add(entry))?;
+    for (name, _) in built_in {
+        if !apps.chain.iter().any(|app| app.name == *name && app.program.is_none()) {
+            apps.add(name)?;
+        }
+    }
+    if config.guest.address.is_some() && !apps.chain.is_empty() {
+        return Err("a node runs a guest or applications, not both".to_owned());
+    }
+    for file in apps.chain.iter().filter_map(|app| app.program.as_ref()) {
+        std::fs::File::open(file).map_err(|error| format!("{}: {error}", file.display()))?;
+        if apps.tls.is_none() && !config.tls.is_plain(Port::Admin) {
+            return Err("the admin port has TLS, so programs need an operator's certificate: make one with \
+                        `baton pki issue person apps --role operator`, and name its folder in apps.tls".to_owned());
+        }
+    }
+    Ok(())
 }
 
 /// Says what was started without a file, and what to type next.

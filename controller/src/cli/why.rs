@@ -36,6 +36,7 @@ fn describe(visit: &Visit, shows_all: bool) -> String {
             _ if !rule.is_empty() => rule.clone(),
             _ if is_in_pipeline && !shows_all => continue,
             _ if !stage.is_empty() => format!("Baton's own, stage {stage}"),
+            "application" => format!("application {name}"),
             "" => {
                 text += &format!("  table {table}  no flow takes it\n");
                 continue;

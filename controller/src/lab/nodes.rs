@@ -29,6 +29,7 @@ pub(crate) struct Plan {
 #[derive(Debug)]
 pub(crate) struct Lab {
     dir: PathBuf,
+    apps: Vec<PathBuf>,
     nodes: Vec<Child>,
     switches: Running,
     diallers: Diallers,
@@ -108,6 +109,7 @@ impl Lab {
     pub(crate) async fn start(
         plan: Plan,
         network: Option<&Network>,
+        apps: Vec<PathBuf>,
         dir: PathBuf,
     ) -> Result<Self, LabError> {
         plan.check_ports()?;
@@ -125,7 +127,7 @@ impl Lab {
         let fabric =
             network.map_or_else(|| Fabric::ring(plan.switches), |it| Fabric::of(&it.topology));
         let switches = Running::start(fabric, &controllers, plan.rate);
-        let mut lab = Self { dir, nodes: Vec::new(), switches, diallers, _proxies: proxies };
+        let mut lab = Self { dir, apps, nodes: Vec::new(), switches, diallers, _proxies: proxies };
         for node in 1..=plan.nodes {
             let node_dir = lab.node_dir(node);
             let file = node_dir.join("node.toml");
@@ -157,6 +159,9 @@ impl Lab {
         let program = std::env::current_exe().map_err(LabError::Start)?;
         let mut command = Command::new(program);
         command.arg("run").arg("--config").arg(self.node_dir(node).join("node.toml"));
+        for app in &self.apps {
+            command.arg("--app").arg(app);
+        }
         for (name, _) in std::env::vars_os() {
             // These variables configure the user's own node.
             if name.as_encoded_bytes().starts_with(b"BATON_") {

@@ -1,11 +1,12 @@
 //! The checkpoint: a packet that an owner has the switch send to all of its controllers.
 //!
 //! ```text
-//! dst 6 | src 6 | ethertype 0x88b5 | "BATON\1" | node 8 | name 4 | flags 4 | position: name 4, count 4, digest 4 | zeros up to 60
+//! dst 6 | src 6 | ethertype 0x88b5 | "BATON\1" | node 8 | name 4 | flags 4 | position: name 4, count 4, digest 4 | zeros up to 60 | changes
 //! ```
 //!
 //! A host cannot forge one: its packets never come in by the port `CONTROLLER`.
 
+use crate::apps::replica::Piece;
 use balance::NodeId;
 use bytes::{Buf, BufMut};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
@@ -106,6 +107,11 @@ impl Position {
 impl Checkpoint {
     /// Returns the packet-out that makes the switch send it.
     pub fn packet_out(self) -> Message {
+        self.carrying(None)
+    }
+
+    /// The same, with a piece of the applications' changes behind it.
+    pub fn carrying(self, piece: Option<&Piece>) -> Message {
         let position = self.answered.unwrap_or(Position::at(Name::default()));
         let flags = (u32::from(self.is_bundled) * BUNDLED)
             | (u32::from(self.answered.is_some()) * HAS_POSITION);
@@ -116,7 +122,13 @@ impl Checkpoint {
             data.put_u32(number);
         }
         data.resize(FRAME_BYTES, 0);
+        data.extend(piece.map(Piece::encode).unwrap_or_default());
         Message::PacketOut(PacketOut::new([Action::output(PortNo::CONTROLLER)], data.into()))
+    }
+
+    /// Returns what a checkpoint carries.
+    pub fn piece(packet: &PacketIn) -> Option<Piece> {
+        Piece::decode(packet.data.get(FRAME_BYTES..)?)
     }
 
     /// Returns the checkpoint that `packet` is, if it is one.

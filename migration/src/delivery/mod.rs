@@ -62,6 +62,8 @@ pub enum Gap {
     UnknownPosition,
     /// The switch has refused a bundle, so its commands were sent one by one.
     BundleRefused,
+    /// This node has taken over without the last changes of the applications' state.
+    StaleState,
 }
 
 impl Delivery {
@@ -105,8 +107,13 @@ impl fmt::Display for Limitation {
 
 impl Gap {
     /// All reasons.
-    pub const ALL: [Self; 4] =
-        [Self::Mismatch, Self::Overflow, Self::UnknownPosition, Self::BundleRefused];
+    pub const ALL: [Self; 5] = [
+        Self::Mismatch,
+        Self::Overflow,
+        Self::UnknownPosition,
+        Self::BundleRefused,
+        Self::StaleState,
+    ];
 
     /// Returns the name that logs and metrics use.
     pub fn name(self) -> &'static str {
@@ -115,6 +122,7 @@ impl Gap {
             Self::Overflow => "overflow",
             Self::UnknownPosition => "unknown-position",
             Self::BundleRefused => "bundle-refused",
+            Self::StaleState => "stale-state",
         }
     }
 }

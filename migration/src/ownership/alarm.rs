@@ -74,11 +74,13 @@ pub enum AlarmKind {
     DuplicateAddress,
     /// A switch refuses a flow of Baton's pipeline.
     PipelineRefused,
+    /// A user's application does not answer, fails, or does not read a switch's state.
+    AppFails,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -93,6 +95,7 @@ impl AlarmKind {
         Self::TimingTight,
         Self::DuplicateAddress,
         Self::PipelineRefused,
+        Self::AppFails,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -117,6 +120,7 @@ impl AlarmKind {
             Self::TimingTight => "timing-tight",
             Self::DuplicateAddress => "duplicate-address",
             Self::PipelineRefused => "pipeline-refused",
+            Self::AppFails => "app-fails",
         }
     }
 }

@@ -168,6 +168,7 @@ impl Entry<'_> {
             Op::DeclareExpiring { dpid, expects, changes, timeouts, reason: _ } => {
                 self.declare(dpid, expects, changes, timeouts)
             }
+            Op::SetApp { write, reason: _ } => self.set_app(write),
             Op::Set { changes, reason: _ } => self.set(&changes),
             Op::Expire { dpid, flows } => self.expire(dpid, flows),
         }

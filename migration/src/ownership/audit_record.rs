@@ -153,6 +153,9 @@ impl Op {
             },
             Self::SetPolicy { summary, reason, .. } => ("policy", summary.clone(), reason),
             Self::Protect(changes) => ("protect", format!("{} connections", changes.len()), ""),
+            Self::SetApp { write, reason } => {
+                ("app set", format!("{} {}", write.app, write.key), reason)
+            }
             Self::Set { changes, reason } => (
                 "set",
                 changes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),

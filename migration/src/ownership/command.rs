@@ -290,6 +290,13 @@ pub enum Op {
         /// Nodes that get a switch only if no other keeps the rules as well.
         stalling: Vec<NodeId>,
     },
+    /// A key of an application's state is to change.
+    SetApp {
+        /// The change.
+        write: super::AppWrite,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
 }
 
 /// A request to move a switch.
@@ -620,6 +627,17 @@ pub enum Refusal {
         "{0} cannot be the protocol of drains and the balancer: take erc, erc-early or erc-precopy"
     )]
     NotForDrains(Protocol),
+    /// A write of an application's state exceeds a limit.
+    #[error("{0}")]
+    BadAppWrite(String),
+    /// A compare-and-set has lost.
+    #[error("the key has revision {now}, not {asked}: read it again")]
+    AppKeyChanged {
+        /// Its revision; 0 if it is absent.
+        now: u64,
+        /// The revision that the write expected.
+        asked: u64,
+    },
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -683,6 +701,8 @@ impl Refusal {
             | Self::PolicyChanged { .. }
             | Self::UploadLost
             | Self::NotForDrains(_)
+            | Self::BadAppWrite(_)
+            | Self::AppKeyChanged { .. }
             | Self::BadName(_) => Kind::Guard,
         }
     }

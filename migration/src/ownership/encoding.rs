@@ -37,6 +37,7 @@ pub(super) struct Later {
     pub(super) switching: BTreeSet<Dpid>,
     pub(super) protections: BTreeMap<String, super::Protection>,
     pub(super) settings: super::ClusterSettings,
+    pub(super) apps: super::apps::AppMaps,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -79,6 +80,7 @@ const UPLOADS: u32 = 12;
 const SWITCHING: u32 = 13;
 const PROTECTIONS: u32 = 14;
 const SETTINGS: u32 = 15;
+const APPS: u32 = 16;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -98,6 +100,7 @@ impl Later {
         put(&mut sections, SWITCHING, &self.switching)?;
         put(&mut sections, PROTECTIONS, &self.protections)?;
         put(&mut sections, SETTINGS, &self.settings)?;
+        put(&mut sections, APPS, &self.apps)?;
         Ok(sections)
     }
 
@@ -121,6 +124,7 @@ impl Later {
             switching: take(&mut sections, SWITCHING)?,
             protections: take(&mut sections, PROTECTIONS)?,
             settings: take(&mut sections, SETTINGS)?,
+            apps: take(&mut sections, APPS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -239,6 +243,7 @@ mod tests {
             .with::<super::super::policy::Upload>("upload")
             .with::<super::super::Protection>("protection")
             .with::<super::super::ClusterSettings>("settings")
+            .with::<super::super::apps::AppMaps>("apps")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

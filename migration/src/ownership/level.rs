@@ -84,7 +84,7 @@ impl Op {
             Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
             Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
             Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,
-            Self::Set { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
+            Self::Set { .. } | Self::SetApp { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
             Self::Alarms(change) => change.level(),
         }

@@ -12,6 +12,7 @@
 mod alarm;
 mod answers;
 mod apply;
+mod apps;
 mod audit;
 mod audit_record;
 mod balancer;
@@ -46,6 +47,7 @@ pub use crate::protocol::{Protocol, UnknownName};
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
 };
+pub use apps::AppWrite;
 pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, Trail};
 pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};
 pub use balance::NodeId;

@@ -183,8 +183,18 @@ impl<A: App> Seat<A> {
     }
 
     /// Sends a checkpoint, and commits the open bundle. The fence has let its answers through at the same reading of the clock.
-    fn send_checkpoint(&mut self, out: &mut impl Io) {
+    pub(super) fn send_checkpoint(&mut self, out: &mut impl Io) {
+        let mut pieces = self.take_entry();
+        let last = pieces.pop();
         let (state, bundles) = (&mut self.checkpoints, &mut self.exit.bundles);
+        for piece in pieces {
+            let is_bundled = state.bundles();
+            let carrier =
+                Checkpoint { by: out.me(), name: state.next, is_bundled: false, answered: None };
+            state.next = state.next.next();
+            let message = carrier.carrying(Some(&piece));
+            out.send(&if is_bundled { bundles.add(message) } else { message });
+        }
         // A guest may not have answered yet: a later checkpoint tells.
         let has_guest = self.exit.has_guest;
         let (name, answered) = (state.next, state.copies.own_position().filter(|_| !has_guest));
@@ -196,12 +206,12 @@ impl<A: App> Seat<A> {
         let checkpoint = Checkpoint { by: out.me(), name, is_bundled, answered };
         if is_bundled {
             let cursor = answered.map(|it| cursor::write(it, self.exit.miss.table_id));
-            for message in cursor.into_iter().chain([checkpoint.packet_out()]) {
+            for message in cursor.into_iter().chain([checkpoint.carrying(last.as_ref())]) {
                 out.send(&bundles.add(message));
             }
             return bundles.commit(|commit| out.send(commit));
         }
-        out.send(&checkpoint.packet_out());
+        out.send(&checkpoint.carrying(last.as_ref()));
         if state.wants_trial() {
             let trial =
                 Checkpoint { name: state.next, is_bundled: true, answered: None, ..checkpoint };

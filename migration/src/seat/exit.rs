@@ -96,6 +96,7 @@ impl<O: Io> Sending<'_, O> {
                 if flow.command == FlowModCommand::Add
                     && flow.table_id != table_id
                     && !self.exit.has_guest
+                    && !network::declared::cookie::is_apps(flow.cookie)
                     && self.exit.version > Version::V1_0 =>
             {
                 Some(Message::FlowMod(FlowMod { table_id, ..flow.clone() }))

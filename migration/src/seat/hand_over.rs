@@ -253,6 +253,9 @@ impl<A: App> Seat<A> {
         if body == Body::WantCheckpoint {
             return self.want_checkpoint(out);
         }
+        if let Body::App(note) = body {
+            return self.handle_app_note(out, from, note);
+        }
         if let Body::Start { terms, nonce } = body {
             return match &self.party {
                 // The log may have been quicker than the source.
@@ -338,6 +341,7 @@ impl<A: App> Seat<A> {
             | Body::Late(_)
             | Body::Guest(_)
             | Body::WantCheckpoint
+            | Body::App(_)
             | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
@@ -426,6 +430,9 @@ impl<A: App> Seat<A> {
         if terms.protocol.table().probe == Probe::None {
             return Ok(());
         }
+        if let Some(((app, obstacle), apps)) = self.app_obstacle().zip(self.apps.as_ref()) {
+            return Err(format!("its application {} {obstacle}", apps.names[app]));
+        }
         if !out.has_lease() {
             return Err("it has no lease".to_owned());
         }
@@ -507,6 +514,9 @@ impl<A: App> Seat<A> {
     }
 
     fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
+        if matches!(message, PeerMessage::End | PeerMessage::Rest) {
+            self.tell_version(out, to);
+        }
         let Some(party) = &mut self.party else { return };
         let id = party.id();
         let body = match message {

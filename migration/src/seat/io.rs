@@ -105,6 +105,9 @@ pub trait Io {
     /// Reports an application's event to the cluster.
     fn tell_cluster(&mut self, event: AppEvent);
 
+    /// Sends an input to the user's application at this place of the chain.
+    fn ask_app(&mut self, _app: usize, _input: baton_app::protocol::Input) {}
+
     /// Publishes the switch's status.
     fn show(&mut self, status: &SwitchStatus);
 
@@ -258,6 +261,8 @@ pub enum SeatEvent<'a> {
     Metered(bool),
     /// The meter is changed.
     MeterChanged(MeterChange),
+    /// An event of the user's application at this place has had no effect, for this reason.
+    AppFailed(usize, &'a str),
 }
 
 /// How a packet-in was handled.

@@ -10,6 +10,7 @@
 //!                  │ flows      the flow and the meter that Baton needs    │
 //!                  │ declared   flows, groups and meters that users want   │
 //!                  │ replay     answers what a crashed owner has not       │
+//!                  │ apps       users' applications, and their state       │
 //!                  │ guest      another controller answers packet-ins      │
 //!                  └───────────────────────────────────────────────────────┘
 //! ```
@@ -20,6 +21,9 @@
 //! A seat knows no socket and no clock: it acts through [`Io`]. A node's session, the simulator and the model checker all
 //! run this code, with any [`App`].
 
+mod app_replies;
+mod app_state;
+mod apps;
 mod backup;
 mod bundle;
 mod checkpoints;
@@ -48,6 +52,7 @@ mod view;
 mod wire;
 
 pub use crate::compat::seat::*;
+pub use app_state::Obstacle;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
@@ -121,6 +126,7 @@ pub struct Seat<A> {
     /// The last messages that were to make the switch send a marker.
     markers: [Option<Xid>; 2],
     app: A,
+    apps: Option<Box<apps::Apps>>,
     /// Packet-ins for the guest, which the driver takes after every call.
     heard: Vec<GuestPacket>,
     ports: PortTable,
@@ -229,6 +235,7 @@ impl<A: App> Seat<A> {
             party_role: None,
             markers: [None; 2],
             app,
+            apps: None,
             heard: Vec::new(),
             ports: PortTable::new(info.ports, out.now()),
             topology: out.topology(),
@@ -360,12 +367,20 @@ impl<A: App> Seat<A> {
     /// Another node answers for the switch from now on.
     fn disown(&mut self, out: &mut impl Io) {
         self.app.disowned();
+        self.stop_leading(out);
         self.checkpoints.given = [None; 2];
         out.report(SeatEvent::Disowned);
     }
 
     /// Takes in one message from the switch. [`Self::flush`] must follow each run of them.
     pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
+        if self.apps.is_none() || !self.enqueue(out, frame) {
+            self.handle_now(out, frame);
+        }
+    }
+
+    #[inline]
+    fn handle_now(&mut self, out: &mut impl Io, frame: &Frame) {
         if let Message::PacketIn(packet) = &frame.message {
             self.wake(out);
             return self.handle_packet_in(out, packet);
@@ -420,6 +435,7 @@ impl<A: App> Seat<A> {
             // Nothing here depends on the rest.
             _ => {}
         }
+        self.report_to_apps(&frame.message);
         out.look_at_clock();
         if !self.is_calm(out) {
             self.wake(out);
@@ -441,6 +457,7 @@ impl<A: App> Seat<A> {
         let Some(command) = out.take_back(xid).map(bundle::unwrap) else {
             return out.report(SeatEvent::Refused(Refused::Other, code));
         };
+        self.report_refused(out, &command, code);
         if self.handle_flow_refused(out, &command, code) {
             return;
         }
@@ -462,6 +479,7 @@ impl<A: App> Seat<A> {
             Timer::Look => {
                 self.reconcile(out, reconcile::Event::Tick);
                 self.ask_for_checkpoint(out);
+                self.look_at_state();
                 if self.party.is_none() {
                     out.forget_commands();
                     // What it told another node or the log of a migration may have been lost.
@@ -471,6 +489,9 @@ impl<A: App> Seat<A> {
             }
             Timer::Tick => {
                 self.tick(out);
+                if self.apps.is_some() {
+                    self.tick_apps(out);
+                }
                 self.plan_tick(out);
             }
         }
@@ -501,6 +522,7 @@ impl<A: App> Seat<A> {
     pub fn leave_switch(&mut self, out: &mut impl Io) {
         self.forget_meter(out);
         self.forget_flows(out);
+        self.stop_leading(out);
     }
 
     /// Shows whether the application has probed the ports: the log keeps it for the next owner.

@@ -78,7 +78,14 @@ impl<A: App> Seat<A> {
         let fenced = self.exit.fenced;
         if self.exit.has_guest {
             self.heard.push(GuestPacket::Own(packet.clone()));
-        } else {
+        } else if self.apps.is_some() && !out.had_lease() {
+            return false;
+        } else if self
+            .apps
+            .as_mut()
+            .and_then(|apps| apps.ready.take())
+            .is_none_or(|job| self.carry_out_job(out, job, Some(packet)))
+        {
             self.exit.bundles.is_filling = self.checkpoints.bundles();
             self.with_app_now(out, |app, cx, commands| answer(app, cx, packet, commands));
             self.exit.bundles.is_filling = false;
@@ -92,9 +99,9 @@ impl<A: App> Seat<A> {
     }
 
     /// As [`Self::process`], for what was held back.
-    fn process_held(&mut self, out: &mut impl Io, held: &Held) -> bool {
+    pub(super) fn process_held(&mut self, out: &mut impl Io, held: &Held) -> bool {
         // A bundle is filled and committed at one reading of the clock.
-        if !self.exit.bundles.is_open() {
+        if !self.exit.bundles.is_open() && self.apps.is_none() {
             out.look_at_clock();
         }
         match held {
@@ -247,7 +254,15 @@ impl<A: App> Seat<A> {
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker
     /// that has waited in the midst of it closes the gate for what comes after.
-    pub(super) fn pass_all(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
+    pub(super) fn pass_all(&mut self, out: &mut impl Io, released: VecDeque<Held>) {
+        match &mut self.apps {
+            Some(apps) if !released.is_empty() => apps.put_back(released),
+            _ => self.pass_now(out, released),
+        }
+        self.flush(out);
+    }
+
+    pub(super) fn pass_now(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
         while let Some(held) = released.pop_front() {
             if let Held::Marker(marker) = held {
                 self.flush(out);
@@ -260,7 +275,6 @@ impl<A: App> Seat<A> {
                 return self.hold_again(out, released);
             }
         }
-        self.flush(out);
     }
 
     /// Holds back what the fence has stopped, before all that comes, until the lease is back.
@@ -283,7 +297,10 @@ impl<A: App> Seat<A> {
         if released.is_empty() {
             return;
         }
-        if !self.has_lease(out) {
+        if let Some(apps) = &mut self.apps {
+            apps.restart();
+        }
+        if self.apps.is_some() || !self.has_lease(out) {
             self.overdue.extend(released);
             return;
         }

@@ -97,9 +97,13 @@ impl<A: App> Seat<A> {
     ) -> Option<VecDeque<Held>> {
         let state = &mut self.checkpoints;
         let is_complete = state.recovery.take().is_some_and(Recovery::is_complete);
+        let waiting = state.copies.unanswered().count();
         if let Some(cursor) = state.cursor.take().filter(|_| state.has_cursor) {
             state.copies.follow_cursor(cursor);
         }
+        let is_stale = !state.copies.is_in_step() || state.copies.unanswered().count() < waiting;
+        self.replay_state(is_stale);
+        let state = &mut self.checkpoints;
         if !is_complete || !state.copies.is_in_step() {
             let is_first_owner = self.stood_by && self.log.token == Token(1);
             if !is_first_owner {

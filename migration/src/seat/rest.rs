@@ -37,6 +37,7 @@ impl<A: App> Seat<A> {
         self.gate.mode() == Mode::Process
             && self.party.is_none()
             && !self.checkpoints.is_due()
+            && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
             && (self.exit.has_guest || self.app.is_calm())
             && self.declared.is_owner()
             && self.declared.is_idle_at(out.now() + REST)

@@ -17,6 +17,10 @@ pub(super) struct LogView {
     pub(super) delivery: Delivery,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
+    /// Nodes that are up.
+    pub(super) up: Vec<NodeId>,
+    /// Nodes that can serve the switch.
+    connected: Vec<NodeId>,
     /// Whether an owner has probed the ports.
     pub(super) probed: bool,
     /// The newest migration of any switch.
@@ -28,6 +32,11 @@ pub(super) struct LogView {
 }
 
 impl LogView {
+    /// Returns whether no other node can serve the switch.
+    pub(super) fn is_alone(&self, me: NodeId) -> bool {
+        self.connected.iter().all(|node| *node == me)
+    }
+
     pub(super) fn of(state: &Ownership, dpid: Dpid, ours: Option<MigrationId>) -> Self {
         let switch = state.switches().get(&dpid);
         let owner = switch.and_then(|switch| switch.owner);
@@ -40,6 +49,11 @@ impl LogView {
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
+            up: state.nodes().iter().filter(|(_, node)| node.is_up()).map(|(id, _)| *id).collect(),
+            connected: switch
+                .into_iter()
+                .flat_map(|switch| switch.connected.keys().copied())
+                .collect(),
             probed: switch.is_some_and(|switch| switch.probed),
             last: state.migrations().last_key_value().map(|(&id, _)| id),
             running: running.and_then(|id| Some((id, record(id)?))),

@@ -79,6 +79,8 @@ pub enum Body {
     },
     /// Standby to owner, outside of migrations: send a checkpoint, so that I get in step. From the third level of the cluster on.
     WantCheckpoint,
+    /// Between nodes with applications. From the third level of the cluster on.
+    App(crate::apps::AppNote),
 }
 
 /// The source's part of a migration's report.

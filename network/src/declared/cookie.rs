@@ -19,6 +19,18 @@ pub fn is_batons(cookie: u64) -> bool {
     cookie >> 24 == BATON || [PIPELINE, CURSOR].contains(&(cookie & MASK))
 }
 
+/// Returns whether a flow with this cookie is a user's application's.
+pub fn is_apps(cookie: u64) -> bool {
+    cookie & MASK == APP
+}
+
+/// Returns the cookie of all flows of an application.
+pub fn of_app(name: &str) -> u64 {
+    APP | SipHasher13::new().hash(name.as_bytes()) & !MASK
+}
+
+/// The prefix of all cookies of applications.
+const APP: u64 = 0xba04 << 48;
 /// The prefix of all cookies of declared flows.
 pub const FLOW: u64 = 0xba01 << 48;
 /// The prefix of all cookies of the [pipeline](crate::pipeline).

@@ -27,6 +27,27 @@ pub(super) fn check(experiment: &Experiment) -> Result<(), String> {
     Config::parse("settings", &text, []).map(drop).map_err(|error| error.to_string())
 }
 
+/// Adds the user's applications, whose files are named from the folder `home`.
+pub(super) fn with_apps(
+    mut settings: Table,
+    apps: Option<Vec<std::path::PathBuf>>,
+    home: &Path,
+) -> Result<Table, String> {
+    let Some(apps) = apps else { return Ok(settings) };
+    let find = |file: &std::path::PathBuf| {
+        let found =
+            std::fs::File::open(home.join(file)).and_then(|_| std::path::absolute(home.join(file)));
+        found
+            .map(|path| path.display().to_string())
+            .map_err(|error| format!("apps: {}: {error}", file.display()))
+    };
+    let chain: Vec<String> = apps.iter().map(find).collect::<Result<_, _>>()?;
+    if let Value::Table(section) = settings.entry("apps").or_insert_with(|| Table::new().into()) {
+        section.insert("chain".to_owned(), chain.into());
+    }
+    Ok(settings)
+}
+
 /// Returns what a node has beyond its addresses.
 pub(super) fn text(experiment: &Experiment, history: &Path, guest: Option<SocketAddr>) -> String {
     // The balancer looks back over a minute by default, which a short run does not have.

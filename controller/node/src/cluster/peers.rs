@@ -19,7 +19,7 @@ use crate::registry::{
 use crate::transport::grpc::Caller;
 use crate::transport::security::Security;
 use baton_pki::tls::Identity;
-use baton_proto::admin::Session;
+use baton_proto::admin::{AppState, ListAppsReply, ListAppsRequest, Session, ShowAppStateRequest};
 use baton_proto::connector;
 use baton_proto::peer::Busy;
 use baton_proto::peer::peer_client::PeerClient;
@@ -515,6 +515,24 @@ impl Peer for Inbound {
 
     async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
         Ok(Response::new(GuestReply { guest: self.0.registry.own_guest(self.0.me) }))
+    }
+
+    async fn show_apps(
+        &self,
+        _: Request<ListAppsRequest>,
+    ) -> Result<Response<ListAppsReply>, Status> {
+        Ok(Response::new(self.0.registry.apps.list(self.0.me)))
+    }
+
+    async fn show_app_state(
+        &self,
+        request: Request<ShowAppStateRequest>,
+    ) -> Result<Response<AppState>, Status> {
+        let ShowAppStateRequest { app, dpid } = request.into_inner();
+        let dpid = dpid
+            .and_then(|it| it.parse().ok())
+            .ok_or_else(|| Status::invalid_argument("it names no switch"))?;
+        self.0.registry.app_state(dpid, app).await.map(Response::new)
     }
 
     async fn standing(

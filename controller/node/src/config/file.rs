@@ -39,6 +39,9 @@ pub struct File {
     /// `[guest]`
     #[serde(default)]
     pub guest: GuestSection,
+    /// `[apps]`
+    #[serde(default)]
+    pub apps: super::apps::AppsSection,
     /// `[backup]`
     #[serde(default)]
     pub backup: BackupSection,

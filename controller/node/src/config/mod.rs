@@ -2,6 +2,7 @@
 //!
 //! `baton config example` prints [`Config::example`], which documents every key and its default.
 
+mod apps;
 mod backup;
 mod env;
 mod error;
@@ -18,6 +19,7 @@ mod tests;
 pub mod text;
 mod timing;
 
+pub use apps::{App, Apps};
 pub use backup::Backup;
 pub use baton_pki::port::Port;
 pub use error::ConfigError;
@@ -71,6 +73,8 @@ pub struct Config {
     pub forwarding: network::Mode,
     /// The controller that answers packet-ins in place of built-in forwarding.
     pub guest: Guest,
+    /// Users' applications.
+    pub apps: Apps,
     /// Periodic snapshots, if the node saves any.
     pub backup: Option<Backup>,
     /// The files with every migration.
@@ -299,6 +303,7 @@ impl TryFrom<File> for Config {
                 )
             })?,
             guest: Guest::of(&file.guest, &listen)?,
+            apps: Apps::of(file.apps)?,
             backup: Backup::of(file.backup)?,
             history: file.history.checked()?,
             unsafe_protocols: file.lab.unsafe_protocols,

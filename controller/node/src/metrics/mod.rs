@@ -3,6 +3,7 @@
 
 mod accept;
 mod alarms;
+mod apps;
 mod cluster;
 mod folder;
 mod format;
@@ -61,6 +62,7 @@ struct Inner {
     access: Access,
     alarms: alarms::Alarms,
     guests: guests::Guests,
+    apps: apps::Apps,
     loads: loads::Loads,
     cluster: Cluster,
     traffic: Traffic,
@@ -98,6 +100,7 @@ impl Metrics {
             access: Access::register(registry),
             alarms: alarms::Alarms::register(registry),
             guests: guests::Guests::register(registry),
+            apps: apps::Apps::register(registry),
             loads: loads::Loads::register(registry),
             cluster: Cluster::register(registry),
             traffic: Traffic::register(registry),
@@ -265,6 +268,11 @@ impl Metrics {
     /// Notes the kind of each alarm that this node has raised.
     pub fn alarms(&self, raised: impl Iterator<Item = AlarmKind>) {
         self.0.alarms.set(raised);
+    }
+
+    /// Returns the metrics of users' applications.
+    pub(crate) fn apps(&self) -> &apps::Apps {
+        &self.0.apps
     }
 
     /// Returns the metrics of the node's guest.

@@ -28,7 +28,7 @@ use crate::health::Monitor;
 use crate::log_target;
 use crate::logging;
 use crate::metrics::Metrics;
-use crate::registry::Registry;
+use crate::registry::{Apps, Registry};
 use crate::session::{self, MigrationSlots};
 use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
@@ -149,7 +149,7 @@ async fn serve(
     let metrics = Metrics::of(config.node, &config.data_dir);
     let audit = Audit::new(config.node, metrics.clone());
     let alarms = Alarms::new(metrics.clone());
-    let registry = Arc::new(Registry::with_guest(config.guest.address));
+    let registry = Arc::new(Registry::with(config.guest.address, Apps::new(&config.apps)));
     let warm_up = config.guest.address.map(|_| config.guest.patience.warm_up);
     let monitor = Monitor::new(warm_up.unwrap_or_default());
     let (observer, feed) =
@@ -263,6 +263,15 @@ async fn serve(
     if let Some(address) = config.guest.address {
         let registry = Arc::clone(&registry);
         tokio::spawn(guest::run(id, address, registry, metrics.clone(), alarms.clone()));
+    }
+    if !config.apps.chain.is_empty() {
+        tokio::spawn(crate::apps::run(crate::apps::Supervisor {
+            config: config.clone(),
+            consensus: consensus.clone(),
+            registry: Arc::clone(&registry),
+            metrics: metrics.clone(),
+            alarms: alarms.clone(),
+        }));
     }
     if let Some(settings) = config.backup.clone() {
         tokio::spawn(backup::run(id, settings, consensus.clone(), alarms.clone()));

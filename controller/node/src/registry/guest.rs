@@ -26,9 +26,9 @@ pub struct GuestView {
 }
 
 impl Registry {
-    /// Returns the registry of a node that has a guest at this address, or none.
-    pub(crate) fn with_guest(guest: Option<SocketAddr>) -> Self {
-        Self { guest, ..Self::default() }
+    /// Returns the registry of a node that has a guest at this address, or none, and these applications.
+    pub(crate) fn with(guest: Option<SocketAddr>, apps: super::Apps) -> Self {
+        Self { guest, apps, ..Self::default() }
     }
 
     /// Returns whether the node has a guest.
@@ -41,10 +41,13 @@ impl Registry {
         self.lock().values().filter_map(|session| session.shared.guest()).collect()
     }
 
-    /// Returns whether the session with a switch lives, but its guest has failed.
+    /// Returns whether the session with a switch lives, but its guest or an application has failed.
     pub(crate) fn has_lost_guest(&self, dpid: Dpid) -> bool {
-        let view = self.lock().get(&dpid).and_then(|session| session.shared.guest());
-        view.is_some_and(|view| view.state >= State::Behind)
+        let has_lost = |shared: &SharedState| {
+            shared.app_obstacle().is_some()
+                || shared.guest().is_some_and(|view| view.state >= State::Behind)
+        };
+        self.lock().get(&dpid).is_some_and(|session| has_lost(&session.shared))
     }
 
     /// Returns the guest of `node`, which is this one, summed up over all switches.
@@ -66,7 +69,8 @@ impl SharedState {
 
     /// Returns whether the node could answer the switch's packet-ins.
     pub(super) fn can_serve(&self) -> bool {
-        self.guest().is_none_or(|view| view.state == State::Connected)
+        self.app_obstacle().is_none()
+            && self.guest().is_none_or(|view| view.state == State::Connected)
     }
 }
 

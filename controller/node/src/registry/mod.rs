@@ -1,5 +1,6 @@
 //! The sessions of this node: which task serves which switch, and how to reach it.
 
+mod apps;
 mod busy;
 mod ceiling;
 mod guest;
@@ -10,6 +11,8 @@ mod report;
 mod unplugged;
 mod usage;
 
+pub use apps::{Apps, Attachment};
+pub(crate) use apps::{Link, Replies};
 pub(crate) use busy::NodeLoad;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use guest::GuestView;
@@ -29,7 +32,7 @@ pub use usage::Usage;
 
 use migration::gate::Mode;
 use migration::ownership::{Identity, Sighting};
-use migration::seat::{Guarantees, HandOver, SwitchStatus};
+use migration::seat::{Guarantees, HandOver, Obstacle, SwitchStatus};
 use network::declared::{PortNames, Status};
 use openflow::{Dpid, GenerationId, Port, PortStatus, Role, Version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,6 +54,8 @@ pub struct Registry {
     pub hosts: Hosts,
     /// The load of each node.
     pub busy: busy::Busy,
+    /// Users' applications.
+    pub apps: Apps,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
 }
@@ -112,6 +117,10 @@ pub(crate) enum Command {
     Remove(Removal),
     /// Close: other nodes have sessions with a different switch that has the same datapath id.
     DpidConflict,
+    /// Take in replies of a user's application.
+    AppReplies(Replies),
+    /// Report the state of this application.
+    AppState(String, oneshot::Sender<baton_app::State>),
 }
 
 /// The state that a session's task shares with the rest of the node.
@@ -137,6 +146,8 @@ pub struct SharedState {
     pub(crate) identity: Mutex<Identity>,
     port_names: Mutex<Arc<PortNames>>,
     pub(crate) guest: Option<Mutex<GuestView>>,
+    /// The application that keeps the node from serving the switch.
+    app_obstacle: Mutex<Option<(usize, Obstacle)>>,
 }
 
 #[derive(Clone, Debug)]
@@ -290,12 +301,17 @@ impl SharedState {
             status: Mutex::new(status),
             identity: Mutex::new(identity),
             port_names: Mutex::default(),
+            app_obstacle: Mutex::default(),
             guest: has_guest.then(Mutex::default),
         })
     }
 
     pub(crate) fn status(&self) -> SwitchStatus {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn app_obstacle(&self) -> MutexGuard<'_, Option<(usize, Obstacle)>> {
+        self.app_obstacle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn usage(&self) -> MutexGuard<'_, Smoother> {

@@ -27,6 +27,7 @@ pub(super) struct DriverState {
     /// What the rest of the node sees of the switch.
     pub(super) shared: Arc<SharedState>,
     pub(super) anomalies: Anomalies,
+    pub(super) apps: super::apps::AppLinks,
     /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
     /// Where hosts are.
@@ -52,6 +53,7 @@ impl DriverState {
             dpid,
             shared,
             anomalies,
+            apps: Default::default(),
             unplugged,
             directory,
             slot: None,
@@ -228,6 +230,10 @@ impl Io for Driver<'_> {
             AppEvent::Switching(is_switching) => self.report_switching(is_switching),
             AppEvent::Refused(refusal) => self.report_refusal(refusal),
         }
+    }
+
+    fn ask_app(&mut self, app: usize, input: baton_app::protocol::Input) {
+        self.state.apps.push(app, input);
     }
 
     fn show(&mut self, status: &SwitchStatus) {

@@ -33,6 +33,7 @@ impl Driver<'_> {
                     tracing::warn!(target: log_target::SESSION_EVENTS, %dpid, reason = gap.name(), gaps, "a gap in delivery: a crash may lose or repeat packet-ins");
                 }
             }
+            SeatEvent::AppFailed(app, why) => self.report_app_error(app, why),
             SeatEvent::Fenced(kind) => {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);

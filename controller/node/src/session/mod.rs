@@ -10,6 +10,7 @@
 //! that the log has changed, and separate tasks make the session's proposals.
 
 mod anomalies;
+mod apps;
 mod declared;
 mod dependencies;
 mod driver;

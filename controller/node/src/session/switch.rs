@@ -7,7 +7,7 @@ use super::queries::Queries;
 use super::setup;
 use super::task::SwitchIo;
 use crate::guest::Link;
-use crate::registry::{Ceiling, Query, SharedState, Smoother, Usage};
+use crate::registry::{Ceiling, Query, Replies, SharedState, Smoother, Usage};
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::Forwarding;
@@ -45,7 +45,9 @@ impl Switch {
         *shared.port_names() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
         let queries = Queries::new(info.version);
-        let seat = Seat::new(&mut Driver { io, state: &mut state }, info, app, settings);
+        let mut driver = Driver { io, state: &mut state };
+        let mut seat = Seat::new(&mut driver, info, app, settings);
+        driver.start_apps(&mut seat);
         Self { seat, state, queries, guest, checked: 0 }
     }
 
@@ -55,7 +57,10 @@ impl Switch {
 
     /// Applies the current state of the log.
     pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
-        self.seat.follow_log(&mut Driver { io, state: &mut self.state });
+        let mut driver = Driver { io, state: &mut self.state };
+        driver.follow_apps(&mut self.seat);
+        self.seat.follow_log(&mut driver);
+        self.advance_apps(io);
         self.with_guest(io, GuestSession::follow_log);
         self.with_guest(io, GuestSession::follow_seat);
     }
@@ -107,6 +112,30 @@ impl Switch {
     /// Ends a run of messages from the switch.
     pub(crate) fn flush(&mut self, io: &mut SwitchIo) {
         self.seat.flush(&mut Driver { io, state: &mut self.state });
+        self.advance_apps(io);
+    }
+
+    /// Takes in replies of a user's application.
+    pub(crate) fn handle_replies(&mut self, io: &mut SwitchIo, replies: Replies) {
+        Driver { io, state: &mut self.state }.take_replies(&mut self.seat, replies);
+        self.advance_apps(io);
+    }
+
+    /// Returns the state of a user's application.
+    pub(crate) fn app_state(&self, app: &str) -> baton_app::State {
+        self.seat.app_state().and_then(|all| all.state(app)).cloned().unwrap_or_default()
+    }
+
+    /// Returns whether the switch must not be read until applications have answered.
+    pub(crate) fn is_congested(&self) -> bool {
+        self.seat.is_congested()
+    }
+
+    fn advance_apps(&mut self, io: &mut SwitchIo) {
+        if !self.state.apps.is_empty() {
+            Driver { io, state: &mut self.state }.advance_apps(&mut self.seat);
+            self.publish_packet_ins();
+        }
     }
 
     /// Handles an expired timer.
@@ -116,7 +145,9 @@ impl Switch {
         }
         self.seat.handle_timer(&mut Driver { io, state: &mut self.state }, timer);
         self.with_guest(io, GuestSession::follow_seat);
+        self.advance_apps(io);
         if timer == Timer::Tick {
+            Driver { io, state: &mut self.state }.tick_apps(&self.seat);
             self.check_declared(io);
             self.publish_usage(io);
         }
@@ -140,6 +171,7 @@ impl Switch {
         }
         self.seat.handle_peer(&mut Driver { io, state: &mut self.state }, message);
         self.with_guest(io, GuestSession::follow_seat);
+        self.advance_apps(io);
     }
 
     /// Acts for the node's guest, if there is one.
@@ -178,7 +210,9 @@ impl Switch {
 
     /// Ends the session: nothing is known of the switch any more.
     pub(crate) fn leave(&mut self, io: &mut SwitchIo) {
-        self.seat.leave_switch(&mut Driver { io, state: &mut self.state });
+        let mut driver = Driver { io, state: &mut self.state };
+        self.seat.leave_switch(&mut driver);
+        driver.leave_apps(&self.seat);
     }
 
     /// Returns how many packet-ins a second may be answered.

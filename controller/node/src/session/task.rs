@@ -20,7 +20,7 @@ use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls;
 use bytes::{Bytes, BytesMut};
 use migration::ownership::Identity;
-use migration::seat::SwitchStatus;
+use migration::seat::{Obstacle, SwitchStatus};
 use openflow::channel::{Action, Channel, CloseReason, Event, SwitchInfo};
 use openflow::framing::Frames;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message, Version, Xid};
@@ -275,7 +275,8 @@ impl Session {
             }
             // A flood waits in the kernel until its answers have left.
             let most = if last_read >= FAIR_SHARE { FAIR_SHARE } else { HIGH_WATER };
-            let reads = self.io.out.waiting() < most;
+            let reads = self.io.out.waiting() < most
+                && !self.switch.as_ref().is_some_and(Switch::is_congested);
             // Ready packet-ins in the queue come before new input.
             let may_read = reads && !is_ready && self.may_read(now.into_std());
             if may_read {
@@ -393,6 +394,13 @@ impl Session {
             Command::DpidConflict => {
                 let Some(dpid) = self.switch.as_ref().map(Switch::dpid) else { return Ok(()) };
                 self.refuse(dpid, "stranger", End::DpidConflict(dpid))
+            }
+            Command::AppReplies(replies) => {
+                self.with_switch(|switch, io| switch.handle_replies(io, replies))
+            }
+            // The requester may be gone.
+            Command::AppState(app, reply_to) => {
+                self.with_switch(|switch, _| drop(reply_to.send(switch.app_state(&app))))
             }
             Command::HandOver(message) => {
                 self.with_switch(|switch, io| switch.handle_peer(io, message))
@@ -512,6 +520,9 @@ impl Session {
         let has_guest = self.io.node.registry.has_guest();
         let shared =
             SharedState::new(peer, info.version, SwitchStatus::of(&info), identity, has_guest);
+        // The log must not hear of the session before the seat has looked at the applications.
+        *shared.app_obstacle() =
+            self.io.node.registry.apps.names().next().map(|_| (0, Obstacle::Down));
         self.io.out.set_version(info.version);
         let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&shared)) else {
             // Probes the existing session. The switch can reconnect once that is gone.

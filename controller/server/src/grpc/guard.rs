@@ -125,7 +125,7 @@ fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {
 
 /// Returns the role and command of a method. An unknown method requires the highest role.
 fn known(method: &str) -> (Role, &'static str) {
-    let known = METHODS.iter().find(|(known, ..)| *known == method);
+    let known = METHODS.iter().chain([&SERVE]).find(|(known, ..)| *known == method);
     known.map_or((Role::Admin, "unknown"), |&(_, role, action)| (role, action))
 }
 
@@ -136,8 +136,11 @@ fn article(role: Role) -> &'static str {
     }
 }
 
+/// The one method of `app.proto`.
+const SERVE: (&str, Role, &str) = ("Serve", Role::Operator, "app connect");
+
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 45] = [
+const METHODS: [(&str, Role, &str); 48] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -159,6 +162,8 @@ const METHODS: [(&str, Role, &str); 45] = [
     ("ShowGroupMigration", Role::Viewer, "migration group"),
     ("ShowPlacement", Role::Viewer, "placement"),
     ("ShowSettings", Role::Viewer, "cluster show"),
+    ("ListApps", Role::Viewer, "app list"),
+    ("ShowAppState", Role::Viewer, "app state"),
     ("WatchMigrations", Role::Viewer, "migration watch"),
     ("ListAudit", Role::Viewer, "audit list"),
     ("Watch", Role::Viewer, "events"),
@@ -177,6 +182,7 @@ const METHODS: [(&str, Role, &str); 45] = [
     ("Balance", Role::Operator, "balance"),
     ("CancelMigration", Role::Operator, "migration cancel"),
     ("ChangeSettings", Role::Operator, "set"),
+    ("SetAppState", Role::Operator, "app set"),
     ("LabelSwitch", Role::Operator, "switch label"),
     ("ForgetSwitch", Role::Operator, "switch forget"),
     ("PinSwitch", Role::Admin, "switch pin"),

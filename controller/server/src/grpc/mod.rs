@@ -225,6 +225,18 @@ impl Admin for Service {
         self.0.balance(Attributed::of(request)).await.map(Response::new)
     }
 
+    async fn list_apps(&self, _: Request<ListAppsRequest>) -> Reply<ListAppsReply> {
+        self.0.list_apps().await.map(Response::new)
+    }
+
+    async fn show_app_state(&self, request: Request<ShowAppStateRequest>) -> Reply<AppState> {
+        self.0.show_app_state(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn set_app_state(&self, request: Request<SetAppStateRequest>) -> Reply<AppState> {
+        self.0.set_app_state(Attributed::of(request)).await.map(Response::new)
+    }
+
     async fn show_settings(&self, request: Request<ShowSettingsRequest>) -> Reply<Settings> {
         self.0.show_settings(request.into_inner()).await.map(Response::new)
     }

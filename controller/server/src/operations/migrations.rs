@@ -121,6 +121,7 @@ impl Operations {
         if let Some(record) = self.unchanged(&requested, &requester.actor).await? {
             return Ok(only(record));
         }
+        self.check_apps(requested.dpid, &requested.candidates)?;
         self.check_guests(requested.dpid, &requested.candidates).await?;
         let keeps_rules = |state: &Ownership| {
             let mut candidates = requested.candidates.iter().take(MAX_CANDIDATES);

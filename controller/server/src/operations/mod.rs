@@ -16,6 +16,7 @@
 //! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
 //! | `follow`, `watch` | streams of migrations, and of all events |
 
+mod apps;
 mod audit;
 mod balance;
 mod batches;

@@ -113,6 +113,7 @@ change_requests! {
     RemoveNodeRequest: "node remove", |it| node(it.node), it.dry_run;
     SetLogLevelRequest: "node log-level", |it| node(it.node), it.dry_run;
     ChangeSettingsRequest: "set", |it| it.dpid.as_deref().map(switch).unwrap_or_default(), it.dry_run;
+    SetAppStateRequest: "app set", |it| format!("{} {}", it.app, it.key), it.dry_run;
     LabelSwitchRequest: "switch label", |it| switch(&it.dpid), it.dry_run;
     PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.dry_run;
     ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.dry_run;

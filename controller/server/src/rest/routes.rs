@@ -75,6 +75,9 @@ routes! {
         put "/v1/balance" Balance, balance;
         get "/v1/settings" ShowSettings, show_settings;
         post "/v1/settings" ChangeSettings, change_settings;
+        get "/v1/apps" ListApps, list_apps;
+        get "/v1/apps/{app}/state" ShowAppState, show_app_state;
+        post "/v1/apps/{app}/state" SetAppState, set_app_state;
         get "/v1/placement" ShowPlacement, show_placement;
         put "/v1/placement" SetPlacement, set_placement;
         post "/v1/group-migrations" MigrateGroup, migrate_group;

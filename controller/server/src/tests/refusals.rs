@@ -23,6 +23,7 @@ fn valid_body(method: &str, bench: &Bench) -> Value {
         "RemoveNode" => json!({ "force_dead": true }),
         "SetLogLevel" => json!({ "level": "info" }),
         "ChangeSettings" => json!({ "delivery": "exactly-once" }),
+        "SetAppState" => json!({ "key": "limit", "value": "3" }),
         "LabelSwitch" => json!({ "tenant": "blue" }),
         "PinSwitch" => json!({ "certificate": "s10" }),
         "Declare" => json!({ "changes": [

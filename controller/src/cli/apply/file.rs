@@ -53,6 +53,8 @@ pub(super) struct File {
     /// The parts of the policy that the file has a section for.
     pub(super) replaces: Vec<String>,
     pub(super) placement: Option<Placement>,
+    /// The section of each application.
+    pub(super) apps: Option<BTreeMap<String, serde_json::Value>>,
 }
 
 /// The hosts of each connection, and whether it is protected.
@@ -80,6 +82,8 @@ struct RawFile {
     expect: Option<Vec<Rule>>,
     connections: Option<Vec<ConnectionChange>>,
     placement: Option<Placement>,
+    #[serde(default, deserialize_with = "present")]
+    apps: Option<BTreeMap<String, serde_json::Value>>,
 }
 
 /// The section `switches`. A plain map would drop the objects of a switch that is listed twice.
@@ -306,6 +310,7 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         replaces,
         connections: written.connections.map(connections).transpose()?,
         placement: written.placement,
+        apps: written.apps,
     })
 }
 

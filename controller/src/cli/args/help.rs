@@ -20,6 +20,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "forwarding",
             "connect",
             "connection",
+            "app",
         ],
     ),
     ("Cluster administration", &["cluster", "node", "upgrade", "snapshot", "pki", "audit"]),

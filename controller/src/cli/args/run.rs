@@ -34,6 +34,12 @@ pub(in crate::cli) struct Run {
     /// The node connects to it once for each switch, and built-in forwarding is off. Every node needs a guest of its own.
     #[arg(long, value_name = "IP:PORT")]
     pub(in crate::cli) guest: Option<String>,
+    /// Run your application beside the node, after those of `apps.chain` in the configuration; may be repeated
+    ///
+    /// The node starts a file, such as learn.py, and starts it again when it ends or hangs. Under a plain name, an application
+    /// that you start can connect. Every node needs the same applications.
+    #[arg(long, value_name = "FILE|NAME")]
+    pub(in crate::cli) app: Vec<String>,
 }
 
 fn version(text: &str) -> Result<Version, String> {

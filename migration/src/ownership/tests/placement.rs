@@ -70,6 +70,14 @@ fn failover_and_drain_keep_the_rules() {
 }
 
 #[test]
+fn a_failover_avoids_a_node_that_stalls_unless_a_rule_needs_it() {
+    let mut replica = Replica::with_four_at_one_node();
+    replica.constrain(&[Place::Pin { dpid: Dpid(2), node: T }]);
+    replica.apply(Op::NodesDownAvoiding { nodes: vec![(S, BOOT)], stalling: vec![T] }).unwrap();
+    assert_eq!(replica.owners(), [U, T, U, U]);
+}
+
+#[test]
 fn no_rule_leaves_a_switch_without_an_owner() {
     let (mut replica, pin) =
         (Replica::with_four_at_one_node(), [Place::Pin { dpid: Dpid(1), node: S }]);

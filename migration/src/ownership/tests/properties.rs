@@ -198,6 +198,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Detour { .. }
         | Op::Protect(_)
         | Op::Set { .. }
+        | Op::SetApp { .. }
         | Op::NodesDownAvoiding { .. }
         | Op::Stage(_)
         | Op::SetPolicy { .. }

@@ -158,10 +158,13 @@ impl Operations {
                 Stage::of(flow.cookie).map(Stage::name).unwrap_or_default(),
                 rule.unwrap_or_default(),
             );
+            let app =
+                self.node.registry.apps.names().find(|app| cookie::of_app(app) == flow.cookie);
+            let name = app.map_or(name, str::to_owned);
             proto::Decision {
                 table,
                 flow: Spec::reported(flow).text(),
-                whose: whose(flow).to_owned(),
+                whose: app.map_or(whose(flow), |_| "application").to_owned(),
                 name,
                 actor,
                 stage,

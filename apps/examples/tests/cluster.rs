@@ -1,0 +1,63 @@
+//! The example on three real nodes. The virtual switch counts its packet-ins, and the application's state must agree.
+
+#![allow(clippy::unwrap_used)]
+
+use baton_lab::harness::cluster::Options;
+use baton_lab::harness::{LONG, LONG_LEASES, Lab, ensure, wait_until};
+
+async fn start(delivery: &str) -> Lab {
+    let baton = Some(env!("CARGO_BIN_EXE_numbering").into());
+    let lab = Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
+        .await
+        .unwrap();
+    lab.cluster.call(&["cluster", "set", "--delivery", delivery]).await.unwrap();
+    let is_in_force = async || {
+        let shown =
+            lab.cluster.call(&["switch", "show", "s1"]).await.map_err(|it| it.to_string())?;
+        ensure(shown["delivery"]["in_force"] == delivery, shown)
+    };
+    wait_until(delivery, LONG, is_in_force).await.unwrap();
+    lab
+}
+
+/// Returns the packet-ins that the application has counted, and those that the switch has raised.
+async fn counts(lab: &Lab) -> (u64, u64) {
+    let report = lab.report(LONG).await;
+    assert!(report.is_exactly_once(), "{report:?}");
+    let state = lab.cluster.call(&["app", "state", "numbering", "s1"]).await.unwrap();
+    (state["items"][0]["value"].as_str().unwrap().parse().unwrap(), report.raised)
+}
+
+async fn move_in_every_way(lab: &Lab) {
+    let switch = &lab.switches[0];
+    for protocol in
+        ["erc", "erc-early", "erc-precopy", "direct", "elasticon", "race", "race", "race"]
+    {
+        switch.answers(20).await.unwrap();
+        let next = lab.another(lab.owner(switch).await.unwrap());
+        let (one, both) = (next.to_string(), format!("{next},{}", lab.another(next)));
+        let how = match protocol {
+            "race" => ["--candidates", &both, "--rule", "score"],
+            _ => ["--to", &one, "--protocol", protocol],
+        };
+        lab.cluster.migrate_by(switch.dpid(), &how).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
+    for delivery in ["best-effort", "exactly-once"] {
+        let mut lab = start(delivery).await;
+        let before = counts(&lab).await;
+        lab.set_rate(500);
+        move_in_every_way(&lab).await;
+        if delivery == "exactly-once" {
+            lab.answers(100).await.unwrap();
+            let owner = lab.owner(&lab.switches[0]).await.unwrap();
+            lab.cluster.kill(owner).await.unwrap();
+            lab.answers(500).await.unwrap();
+        }
+        let after = counts(&lab).await;
+        assert_eq!(after.0 - before.0, after.1 - before.1, "{delivery}");
+    }
+}

@@ -1,0 +1,155 @@
+//! Tests an application without a cluster, a switch or root.
+
+use crate::protocol::{Command, Event, Input, Reply};
+use crate::{Application, Item, Outcome, Packet, Port, Runner, Shared, State};
+use bytes::Bytes;
+use openflow::{Dpid, PortNo, ofctl};
+use serde::de::DeserializeOwned;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Switch 1, with the ports `eth1` to `eth4`, and the copy of an application that serves it.
+///
+/// After a move or a kill a new copy serves, so a test fails if the application keeps something outside of its state.
+pub struct Network {
+    start: Box<dyn Fn() -> Box<dyn Application>>,
+    runner: Runner,
+    state: State,
+    shared: Shared,
+    revision: u64,
+    unix_ms: u64,
+    /// The flow commands so far, as `ovs-ofctl` writes them.
+    pub flows: Vec<String>,
+}
+
+/// What an application has done with one packet.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Answer {
+    /// The actions and the bytes of each packet that it has sent.
+    pub sent: Vec<(String, Bytes)>,
+    /// Whether it has passed the packet on.
+    pub passes: bool,
+}
+
+const SWITCH: Dpid = Dpid(1);
+
+impl Network {
+    /// Starts a copy, and gives it the switch.
+    pub fn new<A: Application + 'static>(start: impl Fn() -> A + 'static) -> Outcome<Self> {
+        let mut network = Self {
+            runner: Runner::new(Box::new(start())),
+            start: Box::new(move || Box::new(start())),
+            state: State::default(),
+            shared: Shared::default(),
+            revision: 0,
+            unix_ms: 0,
+            flows: Vec::new(),
+        };
+        network.move_switch().map(|()| network)
+    }
+
+    /// Feeds a packet; returns the handler's error, if it fails.
+    pub fn packet(&mut self, in_port: u32, data: &[u8]) -> Outcome<Answer> {
+        self.event(Event::Packet(Packet {
+            in_port: PortNo(in_port),
+            data: Bytes::copy_from_slice(data),
+        }))
+    }
+
+    /// Lets time pass, and then ticks once.
+    pub fn pass(&mut self, time: Duration) -> Outcome<Answer> {
+        self.unix_ms += time.as_millis() as u64;
+        self.event(Event::Tick)
+    }
+
+    /// Moves the switch to a new copy.
+    pub fn move_switch(&mut self) -> Outcome {
+        self.runner.handle(Input::Lost(SWITCH));
+        self.kill_owner()
+    }
+
+    /// The same, without a word to the last copy.
+    pub fn kill_owner(&mut self) -> Outcome {
+        let app = (self.start)();
+        let manifest = app.manifest();
+        if !self.state.is_empty()
+            && !(manifest.oldest..=manifest.version).contains(&self.state.version)
+        {
+            return Err(format!(
+                "the application does not read state of version {}",
+                self.state.version
+            )
+            .into());
+        }
+        self.runner = Runner::new(app);
+        let port =
+            |number| Port { number: PortNo(number), name: format!("eth{number}"), is_up: true };
+        let (state, ports) = (self.state.clone(), (1..=4).map(port).collect());
+        self.runner.handle(Input::Load { dpid: SWITCH, state, ports });
+        self.runner.handle(Input::Shared(Arc::new(self.shared.clone())));
+        self.event(Event::Gained)?;
+        self.state.version = manifest.version;
+        Ok(())
+    }
+
+    /// Moves the switch to a new version of the application.
+    pub fn upgrade<A: Application + 'static>(
+        &mut self,
+        start: impl Fn() -> A + 'static,
+    ) -> Outcome {
+        self.start = Box::new(move || Box::new(start()));
+        self.move_switch()
+    }
+
+    /// Sets or deletes a key of the cluster's state, as `baton app set` does.
+    pub fn set(&mut self, key: &str, json: Option<&str>) -> Outcome {
+        self.revision += 1;
+        let cluster = Arc::make_mut(&mut self.shared.cluster);
+        match json {
+            Some(json) => cluster
+                .insert(key.to_owned(), Item { value: json.to_owned(), revision: self.revision }),
+            None => cluster.remove(key),
+        };
+        self.runner.handle(Input::Shared(Arc::new(self.shared.clone())));
+        self.event(Event::Changed).map(drop)
+    }
+
+    /// Returns the value of a key of the switch's state.
+    pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        serde_json::from_slice(self.state.get(key)?).ok()
+    }
+
+    /// Feeds any event.
+    pub fn event(&mut self, event: Event) -> Outcome<Answer> {
+        let own =
+            if let Event::Packet(packet) = &event { packet.data.clone() } else { Bytes::new() };
+        let input = Input::Event { dpid: SWITCH, number: 0, unix_ms: self.unix_ms, event };
+        let (_, Reply { passes, commands, changes, error, .. }) =
+            self.runner.handle(input).ok_or("no reply")?;
+        if let Some(error) = error {
+            return Err(error.into());
+        }
+        changes.iter().for_each(|change| self.state.apply(change));
+        let mut sent = Vec::new();
+        for command in commands {
+            match command {
+                Command::Flow(flow) | Command::Declare { flow: Some(flow), .. } => {
+                    self.flows.push(ofctl::flow(&flow).to_string());
+                }
+                Command::Send { actions, data } => {
+                    sent.push((
+                        ofctl::actions(&actions).to_string(),
+                        data.unwrap_or_else(|| own.clone()),
+                    ));
+                }
+                Command::Set { key, value, expects } => {
+                    if self.shared.cluster.get(&key).map_or(0, |item| item.revision) == expects {
+                        self.set(&key, value.as_deref())?;
+                    }
+                }
+                Command::Declare { flow: None, .. } => {}
+            }
+        }
+        Ok(Answer { sent, passes })
+    }
+}

@@ -1,0 +1,122 @@
+//! Write an application as if for one controller. Baton runs a copy beside each node, and moves its state with each switch.
+//!
+//! ```
+//! use baton_app::{Application, Outcome, Packet, Switch, Verdict, kit::Network};
+//!
+//! struct Counter;
+//!
+//! impl Application for Counter {
+//!     fn gained(&mut self, switch: &mut Switch<'_>) -> Outcome {
+//!         switch.flow("priority=1,actions=controller")
+//!     }
+//!
+//!     fn packet(&mut self, switch: &mut Switch<'_>, _: &Packet) -> Outcome<Verdict> {
+//!         let count: u64 = switch.get("count")?.unwrap_or_default();
+//!         switch.set("count", &(count + 1))?;
+//!         Ok(Verdict::Pass)
+//!     }
+//! }
+//!
+//! let mut network = Network::new(|| Counter)?;
+//! network.packet(1, &[0; 60])?;
+//! network.kill_owner()?;
+//! network.packet(2, &[0; 60])?;
+//! assert_eq!(network.get::<u64>("count"), Some(2));
+//! # Ok::<(), baton_app::Error>(())
+//! ```
+//!
+//! A handler is a transaction: its commands and its changes of state take effect together, or not at all. Keep whatever must last in
+//! the [`Switch`], because the next event may go to another node. [`protocol`] and [`Runner`] are the node's side of this.
+
+pub mod kit;
+pub mod limits;
+pub mod protocol;
+mod runner;
+mod state;
+mod switch;
+mod view;
+
+pub use openflow;
+pub use runner::Runner;
+pub use state::{Change, State};
+pub use switch::Switch;
+pub use view::{Host, Item, Link, Packet, Port, Shared};
+
+/// Why a handler has failed. Any error converts to it.
+pub type Error = Box<dyn std::error::Error + Send + Sync>;
+/// The result of a handler. After an error or a panic nothing of the event takes effect, and its packet is dropped.
+pub type Outcome<T = ()> = Result<T, Error>;
+
+/// What becomes of a packet.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Verdict {
+    /// The next application gets it, and after the last one Baton's forwarding.
+    Pass,
+    /// Nobody else gets it.
+    Consume,
+}
+
+/// What a node must know of an application.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Manifest {
+    /// The version of the state that it writes.
+    pub version: u32,
+    /// The oldest version that [`Application::upgrade`] converts. A node takes no switch whose state is older, or newer than `version`.
+    pub oldest: u32,
+    /// Whether it wants [`Application::tick`].
+    pub wants_ticks: bool,
+    /// Whether it wants to see links and hosts.
+    pub wants_network: bool,
+}
+
+/// The handlers of an application. One value serves all switches of its node, on a thread of its own.
+#[allow(unused_variables, reason = "the names document the parameters")]
+pub trait Application: Send {
+    /// Returns what the node must know.
+    fn manifest(&self) -> Manifest {
+        Manifest::default()
+    }
+
+    /// Converts state of an older version, just before [`Self::gained`].
+    fn upgrade(&mut self, switch: &mut Switch<'_>, from: u32) -> Outcome {
+        Ok(())
+    }
+
+    /// This copy serves the switch from now on. The switch may have lost its flows.
+    fn gained(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        Ok(())
+    }
+
+    /// Another node serves the switch from now on.
+    fn lost(&mut self, dpid: openflow::Dpid) {}
+
+    /// The switch has sent a packet.
+    fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet) -> Outcome<Verdict> {
+        Ok(Verdict::Pass)
+    }
+
+    /// A port has come, gone or changed.
+    fn port(&mut self, switch: &mut Switch<'_>, port: &Port) -> Outcome {
+        Ok(())
+    }
+
+    /// A flow of this application with `send_flow_rem` is gone. `fields` is its match, as `ovs-ofctl` writes it.
+    fn flow_removed(&mut self, switch: &mut Switch<'_>, fields: &str) -> Outcome {
+        Ok(())
+    }
+
+    /// The switch has refused a flow of this application. The node logs that too.
+    fn error(&mut self, switch: &mut Switch<'_>, why: &str) -> Outcome {
+        Ok(())
+    }
+
+    /// About a second has passed.
+    fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        Ok(())
+    }
+
+    /// Something in [`Switch::shared`] has changed.
+    fn changed(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        Ok(())
+    }
+}

@@ -1,0 +1,103 @@
+//! The limits of an application, and the checks that keep them.
+
+use crate::protocol::{Command, Reply};
+use crate::{Change, State};
+use openflow::{FlowMod, FlowModCommand, TableId};
+
+/// Bytes of an application's name.
+pub const MAX_NAME: usize = 64;
+/// Bytes of a key.
+pub const MAX_KEY: usize = 256;
+/// Bytes of the keys and values that one event changes.
+pub const MAX_CHANGES: usize = 256 << 10;
+/// Bytes of the keys and values of one application at one switch.
+pub const MAX_STATE: usize = 16 << 20;
+/// Commands of one event.
+pub const MAX_COMMANDS: usize = 1_000;
+/// Bytes of a value of the cluster's state.
+pub const MAX_CLUSTER_VALUE: usize = 16 << 10;
+/// Bytes of the cluster's state of all applications.
+pub const MAX_CLUSTER_STATE: usize = 4 << 20;
+/// The highest priority of a flow. Access rules lie above it.
+pub const MAX_PRIORITY: u16 = 39_999;
+/// The highest table of a flow. Baton's pipeline lies above it.
+pub const MAX_TABLE: u8 = 199;
+
+/// A limit that an event would exceed.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum Exceeded {
+    /// See [`MAX_KEY`].
+    #[error("a key has {0} bytes, and may have 1 to {MAX_KEY}")]
+    Key(usize),
+    /// See [`MAX_CHANGES`].
+    #[error(
+        "the event changes {0} bytes of state, and may change {MAX_CHANGES}; spread them over several events"
+    )]
+    Changes(usize),
+    /// See [`MAX_STATE`].
+    #[error(
+        "the state of the switch would have {0} bytes, and may have {MAX_STATE}; delete old keys"
+    )]
+    State(usize),
+    /// See [`MAX_COMMANDS`].
+    #[error(
+        "the event has {0} commands, and may have {MAX_COMMANDS}; spread them over several events"
+    )]
+    Commands(usize),
+    /// See [`MAX_CLUSTER_VALUE`].
+    #[error("a value of the cluster's state has {0} bytes, and may have {MAX_CLUSTER_VALUE}")]
+    ClusterValue(usize),
+    /// See [`MAX_PRIORITY`].
+    #[error("a flow has priority {0}, and may have {MAX_PRIORITY}: access rules come first")]
+    Priority(u16),
+    /// See [`MAX_TABLE`].
+    #[error("a flow is in table {0}, and the last for applications is {MAX_TABLE}")]
+    Table(u8),
+}
+
+/// Returns whether an application may have this name: letters, digits, `-` and `_`.
+pub fn is_name(name: &str) -> bool {
+    (1..=MAX_NAME).contains(&name.len())
+        && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
+}
+
+/// Checks a reply to an event that found this state.
+pub fn check(reply: &Reply, state: &State) -> Result<(), Exceeded> {
+    within(reply.commands.len(), MAX_COMMANDS, Exceeded::Commands)?;
+    for command in &reply.commands {
+        match command {
+            Command::Flow(flow) | Command::Declare { flow: Some(flow), .. } => check_flow(flow)?,
+            Command::Set { key, value, .. } => check_cluster_item(key, value.as_deref())?,
+            Command::Send { .. } | Command::Declare { flow: None, .. } => {}
+        }
+    }
+    reply.changes.iter().try_for_each(|change| check_key(&change.key))?;
+    within(reply.changes.iter().map(Change::bytes).sum(), MAX_CHANGES, Exceeded::Changes)?;
+    within(state.bytes_after(&reply.changes), MAX_STATE, Exceeded::State)
+}
+
+/// Checks a key and a value of the cluster's state.
+pub fn check_cluster_item(key: &str, value: Option<&str>) -> Result<(), Exceeded> {
+    check_key(key)?;
+    within(value.map_or(0, str::len), MAX_CLUSTER_VALUE, Exceeded::ClusterValue)
+}
+
+fn check_key(key: &str) -> Result<(), Exceeded> {
+    if (1..=MAX_KEY).contains(&key.len()) { Ok(()) } else { Err(Exceeded::Key(key.len())) }
+}
+
+fn check_flow(flow: &FlowMod) -> Result<(), Exceeded> {
+    match flow.table_id {
+        TableId(table) if table > MAX_TABLE && flow.table_id != TableId::ALL => {
+            Err(Exceeded::Table(table))
+        }
+        _ if flow.command == FlowModCommand::Add && flow.priority > MAX_PRIORITY => {
+            Err(Exceeded::Priority(flow.priority))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn within(found: usize, most: usize, exceeded: fn(usize) -> Exceeded) -> Result<(), Exceeded> {
+    if found <= most { Ok(()) } else { Err(exceeded(found)) }
+}

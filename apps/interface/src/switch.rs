@@ -1,0 +1,126 @@
+//! A switch, as a handler sees it during one event.
+
+use crate::protocol::{Command, Reply};
+use crate::{Change, Outcome, Port, Shared, State};
+use bytes::Bytes;
+use openflow::ofctl::Ports;
+use openflow::{Dpid, PortNo};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The state of a switch, and the commands for it. Nothing takes effect before the handler has returned.
+#[derive(Debug)]
+pub struct Switch<'a> {
+    /// Its datapath id.
+    pub dpid: Dpid,
+    /// The time of the event, in milliseconds since 1970.
+    pub unix_ms: u64,
+    /// Its ports.
+    pub ports: &'a [Port],
+    /// The cluster's state, links and hosts.
+    pub shared: &'a Shared,
+    pub(crate) state: &'a State,
+    pub(crate) changes: BTreeMap<String, Option<Arc<[u8]>>>,
+    pub(crate) commands: Vec<Command>,
+}
+
+impl Switch<'_> {
+    /// Returns the value of a key of the switch's state, which is kept as JSON.
+    pub fn get<T: DeserializeOwned>(&self, key: &str) -> Outcome<Option<T>> {
+        let value = self.changes.get(key).map_or_else(|| self.state.get(key), Option::as_ref);
+        Ok(value.map(|value| serde_json::from_slice(value)).transpose()?)
+    }
+
+    /// Sets the value of a key.
+    pub fn set<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Outcome {
+        self.changes.insert(key.to_owned(), Some(serde_json::to_vec(value)?.into()));
+        Ok(())
+    }
+
+    /// Deletes a key.
+    pub fn delete(&mut self, key: &str) {
+        self.changes.insert(key.to_owned(), None);
+    }
+
+    /// Returns all keys.
+    pub fn keys(&self) -> BTreeSet<String> {
+        let kept =
+            self.state.iter().map(|(key, _)| key).filter(|key| !self.changes.contains_key(*key));
+        let set = self.changes.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| &**key);
+        kept.chain(set).map(str::to_owned).collect()
+    }
+
+    /// Adds a flow, written as for `ovs-ofctl`. With `delete` or `modify` in front, it changes flows of this application.
+    pub fn flow(&mut self, flow: &str) -> Outcome {
+        self.commands.push(Command::Flow(Command::read_flow(flow, self)?));
+        Ok(())
+    }
+
+    /// Sends the packet of this event on, with actions such as `output:2` or `flood`.
+    pub fn forward(&mut self, actions: &str) -> Outcome {
+        self.commands
+            .push(Command::Send { actions: Command::read_actions(actions, self)?, data: None });
+        Ok(())
+    }
+
+    /// Sends a new packet.
+    pub fn send(&mut self, actions: &str, data: impl Into<Bytes>) -> Outcome {
+        let actions = Command::read_actions(actions, self)?;
+        self.commands.push(Command::Send { actions, data: Some(data.into()) });
+        Ok(())
+    }
+
+    /// Declares a flow at any switch, or takes it back. The log keeps it, and the switch's owner installs it.
+    pub fn declare(&mut self, dpid: Dpid, name: &str, flow: Option<&str>) -> Outcome {
+        let flow = flow.map(|flow| Command::read_flow(flow, &())).transpose()?;
+        self.commands.push(Command::Declare { dpid, name: name.to_owned(), flow });
+        Ok(())
+    }
+
+    /// Returns the value of a key of the cluster's state, as far as this node knows it.
+    pub fn cluster_get<T: DeserializeOwned>(&self, key: &str) -> Outcome<Option<T>> {
+        Ok(self
+            .shared
+            .cluster
+            .get(key)
+            .map(|item| serde_json::from_str(&item.value))
+            .transpose()?)
+    }
+
+    /// Sets or deletes a key of the cluster's state, unless somebody has changed it since this node's copy.
+    /// [`Application::changed`](crate::Application::changed) shows who has won.
+    pub fn compare_and_set<T: Serialize + ?Sized>(
+        &mut self,
+        key: &str,
+        value: Option<&T>,
+    ) -> Outcome {
+        let expects = self.shared.cluster.get(key).map_or(0, |item| item.revision);
+        let value = value.map(serde_json::to_string).transpose()?;
+        self.commands.push(Command::Set { key: key.to_owned(), value, expects });
+        Ok(())
+    }
+
+    pub(crate) fn into_reply(self, number: u64, passes: bool) -> Reply {
+        let is_new = |change: &Change| self.state.get(&change.key) != change.value.as_ref();
+        let changes = self
+            .changes
+            .into_iter()
+            .map(|(key, value)| Change { key, value })
+            .filter(is_new)
+            .collect();
+        Reply { number, passes, commands: self.commands, changes, error: None }
+    }
+}
+
+impl Ports for Switch<'_> {
+    fn number(&self, name: &str) -> Option<PortNo> {
+        self.ports.iter().find(|port| port.name == name).map(|port| port.number)
+    }
+
+    fn name(&self, number: PortNo) -> Option<Cow<'_, str>> {
+        self.ports.iter().find(|port| port.number == number).map(|port| (&*port.name).into())
+    }
+}

@@ -1,0 +1,246 @@
+//! The connections of users' applications to this node.
+
+use super::{Command, Registry};
+use crate::config;
+use baton_app::protocol::{Input, Reply};
+use baton_app::{Manifest, State, limits};
+use baton_proto::admin as proto;
+use migration::NodeId;
+use migration::apps::chain::Presence;
+use migration::apps::replica::Replica;
+use openflow::Dpid;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
+use tonic::Status;
+
+/// The node's applications, in the order of its chain.
+#[derive(Debug, Default)]
+pub struct Apps {
+    pub(crate) slots: Vec<Slot>,
+    /// The state that ended sessions have left.
+    left: Mutex<BTreeMap<Dpid, Replica>>,
+}
+
+/// One application.
+#[derive(Debug)]
+pub(crate) struct Slot {
+    pub(crate) name: String,
+    link: Mutex<Link>,
+    /// Messages from it.
+    pub(crate) heard: AtomicU64,
+    pub(crate) events: AtomicU64,
+    pub(crate) busy_us: AtomicU64,
+    pub(crate) errors: AtomicU64,
+    pub(crate) last_error: Mutex<String>,
+}
+
+/// The way to an application.
+#[derive(Clone, Debug)]
+pub(crate) struct Link {
+    pub(crate) presence: Presence,
+    /// Each session has a bounded number of events in it, and a connection that does not read is ended.
+    pub(crate) inputs: Option<UnboundedSender<Vec<Input>>>,
+    /// Counts the changes of what all switches share.
+    pub(crate) changes: u64,
+    /// Why it is not up.
+    pub(crate) why: String,
+    /// What it becomes once it has what all switches share.
+    pub(crate) greeting: Option<Presence>,
+    connections: u64,
+}
+
+/// A connection of an application. Dropping it ends the connection.
+#[derive(Debug)]
+pub struct Attachment {
+    registry: Arc<Registry>,
+    place: usize,
+    connection: u64,
+}
+
+/// Replies of an application for one switch.
+#[derive(Debug)]
+pub(crate) struct Replies {
+    pub(crate) app: usize,
+    pub(crate) replies: Vec<Reply>,
+    pub(crate) busy: Duration,
+}
+
+/// Switches whose state outlasts their session.
+const MAX_LEFT: usize = 16_384;
+/// Keys of a switch's state that are shown, and bytes of each value.
+const SHOWN: (usize, usize) = (1_000, 1_000);
+
+impl Apps {
+    pub(crate) fn new(config: &config::Apps) -> Self {
+        let slot = |app: &config::App| Slot {
+            name: app.name.clone(),
+            link: Mutex::new(Link {
+                presence: Presence::Away,
+                inputs: None,
+                changes: 0,
+                why: "it has not connected yet".to_owned(),
+                greeting: None,
+                connections: 0,
+            }),
+            heard: AtomicU64::new(0),
+            events: AtomicU64::new(0),
+            busy_us: AtomicU64::new(0),
+            errors: AtomicU64::new(0),
+            last_error: Mutex::default(),
+        };
+        Self { slots: config.chain.iter().map(slot).collect(), left: Mutex::default() }
+    }
+
+    /// Returns the names of the applications.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.slots.iter().map(|slot| &*slot.name)
+    }
+
+    /// Returns the applications of `node`, which is this one.
+    pub fn list(&self, node: NodeId) -> proto::ListAppsReply {
+        let app = |slot: &Slot| {
+            let Link { presence, why, .. } = slot.link().clone();
+            let (state, version) = match presence {
+                Presence::Up { manifest, .. } => ("up", manifest.version),
+                Presence::Away => ("away", 0),
+                Presence::Out => ("out", 0),
+            };
+            let [events, busy_us, errors] =
+                [&slot.events, &slot.busy_us, &slot.errors].map(|it| it.load(Ordering::Relaxed));
+            let (node, name, state, last_error) =
+                (node.0, slot.name.clone(), state.to_owned(), lock(&slot.last_error).clone());
+            proto::App {
+                node,
+                name,
+                state,
+                why,
+                version,
+                events,
+                busy_ms: busy_us / 1_000,
+                errors,
+                last_error,
+            }
+        };
+        proto::ListAppsReply { apps: self.slots.iter().map(app).collect(), ..Default::default() }
+    }
+
+    pub(crate) fn keep(&self, dpid: Dpid, state: Replica) {
+        let mut left = lock(&self.left);
+        if left.len() == MAX_LEFT {
+            left.pop_first();
+        }
+        left.insert(dpid, state);
+    }
+
+    pub(crate) fn take(&self, dpid: Dpid) -> Replica {
+        lock(&self.left).remove(&dpid).unwrap_or_default()
+    }
+}
+
+impl Slot {
+    pub(crate) fn link(&self) -> MutexGuard<'_, Link> {
+        lock(&self.link)
+    }
+
+    /// Counts an event without effect; returns how many there have been.
+    pub(crate) fn fail(&self, why: &str) -> u64 {
+        why[..why.floor_char_boundary(SHOWN.1)].clone_into(&mut lock(&self.last_error));
+        self.errors.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+impl Registry {
+    /// Connects an application; returns its end of the connection, and its inputs. An empty batch asks for a sign of life.
+    pub fn attach(
+        self: &Arc<Self>,
+        name: &str,
+        manifest: Manifest,
+    ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
+        let Some(place) = self.apps.names().position(|known| known == name) else {
+            let known = self.apps.names().collect::<Vec<_>>().join(", ");
+            return Err(Status::not_found(format!(
+                "this node's applications are [{known}]; start it with --app {name:?}"
+            )));
+        };
+        if manifest.oldest > manifest.version {
+            return Err(Status::invalid_argument("the oldest version is newer than the version"));
+        }
+        let mut link = self.apps.slots[place].link();
+        if link.inputs.is_some() {
+            return Err(Status::already_exists(format!(
+                "a copy of {name} is connected; end that first"
+            )));
+        }
+        let ((sender, receiver), connection) = (unbounded_channel(), link.connections + 1);
+        (link.inputs, link.connections, link.why) = (Some(sender), connection, String::new());
+        link.greeting = Some(Presence::Up { connection, manifest });
+        Ok((Attachment { registry: Arc::clone(self), place, connection }, receiver))
+    }
+
+    /// Ends a connection of an application, unless it has ended.
+    pub(crate) fn detach(&self, place: usize, connection: u64, why: String) {
+        let mut link = self.apps.slots[place].link();
+        if link.connections == connection && link.inputs.take().is_some() {
+            (link.presence, link.greeting, link.why) = (Presence::Away, None, why);
+            drop(link);
+            self.nudge_all();
+        }
+    }
+
+    /// Returns this node's copy of an application's state of a switch.
+    pub async fn app_state(&self, dpid: Dpid, app: String) -> Result<proto::AppState, Status> {
+        let gone = || Status::unavailable(format!("the node has no session with switch {dpid}"));
+        let (reply_to, reply) = oneshot::channel();
+        self.post(dpid, Command::AppState(app, reply_to)).map_err(|_| gone())?;
+        let state: State = reply.await.map_err(|_| gone())?;
+        let item = |(key, value): (&str, &[u8])| proto::AppItem {
+            key: key.to_owned(),
+            value: String::from_utf8_lossy(&value[..value.len().min(SHOWN.1)]).into_owned(),
+            bytes: value.len() as u64,
+            revision: 0,
+        };
+        Ok(proto::AppState {
+            items: state.iter().take(SHOWN.0).map(item).collect(),
+            keys: state.iter().len() as u64,
+            bytes: state.bytes() as u64,
+            max_bytes: limits::MAX_STATE as u64,
+            version: state.version,
+        })
+    }
+}
+
+impl Attachment {
+    /// Takes in the answer to one batch, which took the application so long.
+    pub fn answer(&self, replies: impl IntoIterator<Item = (Dpid, Reply)>, busy: Duration) {
+        let (slot, mut by_switch) =
+            (&self.registry.apps.slots[self.place], BTreeMap::<_, Vec<_>>::new());
+        for (dpid, reply) in replies {
+            by_switch.entry(dpid).or_default().push(reply);
+        }
+        let count: usize = by_switch.values().map(Vec::len).sum();
+        slot.heard.fetch_add(1, Ordering::Relaxed);
+        slot.events.fetch_add(count as u64, Ordering::Relaxed);
+        slot.busy_us.fetch_add(busy.as_micros() as u64, Ordering::Relaxed);
+        for (dpid, replies) in by_switch {
+            let busy = busy.mul_f64(replies.len() as f64 / count as f64);
+            // The session may have ended.
+            let _ = self
+                .registry
+                .post(dpid, Command::AppReplies(Replies { app: self.place, replies, busy }));
+        }
+    }
+}
+
+impl Drop for Attachment {
+    fn drop(&mut self) {
+        self.registry.detach(self.place, self.connection, "its connection has ended".to_owned());
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

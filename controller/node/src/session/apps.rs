@@ -1,0 +1,142 @@
+//! Connects a seat to the node's applications.
+
+use super::driver::Driver;
+use crate::clock::millis;
+use crate::log_target;
+use crate::registry::{Link, Replies};
+use baton_app::protocol::{Event, Input};
+use migration::apps::chain::Presence;
+use migration::ownership::{AlarmKind, Subject};
+use migration::seat::{Obstacle, Seat};
+use network::Forwarding;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// A session's ways to the applications. It has none if the node has none.
+#[derive(Default)]
+pub(super) struct AppLinks {
+    /// Copies of the node's links, so that no event takes a lock of the node, and the inputs that are not sent yet.
+    links: Vec<(Link, Vec<Input>)>,
+    obstacle: Option<(usize, Obstacle)>,
+    /// The oldest open question, and for how many ticks it has been that.
+    awaited: Option<((usize, u64), u32)>,
+}
+
+/// A seat ticks so often while a question is open.
+const TICK: Duration = Duration::from_millis(100);
+/// Timeouts after which an application that shows signs of life must have answered an event.
+const PATIENCE: u32 = 10;
+
+impl AppLinks {
+    pub(super) fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
+    pub(super) fn push(&mut self, app: usize, input: Input) {
+        self.links[app].1.push(input);
+    }
+
+    fn send(&mut self) {
+        for (link, inputs) in self.links.iter_mut().filter(|(_, inputs)| !inputs.is_empty()) {
+            let inputs = std::mem::take(inputs);
+            // If the connection has ended, the session hears of that next.
+            let _ = link.inputs.as_ref().map(|sender| sender.send(inputs));
+        }
+    }
+}
+
+impl Driver<'_> {
+    pub(super) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        let apps = &self.io.node.registry.apps;
+        if apps.slots.is_empty() {
+            return;
+        }
+        self.state.apps.links =
+            apps.slots.iter().map(|slot| (slot.link().clone(), Vec::new())).collect();
+        let (names, state) =
+            (apps.names().map(str::to_owned).collect(), apps.take(self.state.dpid));
+        self.state.apps.obstacle = *self.state.shared.app_obstacle();
+        seat.start_apps(self, names, state);
+    }
+
+    /// Tells the seat how the applications serve now.
+    pub(super) fn follow_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        for (app, slot) in self.io.node.registry.apps.slots.iter().enumerate() {
+            let mut link = slot.link().clone();
+            seat.follow_app(app, link.presence);
+            if link.changes != self.state.apps.links[app].0.changes {
+                seat.tell_apps(Event::Changed, Some(app));
+            }
+            // A connection gets no event before it is up.
+            link.inputs.take_if(|_| !matches!(link.presence, Presence::Up { .. }));
+            self.state.apps.links[app].0 = link;
+        }
+    }
+
+    pub(super) fn take_replies(
+        &mut self,
+        seat: &mut Seat<Forwarding>,
+        Replies { app, replies, busy }: Replies,
+    ) {
+        self.io.node.load.add(busy);
+        self.io.tally.guest_busy += busy;
+        self.state.shared.guest_ms.store(millis(self.io.tally.guest_busy), Ordering::Relaxed);
+        seat.take_replies(app, replies);
+    }
+
+    /// Lets the seat go on, and sends its questions. It follows every call of the seat.
+    pub(super) fn advance_apps(&mut self, seat: &mut Seat<Forwarding>) {
+        seat.advance_apps(self);
+        self.state.apps.send();
+        let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
+        if std::mem::replace(&mut self.state.apps.obstacle, obstacle) != obstacle {
+            *self.state.shared.app_obstacle() = obstacle;
+            node.registry.touch(dpid);
+            node.alarms.clear(&Subject::Switch(dpid), AlarmKind::AppFails);
+            self.report_obstacle();
+        }
+    }
+
+    /// Ends the connection of an application that leaves one event unanswered.
+    pub(super) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
+        self.report_obstacle();
+        let (apps, node) = (&mut self.state.apps, &self.io.node);
+        let ticks = apps
+            .awaited
+            .filter(|(before, _)| Some(*before) == seat.awaited_reply())
+            .map_or(0, |(_, ticks)| ticks + 1);
+        apps.awaited = seat.awaited_reply().map(|question| (question, ticks));
+        if let Some(((app, number), _)) =
+            apps.awaited.filter(|_| TICK * ticks > node.config.apps.timeout * PATIENCE)
+            && let Presence::Up { connection, .. } = apps.links[app].0.presence
+        {
+            node.registry.detach(app, connection, format!("it did not answer event {number}"));
+        }
+    }
+
+    /// Keeps the state for the switch's next session.
+    pub(super) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
+        self.state.apps.send();
+        if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
+            self.io.node.registry.apps.keep(self.state.dpid, state.clone());
+        }
+    }
+
+    pub(super) fn report_app_error(&self, app: usize, why: &str) {
+        let slot = &self.io.node.registry.apps.slots[app];
+        let errors = slot.fail(why);
+        if errors < 10 || errors.is_power_of_two() {
+            tracing::warn!(target: log_target::APPS, app = slot.name, dpid = %self.state.dpid, errors, why, "an event has had no effect");
+        }
+    }
+
+    fn report_obstacle(&self) {
+        if let Some((app, obstacle @ Obstacle::Unreadable { .. })) = self.state.apps.obstacle {
+            let name = &self.io.node.registry.apps.slots[app].name;
+            let text = format!(
+                "application {name} {obstacle}, so this node cannot take the switch; start a version that reads it"
+            );
+            self.io.node.alarms.raise(Subject::Switch(self.state.dpid), AlarmKind::AppFails, text);
+        }
+    }
+}

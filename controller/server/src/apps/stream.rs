@@ -1,0 +1,90 @@
+//! The service of `app.proto`.
+
+use super::messages;
+use crate::Node;
+use crate::grpc::permit;
+use baton_app::Manifest;
+use baton_proto::MAX_REPLY;
+use baton_proto::app::applications_server::{Applications, ApplicationsServer};
+use baton_proto::app::{FromApp, Hello, ToApp};
+use openflow::Dpid;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Request, Response, Status, Streaming};
+
+/// Connects applications to a node.
+pub(crate) struct Service(Node);
+
+/// Time that a new stream has for its hello.
+const HELLO_WITHIN: Duration = Duration::from_secs(10);
+/// Inputs after which no further waiting batch joins a message.
+const BATCH: usize = 256;
+/// The longest time that one message may claim to have taken.
+const MAX_BUSY: Duration = Duration::from_secs(10);
+
+pub(crate) fn service(node: Node) -> ApplicationsServer<Service> {
+    ApplicationsServer::new(Service(node)).max_decoding_message_size(MAX_REPLY)
+}
+
+#[tonic::async_trait]
+impl Applications for Service {
+    type ServeStream = ReceiverStream<Result<ToApp, Status>>;
+
+    async fn serve(
+        &self,
+        request: Request<Streaming<FromApp>>,
+    ) -> Result<Response<Self::ServeStream>, Status> {
+        permit(&self.0.audit, request.extensions().get(), "Serve", Default::default)?;
+        // A web page could post a message of gRPC, and browsers always say which page does.
+        if request.metadata().contains_key("origin") {
+            return Err(Status::permission_denied("gRPC is not for web pages"));
+        }
+        let mut messages = request.into_inner();
+        let first = timeout(HELLO_WITHIN, messages.message()).await.unwrap_or(Ok(None))?;
+        let Some(Hello { name, version, oldest, wants_ticks, wants_network }) =
+            first.and_then(|it| it.hello)
+        else {
+            return Err(Status::invalid_argument("the first message must have a hello"));
+        };
+        let registry = self.0.registry.clone();
+        let (attachment, mut batches) =
+            registry.attach(&name, Manifest { version, oldest, wants_ticks, wants_network })?;
+        let (sender, receiver) = mpsc::channel(1);
+        let write = async move {
+            while let Ok(permit) = sender.reserve().await
+                && let Some(mut inputs) = batches.recv().await
+            {
+                while inputs.len() < BATCH
+                    && let Ok(more) = batches.try_recv()
+                {
+                    inputs.extend(more);
+                }
+                permit
+                    .send(Ok(ToApp { inputs: inputs.into_iter().map(messages::input).collect() }));
+            }
+        };
+        let read = async move {
+            while let Ok(Some(FromApp { replies, busy_us, .. })) = messages.message().await {
+                let mut ports = None;
+                let replies = replies.into_iter().map(|reply| {
+                    let dpid = Dpid(reply.dpid);
+                    ports.take_if(|(known, _)| *known != dpid);
+                    let (_, names) = ports.get_or_insert_with(|| {
+                        (dpid, registry.port_names(dpid).unwrap_or_default())
+                    });
+                    (dpid, messages::reply(reply, &**names))
+                });
+                attachment.answer(replies, Duration::from_micros(busy_us).min(MAX_BUSY));
+            }
+        };
+        tokio::spawn(async {
+            tokio::select! {
+                () = write => {}
+                () = read => {}
+            }
+        });
+        Ok(Response::new(ReceiverStream::new(receiver)))
+    }
+}

@@ -1,0 +1,142 @@
+//! Requests on users' applications and their state.
+
+use super::request::Attributed;
+use super::{Operations, parse};
+use baton_app::Item;
+use baton_app::limits::MAX_CLUSTER_STATE;
+use baton_node::cluster::query::{Peer, ask_each, peer_of};
+use baton_proto::admin as proto;
+use migration::NodeId;
+use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, Subject};
+use openflow::Dpid;
+use std::future::ready;
+use tonic::Status;
+
+/// The key that holds an application's section of the `apply` file.
+const CONFIG: &str = "config";
+
+impl Operations {
+    /// Returns the applications of every node that is up and answers.
+    pub(crate) async fn list_apps(&self) -> Result<proto::ListAppsReply, Status> {
+        let node = &self.node;
+        // Without a majority the list is still of use.
+        let _ = self.catch_up_if(node.consensus.lease().is_valid()).await;
+        let (nodes, configs) = node.consensus.read(|state| {
+            let up = state.nodes().iter().filter(|(id, it)| it.is_up() || **id == node.id);
+            let configs = state
+                .apps()
+                .iter()
+                .filter_map(|(name, map)| Some((name.clone(), map.get(CONFIG)?.value.clone())));
+            (up.filter_map(|(id, _)| peer_of(state, *id)).collect(), configs.collect())
+        });
+        let own = || ready(Ok(node.registry.apps.list(node.id)));
+        let ask = |mut peer: Peer| async move { peer.show_apps(proto::ListAppsRequest {}).await };
+        let answers = ask_each(node.id, &node.security, nodes, own, ask).await;
+        let apps = answers
+            .into_iter()
+            .filter_map(|(_, answer)| answer.ok())
+            .flat_map(|it| it.apps)
+            .collect();
+        Ok(proto::ListAppsReply { apps, configs })
+    }
+
+    /// Returns an application's state of the cluster, or that of a switch as its owner has it.
+    pub(crate) async fn show_app_state(
+        &self,
+        request: proto::ShowAppStateRequest,
+    ) -> Result<proto::AppState, Status> {
+        let (node, app) = (&self.node, &request.app);
+        self.catch_up_if(true).await?;
+        let state = match request.dpid.as_deref().map(parse::<Dpid>).transpose()? {
+            None => self.cluster_state(app),
+            Some(dpid) => {
+                let owner = |state: &Ownership| {
+                    let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
+                    Ok(switch.owner.and_then(|owner| peer_of(state, owner)))
+                };
+                let (owner, asked) = (Vec::from_iter(self.lookup(owner).await?), request.clone());
+                let own = || node.registry.app_state(dpid, app.clone());
+                let ask = move |mut peer: Peer| {
+                    let asked = asked.clone();
+                    async move { peer.show_app_state(asked).await }
+                };
+                let answer = ask_each(node.id, &node.security, owner, own, ask).await.pop();
+                answer
+                    .ok_or_else(|| Status::unavailable(format!("switch {dpid} has no owner")))?
+                    .1?
+            }
+        };
+        if state.keys == 0 && self.list_apps().await?.apps.iter().all(|it| it.name != *app) {
+            return Err(Status::not_found(format!(
+                "no node runs an application {app:?}; next: baton app list"
+            )));
+        }
+        Ok(state)
+    }
+
+    /// Sets or deletes a key of the cluster's state.
+    pub(crate) async fn set_app_state(
+        &self,
+        call: Attributed<proto::SetAppStateRequest>,
+    ) -> Result<proto::AppState, Status> {
+        let run = async {
+            let requester = self.requester(&call)?;
+            let proto::SetAppStateRequest { app, key, value, expects, dry_run, .. } =
+                call.request.clone();
+            if let Some(Err(error)) =
+                value.as_deref().map(serde_json::from_str::<serde::de::IgnoredAny>)
+            {
+                return Err(Status::invalid_argument(format!("the value is not JSON: {error}")));
+            }
+            let write = AppWrite { app, key, value, expects };
+            let op = Op::SetApp { write: write.clone(), reason: requester.reason.clone() };
+            self.lookup(|state| {
+                state.check_level(&op).and_then(|()| state.check_app_write(&write))
+            })
+            .await?;
+            if !dry_run {
+                self.propose(requester, op).await?;
+                self.catch_up_if(true).await?;
+            }
+            let mut state = self.cluster_state(&write.app);
+            state.items.retain(|item| item.key == write.key);
+            Ok(state)
+        };
+        self.audited(&call, run).await
+    }
+
+    /// Refuses to move a switch to a node whose application cannot take it. The log would only say that the node has no session.
+    pub(super) fn check_apps(&self, dpid: Dpid, candidates: &[NodeId]) -> Result<(), Status> {
+        self.node.consensus.read(|state| {
+            let alarms = state.alarms().iter().filter(|(it, _)| it.kind == AlarmKind::AppFails);
+            let found = alarms.filter(|(it, _)| {
+                let concerns =
+                    [Subject::Switch(dpid), Subject::Node(it.node)].contains(&it.subject);
+                concerns && candidates.contains(&it.node) && !state.can_serve(it.node, dpid)
+            });
+            // The alarm about the switch is the more precise one.
+            let found = found.max_by_key(|(it, _)| it.subject == Subject::Switch(dpid));
+            found.map_or(Ok(()), |(it, details)| {
+                Err(Status::failed_precondition(format!("at node {}, {}", it.node, details.text)))
+            })
+        })
+    }
+
+    fn cluster_state(&self, app: &str) -> proto::AppState {
+        let map =
+            self.node.consensus.read(|state| state.apps().get(app).cloned()).unwrap_or_default();
+        let item = |(key, it): (&String, &Item)| proto::AppItem {
+            key: key.clone(),
+            value: it.value.clone(),
+            bytes: it.value.len() as u64,
+            revision: it.revision,
+        };
+        proto::AppState {
+            items: map.iter().map(item).collect(),
+            keys: map.len() as u64,
+            bytes: map.iter().map(|(key, it)| (key.len() + it.value.len()) as u64).sum(),
+            max_bytes: MAX_CLUSTER_STATE as u64,
+            version: 0,
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! Asks the applications about events, one application after the other, and many events at once.
+//!
+//! ```text
+//!   jobs   [ done ] [ at application 2 ] [ at application 1 ] [ not asked yet ]
+//!            takes effect next
+//! ```
+//!
+//! Each application gets its events in the order in which they take effect, and answers each as if the earlier ones had. If one does
+//! not, the chain [restarts](Chain::restart).
+
+use baton_app::Manifest;
+use baton_app::protocol::{Event, Reply};
+use std::collections::VecDeque;
+
+/// How an application serves this node.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Presence {
+    /// It answers.
+    Up {
+        /// Grows each time that it connects.
+        connection: u64,
+        /// What it has said of itself.
+        manifest: Manifest,
+    },
+    /// It has failed. Events wait for it, or for another node.
+    Away,
+    /// It has been away for too long, and is skipped.
+    Out,
+}
+
+/// The applications of a node, and the events of one switch that have not taken effect.
+#[derive(Clone, Debug)]
+pub struct Chain {
+    apps: Vec<Member>,
+    jobs: VecDeque<Job>,
+    number: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Member {
+    presence: Presence,
+    /// Whether its copy of the state is the true one, with the changes of its waiting replies.
+    is_loaded: bool,
+    /// Whether its answer to [`Event::Gained`] has taken effect.
+    has_gained: bool,
+}
+
+/// One event on its way along the chain.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// The event.
+    pub event: Event,
+    /// The replies so far, each with the place of its application.
+    pub replies: Vec<(usize, Reply)>,
+    /// The applications that are still to see it.
+    ahead: std::ops::Range<usize>,
+    /// The number under which the first of them was asked.
+    asked: Option<u64>,
+    places: std::ops::Range<usize>,
+}
+
+/// A question to an application.
+#[derive(Debug)]
+pub struct Question<'a> {
+    /// The application's place.
+    pub app: usize,
+    /// Whether it needs the state first.
+    pub needs_state: bool,
+    /// The number that its reply repeats.
+    pub number: u64,
+    /// The event.
+    pub event: &'a Event,
+}
+
+/// Events of one switch that are asked at once.
+pub const WINDOW: usize = 256;
+/// Events besides packet-ins that wait for an application; further ones are dropped.
+const MAX_JOBS: usize = 16_384;
+
+impl Chain {
+    /// Returns a chain of applications that are away. Events get numbers above `number`.
+    pub fn new(apps: usize, number: u64) -> Self {
+        let member = Member { presence: Presence::Away, is_loaded: false, has_gained: false };
+        Self { apps: vec![member; apps], jobs: VecDeque::new(), number }
+    }
+
+    /// Returns how an application serves.
+    pub fn presence(&self, app: usize) -> Presence {
+        self.apps[app].presence
+    }
+
+    /// Records how an application serves; returns whether the chain has restarted for it.
+    pub fn set_presence(&mut self, app: usize, presence: Presence) -> bool {
+        let has_changed = self.apps[app].presence != presence;
+        if has_changed {
+            self.restart();
+            self.apps[app] = Member { presence, is_loaded: false, has_gained: false };
+        }
+        has_changed
+    }
+
+    /// Returns how many events wait.
+    pub fn len(&self) -> usize {
+        self.jobs.len()
+    }
+
+    /// Returns whether none does.
+    pub fn is_empty(&self) -> bool {
+        self.jobs.is_empty()
+    }
+
+    /// Adds an event for one application, or for all.
+    pub fn push(&mut self, event: Event, only: Option<usize>) {
+        let is_repeat = matches!(event, Event::Tick | Event::Changed)
+            && self
+                .jobs
+                .iter()
+                .any(|job| job.event == event && Some(job.places.start) == only && job.is_new());
+        if !is_repeat && self.jobs.len() < MAX_JOBS {
+            self.jobs
+                .push_back(Job::new(event, only.map_or(0..self.apps.len(), |app| app..app + 1)));
+        }
+    }
+
+    /// Puts [`Event::Gained`] first for each application that lacks it. To be called before the first question after a restart.
+    pub fn greet(&mut self) {
+        for (app, member) in self.apps.iter().enumerate().rev() {
+            let is_due = matches!(member.presence, Presence::Up { .. })
+                && !member.has_gained
+                && !member.is_loaded;
+            if is_due
+                && !self
+                    .jobs
+                    .iter()
+                    .any(|job| job.event == Event::Gained && job.places.start == app)
+            {
+                self.jobs.push_front(Job::new(Event::Gained, app..app + 1));
+            }
+        }
+    }
+
+    /// Asks each event as far along the chain as the order allows.
+    pub fn ask(&mut self, mut ask: impl FnMut(Question<'_>)) {
+        // Earlier events have been asked at all applications below this place.
+        let mut open = self.apps.len();
+        for job in self.jobs.iter_mut().take(2 * WINDOW) {
+            while job
+                .ahead
+                .clone()
+                .next()
+                .is_some_and(|app| self.apps[app].presence == Presence::Out)
+            {
+                job.ahead.start += 1;
+            }
+            let Some(app) = job.ahead.clone().next() else { continue };
+            let member = &mut self.apps[app];
+            if job.asked.is_none() && app < open && member.presence != Presence::Away {
+                self.number += 1;
+                job.asked = Some(self.number);
+                let needs_state = !std::mem::replace(&mut member.is_loaded, true);
+                ask(Question { app, needs_state, number: self.number, event: &job.event });
+            }
+            open = open.min(app + usize::from(job.asked.is_some()));
+        }
+    }
+
+    /// Takes in the replies of an application, in order. Those to questions before a restart are dropped.
+    pub fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
+        let mut jobs = self
+            .jobs
+            .iter_mut()
+            .filter(|job| job.asked.is_some() && job.ahead.start == app)
+            .peekable();
+        for reply in replies {
+            let Some(job) = jobs.next_if(|job| job.asked == Some(reply.number)) else { continue };
+            let ends =
+                matches!(job.event, Event::Packet(_)) && (!reply.passes || reply.error.is_some());
+            (job.ahead.start, job.asked) = (if ends { job.ahead.end } else { app + 1 }, None);
+            job.replies.push((app, reply));
+        }
+    }
+
+    /// Returns the next event, and whether all its replies are there.
+    pub fn next(&self) -> Option<(&Event, bool)> {
+        self.jobs.front().map(|job| (&job.event, job.ahead.is_empty()))
+    }
+
+    /// Returns the application and the number of the oldest open question.
+    pub fn awaited(&self) -> Option<(usize, u64)> {
+        self.jobs.front().and_then(|job| Some((job.ahead.start, job.asked?)))
+    }
+
+    /// Takes the next event out, to let it take effect.
+    pub fn pop(&mut self) -> Option<Job> {
+        let job = self.jobs.pop_front()?;
+        if job.event == Event::Gained {
+            self.apps[job.places.start].has_gained = true;
+        }
+        Some(job)
+    }
+
+    /// Forgets all questions and replies. The caller adds the packets again; other events stay.
+    pub fn restart(&mut self) {
+        if self.jobs.iter().any(|job| !job.is_new()) {
+            self.reload();
+        }
+        self.jobs.retain(|job| !matches!(job.event, Event::Packet(_) | Event::Gained));
+        self.jobs.iter_mut().for_each(|job| {
+            (job.ahead, job.asked, job.replies) = (job.places.clone(), None, Vec::new())
+        });
+    }
+
+    /// Has every application get the state again before its next event.
+    pub fn reload(&mut self) {
+        self.apps.iter_mut().for_each(|member| member.is_loaded = false);
+    }
+
+    /// Forgets all events, because the switch is another node's.
+    pub fn clear(&mut self) {
+        self.jobs.clear();
+        self.apps
+            .iter_mut()
+            .for_each(|member| (member.is_loaded, member.has_gained) = (false, false));
+    }
+}
+
+impl Job {
+    fn new(event: Event, places: std::ops::Range<usize>) -> Self {
+        Self { event, replies: Vec::new(), ahead: places.clone(), asked: None, places }
+    }
+
+    fn is_new(&self) -> bool {
+        self.asked.is_none() && self.replies.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use baton_app::Packet;
+    use openflow::PortNo;
+    use proptest::prelude::*;
+
+    const APPS: usize = 3;
+
+    proptest! {
+        /// Application `n` consumes the packets of port `n`.
+        #[test]
+        fn each_application_is_asked_in_the_order_in_which_events_take_effect(
+            events in prop::collection::vec((any::<bool>(), 0..=APPS), 1..20),
+            turns in prop::collection::vec(0..APPS, 0..80),
+        ) {
+            let mut chain = Chain::new(APPS, 0);
+            for app in 0..APPS {
+                chain.set_presence(app, Presence::Up { connection: 1, manifest: Manifest::default() });
+            }
+            let mut expected = [const { Vec::new() }; APPS];
+            for (place, (is_packet, app)) in events.into_iter().enumerate() {
+                let packet = Packet { in_port: PortNo(app as u32), data: vec![place as u8].into() };
+                let (event, only) = if is_packet { (Event::Packet(packet), None) } else { (Event::Error(place.to_string()), Some(app % APPS)) };
+                let readers = only.map_or(0..=app.min(APPS - 1), |app| app..=app);
+                readers.for_each(|app| expected[app].push(event.clone()));
+                chain.push(event, only);
+            }
+            let (mut asked, mut open) = ([const { Vec::new() }; APPS], [const { VecDeque::new() }; APPS]);
+            for app in turns.into_iter().chain((0..APPS).cycle().take(200)) {
+                chain.ask(|Question { app, number, event, .. }| {
+                    let passes = !matches!(event, Event::Packet(it) if it.in_port.0 == app as u32);
+                    asked[app].push(event.clone());
+                    open[app].push_back(Reply { number, passes, ..Reply::default() });
+                });
+                chain.take_replies(app, Vec::from_iter(open[app].pop_front()));
+                while chain.next().is_some_and(|(_, is_done)| is_done) {
+                    chain.pop();
+                }
+            }
+            prop_assert!(chain.is_empty());
+            prop_assert_eq!(asked, expected);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! The cluster's state of users' applications: a small map for each, with compare-and-set.
+
+use super::apply::{Entry, Outcome};
+use super::{Done, Ownership, Refusal};
+use baton_app::Item;
+use baton_app::limits::{self, MAX_CLUSTER_STATE, MAX_NAME};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The maps of all applications.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub(super) struct AppMaps {
+    revision: u64,
+    bytes: usize,
+    maps: BTreeMap<String, Arc<BTreeMap<String, Item>>>,
+}
+
+/// A write of one key.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct AppWrite {
+    /// The application.
+    pub app: String,
+    /// The key.
+    pub key: String,
+    /// Its value; none to delete it.
+    pub value: Option<String>,
+    /// The revision that the key must have, 0 if it must be absent; none to write in any case.
+    pub expects: Option<u64>,
+}
+
+impl Ownership {
+    /// Returns the cluster's state of each application that has some.
+    pub fn apps(&self) -> &BTreeMap<String, Arc<BTreeMap<String, Item>>> {
+        &self.later.apps.maps
+    }
+
+    /// Returns the bytes of all maps after a write, or why it is refused.
+    pub fn check_app_write(
+        &self,
+        AppWrite { app, key, value, expects }: &AppWrite,
+    ) -> Result<usize, Refusal> {
+        if !limits::is_name(app) {
+            return Err(Refusal::BadAppWrite(format!(
+                "a name has 1 to {MAX_NAME} letters, digits, - and _"
+            )));
+        }
+        limits::check_cluster_item(key, value.as_deref())
+            .map_err(|error| Refusal::BadAppWrite(error.to_string()))?;
+        let known = self.apps().get(app).and_then(|map| map.get(key));
+        let now = known.map_or(0, |item| item.revision);
+        if let Some(asked) = expects.filter(|asked| *asked != now) {
+            return Err(Refusal::AppKeyChanged { now, asked });
+        }
+        let bytes_of =
+            |value: Option<&String>| value.map_or(0, |value| app.len() + key.len() + value.len());
+        let bytes = (self.later.apps.bytes + bytes_of(value.as_ref()))
+            .saturating_sub(bytes_of(known.map(|item| &item.value)));
+        if bytes > MAX_CLUSTER_STATE {
+            return Err(Refusal::BadAppWrite(format!(
+                "all applications together may keep {MAX_CLUSTER_STATE} bytes; delete old keys"
+            )));
+        }
+        Ok(bytes)
+    }
+}
+
+impl Entry<'_> {
+    pub(super) fn set_app(&mut self, write: AppWrite) -> Outcome {
+        let bytes = self.state.check_app_write(&write)?;
+        let (all, AppWrite { app, key, value, .. }) = (&mut self.state.later.apps, write);
+        (all.bytes, all.revision) = (bytes, all.revision + 1);
+        let map = Arc::make_mut(all.maps.entry(app).or_default());
+        match value {
+            Some(value) => map.insert(key, Item { value, revision: all.revision }),
+            None => map.remove(&key),
+        };
+        all.maps.retain(|_, map| !map.is_empty());
+        Ok(Done::Applied)
+    }
+}

@@ -1,0 +1,167 @@
+//! Lets the replies of users' applications take effect.
+
+use super::apps::LOG_WRITES;
+use super::{Io, Seat, SeatEvent};
+use crate::apps::chain::{Job, Presence};
+use crate::ownership::{AppWrite, Declaration, Level, ObjectKind, Op};
+use baton_app::protocol::{Command, Event, Reply};
+use baton_app::{State, limits};
+use network::App;
+use network::declared::cookie;
+use openflow::{BufferId, FlowModCommand, Message, PacketIn, PacketOut, Version, ofctl};
+
+/// What a command becomes.
+enum Effect {
+    Switch(Message),
+    Log(Op),
+}
+
+/// Bytes of changes after which they are published at once.
+const PUBLISH_AT: usize = 32 << 10;
+
+impl<A: App> Seat<A> {
+    /// Lets the replies to one event take effect; returns whether its packet is passed on. The caller has checked the lease.
+    pub(super) fn carry_out_job(
+        &mut self,
+        out: &mut impl Io,
+        job: Job,
+        packet: Option<&PacketIn>,
+    ) -> bool {
+        // The changes of this event must not be published before its packet counts as answered.
+        if self.apps.as_ref().is_some_and(|apps| apps.replica.unsent_bytes() >= PUBLISH_AT) {
+            self.publish_state(out);
+        }
+        let mut passes = true;
+        for (app, reply) in job.replies {
+            passes = reply.passes;
+            let has_changes = !reply.changes.is_empty();
+            if let Err(why) =
+                self.carry_out_reply(out, app, reply, job.event == Event::Gained, packet)
+            {
+                out.report(SeatEvent::AppFailed(app, &why));
+                // Later replies rest on changes that have not been made.
+                if let Some(apps) =
+                    self.apps.as_mut().filter(|apps| has_changes || apps.names.len() > 1)
+                {
+                    apps.restart();
+                    apps.chain.reload();
+                }
+                return false;
+            }
+        }
+        passes
+    }
+
+    fn carry_out_reply(
+        &mut self,
+        out: &mut impl Io,
+        app: usize,
+        reply: Reply,
+        is_first: bool,
+        packet: Option<&PacketIn>,
+    ) -> Result<(), String> {
+        let Some(apps) = self.apps.as_deref_mut() else { return Ok(()) };
+        let Presence::Up { manifest, .. } = apps.chain.presence(app) else { return Ok(()) };
+        let (name, empty) = (&apps.names[app], State::default());
+        let state = apps.replica.state(name).unwrap_or(&empty);
+        if let Some(error) = reply.error {
+            return Err(error);
+        }
+        if state.version != manifest.version && !state.is_empty() && !is_first {
+            return Err(format!("it has not converted the state of version {}", state.version));
+        }
+        limits::check(&reply, state).map_err(|error| error.to_string())?;
+        let effect = |command| effect(name, command, packet, self.exit.version);
+        let effects: Vec<Effect> =
+            reply.commands.into_iter().map(effect).collect::<Result<_, _>>()?;
+        for _ in effects.iter().filter(|effect| matches!(effect, Effect::Log(_))) {
+            if self.log.level < Level::THIRD {
+                return Err(
+                    "the cluster's state needs cluster level 3: finish the upgrade".to_owned()
+                );
+            }
+            if !apps.log_writes.spend(out.now()) {
+                return Err(format!(
+                    "a switch may cause {} writes to the log in a second",
+                    LOG_WRITES.0
+                ));
+            }
+        }
+        apps.replica.change(name, manifest.version, reply.changes);
+        self.exit.bundles.is_filling = self.checkpoints.bundles();
+        for effect in effects {
+            match effect {
+                Effect::Switch(message) => drop(self.command(out, &message, self.right)),
+                Effect::Log(op) => out.propose(op),
+            }
+        }
+        self.exit.bundles.is_filling = false;
+        Ok(())
+    }
+}
+
+fn effect(
+    app: &str,
+    command: Command,
+    packet: Option<&PacketIn>,
+    version: Version,
+) -> Result<Effect, String> {
+    let reason = format!("application {app}");
+    let message = match command {
+        Command::Flow(mut flow) => {
+            flow.cookie = cookie::of_app(app);
+            if flow.command == FlowModCommand::Add {
+                // Priority 0 is that of Baton's own table-miss flow.
+                (flow.priority, flow.cookie_mask) = (flow.priority.max(1), 0);
+            } else if version == Version::V1_0 {
+                return Err("OpenFlow 1.0 cannot change the flows of one application alone; give them timeouts".to_owned());
+            } else {
+                flow.cookie_mask = u64::MAX;
+            }
+            Message::FlowMod(*flow)
+        }
+        Command::Send { actions, data: Some(data) } => {
+            Message::PacketOut(PacketOut::new(actions, data))
+        }
+        Command::Send { actions, data: None } => {
+            let packet = packet.ok_or("this event has no packet to forward")?;
+            let is_whole = packet.data.len() >= usize::from(packet.total_len);
+            let (buffer_id, data) = if is_whole {
+                (BufferId::NO_BUFFER, packet.data.clone())
+            } else {
+                (packet.buffer_id, Default::default())
+            };
+            let sent = PacketOut::new(actions, data);
+            Message::PacketOut(PacketOut {
+                buffer_id,
+                in_port: packet.in_port().unwrap_or(sent.in_port),
+                ..sent
+            })
+        }
+        Command::Set { key, value, expects } => {
+            let write = AppWrite { app: app.to_owned(), key, value, expects: Some(expects) };
+            return Ok(Effect::Log(Op::SetApp { write, reason }));
+        }
+        Command::Declare { dpid, name, flow } => {
+            if flow.as_ref().is_some_and(|it| {
+                it.command != FlowModCommand::Add || it.hard_timeout > 0 || it.idle_timeout > 0
+            }) {
+                return Err(format!(
+                    "the declared flow {name:?} must be one to add, without timeouts"
+                ));
+            }
+            let (name, spec) =
+                (format!("{app}/{name}"), flow.map(|flow| ofctl::flow(&flow).to_string()));
+            if name.len() + spec.as_ref().map_or(0, String::len) > limits::MAX_CLUSTER_VALUE {
+                return Err(format!(
+                    "a declared flow may have {} bytes",
+                    limits::MAX_CLUSTER_VALUE
+                ));
+            }
+            let changes = vec![Declaration { kind: ObjectKind::Flow, name, spec, adopts: false }];
+            return Ok(Effect::Log(Op::Declare { dpid, expects: None, changes, reason }));
+        }
+    };
+    ofctl::can_say(version, &message).map_err(|error| error.to_string())?;
+    Ok(Effect::Switch(message))
+}

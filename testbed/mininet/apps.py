@@ -1,0 +1,285 @@
+#!/usr/bin/env python3
+"""Users' applications on real Open vSwitch, judged at the hosts.
+
+    sudo python3 testbed/mininet/apps.py [PART...] [--migrations 1000] [--kills 50]
+
+Ends with one JSON object; exits 0 only if all is well.
+"""
+
+import argparse
+import json
+import os
+import random
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+import sandbox
+from baton import wait_until
+from delivery import until_down, until_in_force
+from harness import Net, kill, lost, say
+from mininet.topo import LinearTopo, SingleSwitchTopo
+
+ROOT = Path(__file__).resolve().parents[2]
+EXAMPLES = ROOT / "apps/examples"
+PYTHON = ROOT / "target/python/bin/python"
+ETHERTYPE, RATE = 0x88B6, 300
+PROTOCOLS = ("erc", "erc-precopy", "erc-early", "direct", "elasticon")
+
+NUMBERING = """
+from baton.app import PASS, App
+app = App(version=VERSION)
+
+@app.on_gained
+def gained(switch):
+    switch.flow("in_port=1,dl_type=0x88b6,actions=controller")
+
+@app.on_packet
+def number(switch, packet):
+    if packet.data[12:14] != b"\\x88\\xb6":
+        return PASS
+    switch.state["count"] = count = switch.state.get("count", 0) + 1
+    switch.send("output:2", packet.data + count.to_bytes(8, "big"))
+    exec(packet.data[22:].rstrip(b"\\0"))
+"""
+UPGRADE = """
+@app.on_upgrade
+def upgrade(switch, version):
+    switch.state["from"] = version
+"""
+
+
+def main():
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", default=list(parts))
+    parser.add_argument("--migrations", type=int, default=30)
+    parser.add_argument("--kills", type=int, default=4)
+    arguments = parser.parse_args()
+    if arguments.parts == ["receive"]:
+        return receive()
+    if arguments.parts == ["send"]:
+        return send()
+    sandbox.enter()
+    os.environ["PYTHONPATH"] = str(ROOT / "python/src")
+    return print(json.dumps({name: parts[name](arguments) for name in arguments.parts}), flush=True)
+
+
+def python(arguments):
+    with network(write(0)) as net:
+        return number_frames(net, arguments, kills_programs=True)
+
+
+def rust(arguments):
+    net = network()
+    net.cluster.baton = os.environ.get("NUMBERING", str(ROOT / "target/debug/numbering"))
+    with net:
+        return number_frames(net, arguments, kills_programs=False)
+
+
+def number_frames(net, arguments, kills_programs):
+    cluster, rng, stream = net.cluster, random.Random(1), Stream(net)
+    steps = ["move"] * arguments.migrations + ["node", "program" if kills_programs else "node"] * (arguments.kills // 2)
+    rng.shuffle(steps)
+    for step in steps:
+        owner = owner_of(cluster)
+        others = [node for node in (1, 2, 3) if node != owner]
+        if step == "move":
+            race = ("--candidates", ",".join(map(str, others)), "--rule", "score")
+            cluster.ask("migrate", "s1", *rng.choice([race, *(("--to", str(rng.choice(others)), "--protocol", it) for it in PROTOCOLS)]))
+            continue
+        settle(cluster)
+        if step == "node":
+            kill(cluster, [owner])
+            until_down(cluster, owner)
+            cluster.start_node(owner)
+        else:
+            end_program(cluster, owner, rng.choice((signal.SIGKILL, signal.SIGSTOP)))
+        settle(cluster)
+    return {"migrations": arguments.migrations, "kills": len(steps) - arguments.migrations, "frames": stream.finish()}
+
+
+def mistakes(_):
+    """Each of these events fails. It leaves no frame and no state, and the next one works."""
+    cases = {
+        "1 / 0": "ZeroDivisionError",
+        "switch.flow('tcp,tp_dts=1,actions=drop')": "tp_dst",
+        "switch.flow('priority=60001,actions=normal')": "access rules come first",
+        "for _ in range(1000): switch.forward('output:2')": "1001 commands",
+        "switch.state['big'] = 'x' * 300000": "LimitError",
+    }
+    with network(write(0)) as net:
+        cluster, stream = net.cluster, Stream(net)
+        for code, why in cases.items():
+            inject(net, code)
+            wait_until(why, lambda why=why: why in json.dumps(cluster.ask("app", "list")))
+        assert "ZeroDivisionError" in log_of(cluster, owner_of(cluster)), "the traceback is not in the node's log"
+        wait_until("an alarm", lambda: "events of application numbering have failed" in net.problems())
+        frames = stream.finish()
+        inject(net, "switch.compare_and_set('mine', 7); switch.declare(1, 'telnet', 'tcp,tp_dst=23,actions=drop')")
+        wait_until("the cluster's state", lambda: cluster.ask("app", "state", "numbering")["keys"] == 1)
+        wait_until("the declared flow", lambda: "tp_dst=23" in net["s1"].dpctl("dump-flows"))
+        assert cluster.call("app", "set", "numbering", "mine", "8", "--expect", "0")[0] == 4
+        assert cluster.call("app", "state", "numbring")[0] == 3
+        why = cluster.ask("why", "in_port=1,dl_type=0x88b6", "--at", "s1")
+        assert '"name": "numbering"' in json.dumps(why), why
+        return {"frames": frames}
+
+
+def versions(_):
+    """A new version comes node by node, with 10 MB of state."""
+    file = write(0)
+    with network(file) as net:
+        cluster = net.cluster
+        state = lambda: cluster.ask("app", "state", "numbering", "s1")
+        for key in range(50):
+            inject(net, f"switch.state['big{key}'] = 'x' * 200000")
+            wait_until("the state to grow", lambda key=key: state()["keys"] == key + 2)
+        stream, first = Stream(net, after=50), owner_of(cluster)
+        second, third = first % 3 + 1, (first + 1) % 3 + 1
+        write(1, file)
+        end_program(cluster, second, signal.SIGTERM)
+        wait_until("a refusal", lambda: "the switch has version 0" in net.problems())
+        code, _, answer = cluster.call("migrate", "s1", "--to", str(second))
+        assert (code, owner_of(cluster)) == (4, first) and "version 0" in answer, answer
+        write(1, file, UPGRADE)
+        for node in (second, third, first):
+            end_program(cluster, node, signal.SIGTERM)
+            wait_until("the node to serve", lambda node=node: node in cluster.switches()["0000000000000001"]["connected"])
+            cluster.ask("migrate", "s1", "--to", str(node), "--protocol", "erc-precopy")
+        frames, shown = stream.finish(), state()
+        assert shown["version"] == 1 and shown["bytes"] > 10_000_000 and any(it["key"] == "from" for it in shown["items"])
+        return {"frames": frames}
+
+
+def examples(_):
+    """The three examples in one chain, on two switches, behind an access rule."""
+    with network(*(EXAMPLES / f"{name}.py" for name in ("scans", "knock", "learn")), topo=LinearTopo(2, 2)) as net:
+        cluster, (one, other, far, _) = net.cluster, net.hosts
+        net.assert_reachable()
+        assert cluster.ask("app", "state", "learn", "s1")["keys"] >= 4
+        file = Path(tempfile.mkdtemp(), "site.yaml")
+        file.write_text(f"apps: {{scans: {{limit: 5}}}}\nswitches: {{s1: , s2: }}\nrules:\n  - deny: icmp,nw_src={far.IP()}\n")
+        cluster.ask("apply", "-f", str(file))
+        assert cluster.ask("export")["apps"] == {"scans": {"limit": 5}}
+        wait_until("the rule", lambda: lost(far, one.IP(), 1))
+        server = other.popen([sys.executable, "-m", "http.server", "22"], stderr=subprocess.DEVNULL)
+        connects = lambda host, port: host.pexec("curl", "--silent", "--connect-timeout", "1", "--head", f"{other.IP()}:{port}")[2]
+        wait_until("the server", lambda: connects(other, 22) == 0)
+        assert connects(one, 22) == 28, "SSH is open without a knock"
+        for port in (7001, 7002, 7003):
+            one.cmd(f"echo knock > /dev/udp/{other.IP()}/{port}")
+            cluster.ask("migrate", "s1", "--to", str(owner_of(cluster) % 3 + 1))
+        assert connects(one, 22) == 0, "SSH is closed after the knocks"
+        refused = [connects(one, port) for port in range(100, 106)]
+        assert refused[0] == 7 and refused[-1] == 28 and lost(one, other.IP(), 1), f"the scan goes on: {refused}"
+        server.kill()
+        return {"applications": len(cluster.ask("app", "list")["apps"])}
+
+
+def network(*files, topo=None):
+    net = Net(topo or SingleSwitchTopo(2), wait_for_hosts=False, protocols="OpenFlow14")
+    net.cluster.apps, net.cluster.python = [str(file) for file in files], str(PYTHON)
+    return net
+
+
+def write(version, file=None, more=""):
+    file = file or Path(tempfile.mkdtemp(), "numbering.py")
+    file.write_text(NUMBERING.replace("VERSION", str(version)) + more)
+    return file
+
+
+def owner_of(cluster):
+    return cluster.switches()["0000000000000001"]["owner"]
+
+
+def log_of(cluster, node):
+    return Path(f"/proc/{cluster.processes[node].pid}/fd/2").read_text()
+
+
+def settle(cluster):
+    until_in_force(cluster, "exactly-once")
+    wait_until("three nodes to serve", lambda: len(cluster.switches()["0000000000000001"]["connected"]) == 3)
+
+
+def end_program(cluster, node, how):
+    """Sends a signal to a node's application, and waits until the node has started another."""
+    tasks = Path(f"/proc/{cluster.processes[node].pid}/task")
+    children = lambda: [int(pid) for it in tasks.glob("*/children") for pid in it.read_text().split()]
+    is_up = lambda: any(it["node"] == node and it["state"] == "up" for it in cluster.ask("app", "list")["apps"])
+    (old,) = children()
+    os.kill(old, how)
+    wait_until("another process", lambda: children() not in ([], [old]) and is_up())
+
+
+def inject(net, code):
+    """Sends one frame whose text the application runs."""
+    script = f"import socket; s = socket.socket(17, 3); s.bind(('h1-eth0', 0)); s.send({frame(0) + code.encode()!r})"
+    assert net["h1"].pexec(sys.executable, "-c", script)[2] == 0
+
+
+class Stream:
+    """Frames from h1 to h2, which the application numbers."""
+
+    def __init__(self, net, after=0):
+        net.cluster.ask("cluster", "set", "--delivery", "exactly-once")
+        settle(net.cluster)
+        wait_until("the application's flow", lambda: "0x88b6" in net["s1"].dpctl("dump-flows"))
+        start = lambda host, role: net[host].popen([sys.executable, __file__, role], stdin=subprocess.PIPE, stderr=sys.stderr, text=True)
+        self.after, self.receiver = after, start("h2", "receive")
+        assert self.receiver.stdout.readline() == "ready\n"
+        self.sender = start("h1", "send")
+
+    def finish(self):
+        """Checks that the receiver has seen 1, 2, 3, … in the sender's and in the application's numbers."""
+        sent = int(self.sender.communicate("")[0])
+        heard = json.loads(self.receiver.communicate(f"{sent}\n")[0])
+        expected = [[number, self.after + number] for number in range(1, sent + 1)]
+        wrong = next((at for at, (one, other) in enumerate(zip(heard, expected)) if one != other), min(len(heard), sent))
+        assert heard == expected, f"{len(heard)} of {sent} frames; the first wrong one: {heard[max(wrong - 2, 0) : wrong + 5]}"
+        say(f"{sent} frames in order")
+        return sent
+
+
+def frame(number):
+    return struct.pack("!6s6sHQ", bytes([0, 0, 0, 0, 0, 2]), bytes([0, 0, 0, 0, 0, 1]), ETHERTYPE, number)
+
+
+def send():
+    reader = threading.Thread(target=sys.stdin.read)
+    reader.start()
+    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as raw:
+        raw.bind(("h1-eth0", 0))
+        sent = 0
+        while reader.is_alive():
+            sent += 1
+            raw.send(frame(sent).ljust(60, b"\0"))
+            time.sleep(1 / RATE)
+    print(sent)
+
+
+def receive():
+    heard = []
+    raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETHERTYPE))
+    # SO_RCVBUFFORCE: a replay comes as one burst.
+    raw.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)
+
+    def listen():
+        while data := raw.recv(2_000):
+            heard.append([int.from_bytes(data[14:22], "big"), int.from_bytes(data[-8:], "big")])
+
+    threading.Thread(target=listen, daemon=True).start()
+    print("ready", flush=True)
+    sent, deadline = int(input()), time.monotonic() + 10
+    wait_until("the last frames", lambda: len(heard) >= sent or time.monotonic() > deadline)
+    print(json.dumps(heard))
+
+
+if __name__ == "__main__":
+    main()
