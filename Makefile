@@ -3,7 +3,7 @@
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests package deb docker fuzz bench
+.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -30,6 +30,7 @@ test-rest: build ## What `test` leaves out
 	$(MAKE) --jobs=2 --output-sync computing waiting
 	$(MAKE) instructions slow-tests
 	MININET_PART=timed testbed/mininet/run.sh
+	$(MAKE) --assume-old=build apps
 
 computing:
 	chrt --idle 0 $(MAKE) --jobs=1 lint-rust deny models
@@ -94,6 +95,11 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 	testbed/guests/choices.py random ryu-firewall --moves 4 --timeout-ms 5000 --lease-ms 2000
 	testbed/guests/kills.py os-ken --times 1 --timeout-ms 5000
 
+apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
+	testbed/setup.sh python
+	testbed/tutorial.sh python
+	PATH=/usr/bin:$$PATH MININET_TLS=1 testbed/sandbox.sh testbed/mininet/apps.py
+
 dashboards: setup build ## Alerts, and every query of the dashboards on a real cluster
 	testbed/sandbox.sh testbed/dashboards.py
 
@@ -111,6 +117,7 @@ docker: setup build ## The image and docs/docker.md, in a Docker of its own (dow
 
 package: build ## Install, upgrade and remove the Debian package in a container (needs root), and install with cargo
 	packages/cargo/test.sh
+	testbed/tutorial.sh rust
 	packages/deb/test.sh
 
 deb: ## Build the Debian package, fully optimised: target/deb/baton_VERSION_ARCH.deb
@@ -127,4 +134,7 @@ bench: ## Baton and other controllers side by side, and the codec (installs them
 	testbed/rivals/setup.sh
 	$(CARGO) build --locked --profile dist -p baton -p testbed --bins
 	target/dist/testbed bench controllers --json target/controllers.json --markdown target/controllers.md
+	testbed/setup.sh python
+	target/dist/testbed bench controllers --only os-ken --version 1.3 --switches 16 --modes throughput \
+		--rival 'learn.py=testbed/rivals/learn.sh target/dist/baton {port}'
 	$(CARGO) bench --locked --profile dist -p openflow --features criterion --bench codec

@@ -6,10 +6,12 @@ import shutil
 import subprocess
 from typing import TYPE_CHECKING, NamedTuple
 
+import grpc
 import pytest
 from lab import PATIENCE_S, PROGRAM, free_ports, until
 
 from baton import BatonError, Client, InvalidRequestError, NotAuthorisedError, UnavailableError
+from baton.app import App, serve
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -118,6 +120,12 @@ def test_a_folder_that_cannot_be_used_is_named(secured: Secured, tmp_path: Path)
     (folder / "key.pem").chmod(0o644)
     with pytest.raises(InvalidRequestError, match="next: chmod 600"):
         Client(tls=folder)
+
+
+def test_an_application_needs_an_operator_and_a_place_in_the_chain(secured: Secured) -> None:
+    for person, why in (("vic", "needs an operator"), ("ann", "start it with --app")):
+        with pytest.raises(grpc.RpcError, match=why):
+            serve(App(), "mine", secured.admin, secured.pki / f"person-{person}")
 
 
 def test_a_revoked_node_is_not_trusted(secured: Secured) -> None:

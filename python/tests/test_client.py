@@ -112,3 +112,11 @@ def test_an_aborted_migration_is_an_error(client: Client) -> None:
         with pytest.raises(MigrationAbortedError, match="the target has gone") as error:
             other.migrate("s1")
         assert error.value.migration == aborted
+
+
+def test_of_two_writes_of_an_application_s_key_one_wins(client: Client) -> None:
+    (first,) = client.set_app_state("mine", "limit", {"most": 3}, expects=0).items
+    with pytest.raises(RefusedError, match="read it again"):
+        client.set_app_state("mine", "limit", 4, expects=0)
+    assert (client.app_state("mine").items, client.apps()) == ([first], [])
+    assert client.set_app_state("mine", "limit", None, expects=first.revision).keys == 0

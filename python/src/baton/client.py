@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import json
 import os
 import socket
 from pathlib import Path
@@ -10,6 +11,8 @@ from typing import TYPE_CHECKING, TypeVar
 from urllib.parse import quote
 
 from .answers import (
+    App,
+    AppState,
     AuditTrail,
     Change,
     Counted,
@@ -195,6 +198,22 @@ class Client:
         """Changes settings of the cluster, or the delivery of one switch, which may be `default`."""
         body = {"dpid": None if switch is None else dpid_of(switch), "delivery": delivery, "protocol": protocol}
         return self._change("POST", "/v1/settings", Settings, reason, dry_run, body)
+
+    def apps(self) -> list[App]:
+        """Returns the users' applications at every node that answers."""
+        return self._nodes.read("/v1/apps", list[App], "apps")
+
+    def app_state(self, app: str, switch: str | int | None = None) -> AppState:
+        """Returns an application's state of the cluster, or of one switch."""
+        query = {"dpid": None if switch is None else dpid_of(switch)}
+        return self._nodes.read(f"/v1/apps/{quote(app, safe='')}/state", AppState, query=query)
+
+    def set_app_state(
+        self, app: str, key: str, value: object, *, expects: int | None = None, reason: str = "", dry_run: bool = False
+    ) -> AppState:
+        """Sets a key of an application's state of the cluster, if it has the revision `expects`. None deletes it."""
+        body = {"key": key, "value": None if value is None else json.dumps(value), "expects": expects}
+        return self._change("POST", f"/v1/apps/{quote(app, safe='')}/state", AppState, reason, dry_run, body)
 
     def label(self, switch: str | int, tenant: str, *, reason: str = "", dry_run: bool = False) -> Switch:
         """Assigns a switch to a tenant, or to none if `tenant` is empty."""

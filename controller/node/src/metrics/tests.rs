@@ -149,6 +149,9 @@ fn used() -> Metrics {
     let problems =
         [Problem::NodeDown(NodeId(2)), Problem::NodeDown(NodeId(3)), Problem::Learner(NodeId(4))];
     metrics.judged(Verdict::Degraded, &problems, &Ownership::default());
+    let (name, state) = ("learn".to_owned(), "up".to_owned());
+    let app = baton_proto::admin::App { name, state, events: 3, busy_ms: 500, errors: 1, ..Default::default() };
+    metrics.apps().show(&[app.clone(), app]);
     metrics.certificates([("gone".to_owned(), 1)]);
     metrics.certificates([("node CA".to_owned(), 90), ("node-1".to_owned(), -5)]);
     metrics
@@ -169,6 +172,7 @@ fn every_series_is_there_before_anything_happens() {
         "baton_switch_flows{",
         "baton_switch_load_",
         "baton_port_",
+        "baton_app_",
         "baton_certificate_",
         "baton_raft_",
         "baton_migration_probe",

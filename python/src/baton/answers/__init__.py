@@ -1,6 +1,7 @@
 """Typed objects for every answer of a node."""
 
 from .answer import Answer
+from .apps import App, AppItem, AppState
 from .audit import AuditEntry, AuditPlace, AuditTrail
 from .declared import Declaration, Declared, DeclaredChange, DeclaredObjects, DeclareReply
 from .migrations import Candidate, Mark, Migration, Phases
@@ -25,6 +26,9 @@ from .switches import (
 __all__ = [
     "Alarm",
     "Answer",
+    "App",
+    "AppItem",
+    "AppState",
     "AuditEntry",
     "AuditPlace",
     "AuditTrail",

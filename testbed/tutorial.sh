@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Follows docs/applications.md outside of the checkout: tutorial.sh python|rust. The git URL is that of the last commit.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/.." && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+export URL=file://$root PATH=$work/venv/bin:$(dirname "${BATON:-$root/target/debug/baton}"):$PATH
+
+# Prints the block of code with this number.
+block() { awk -v n="$2" '/^```./ { if (++seen == n) { on = 1; next } } /^```/ { on = 0 } on' "$root/docs/$1.md"; }
+
+# Runs the first line in the background, and the others once the applications have had events.
+in_a_lab() {
+    { read -r lab; echo "$lab & baton wait --for healthy --for nodes=3 --for switches=3 --timeout 60s"
+      echo 'until baton app state learn s1 2>/dev/null | grep -q 02:; do kill -0 $!; done'; cat; } >lab.sh
+    timeout 120 "$root/testbed/sandbox.sh" bash -e "$work/lab.sh"
+}
+
+if [ "$1" = rust ]; then
+    cargo new --quiet mine && cd mine
+    cp "$root/apps/examples/numbering.rs" src/main.rs
+    block applications 5 | head -3 | bash -e
+    cargo build --quiet
+    timeout 120 "$root/testbed/sandbox.sh" bash -ec "
+        $(block applications 5 | tail -1 | sed 's|cargo run --|target/debug/mine|') &
+        baton wait --for healthy --for nodes=3 --for switches=4 --timeout 60s
+        baton app list | grep 'numbering .* up'"
+    exit
+fi
+
+block applications 2 >learn.py
+block applications 4 >test_learn.py
+cmp learn.py "$root/apps/examples/learn.py"
+cp -r "$root/python" .
+python3 -m venv venv
+export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1
+pip install pytest
+while read -r install; do
+    pip uninstall --yes baton-client 2>/dev/null
+    bash -ec "$install"
+    pytest --quiet test_learn.py
+done < <(block applications 1)
+{ block applications 3; block application-reference 2; } | in_a_lab | tee said
+grep -q 'limit .* 50' said
