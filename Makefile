@@ -136,5 +136,5 @@ bench: ## Baton and other controllers side by side, and the codec (installs them
 	target/dist/testbed bench controllers --json target/controllers.json --markdown target/controllers.md
 	testbed/setup.sh python
 	target/dist/testbed bench controllers --only os-ken --version 1.3 --switches 16 --modes throughput \
-		--rival 'learn.py=testbed/rivals/learn.sh target/dist/baton {port}'
+		--rival 'learn.py=$(CURDIR)/testbed/rivals/learn.sh target/dist/baton {port}'
 	$(CARGO) bench --locked --profile dist -p openflow --features criterion --bench codec

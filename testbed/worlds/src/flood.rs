@@ -6,7 +6,7 @@ use migration::NodeId;
 use migration::delivery::Delivery;
 use migration::gate::Limit;
 use migration::ownership::{Command, Level, Op, Ownership, Setting};
-use migration::seat::{Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
+use migration::seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
 use network::{AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
@@ -35,6 +35,13 @@ pub fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
             (node.flows, node.now) = (0, node.now + Duration::from_secs(1));
             node.serve(&mut seat);
             seat.handle_timer(&mut node, Timer::Tick);
+            // Checkpoints begin when a standby asks.
+            let (dpid, migration, from) = (SWITCH, Default::default(), NodeId(2));
+            seat.handle_peer(
+                &mut node,
+                HandOver { dpid, migration, from, body: Body::WantCheckpoint },
+            );
+            node.serve(&mut seat);
         }
         node.now += Duration::from_millis(1);
         let mut frames = Frames::of(flood.clone());

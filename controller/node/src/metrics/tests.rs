@@ -150,7 +150,14 @@ fn used() -> Metrics {
         [Problem::NodeDown(NodeId(2)), Problem::NodeDown(NodeId(3)), Problem::Learner(NodeId(4))];
     metrics.judged(Verdict::Degraded, &problems, &Ownership::default());
     let (name, state) = ("learn".to_owned(), "up".to_owned());
-    let app = baton_proto::admin::App { name, state, events: 3, busy_ms: 500, errors: 1, ..Default::default() };
+    let app = baton_proto::admin::App {
+        name,
+        state,
+        events: 3,
+        busy_ms: 500,
+        errors: 1,
+        ..Default::default()
+    };
     metrics.apps().show(&[app.clone(), app]);
     metrics.certificates([("gone".to_owned(), 1)]);
     metrics.certificates([("node CA".to_owned(), 90), ("node-1".to_owned(), -5)]);
