@@ -21,27 +21,22 @@ processes by name and deleting every bridge of the machine; with this plugin it 
 With `--controller baton,3,tls=1`, or MININET_TLS=1 in the environment, everything speaks TLS: `baton pki` makes
 the certificates of nodes, of Open vSwitch and of whoever calls `baton`.
 
-With `app=learn.py`, or `app=knock.py+scans.py`, your applications run beside each node. `python=` names their interpreter.
-
+With `app=learn.py` or `app=knock.py+scans.py`, your applications run beside each node, in the interpreter `python=`.
 With `guest=`, another OpenFlow controller runs beside each node and decides in its place:
 
     --controller baton,3,guest=faucet                 with $FAUCET_CONFIG, or else with all ports in one VLAN
     --controller baton,3,guest=ryu                    the learning switch, or 'guest=ryu APPLICATION...'
     --controller baton,3,guest=pox                    the learning switch, or 'guest=pox COMPONENT...'
-    --controller 'baton,3,guest=os-ken APPLICATION...'
-    --controller 'baton,3,guest=floodlight JAR'
+    --controller 'baton,3,guest=floodlight JAR'       or 'guest=os-ken APPLICATION...'
     --controller 'baton,3,guest=./mine --listen 127.0.0.1:{port}'
 
 In a command line, {port} is the guest's OpenFlow port, {api_port} and {spare_port} are free ports, {node} is the number
-of its node, and {dir} is a directory of its own.
-`guest_timeout_ms=` sets how long a guest may be silent before its node gives up its switches.
-`guest_warm_up_ms=` sets how long a guest gets to know a switch before its node may take it.
-`guest_packet_ins=owner` gives packet-ins to the owner's guest alone.
+of its node, and {dir} is a directory of its own. `guest_timeout_ms=`, `guest_warm_up_ms=` and `guest_packet_ins=` set
+those keys of [guest], which `baton config example` explains.
 
 BATON names the executable. Without it, that is the one which has printed this file; for the file of the repository,
-target/{debug,release}/baton, the newer, or else the `baton` in the path.
-BATON_KEEP, if set, keeps the nodes' directories and logs. In Mininet `sh baton status` works; BATON_ADMIN, and in TLS
-BATON_TLS, are printed, for use with `baton` from another terminal.
+target/{debug,release}/baton, the newer, or else the `baton` in the path. BATON_KEEP keeps the nodes' folders and logs.
+In Mininet `sh baton status` works; BATON_ADMIN, and in TLS BATON_TLS, are printed for use in another terminal.
 """
 
 from __future__ import annotations
@@ -129,7 +124,7 @@ class BatonCluster(Controller):
             self.cluster.guest_warm_up_ms = guest_warm_up_ms
             self.cluster.guest_packet_ins = guest_packet_ins
             self.cluster.topology = topology
-            self.cluster.apps, self.cluster.python = find_apps(app), python
+            self.cluster.apps = {"chain": find_apps(app), "python": python} if app else {}
         self.node = self.cluster.assign(int(port)) if port is not None else None
         self.is_node = is_node
         if is_node:
@@ -317,8 +312,7 @@ class Cluster:
         self.extra = extra
         self.tls = tls
         self.guest = guest
-        self.apps: list[str] = []
-        self.python = "python3"
+        self.apps: dict[str, object] = {}
         self.lock, self.free_ports = reserve_ports(4 * max(size, room))
         self.size = 0
         self.ports: list[dict[str, int]] = []
@@ -492,9 +486,8 @@ class Cluster:
         for key in ("timeout_ms", "warm_up_ms", "packet_ins"):
             if guest and (value := getattr(self, f"guest_{key}")) is not None:
                 guest += f"{key} = {json.dumps(value)}\n"
-        apps = f"[apps]\nchain = {json.dumps(self.apps)}\npython = {json.dumps(self.python)}\n" if self.apps else ""
-        if apps and self.tls:
-            apps += f'tls = "{self.place() / "pki" / "person-mininet"}"\n'
+        keys = self.apps | {"tls": self.credentials()["BATON_TLS"]} if self.tls else self.apps
+        apps = "[apps]\n" + "".join(f"{key} = {json.dumps(it)}\n" for key, it in keys.items()) if self.apps else ""
         return (
             f'[node]\nid = {node}\ndata_dir = "{place / "data"}"\n\n'
             f"[listen]\n{listen}\n{tls}{guest}{apps}[cluster]\nmembers = {{ {members} }}\n\n{self.extra}"
@@ -723,9 +716,8 @@ RECIPES = {
 def find_apps(wanted: object) -> list[str]:
     """Returns the files of the applications that are named with + between them."""
     files = [Path(name).expanduser().absolute() for name in str(wanted or "").split("+") if name]
-    for file in files:
-        if not file.is_file():
-            raise Failure(f"the application {file} is no file; nothing was started")
+    if missing := [file for file in files if not file.is_file()]:
+        raise Failure(f"the application {missing[0]} is no file; nothing was started")
     return list(map(str, files))
 
 

@@ -153,9 +153,11 @@ def versions(_):
             end_program(cluster, node, signal.SIGTERM)
             wait_until("the node to serve", lambda node=node: node in cluster.switches()["0000000000000001"]["connected"])
             cluster.ask("migrate", "s1", "--to", str(node), "--protocol", "erc-precopy")
+        moves = [cluster.ask("migrate", "s1", "--to", str(node), "--protocol", "erc-precopy") for node in (second, first) * 3]
+        windows_us = sorted(it["phases"]["window_us"] for it in moves)
         frames, shown = stream.finish(), state()
         assert shown["version"] == 1 and shown["bytes"] > 10_000_000 and any(it["key"] == "from" for it in shown["items"])
-        return {"frames": frames}
+        return {"frames": frames, "windows_us": windows_us}
 
 
 def examples(_):
@@ -185,7 +187,7 @@ def examples(_):
 
 def network(*files, topo=None):
     net = Net(topo or SingleSwitchTopo(2), wait_for_hosts=False, protocols="OpenFlow14")
-    net.cluster.apps, net.cluster.python = [str(file) for file in files], str(PYTHON)
+    net.cluster.apps = {"chain": [str(file) for file in files], "python": str(PYTHON)}
     return net
 
 

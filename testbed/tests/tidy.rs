@@ -141,8 +141,10 @@ fn crates_import_only_what_the_design_allows() {
 /// This covers the folders and files directly under each crate's `src`.
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    // OpenFlow messages contain each other, for example in bundles.
-    for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| *name != "openflow") {
+    // OpenFlow messages contain each other, for example in bundles. An example is one file.
+    for (name, _) in
+        DEPENDENCIES.into_iter().filter(|(name, _)| !["openflow", "apps/examples"].contains(name))
+    {
         let home = Path::new(name).join("src");
         let lib = read(&root().join(&home).join("lib.rs"));
         let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();

@@ -66,6 +66,19 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Takes in a piece of another node's changes. A source hears the target's first ones before the log ends its own part.
+    pub(super) fn follow_entry(&mut self, out: &mut impl Io, piece: Piece) {
+        let answers = self.gate.mode() == Mode::Process;
+        let Some(apps) = self.apps.as_deref_mut().filter(|apps| !(apps.leads && answers)) else {
+            return;
+        };
+        let before = apps.replica.version();
+        apps.replica.take_entry(piece);
+        if apps.leads && (apps.replica.version() != before || !apps.replica.is_current()) {
+            self.stop_leading(out);
+        }
+    }
+
     /// Tells the applications that the switch is another node's.
     pub(super) fn stop_leading(&mut self, out: &mut impl Io) {
         let Some(apps) = self.apps.as_deref_mut() else { return };
@@ -182,8 +195,8 @@ impl<A: App> Seat<A> {
             }
             AppNote::Nothing => apps.is_admitted = true,
             AppNote::Want(_) => {}
+            AppNote::Changes(piece) => self.follow_entry(out, piece),
             _ if apps.leads => {}
-            AppNote::Changes(piece) => apps.replica.take_entry(piece),
             AppNote::Copy(piece) => apps.replica.take_copy(piece),
             AppNote::Final(version) => {
                 apps.replica.want(Some(version));

@@ -179,15 +179,14 @@ impl<A: App> Seat<A> {
 
     /// Queues a message of the switch; returns whether the seat has applications.
     pub(super) fn enqueue(&mut self, out: &mut impl Io, frame: &Frame) -> bool {
-        let Some(apps) = &mut self.apps else { return false };
         // What the front of the queue waits for must not wait behind it.
         if let Message::PacketIn(packet) = &frame.message
-            && Checkpoint::read(packet)
-                .is_some_and(|checkpoint| checkpoint.by != out.me() && !apps.leads)
+            && Checkpoint::read(packet).is_some_and(|checkpoint| checkpoint.by != out.me())
             && let Some(piece) = Checkpoint::piece(packet)
         {
-            apps.replica.take_entry(piece);
+            self.follow_entry(out, piece);
         }
+        let Some(apps) = &mut self.apps else { return false };
         apps.queue.push_back(Waiting::Frame(frame.clone()));
         true
     }

@@ -24,7 +24,7 @@ pub(crate) fn start(
             let (attachment, mut batches) = match registry.attach(&name, app.manifest()) {
                 Ok(attached) => attached,
                 Err(status) => {
-                    return tracing::error!(
+                    return tracing::error!(target: crate::log_target::APPS,
                         app = name,
                         why = status.message(),
                         "an application cannot run"
