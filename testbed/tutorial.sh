@@ -5,7 +5,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-export URL=file://$root PATH=$work/venv/bin:$(dirname "${BATON:-$root/target/debug/baton}"):$PATH
+export URL=file://localhost$root PATH=$work/venv/bin:$(dirname "${BATON:-$root/target/debug/baton}"):$PATH
 
 # Prints the block of code with this number.
 block() { awk -v n="$2" '/^```./ { if (++seen == n) { on = 1; next } } /^```/ { on = 0 } on' "$root/docs/$1.md"; }

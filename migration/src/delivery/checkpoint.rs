@@ -6,7 +6,6 @@
 //!
 //! A host cannot forge one: its packets never come in by the port `CONTROLLER`.
 
-use crate::apps::replica::Piece;
 use balance::NodeId;
 use bytes::{Buf, BufMut};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
@@ -107,11 +106,11 @@ impl Position {
 impl Checkpoint {
     /// Returns the packet-out that makes the switch send it.
     pub fn packet_out(self) -> Message {
-        self.carrying(None)
+        self.carrying(&[])
     }
 
     /// The same, with a piece of the applications' changes behind it.
-    pub fn carrying(self, piece: Option<&Piece>) -> Message {
+    pub fn carrying(self, piece: &[u8]) -> Message {
         let position = self.answered.unwrap_or(Position::at(Name::default()));
         let flags = (u32::from(self.is_bundled) * BUNDLED)
             | (u32::from(self.answered.is_some()) * HAS_POSITION);
@@ -122,13 +121,13 @@ impl Checkpoint {
             data.put_u32(number);
         }
         data.resize(FRAME_BYTES, 0);
-        data.extend(piece.map(Piece::encode).unwrap_or_default());
+        data.put_slice(piece);
         Message::PacketOut(PacketOut::new([Action::output(PortNo::CONTROLLER)], data.into()))
     }
 
     /// Returns what a checkpoint carries.
-    pub fn piece(packet: &PacketIn) -> Option<Piece> {
-        Piece::decode(packet.data.get(FRAME_BYTES..)?)
+    pub fn piece(packet: &PacketIn) -> &[u8] {
+        packet.data.get(FRAME_BYTES..).unwrap_or_default()
     }
 
     /// Returns the checkpoint that `packet` is, if it is one.

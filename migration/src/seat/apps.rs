@@ -10,7 +10,7 @@
 
 use super::{Held, Io, Marker, Party, Reading, Right, Seat, SeatEvent};
 use crate::apps::chain::{Chain, Job, Presence, Question, WINDOW};
-use crate::apps::replica::Replica;
+use crate::apps::replica::{Piece, Replica};
 use crate::delivery::Checkpoint;
 use crate::engine::Side;
 use crate::gate::Mode;
@@ -182,7 +182,7 @@ impl<A: App> Seat<A> {
         // What the front of the queue waits for must not wait behind it.
         if let Message::PacketIn(packet) = &frame.message
             && Checkpoint::read(packet).is_some_and(|checkpoint| checkpoint.by != out.me())
-            && let Some(piece) = Checkpoint::piece(packet)
+            && let Some(piece) = Piece::decode(Checkpoint::piece(packet))
         {
             self.follow_entry(out, piece);
         }

@@ -185,14 +185,14 @@ impl<A: App> Seat<A> {
     /// Sends a checkpoint, and commits the open bundle. The fence has let its answers through at the same reading of the clock.
     pub(super) fn send_checkpoint(&mut self, out: &mut impl Io) {
         let mut pieces = self.take_entry();
-        let last = pieces.pop();
+        let last = pieces.pop().map(|piece| piece.encode()).unwrap_or_default();
         let (state, bundles) = (&mut self.checkpoints, &mut self.exit.bundles);
         for piece in pieces {
             let is_bundled = state.bundles();
             let carrier =
                 Checkpoint { by: out.me(), name: state.next, is_bundled: false, answered: None };
             state.next = state.next.next();
-            let message = carrier.carrying(Some(&piece));
+            let message = carrier.carrying(&piece.encode());
             out.send(&if is_bundled { bundles.add(message) } else { message });
         }
         // A guest may not have answered yet: a later checkpoint tells.
@@ -206,12 +206,12 @@ impl<A: App> Seat<A> {
         let checkpoint = Checkpoint { by: out.me(), name, is_bundled, answered };
         if is_bundled {
             let cursor = answered.map(|it| cursor::write(it, self.exit.miss.table_id));
-            for message in cursor.into_iter().chain([checkpoint.carrying(last.as_ref())]) {
+            for message in cursor.into_iter().chain([checkpoint.carrying(&last)]) {
                 out.send(&bundles.add(message));
             }
             return bundles.commit(|commit| out.send(commit));
         }
-        out.send(&checkpoint.carrying(last.as_ref()));
+        out.send(&checkpoint.carrying(&last));
         if state.wants_trial() {
             let trial =
                 Checkpoint { name: state.next, is_bundled: true, answered: None, ..checkpoint };

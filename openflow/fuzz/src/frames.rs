@@ -1,5 +1,6 @@
 //! Frames of hosts, at a switch that forwards by itself and is their gateway.
 
+use migration::apps::replica::{Piece, Replica};
 use migration::delivery::Checkpoint;
 use network::declared::Setup;
 use network::{
@@ -62,6 +63,12 @@ pub fn frames(input: &[u8]) {
     if let Some(checkpoint) = Checkpoint::read(&own) {
         let Message::PacketOut(sent) = checkpoint.packet_out() else { panic!("{checkpoint:?}") };
         assert_eq!(Checkpoint::read(&PacketIn { data: sent.data, ..own }), Some(checkpoint));
+    }
+    if let Some(piece) = Piece::decode(input) {
+        let mut replica = Replica::default();
+        replica.take_copy(piece.clone());
+        replica.take_offered();
+        replica.take_entry(piece);
     }
     let mut app = Forwarding::new(0);
     app.owned(&cx, &mut Switch);
