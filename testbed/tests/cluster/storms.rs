@@ -34,7 +34,7 @@ async fn storm(tls: bool, from: Ipv4Addr) -> Outcome {
         from,
         switches: 2,
         rate: 500,
-        extra: LONG_LEASES.to_owned(),
+        extra: format!("{LONG_LEASES}\n[limits]\nsessions = 1024\n"),
         baton: None,
     };
     let outcome = storm::run(&plan, |_| {}).await.unwrap();

@@ -5,6 +5,7 @@ use super::task;
 use crate::config::Port;
 use crate::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
 use migration::ownership::{AlarmKind, Subject};
+use rustix::process::{Resource, getrlimit};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
@@ -12,7 +13,11 @@ use tokio::runtime::Handle;
 
 /// Accepts switches on the current runtime for the life of the process, and spawns their sessions on `sessions`.
 pub(crate) async fn listen(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) {
-    let bounds = Bounds::with_capacity(node.config.limits.sessions);
+    // Unidentified connections must leave descriptors to sessions and to the log.
+    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let pending =
+        node.config.limits.sessions.min(usize::try_from(descriptors / 3).unwrap_or(usize::MAX));
+    let bounds = Bounds { capacity: node.config.limits.sessions, ..Bounds::with_capacity(pending) };
     let listener =
         Listener::new(Port::Openflow, bounds, node.metrics.clone(), Some(node.audit.clone()));
     let handle = move |stream, connection, eviction| {
