@@ -18,6 +18,8 @@ mod tests;
 mod timing;
 mod traffic;
 
+pub(crate) use process::max_descriptors;
+
 use crate::config::Port;
 use crate::health::{Health, Problem, Verdict};
 use cluster::Cluster;

@@ -47,9 +47,7 @@ impl Collector for Process {
             let open = ConstGauge::new(open.count().saturating_sub(1) as u64);
             add("process_open_fds", "Number of open file descriptors", None, &open)?;
         }
-        if let Ok(limits) = Limits::from_file("/proc/self/limits")
-            && let LimitValue::Value(max) = limits.max_open_files.soft_limit
-        {
+        if let Some(max) = max_descriptors() {
             let help = "Maximum number of open file descriptors";
             add("process_max_fds", help, None, &ConstGauge::new(max))?;
         }
@@ -63,6 +61,14 @@ fn cpu_seconds(stat: &Stat) -> f64 {
 
 /// Linux's `USER_HZ`, whatever the kernel's own clock does.
 const TICKS_A_SECOND: f64 = 100.0;
+
+/// Returns how many files this process may have open, if the system says so.
+pub(crate) fn max_descriptors() -> Option<u64> {
+    match Limits::from_file("/proc/self/limits").ok()?.max_open_files.soft_limit {
+        LimitValue::Value(max) => Some(max),
+        LimitValue::Unlimited => None,
+    }
+}
 
 #[cfg(test)]
 mod tests {

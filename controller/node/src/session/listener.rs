@@ -5,7 +5,6 @@ use super::task;
 use crate::config::Port;
 use crate::transport::listener::{Bounds, Connection, Eviction, Listener, Refused};
 use migration::ownership::{AlarmKind, Subject};
-use rustix::process::{Resource, getrlimit};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
@@ -14,7 +13,7 @@ use tokio::runtime::Handle;
 /// Accepts switches on the current runtime for the life of the process, and spawns their sessions on `sessions`.
 pub(crate) async fn listen(socket: TcpListener, node: Arc<Dependencies>, sessions: Handle) {
     // Unidentified connections must leave descriptors to sessions and to the log.
-    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let descriptors = crate::metrics::max_descriptors().unwrap_or(u64::MAX);
     let pending =
         node.config.limits.sessions.min(usize::try_from(descriptors / 3).unwrap_or(usize::MAX));
     let bounds = Bounds { capacity: node.config.limits.sessions, ..Bounds::with_capacity(pending) };
