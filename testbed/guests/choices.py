@@ -132,8 +132,8 @@ def measure(scenario: OneSwitch, moves: int) -> dict[str, Any]:
             connections.open()
             keeps_tables(f"move {number}", mover.move, dpid)
         # A failover sends a standby's writes of the last moments. A node that takes the switch by a move forgets them.
-        for _ in scenario.cluster.guests:
-            keeps_tables("a move without a new connection", mover.move, dpid)
+        for node in sorted(set(scenario.cluster.guests) - {scenario.owner()}):
+            keeps_tables("a move without a new connection", mover.move, dpid, node)
         shown = lambda: output(scenario.cluster.baton, "switch", "show", dpid, **scenario.cluster.credentials())
         wait_until("switch show to say that guests disagree", lambda: any("disagree" in line for line in shown()))
         owner = scenario.owner()
