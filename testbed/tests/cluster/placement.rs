@@ -108,7 +108,13 @@ async fn a_node_that_stalls_is_no_candidate() {
     };
     let is_avoided = async {
         wait_until("one candidate", LONG, is_left_out).await.unwrap();
-        // Of two equal nodes, a drain would take the first.
+        // Of two equal nodes, a drain would take the first. It avoids only long stalls, which take longer to show.
+        let is_planned = async || {
+            let dry_run = ["node", "drain", &leader.to_string(), "--dry-run"];
+            let call = lab.cluster.baton_at(leader, &dry_run).await.unwrap();
+            ensure(call.json["moves"][0]["to"] == others[1], call)
+        };
+        wait_until("a plan without it", LONG, is_planned).await.unwrap();
         expect(&lab.cluster, &format!("node drain {leader}"), DONE).await;
         assert_eq!(lab.owner(&lab.switches[0]).await.unwrap(), others[1]);
     };

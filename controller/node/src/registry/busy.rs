@@ -45,7 +45,7 @@ impl Busy {
     }
 
     /// Returns the nodes that drains, failovers and the balancer avoid. Short stalls come and go, and must not skew their plans.
-    pub(crate) fn stalling(&self, state: &Ownership) -> Vec<NodeId> {
+    pub fn stalling(&self, state: &Ownership) -> Vec<NodeId> {
         let takers = state.nodes().iter().filter(|(_, node)| node.takes_switches());
         self.stalling_among(takers.map(|(id, _)| *id).collect())
     }

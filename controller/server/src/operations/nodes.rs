@@ -241,7 +241,8 @@ impl Operations {
         let plan = self
             .lookup(|state| {
                 state.check_drain(node, Occasion::Maintenance)?;
-                Ok(state.drain_plan(node, |_, _| false))
+                let stalling = self.node.registry.busy.stalling(state);
+                Ok(state.drain_plan(node, |_, to| stalling.contains(&to)))
             })
             .await?;
         self.check_rules_without(node).await?;
