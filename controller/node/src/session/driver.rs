@@ -28,6 +28,8 @@ pub(super) struct DriverState {
     pub(super) shared: Arc<SharedState>,
     pub(super) anomalies: Anomalies,
     pub(super) apps: super::apps::AppLinks,
+    /// Whether this node takes part in a hand-over.
+    pub(super) is_party: bool,
     /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
     /// Where hosts are.
@@ -54,6 +56,7 @@ impl DriverState {
             shared,
             anomalies,
             apps: Default::default(),
+            is_party: false,
             unplugged,
             directory,
             slot: None,
@@ -65,6 +68,14 @@ impl DriverState {
     /// Counts forged frames and excess floods, and raises an alarm if one is due.
     pub(super) fn report_anomalies(&mut self, stats: Stats, node: &Dependencies) {
         self.anomalies.report(self.dpid, &self.shared, stats, node);
+    }
+}
+
+impl Driver<'_> {
+    /// Keeps all commands while a hand-over or a bundle may need them.
+    pub(super) fn update_retention(&mut self) {
+        let has_bundles = self.state.shared.status().delivery == Delivery::ExactlyOnce;
+        self.io.out.keep_all(self.state.is_party || has_bundles);
     }
 }
 
@@ -242,7 +253,7 @@ impl Io for Driver<'_> {
             self.log_guarantees(before.guarantees, status.guarantees);
         }
         if before.delivery != status.delivery {
-            self.io.out.keep_all(status.delivery == Delivery::ExactlyOnce);
+            self.update_retention();
         }
         // The log keeps these two.
         if (before.generation, before.probed) != (status.generation, status.probed) {
@@ -253,7 +264,7 @@ impl Io for Driver<'_> {
     #[inline(always)]
     fn report(&mut self, event: SeatEvent<'_>) {
         match event {
-            // Both come with every packet-in.
+            // Both come with every packet-in, and skip the call.
             SeatEvent::Heard(Disposition::Processed) => {}
             SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
             event => self.handle_event(event),

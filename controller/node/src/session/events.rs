@@ -2,7 +2,7 @@
 
 use super::driver::Driver;
 use crate::log_target;
-use migration::delivery::{Delivery, Gap};
+use migration::delivery::Gap;
 use migration::engine::{Outcome, Side};
 use migration::ownership::{AlarmKind, Migration, Ownership, Subject};
 use migration::seat::{Disposition, Guarantees, Io, Party, Refused, SeatEvent};
@@ -13,8 +13,8 @@ impl Driver<'_> {
     pub(super) fn handle_event(&mut self, event: SeatEvent<'_>) {
         let (dpid, metrics) = (self.state.dpid, &self.io.node.metrics);
         match event {
-            SeatEvent::Heard(Disposition::Processed | Disposition::Held) | SeatEvent::Processed => {
-            }
+            SeatEvent::Heard(Disposition::Processed | Disposition::Held) => {}
+            SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
             SeatEvent::Heard(Disposition::Discarded) => metrics.discarded(1),
             SeatEvent::Heard(Disposition::Overflowed) => metrics.overflowed(1),
             SeatEvent::Gate { order, released, held } => {
@@ -53,7 +53,8 @@ impl Driver<'_> {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, held, "the lease is back")
             }
             SeatEvent::Joined(party) => {
-                self.io.out.keep_all(true);
+                self.state.is_party = true;
+                self.update_retention();
                 let side = party.engine().side();
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, "joined a migration");
             }
@@ -64,7 +65,8 @@ impl Driver<'_> {
                 tracing::trace!(target: log_target::SESSION_EVENTS, %dpid, ?action, "next step of a migration")
             }
             SeatEvent::Left { party, outcome, record, .. } => {
-                self.io.out.keep_all(self.state.shared.status().delivery == Delivery::ExactlyOnce);
+                self.state.is_party = false;
+                self.update_retention();
                 self.log_end(party, outcome, record);
             }
             SeatEvent::NothingKept(migration) => {

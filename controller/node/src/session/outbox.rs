@@ -107,12 +107,14 @@ impl Outbox {
     /// As [`Self::send_command`], for a usual answer to a packet-in.
     #[inline]
     pub(crate) fn answer(&mut self, answer: Answer<'_>) -> Xid {
-        self.send_with(COMMAND, |version, xid, bytes| answer.encode(version, xid, bytes))
+        self.send_with(COMMAND, answer.kind().name(), |version, xid, bytes| {
+            answer.encode(version, xid, bytes)
+        })
     }
 
     /// Appends a frame that has its transaction id already.
     pub(crate) fn send_frame(&mut self, frame: &Frame) {
-        self.append(|bytes| frame.encode(bytes));
+        self.append(frame.message.type_name(), |bytes| frame.encode(bytes));
     }
 
     /// Returns the command that was sent with `xid`, once, if it is still known.
@@ -164,24 +166,27 @@ impl Outbox {
     }
 
     fn send_marked(&mut self, mark: u32, message: &Message) -> Xid {
-        self.send_with(mark, |version, xid, bytes| openflow::encode(version, xid, message, bytes))
+        self.send_with(mark, message.type_name(), |version, xid, bytes| {
+            openflow::encode(version, xid, message, bytes)
+        })
     }
 
     #[inline]
     fn send_with(
         &mut self,
         mark: u32,
+        kind: &str,
         encode: impl FnOnce(Version, Xid, &mut Vec<u8>) -> Result<(), EncodeError>,
     ) -> Xid {
         let (version, number) = (self.version, (self.last_number + 1) & NUMBER);
         let xid = Xid(number | mark);
-        self.append(|bytes| encode(version, xid, bytes));
+        self.append(kind, |bytes| encode(version, xid, bytes));
         self.last_number = number;
         xid
     }
 
     #[inline]
-    fn append(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), EncodeError>) {
+    fn append(&mut self, kind: &str, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), EncodeError>) {
         if self.chunks.back().is_none_or(|chunk| chunk.bytes.len() + ROOM > CHUNK) {
             self.make_room();
         }
@@ -189,7 +194,7 @@ impl Outbox {
         let before = bytes.len();
         if let Err(error) = encode(bytes) {
             // Not expected: our messages fit the length limit and their version.
-            tracing::error!(target: log_target::OUTBOX, %error, "message not sent");
+            tracing::error!(target: log_target::OUTBOX, kind, %error, "message not sent");
         }
         self.waiting += bytes.len() - before;
     }
