@@ -3,7 +3,7 @@
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps package deb docker fuzz bench
+.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps services package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -99,6 +99,9 @@ apps: setup build ## Users' applications: the tutorial outside of the checkout, 
 	testbed/setup.sh python
 	testbed/tutorial.sh python
 	PATH=/usr/bin:$$PATH MININET_TLS=1 testbed/sandbox.sh testbed/mininet/apps.py
+
+services: setup build ## The five services on real Open vSwitch, at full length
+	PATH=/usr/bin:$$PATH testbed/mininet/services.py
 
 dashboards: setup build ## Alerts, and every query of the dashboards on a real cluster
 	testbed/sandbox.sh testbed/dashboards.py

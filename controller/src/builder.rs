@@ -1,8 +1,10 @@
 //! A program of the user's own: `baton` with applications inside.
 
 use baton_app::Application;
+use baton_app::direct::{App, Forwarding};
+use baton_app::service::Service;
+use baton_node::registry::Extensions;
 use baton_server::Factory;
-use std::process::ExitCode;
 use std::sync::Arc;
 
 /// Builds a program that has all commands of `baton`, and whose nodes run the user's applications.
@@ -16,9 +18,21 @@ use std::sync::Arc;
 ///     controller::Builder::default().app("mine", || Mine).main()
 /// }
 /// ```
-#[derive(Default)]
 pub struct Builder {
-    apps: Vec<(String, Factory)>,
+    pub(crate) apps: Vec<(String, Factory)>,
+    pub(crate) extensions: Extensions,
+}
+
+impl Default for Builder {
+    /// Returns `baton` as it ships.
+    fn default() -> Self {
+        Self { apps: Vec::new(), extensions: Extensions::default() }
+            .service("addresses", baton_addresses::Addresses)
+            .service("chains", baton_chains::Chains)
+            .service("moves", baton_moves::Moves)
+            .service("multicast", baton_multicast::Multicast)
+            .service("schedules", baton_schedules::Schedules)
+    }
 }
 
 impl Builder {
@@ -33,8 +47,21 @@ impl Builder {
         self
     }
 
-    /// Parses the command line and runs the command.
-    pub fn main(self) -> ExitCode {
-        crate::cli::main_with(self.apps)
+    /// Adds a service, which a section of this name in an `apply` file turns on. It replaces one that has the name.
+    #[must_use]
+    pub fn service(mut self, name: &str, service: impl Service + 'static) -> Self {
+        self.extensions.services.retain(|(known, _)| known != name);
+        self.extensions.services.push((name.to_owned(), Arc::new(service)));
+        self
+    }
+
+    /// Replaces Baton's forwarding at each switch. That also finds links and installs rules, so call it for all that you do not change.
+    #[must_use]
+    pub fn forwarding<A: App + 'static>(
+        mut self,
+        replace: impl Fn(Forwarding) -> A + Send + Sync + 'static,
+    ) -> Self {
+        self.extensions.forwarding = Some(Arc::new(move |built_in| Box::new(replace(built_in))));
+        self
     }
 }

@@ -3,8 +3,8 @@
 use crate::declared::Setup;
 use crate::pipeline::Stage;
 use crate::{
-    Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Topology,
-    Vlans,
+    Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Stats,
+    Topology, Vlans,
 };
 use openflow::{Answer, Dpid, ErrorCode, Message, PacketIn, PortNo, PortStatus, Xid};
 use std::net::IpAddr;
@@ -108,13 +108,13 @@ pub trait App: Send {
     }
 
     /// A port came, went or changed; `cx.ports` shows it already.
-    fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out);
+    fn port_status(&mut self, _cx: &Context<'_>, _status: &PortStatus, _out: &mut dyn Out) {}
 
     /// These hosts were unplugged from another switch, or have moved.
-    fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out);
+    fn unplugged(&mut self, _cx: &Context<'_>, _stations: &[Station], _out: &mut dyn Out) {}
 
     /// Some time has passed: called every 100 ms or so while this node is master, and every second while it [is calm](Self::is_calm).
-    fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out);
+    fn tick(&mut self, _cx: &Context<'_>, _out: &mut dyn Out) {}
 
     /// Takes in a reply, an error or a removed flow; returns whether it concerns the application. [`Self::advance`] follows.
     fn reply(&mut self, _xid: Xid, _message: &Message, _now: Duration) -> bool {
@@ -155,4 +155,90 @@ pub trait App: Send {
 
     /// Returns whether the switch's ports have been probed for long enough, so that flooding is safe.
     fn has_probed(&self) -> bool;
+
+    /// Returns the counters of the whole session.
+    fn stats(&self) -> Stats {
+        Stats::default()
+    }
+
+    /// Returns whether the switch has confirmed the rules and VLANs of this setup.
+    fn has_installed(&self, _setup: &Setup) -> bool {
+        false
+    }
+}
+
+/// Lets a program choose the application when it starts.
+impl App for Box<dyn App> {
+    fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        (**self).owned(cx, out);
+    }
+
+    #[inline]
+    fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        (**self).packet_in(cx, packet, out);
+    }
+
+    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        (**self).replay(cx, packet, out);
+    }
+
+    fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
+        (**self).port_status(cx, status, out);
+    }
+
+    fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out) {
+        (**self).unplugged(cx, stations, out);
+    }
+
+    fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        (**self).tick(cx, out);
+    }
+
+    fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
+        (**self).reply(xid, message, now)
+    }
+
+    fn advance(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        (**self).advance(cx, out);
+    }
+
+    fn is_preparing(&self, setup: &Setup, dpid: Dpid) -> bool {
+        (**self).is_preparing(setup, dpid)
+    }
+
+    fn is_calm(&self) -> bool {
+        (**self).is_calm()
+    }
+
+    fn export(&self) -> Vec<u8> {
+        (**self).export()
+    }
+
+    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
+        (**self).import(bytes)
+    }
+
+    fn export_changes(&self, copy: &[u8]) -> Vec<u8> {
+        (**self).export_changes(copy)
+    }
+
+    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
+        (**self).import_changes(bytes)
+    }
+
+    fn disowned(&mut self) {
+        (**self).disowned();
+    }
+
+    fn has_probed(&self) -> bool {
+        (**self).has_probed()
+    }
+
+    fn stats(&self) -> Stats {
+        (**self).stats()
+    }
+
+    fn has_installed(&self, setup: &Setup) -> bool {
+        (**self).has_installed(setup)
+    }
 }

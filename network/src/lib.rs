@@ -3,7 +3,7 @@
 //! An [`App`] serves one switch and keeps only that switch's state. The crate has no sockets, clock, randomness or logging, and
 //! does not know which node owns a switch.
 //!
-//! Each module imports only those before it: `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
+//! Each module imports only those before it: `stats`, `packet`, `discovery`, `hosts`, `policy`, `declared`, `pipeline`, `app`, `forwarding`.
 
 mod app;
 mod compat;
@@ -14,6 +14,7 @@ mod hosts;
 mod packet;
 pub mod pipeline;
 mod policy;
+mod stats;
 #[cfg(test)]
 mod tests;
 
@@ -25,7 +26,6 @@ pub use discovery::loops::{Loop, LoopCause};
 pub use discovery::ports::{PortEntry, PortTable};
 pub use discovery::topology::Topology;
 pub use forwarding::flows::miss;
-pub use forwarding::stats::{DropReason, Stats};
 pub use forwarding::{Forwarding, trace};
 pub use hosts::directory::{
     Claim, Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Names, NoHost,
@@ -42,3 +42,4 @@ pub use policy::site::{Assigned, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Polic
 pub use policy::token_bucket::TokenBucket;
 pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans};
 pub use policy::{connection, reach, rules};
+pub use stats::{DropReason, Stats};

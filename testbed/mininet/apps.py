@@ -21,7 +21,7 @@ import time
 from pathlib import Path
 
 import sandbox
-from baton import wait_until
+from baton import find_baton, wait_until
 from delivery import until_down, until_in_force
 from harness import Net, kill, lost, say
 from mininet.topo import LinearTopo, SingleSwitchTopo
@@ -48,6 +48,21 @@ def number(switch, packet):
     switch.send("output:2", packet.data + count.to_bytes(8, "big"))
     exec(packet.data[22:].rstrip(b"\\0"))
 """
+VIEWER = """
+from pathlib import Path
+from baton.app import App
+app = App(network=True)
+
+@app.on_gained
+def gained(switch):
+    switch.flow("tcp,tp_dst=23,actions=drop")
+    changed(switch)
+
+@app.on_change
+def changed(switch):
+    with Path(__file__).with_suffix(".seen").open("a") as seen:
+        print(len(switch.links), len(switch.hosts), file=seen)
+"""
 UPGRADE = """
 @app.on_upgrade
 def upgrade(switch, version):
@@ -56,7 +71,7 @@ def upgrade(switch, version):
 
 
 def main():
-    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples)}
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--migrations", type=int, default=30)
@@ -183,6 +198,37 @@ def examples(_):
         assert refused[0] == 7 and refused[-1] == 28 and lost(one, other.IP(), 1), f"the scan goes on: {refused}"
         server.kill()
         return {"applications": len(cluster.ask("app", "list")["apps"])}
+
+
+def started(_):
+    """The plugin's option, an experiment and a user each start an application, which sees links and hosts, and leaves a flow."""
+    file = Path(tempfile.mkdtemp(), "viewer.py")
+    file.write_text(VIEWER)
+    seen, options = file.with_suffix(".seen"), f"baton,3,app={file},python={PYTHON}"
+    subprocess.run(["mn", "--custom", ROOT / "controller/mininet/baton.py", "--switch", "baton", "--controller", options, "--test", "pingall"], check=True, stdout=2)
+    seen.unlink()
+    file.with_name("one.yaml").write_text(f"topology: linear,2\napps: [viewer.py]\nduration: 1s\nsettings: {{apps: {{python: {PYTHON}}}}}\n")
+    subprocess.run([find_baton(), "experiment", "run", "one.yaml"], cwd=file.parent, check=True, stdout=2)
+    seen.unlink()
+    net = Net(LinearTopo(2, 1), wait_for_hosts=False)
+    net.cluster.apps = {"chain": ["viewer"]}
+    command, programs = [PYTHON, "-c", "from baton.app import main; main()", file], []
+    start_nodes = net.cluster.start
+
+    def start_all():
+        start_nodes()
+        environment = {**os.environ, **net.cluster.credentials()}
+        programs.extend(subprocess.Popen(command, env={**environment, "BATON_ADMIN": it}) for it in net.cluster.admin.split(","))
+
+    net.cluster.start = start_all
+    with net:
+        wait_until("links and hosts", lambda: not lost(net["h1"], "10.0.0.2", 1) and "2 2" in seen.read_text().splitlines())
+        net.cluster.ask("flow", "remove", "s1", "--all")
+        wait_until("the flow to go", lambda: "tp_dst=23" not in net["s1"].dpctl("dump-flows"))
+        assert "tp_dst=23" in net["s2"].dpctl("dump-flows")
+    for program in programs:
+        program.kill()
+    return "ok"
 
 
 def network(*files, topo=None):

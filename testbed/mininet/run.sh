@@ -56,6 +56,8 @@ testbed/mininet/campus.py --migrations 20 --alone-s 10
 testbed/mininet/floods.py
 testbed/mininet/failover.py --times 3
 testbed/mininet/crashes.py
+testbed/mininet/services.py --short chains moves
+testbed/mininet/services.py --short addresses multicast schedules
 testbed/mininet/declared.py many --switches 2 --flows 1000
 LIST
 

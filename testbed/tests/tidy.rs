@@ -12,7 +12,7 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 18] = [
+const DEPENDENCIES: [(&str, &str); 23] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
@@ -20,7 +20,13 @@ const DEPENDENCIES: [(&str, &str); 18] = [
     ("vswitch", "openflow bytes"),
     // The hashes are pure: the caller supplies their seeds.
     ("network", "openflow bytes foldhash ipnet postcard serde siphasher thiserror"),
-    ("apps/interface", "openflow bytes serde serde_json thiserror"),
+    ("apps/interface", "openflow network bytes serde serde_json serde_path_to_error thiserror"),
+    // Services use only the public interface.
+    ("apps/addresses", "baton-app etherparse serde"),
+    ("apps/chains", "baton-app serde"),
+    ("apps/moves", "baton-app ipnet serde"),
+    ("apps/multicast", "baton-app serde"),
+    ("apps/schedules", "baton-app plotters serde serde_json"),
     ("apps/examples", "baton-app controller"),
     ("balance", "openflow good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
@@ -49,6 +55,7 @@ const DEPENDENCIES: [(&str, &str); 18] = [
         serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow network migration balance consensus vswitch baton-app baton-pki baton-proto
+        baton-addresses baton-chains baton-moves baton-multicast baton-schedules
         baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
         rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
         tracing"),
@@ -59,7 +66,12 @@ const DEPENDENCIES: [(&str, &str); 18] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 24] = [
+const PURE: [&str; 29] = [
+    "apps/addresses/src",
+    "apps/chains/src",
+    "apps/moves/src",
+    "apps/multicast/src",
+    "apps/schedules/src",
     "apps/interface/src",
     "guest/src",
     "balance/src",
@@ -141,10 +153,10 @@ fn crates_import_only_what_the_design_allows() {
 /// This covers the folders and files directly under each crate's `src`.
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    // OpenFlow messages contain each other, for example in bundles. An example is one file.
-    for (name, _) in
-        DEPENDENCIES.into_iter().filter(|(name, _)| !["openflow", "apps/examples"].contains(name))
-    {
+    // OpenFlow messages contain each other, for example in bundles. Examples and services are a few files each.
+    let has_layers =
+        |name: &str| name == "apps/interface" || (name != "openflow" && !name.starts_with("apps/"));
+    for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| has_layers(name)) {
         let home = Path::new(name).join("src");
         let lib = read(&root().join(&home).join("lib.rs"));
         let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();

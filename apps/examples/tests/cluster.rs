@@ -61,3 +61,26 @@ async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
         assert_eq!(after.0 - before.0, after.1 - before.1, "{delivery}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
+    let baton = Some(env!("CARGO_BIN_EXE_troubled").into());
+    let lab = Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
+        .await
+        .unwrap();
+    lab.set_rate(200);
+    lab.answers(50).await.unwrap();
+    let owner = lab.owner(&lab.switches[0]).await.unwrap();
+    let process = lab.cluster.process(owner).unwrap().id().to_string();
+    lab.cluster.call(&["app", "set", "hanging", "hangs", &process]).await.unwrap();
+    let has_moved =
+        async || ensure(lab.switches[0].master().is_some_and(|it| it != owner), "not yet");
+    wait_until("another owner", LONG, has_moved).await.unwrap();
+    lab.answers(50).await.unwrap();
+    let report = lab.report(LONG).await;
+    assert_eq!(report.lost, 0, "{report:?}");
+    let nodes = lab.cluster.call(&["node", "list"]).await.unwrap();
+    assert!(nodes["nodes"].as_array().unwrap().iter().all(|it| it["state"] == "up"), "{nodes}");
+    let hosts = lab.cluster.call(&["host", "list"]).await.unwrap();
+    assert_eq!(hosts["hosts"].as_array().unwrap().len(), 0, "the hub learns nothing");
+}

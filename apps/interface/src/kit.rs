@@ -1,7 +1,7 @@
 //! Tests an application without a cluster, a switch or root.
 
 use crate::protocol::{Command, Event, Input, Reply};
-use crate::{Application, Item, Outcome, Packet, Port, Runner, Shared, State};
+use crate::{Application, Host, Item, Outcome, Packet, Port, Runner, Shared, State};
 use bytes::Bytes;
 use openflow::{Dpid, PortNo, ofctl};
 use serde::de::DeserializeOwned;
@@ -52,6 +52,7 @@ impl Network {
     pub fn packet(&mut self, in_port: u32, data: &[u8]) -> Outcome<Answer> {
         self.event(Event::Packet(Packet {
             in_port: PortNo(in_port),
+            metadata: 0,
             data: Bytes::copy_from_slice(data),
         }))
     }
@@ -114,6 +115,18 @@ impl Network {
         self.event(Event::Changed).map(drop)
     }
 
+    /// Sets the hosts that the application sees.
+    pub fn set_hosts(&mut self, hosts: Vec<Host>) -> Outcome {
+        self.shared.hosts = hosts;
+        self.runner.handle(Input::Shared(Arc::new(self.shared.clone())));
+        self.event(Event::Changed).map(drop)
+    }
+
+    /// Returns the value of a key of the cluster's state.
+    pub fn cluster_get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        serde_json::from_str(&self.shared.cluster.get(key)?.value).ok()
+    }
+
     /// Returns the value of a key of the switch's state.
     pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
         serde_json::from_slice(self.state.get(key)?).ok()
@@ -147,7 +160,7 @@ impl Network {
                         self.set(&key, value.as_deref())?;
                     }
                 }
-                Command::Declare { flow: None, .. } => {}
+                Command::TickSoon | Command::Declare { flow: None, .. } => {}
             }
         }
         Ok(Answer { sent, passes })

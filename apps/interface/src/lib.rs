@@ -27,20 +27,34 @@
 //!
 //! A handler is a transaction: its commands and its changes of state take effect together, or not at all. Keep whatever must last in
 //! the [`Switch`], because the next event may go to another node. [`protocol`] and [`Runner`] are the node's side of this.
+//!
+//! A [`service`] plans the flows of the whole network from a section of the `apply` file. Code that must answer within the session's own
+//! task, as Baton's forwarding does, implements [`direct::App`].
 
 pub mod kit;
 pub mod limits;
 pub mod protocol;
 mod runner;
+pub mod service;
 mod state;
 mod switch;
 mod view;
+
+/// The interface of Baton's forwarding: handlers that run in the session's task, and whose commands take effect at once.
+///
+/// There is no transaction and no timeout, and state moves only in planned hand-overs. In return a packet-in needs no queue and no other thread.
+pub mod direct {
+    pub use network::{App, Context, Forwarding, ImportError, Out, miss};
+}
 
 pub use openflow;
 pub use runner::Runner;
 pub use state::{Change, State};
 pub use switch::Switch;
 pub use view::{Host, Item, Link, Packet, Port, Shared};
+
+/// The key of the cluster's state that holds an application's section of the `apply` file.
+pub const SECTION: &str = "config";
 
 /// Why a handler has failed. Any error converts to it.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -110,7 +124,7 @@ pub trait Application: Send {
         Ok(())
     }
 
-    /// About a second has passed.
+    /// About a second has passed, or a tenth after [`Switch::tick_soon`].
     fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
         Ok(())
     }

@@ -16,6 +16,8 @@ pub const MAX_STATE: usize = 16 << 20;
 pub const MAX_COMMANDS: usize = 1_000;
 /// Bytes of a value of the cluster's state.
 pub const MAX_CLUSTER_VALUE: usize = 16 << 10;
+/// Bytes of an application's section of the `apply` file, as JSON.
+pub const MAX_SECTION: usize = 1 << 20;
 /// Bytes of the cluster's state of all applications.
 pub const MAX_CLUSTER_STATE: usize = 4 << 20;
 /// The highest priority of a flow. Access rules lie above it.
@@ -47,6 +49,9 @@ pub enum Exceeded {
     /// See [`MAX_CLUSTER_VALUE`].
     #[error("a value of the cluster's state has {0} bytes, and may have {MAX_CLUSTER_VALUE}")]
     ClusterValue(usize),
+    /// See [`MAX_SECTION`].
+    #[error("the section has {0} bytes as JSON, and may have {MAX_SECTION}")]
+    Section(usize),
     /// See [`MAX_PRIORITY`].
     #[error("a flow has priority {0}, and may have {MAX_PRIORITY}: access rules come first")]
     Priority(u16),
@@ -68,7 +73,7 @@ pub fn check(reply: &Reply, state: &State) -> Result<(), Exceeded> {
         match command {
             Command::Flow(flow) | Command::Declare { flow: Some(flow), .. } => check_flow(flow)?,
             Command::Set { key, value, .. } => check_cluster_item(key, value.as_deref())?,
-            Command::Send { .. } | Command::Declare { flow: None, .. } => {}
+            Command::TickSoon | Command::Send { .. } | Command::Declare { flow: None, .. } => {}
         }
     }
     reply.changes.iter().try_for_each(|change| check_key(&change.key))?;
@@ -82,11 +87,19 @@ pub fn check_cluster_item(key: &str, value: Option<&str>) -> Result<(), Exceeded
     within(value.map_or(0, str::len), MAX_CLUSTER_VALUE, Exceeded::ClusterValue)
 }
 
+/// As [`check_cluster_item`], for a write of an operator, who may also set the section.
+pub fn check_stored_item(key: &str, value: Option<&str>) -> Result<(), Exceeded> {
+    if key != crate::SECTION {
+        return check_cluster_item(key, value);
+    }
+    within(value.map_or(0, str::len), MAX_SECTION, Exceeded::Section)
+}
+
 fn check_key(key: &str) -> Result<(), Exceeded> {
     if (1..=MAX_KEY).contains(&key.len()) { Ok(()) } else { Err(Exceeded::Key(key.len())) }
 }
 
-fn check_flow(flow: &FlowMod) -> Result<(), Exceeded> {
+pub(crate) fn check_flow(flow: &FlowMod) -> Result<(), Exceeded> {
     match flow.table_id {
         TableId(table) if table > MAX_TABLE && flow.table_id != TableId::ALL => {
             Err(Exceeded::Table(table))

@@ -77,6 +77,8 @@ pub enum Command {
         /// The packet; none for that of the event, which then counts as received on its port.
         data: Option<Bytes>,
     },
+    /// Asks for a tick in a tenth of a second.
+    TickSoon,
     /// Writes the cluster's state, if the key still has this revision.
     Set {
         /// The key.

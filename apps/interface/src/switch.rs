@@ -30,8 +30,20 @@ pub struct Switch<'a> {
 impl Switch<'_> {
     /// Returns the value of a key of the switch's state, which is kept as JSON.
     pub fn get<T: DeserializeOwned>(&self, key: &str) -> Outcome<Option<T>> {
-        let value = self.changes.get(key).map_or_else(|| self.state.get(key), Option::as_ref);
-        Ok(value.map(|value| serde_json::from_slice(value)).transpose()?)
+        Ok(self.get_bytes(key).map(serde_json::from_slice).transpose()?)
+    }
+
+    /// Returns the value of a key as it is kept.
+    pub fn get_bytes(&self, key: &str) -> Option<&[u8]> {
+        self.changes
+            .get(key)
+            .map_or_else(|| self.state.get(key), Option::as_ref)
+            .map(|value| &**value)
+    }
+
+    /// Sets the value of a key to bytes that need not be JSON.
+    pub fn set_bytes(&mut self, key: &str, value: &[u8]) {
+        self.changes.insert(key.to_owned(), Some(value.into()));
     }
 
     /// Sets the value of a key.
@@ -71,6 +83,11 @@ impl Switch<'_> {
         let actions = Command::read_actions(actions, self)?;
         self.commands.push(Command::Send { actions, data: Some(data.into()) });
         Ok(())
+    }
+
+    /// Asks for a [tick](crate::Application::tick) in a tenth of a second. A move of the switch forgets that.
+    pub fn tick_soon(&mut self) {
+        self.commands.push(Command::TickSoon);
     }
 
     /// Declares a flow at any switch, or takes it back. The log keeps it, and the switch's owner installs it.

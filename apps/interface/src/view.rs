@@ -12,6 +12,8 @@ use std::sync::Arc;
 pub struct Packet {
     /// The port by which it came in.
     pub in_port: PortNo,
+    /// What a flow has written into the field `metadata`; otherwise 0.
+    pub metadata: u64,
     /// The packet from its Ethernet header on. A crate such as `etherparse` reads it.
     pub data: Bytes,
 }

@@ -5,7 +5,7 @@
 
 mod admission;
 pub mod alarms;
-mod apps;
+pub mod apps;
 pub mod audit;
 pub mod backup;
 pub mod balancing;

@@ -5,6 +5,7 @@ use crate::{EventBuffer, Factory, HostNames, Node, http, port};
 use baton_node::config::{Config, History};
 use baton_node::metrics::Metrics;
 use baton_node::node::{Api, Handles, Serving};
+use baton_node::registry::Extensions;
 use consensus::{Revision, StateChange};
 use migration::ownership::Ownership;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use tokio::sync::oneshot;
 pub struct Server {
     events: Arc<EventBuffer>,
     apps: Vec<(String, Factory)>,
+    extensions: Extensions,
 }
 
 impl std::fmt::Debug for Server {
@@ -26,8 +28,8 @@ impl std::fmt::Debug for Server {
 
 impl Server {
     /// Returns an API that also runs these applications, which the node's chain must name.
-    pub fn with_apps(apps: Vec<(String, Factory)>) -> Self {
-        Self { apps, ..Self::default() }
+    pub fn with_apps(apps: Vec<(String, Factory)>, extensions: Extensions) -> Self {
+        Self { apps, extensions, ..Self::default() }
     }
 
     fn node(&self, handles: Handles) -> Node {
@@ -58,6 +60,10 @@ impl Api for Server {
         self.events.note(state, change, revision);
     }
 
+    fn extensions(&self) -> Extensions {
+        self.extensions.clone()
+    }
+
     fn serve_admin(
         &self,
         listener: TcpListener,
@@ -68,7 +74,16 @@ impl Api for Server {
         let apps = self.apps.clone();
         Box::pin(async move {
             for (name, factory) in apps {
-                crate::apps::start(name, factory, Arc::clone(&node.registry))?;
+                crate::apps::start(name, move || Some(factory()), Arc::clone(&node.registry))?;
+            }
+            for name in node.registry.apps.names() {
+                if let Some(service) = node.registry.apps.extensions.service(name).cloned() {
+                    crate::apps::start(
+                        name.to_owned(),
+                        move || service.handlers(),
+                        Arc::clone(&node.registry),
+                    )?;
+                }
             }
             if let Some(dir) = dir {
                 let files = history::Files::open(&dir, keep, node.id);

@@ -21,7 +21,7 @@ use baton_proto::admin::{
 };
 use baton_proto::client::Client;
 use file::{Connections, Desired, File, Texts};
-use migration::ownership::{CONNECTION_FLOWS, MAX_CONNECTIONS, ObjectKind};
+use migration::ownership::{MAX_CONNECTIONS, ObjectKind, is_managed};
 use network::connection::Pair;
 use openflow::Dpid;
 use serde::Serialize;
@@ -74,6 +74,15 @@ pub(super) async fn apply(client: Client, common: &Common, args: Apply) -> Resul
     if !args.options.dry_run {
         pass.options.dry_run = false;
         done = pass.over(&file).await.map_err(|failure| pass.partial_failure(failure))?;
+        if let Some(sections) = &file.apps {
+            let removed = done.iter().filter(|it| it.section == "apps").flat_map(|it| &it.removed);
+            apps::await_services(
+                &mut pass.client,
+                common,
+                &Vec::from_iter(sections.keys().chain(removed)),
+            )
+            .await?;
+        }
     }
     out::show(common.output, &done, |done| describe(done, args.options.dry_run))
 }
@@ -273,7 +282,7 @@ impl Pass<'_> {
     }
 }
 
-/// Returns the differences at a switch, ignoring the flows of connections. Of the objects that are not wanted, it removes those that it `may_remove`.
+/// Returns the differences at a switch, ignoring the objects of connections and services. Of the objects that are not wanted, it removes those that it `may_remove`.
 fn objects_to_change(
     wanted: &Texts,
     known: &ListDeclaredReply,
@@ -284,9 +293,10 @@ fn objects_to_change(
             .into_iter()
             .any(|kind| kind.name() == it.kind && wanted.contains_key(&(kind, it.name.clone())))
     };
-    let known = known.objects.iter().filter(|it| {
-        !it.name.starts_with(CONNECTION_FLOWS) && (may_remove(&it.name) || is_wanted(it))
-    });
+    let known = known
+        .objects
+        .iter()
+        .filter(|it| !is_managed(&it.name) && (may_remove(&it.name) || is_wanted(it)));
     let known = known.map(|it| ((it.kind.as_str(), &it.name), &it.spec));
     let wanted = wanted.iter().map(|((kind, name), spec)| ((ObjectKind::name(*kind), name), spec));
     let (difference, changes) =

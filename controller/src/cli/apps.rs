@@ -1,14 +1,16 @@
 //! `baton app`: users' applications, and their state.
 
 use super::args::{AppKey, AppVerb, ChangeOptions, Common};
-use super::exit::Failure;
-use super::{actor, out, request};
+use super::exit::{Exit, Failure};
+use super::{actor, out, request, table_request};
 use baton_proto::admin::{
-    App, AppItem, AppState, ListAppsReply, ListAppsRequest, SetAppStateRequest, ShowAppStateRequest,
+    App, AppItem, AppState, ListAppsReply, ListAppsRequest, Service, SetAppStateRequest,
+    ShowAppStateRequest,
 };
 use baton_proto::client::Client;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 use tonic::Code;
 
 pub(super) async fn execute(
@@ -19,9 +21,7 @@ pub(super) async fn execute(
     let (key, value) = match verb {
         AppVerb::List => {
             let reply = list(&mut client, common).await?;
-            return out::show_list(common.output, &reply, &reply.apps, |reply| {
-                describe(&reply.apps)
-            });
+            return out::show_list(common.output, &reply, &reply.apps, describe);
         }
         AppVerb::State { app, switch } => {
             let asked = ShowAppStateRequest { app, dpid: switch.map(|it| it.dpid.to_string()) };
@@ -62,7 +62,8 @@ pub(super) async fn configure(
     config: Option<&Value>,
     options: ChangeOptions,
 ) -> Result<(), Failure> {
-    let key = AppKey { app: app.to_owned(), key: "config".to_owned(), expect: None, options };
+    let key =
+        AppKey { app: app.to_owned(), key: baton_app::SECTION.to_owned(), expect: None, options };
     set(client, common, key, config.map(Value::to_string)).await.map(drop)
 }
 
@@ -82,13 +83,86 @@ async fn set(
     value: Option<String>,
 ) -> Result<AppState, Failure> {
     let AppKey { app, key, expect: expects, options: ChangeOptions { reason, dry_run } } = key;
-    let what = format!("{key} of application {app} was not changed");
+    let what = match &*key {
+        baton_app::SECTION => format!("the section {app} was not changed"),
+        key => format!("{key} of application {app} was not changed"),
+    };
     let asked = SetAppStateRequest { app, key, value, expects, actor: actor(), reason, dry_run };
-    let reply = client.set_app_state(request(common, asked)).await;
+    let reply = client.set_app_state(table_request(common, asked)).await;
     Ok(reply.map_err(|status| Failure::from_status(&what, &status))?.into_inner())
 }
 
-fn describe(apps: &[App]) -> String {
+/// Waits until the switches have the plans of these applications, as far as they are services.
+pub(super) async fn await_services(
+    client: &mut Client,
+    common: &Common,
+    names: &[&String],
+) -> Result<(), Failure> {
+    let deadline = Instant::now() + common.timeout.unwrap_or(IN_FORCE_WITHIN);
+    loop {
+        let mut reply = list(client, common).await?;
+        reply.services.retain(|it| names.contains(&&it.name));
+        // One that was taken back is listed until it has no flow.
+        let Some(waiting) = reply
+            .services
+            .iter()
+            .find(|it| !it.is_in_force || !reply.configs.contains_key(&it.name))
+        else {
+            let notes = reply
+                .services
+                .iter()
+                .flat_map(|it| it.notes.iter().map(|note| format!("{}: {note}", it.name)));
+            out::warn_once(&notes.collect::<Vec<_>>());
+            return Ok(());
+        };
+        if !waiting.error.is_empty() || Instant::now() >= deadline {
+            let why = if waiting.error.is_empty() {
+                "the switches have not confirmed it yet"
+            } else {
+                &waiting.error
+            };
+            let what = format!("the section {} is stored, but not in force", waiting.name);
+            return Err(Failure::new(Exit::Partly, what, why)
+                .hint("the cluster keeps trying; next: baton app list"));
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Time that `apply` waits for services, unless `--timeout` says otherwise, and between its looks.
+const IN_FORCE_WITHIN: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_millis(25);
+
+fn describe(ListAppsReply { apps, services, .. }: &ListAppsReply) -> String {
+    match (apps.is_empty(), services.is_empty()) {
+        (_, true) => describe_apps(apps),
+        (true, false) => describe_services(services),
+        (false, false) => format!("{}\n{}", describe_apps(apps), describe_services(services)),
+    }
+}
+
+fn describe_services(services: &[Service]) -> String {
+    let row = |it: &Service| {
+        [
+            it.name.clone(),
+            if it.is_in_force { "yes" } else { "no" }.to_owned(),
+            it.objects.to_string(),
+        ]
+    };
+    let mut text = out::table(["SERVICE", "IN_FORCE", "OBJECTS"], services.iter().map(row));
+    for Service { name, notes, error, .. } in services {
+        text.extend(
+            [error]
+                .into_iter()
+                .chain(notes)
+                .filter(|it| !it.is_empty())
+                .map(|line| format!("{name}: {line}\n")),
+        );
+    }
+    text
+}
+
+fn describe_apps(apps: &[App]) -> String {
     if apps.is_empty() {
         return "no node runs an application; start each with: baton run --app FILE\n".to_owned();
     }

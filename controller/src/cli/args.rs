@@ -17,6 +17,7 @@ mod node;
 mod pki;
 mod policy;
 mod run;
+mod schedule;
 mod snapshot;
 mod switch;
 mod synonyms;
@@ -41,6 +42,7 @@ pub(super) use node::{NodeAdd, NodeDrain, NodeRemove, NodeVerb};
 pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 pub(super) use policy::{Forwarding, RuleVerb};
 pub(super) use run::Run;
+pub(super) use schedule::{ScheduleVerb, Simulate};
 pub(super) use snapshot::{Restore, Save, SnapshotVerb};
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
 pub(super) use values::ADMIN_PORT;
@@ -270,6 +272,9 @@ pub(super) enum Verb {
     /// Show your applications, and show and change their state
     #[command(subcommand)]
     App(AppVerb),
+    /// Predict what start times and paths gain for training jobs
+    #[command(subcommand)]
+    Schedule(ScheduleVerb),
     /// Show the hosts of the network
     #[command(subcommand)]
     Host(HostVerb),
@@ -419,7 +424,7 @@ impl Verb {
         match self {
             Self::Run(_) | Self::Decode | Self::Config(_) | Self::Context(_) | Self::Pki(_) => true,
             Self::Lab(_) | Self::Mininet | Self::Completion { .. } | Self::Manual { .. } => true,
-            Self::Experiment(_) => true,
+            Self::Experiment(_) | Self::Schedule(ScheduleVerb::Simulate(_)) => true,
             Self::Migration(MigrationVerb::Stats { from, .. }) => !from.is_empty(),
             Self::Snapshot(verb) => !matches!(verb, SnapshotVerb::Save { .. }),
             _ => false,

@@ -9,7 +9,7 @@ use super::{connection, policy, request};
 use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
 use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest};
 use baton_proto::client::Client;
-use migration::ownership::{CONNECTION_FLOWS, ObjectKind};
+use migration::ownership::{ObjectKind, is_managed};
 use network::declared::Written;
 use openflow::Dpid;
 use serde::Serialize;
@@ -73,8 +73,8 @@ fn if_permitted<T>(section: &str, read: Result<T, Failure>) -> Result<Option<T>,
 
 fn objects(switch: ListDeclaredReply) -> Objects {
     let ListDeclaredReply { mut objects, table, .. } = switch;
-    // A connection gets its flows again.
-    objects.retain(|object| !object.name.starts_with(CONNECTION_FLOWS));
+    // Connections and services get their flows again.
+    objects.retain(|object| !is_managed(&object.name));
     let (rules, of_rules) = rules_among(&objects, table);
     objects.retain(|object| object.kind != "flow" || !of_rules.contains(&object.name));
     let mut lists = BTreeMap::<_, Vec<Value>>::new();

@@ -38,6 +38,7 @@ mod placement;
 mod policy;
 mod ready;
 mod run;
+mod schedule;
 mod settings;
 mod snapshot;
 mod stats;
@@ -55,9 +56,10 @@ mod why;
 pub use args::Cli;
 pub use exit::{Exit, Failure};
 
+use crate::Builder;
 use crate::decode::decode_lines;
 use ::migration::ownership::ObjectKind::{Group, Meter, Port};
-use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, Verb, View};
+use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, ScheduleVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
 use baton_proto::client;
 use baton_proto::client::{Client, ConnectError, Unreachable};
@@ -72,18 +74,21 @@ use tonic::transport::Channel;
 
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
-    main_with(Vec::new())
+    Builder::default().main()
 }
 
-/// The same for a program that has these applications.
-pub(crate) fn main_with(apps: run::BuiltIn) -> ExitCode {
-    let matches = args::matches();
-    let Cli { common, verb } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    match execute(common, context::Explicit::of(&matches), verb, apps) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => {
-            out::notice(&failure);
-            failure.exit.into()
+impl Builder {
+    /// Parses the command line and runs the command.
+    pub fn main(self) -> ExitCode {
+        let matches = args::matches();
+        let Cli { common, verb } =
+            Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        match execute(common, context::Explicit::of(&matches), verb, self) {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(failure) => {
+                out::notice(&failure);
+                failure.exit.into()
+            }
         }
     }
 }
@@ -92,7 +97,7 @@ fn execute(
     common: Common,
     explicit: context::Explicit,
     mut verb: Verb,
-    apps: run::BuiltIn,
+    program: Builder,
 ) -> Result<(), Failure> {
     let common = if verb.is_local() { common } else { context::apply(common, explicit)? };
     let (mut switches, mut connected) = (verb.switches(), None);
@@ -107,7 +112,7 @@ fn execute(
     };
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
-        Verb::Run(args) => run::run(args, apps),
+        Verb::Run(args) => run::run(args, program),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
         Verb::Lab(args) => block_on(lab::run(&common, &args)),
@@ -133,6 +138,10 @@ fn execute(
         Verb::Top(args) => with(client, |it| top::top(it, &common, &args)),
         Verb::Node(verb) => with(client, |it| node::execute(it, &common, verb)),
         Verb::App(verb) => with(client, |it| apps::execute(it, &common, verb)),
+        Verb::Schedule(ScheduleVerb::Simulate(args)) => schedule::simulate(&common, &args),
+        Verb::Schedule(ScheduleVerb::Show { svg }) => {
+            with(client, |it| schedule::show(it, &common, svg))
+        }
         Verb::Cluster(verb) => with(client, |it| settings::execute(it, &common, verb)),
         Verb::Switch(verb) => with(client, |it| switch::execute(it, &common, verb)),
         Verb::Host(HostVerb::List) => with(client, |it| hosts::hosts(it, &common)),

@@ -15,11 +15,8 @@ use std::sync::Arc;
 use std::thread::{self, available_parallelism};
 use tokio::runtime::{Builder, Handle};
 
-/// The applications that are part of this program, by name.
-pub(crate) type BuiltIn = Vec<(String, baton_server::Factory)>;
-
 /// Runs a node until it stops. With `join` it first joins that cluster, unless it is a member already.
-pub(super) fn run(args: Run, built_in: BuiltIn) -> Result<(), Failure> {
+pub(super) fn run(args: Run, program: crate::Builder) -> Result<(), Failure> {
     let Run { config: path, join: members, replace: replaces, protocols: versions, guest, app } =
         args;
     if let Some(wrong) = members.iter().find(|address| !is_host_port(address)) {
@@ -37,7 +34,7 @@ pub(super) fn run(args: Run, built_in: BuiltIn) -> Result<(), Failure> {
         let wrong = |why| Failure::new(Exit::Usage, "--guest", why).hint("nothing was started");
         config.guest = config.guest.at(&address, &config.listen).map_err(wrong)?;
     }
-    add_apps(&mut config, &app, &built_in).map_err(|why| {
+    add_apps(&mut config, &app, &program).map_err(|why| {
         Failure::new(Exit::Usage, "applications", why).hint("nothing was started")
     })?;
     if source.is_none() {
@@ -68,7 +65,7 @@ pub(super) fn run(args: Run, built_in: BuiltIn) -> Result<(), Failure> {
     let log = start_runtime(LOG, Builder::new_current_thread())
         .map_err(|error| failed(error.to_string()))?;
     let threads = Threads { log, sessions, doors: doors.handle().clone() };
-    let api = Arc::new(baton_server::Server::with_apps(built_in));
+    let api = Arc::new(baton_server::Server::with_apps(program.apps, program.extensions));
     match runtime.block_on(baton_node::node::run(config.clone(), source, join, &threads, api)) {
         Ok(()) => Ok(()),
         Err(RunError::Certificates(error)) => {
@@ -94,13 +91,21 @@ pub(super) fn run(args: Run, built_in: BuiltIn) -> Result<(), Failure> {
 }
 
 /// Completes the chain, and checks that its programs can start.
-fn add_apps(config: &mut Config, entries: &[String], built_in: &BuiltIn) -> Result<(), String> {
+fn add_apps(
+    config: &mut Config,
+    entries: &[String],
+    program: &crate::Builder,
+) -> Result<(), String> {
     let apps = &mut config.apps;
     entries.iter().try_for_each(|entry| apps.add(entry))?;
-    for (name, _) in built_in {
+    for (name, _) in &program.apps {
         if !apps.chain.iter().any(|app| app.name == *name && app.program.is_none()) {
             apps.add(name)?;
         }
+    }
+    if let Some(app) = apps.chain.iter().find(|app| program.extensions.service(&app.name).is_some())
+    {
+        return Err(format!("{} is the name of a service; rename the application", app.name));
     }
     if config.guest.address.is_some() && !apps.chain.is_empty() {
         return Err("a node runs a guest or applications, not both".to_owned());

@@ -26,6 +26,8 @@ pub enum Presence {
     Away,
     /// It has been away for too long, and is skipped.
     Out,
+    /// It is a service without a section, and is skipped.
+    Idle,
 }
 
 /// The applications of a node, and the events of one switch that have not taken effect.
@@ -144,12 +146,9 @@ impl Chain {
         // Earlier events have been asked at all applications below this place.
         let mut open = self.apps.len();
         for job in self.jobs.iter_mut().take(2 * WINDOW) {
-            while job
-                .ahead
-                .clone()
-                .next()
-                .is_some_and(|app| self.apps[app].presence == Presence::Out)
-            {
+            while job.ahead.clone().next().is_some_and(|app| {
+                matches!(self.apps[app].presence, Presence::Out | Presence::Idle)
+            }) {
                 job.ahead.start += 1;
             }
             let Some(app) = job.ahead.clone().next() else { continue };
@@ -256,7 +255,7 @@ mod tests {
             }
             let mut expected = [const { Vec::new() }; APPS];
             for (place, (is_packet, app)) in events.into_iter().enumerate() {
-                let packet = Packet { in_port: PortNo(app as u32), data: vec![place as u8].into() };
+                let packet = Packet { in_port: PortNo(app as u32), metadata: 0, data: vec![place as u8].into() };
                 let (event, only) = if is_packet { (Event::Packet(packet), None) } else { (Event::Error(place.to_string()), Some(app % APPS)) };
                 let readers = only.map_or(0..=app.min(APPS - 1), |app| app..=app);
                 readers.for_each(|app| expected[app].push(event.clone()));

@@ -30,9 +30,9 @@ use std::str::FromStr;
 )]
 pub enum Delivery {
     /// Packet-ins are lost until another node has taken over.
-    #[default]
     BestEffort,
     /// None is lost, and those since the last checkpoint may be answered twice.
+    #[default]
     AtLeastOnce,
     /// None is lost or answered twice.
     ExactlyOnce,
@@ -49,6 +49,8 @@ pub enum Limitation {
     NoRoles,
     /// The switch has not carried out a bundle yet.
     NoBundles,
+    /// The cluster has no other node.
+    OneNode,
 }
 
 /// Why packet-ins may be lost or repeated in spite of the settings.
@@ -99,6 +101,7 @@ impl fmt::Display for Limitation {
         f.write_str(match self {
             Self::Guest => "a guest answers, and its writes do not name their packet-ins",
             Self::OldVersion => "OpenFlow 1.0 sends no packet-ins to standbys",
+            Self::OneNode => "the cluster has one node",
             Self::NoRoles => "the switch gives no roles",
             Self::NoBundles => "the switch has not carried out a bundle with a packet-out",
         })

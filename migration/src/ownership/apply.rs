@@ -169,6 +169,7 @@ impl Entry<'_> {
                 self.declare(dpid, expects, changes, timeouts)
             }
             Op::SetApp { write, reason: _ } => self.set_app(write),
+            Op::SetLargeApp { last, .. } => self.set_large_app(&last),
             Op::Set { changes, reason: _ } => self.set(&changes),
             Op::Expire { dpid, flows } => self.expire(dpid, flows),
         }

@@ -1,7 +1,7 @@
 //! The cluster's state of users' applications: a small map for each, with compare-and-set.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Ownership, Refusal};
+use super::{Done, Op, Ownership, Refusal};
 use baton_app::Item;
 use baton_app::limits::{self, MAX_CLUSTER_STATE, MAX_NAME};
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,17 @@ pub struct AppWrite {
     pub expects: Option<u64>,
 }
 
+impl Op {
+    /// Returns the commands that make a write, in order. `upload` is a number that no other proposer uses.
+    pub fn set_app(write: AppWrite, upload: u64, reason: String) -> Vec<Self> {
+        if write.value.as_ref().is_none_or(|value| value.len() <= limits::MAX_CLUSTER_VALUE) {
+            return vec![Self::SetApp { write, reason }];
+        }
+        let summary = format!("{} {}", write.app, write.key);
+        Self::in_pieces(&write, upload, |last| Self::SetLargeApp { last, summary, reason })
+    }
+}
+
 impl Ownership {
     /// Returns the cluster's state of each application that has some.
     pub fn apps(&self) -> &BTreeMap<String, Arc<BTreeMap<String, Item>>> {
@@ -45,7 +56,7 @@ impl Ownership {
                 "a name has 1 to {MAX_NAME} letters, digits, - and _"
             )));
         }
-        limits::check_cluster_item(key, value.as_deref())
+        limits::check_stored_item(key, value.as_deref())
             .map_err(|error| Refusal::BadAppWrite(error.to_string()))?;
         let known = self.apps().get(app).and_then(|map| map.get(key));
         let now = known.map_or(0, |item| item.revision);
@@ -76,6 +87,7 @@ impl Entry<'_> {
             None => map.remove(&key),
         };
         all.maps.retain(|_, map| !map.is_empty());
+        self.changes.apps = true;
         Ok(Done::Applied)
     }
 }

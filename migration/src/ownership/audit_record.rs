@@ -156,6 +156,7 @@ impl Op {
             Self::SetApp { write, reason } => {
                 ("app set", format!("{} {}", write.app, write.key), reason)
             }
+            Self::SetLargeApp { summary, reason, .. } => ("app set", summary.clone(), reason),
             Self::Set { changes, reason } => (
                 "set",
                 changes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),

@@ -32,13 +32,24 @@ pub struct Changes {
     pub connections: bool,
     /// Whether the policy of the network changed.
     pub policy: bool,
+    /// Whether an application's state of the cluster has.
+    pub apps: bool,
 }
 
 impl Changes {
     /// Adds what later entries have changed.
     pub fn add(&mut self, later: Self) {
-        let Self { switches, migrations, nodes, links, declared, alarms, connections, policy } =
-            later;
+        let Self {
+            switches,
+            migrations,
+            nodes,
+            links,
+            declared,
+            alarms,
+            connections,
+            policy,
+            apps,
+        } = later;
         for (dpid, objects) in declared {
             self.declared.entry(dpid).or_default().extend(objects);
         }
@@ -49,6 +60,7 @@ impl Changes {
         self.alarms |= alarms;
         self.connections |= connections;
         self.policy |= policy;
+        self.apps |= apps;
     }
 }
 

@@ -297,6 +297,15 @@ pub enum Op {
         /// Why, in the words of whoever asks.
         reason: String,
     },
+    /// As [`Op::SetApp`], for a write whose first pieces are staged.
+    SetLargeApp {
+        /// The last piece.
+        last: super::Piece,
+        /// The application and the key, for the audit trail.
+        summary: String,
+        /// Why, in the words of whoever asks.
+        reason: String,
+    },
 }
 
 /// A request to move a switch.

@@ -53,6 +53,13 @@ pub struct Declaration {
     pub adopts: bool,
 }
 
+/// Returns whether a connection or a service keeps the object of this name, so that files leave it out.
+pub fn is_managed(name: &str) -> bool {
+    name.starts_with(CONNECTION_FLOWS) || name.starts_with(SERVICE_OBJECTS)
+}
+
+/// How the names of a service's objects begin. The service's name and a slash follow.
+pub const SERVICE_OBJECTS: &str = "services/";
 /// Bytes of the name of an object.
 pub const MAX_OBJECT_NAME: usize = 1_024;
 /// Objects that the cluster keeps; one more is refused.

@@ -85,6 +85,7 @@ impl Op {
             Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
             Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,
             Self::Set { .. } | Self::SetApp { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
+            Self::SetLargeApp { .. } => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
             Self::Alarms(change) => change.level(),
         }
@@ -110,6 +111,10 @@ impl Entry<'_> {
     pub(super) fn raise(&mut self, level: Level) -> Outcome {
         // Segments count from the second level on: flooding takes other links then.
         self.changes.links |= level > self.state.later.level;
+        if self.state.later.level < Level::THIRD && level >= Level::THIRD {
+            // Their delivery changes.
+            self.changes.switches.extend(self.state.switches.keys());
+        }
         self.state.later.level = level.max(self.state.later.level);
         Ok(Done::Applied)
     }

@@ -57,7 +57,9 @@ pub use command::{Command, Done, Kind, LinkChange, MoveRequest, Op, Refusal, Rep
 pub use connections::{
     CONNECTION_FLOWS, Connection, MAX_CONNECTION_NAME, MAX_CONNECTIONS, Protection,
 };
-pub use declared::{Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object};
+pub use declared::{
+    Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed,
+};
 pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
 };

@@ -18,7 +18,7 @@ pub(super) struct Upload {
     bytes: Vec<u8>,
 }
 
-/// A piece of an encoded [`PolicyChange`].
+/// A piece of an encoded [`PolicyChange`], or of an application's section.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Piece {
     /// A number that the proposer has chosen for the change.
@@ -43,15 +43,24 @@ impl Op {
         summary: String,
         reason: String,
     ) -> Vec<Self> {
-        // Only a type that cannot be serialised fails here, and this one can.
-        let bytes = postcard::to_stdvec(change).unwrap_or_default();
+        Self::in_pieces(change, upload, |last| Self::SetPolicy { last, expects, summary, reason })
+    }
+
+    /// Returns the commands that stage a value, and the one that `finish` makes of its last piece.
+    pub(super) fn in_pieces(
+        value: &impl Serialize,
+        upload: u64,
+        finish: impl FnOnce(Piece) -> Self,
+    ) -> Vec<Self> {
+        // Only a type that cannot be serialised fails here.
+        let bytes = postcard::to_stdvec(value).unwrap_or_default();
         let piece = |(number, bytes): (usize, &[u8])| Piece {
             upload,
             offset: (number * PIECE_BYTES) as u32,
             bytes: bytes.to_vec(),
         };
         let mut pieces: Vec<Piece> = bytes.chunks(PIECE_BYTES).enumerate().map(piece).collect();
-        let last = pieces.pop().map(|last| Self::SetPolicy { last, expects, summary, reason });
+        let last = pieces.pop().map(finish);
         pieces.into_iter().map(Self::Stage).chain(last).collect()
     }
 }
@@ -99,6 +108,13 @@ impl Entry<'_> {
             (later.policy, self.changes.policy) = (Arc::new(next), true);
         }
         Ok(Done::Declared { revision: later.policy.revision })
+    }
+
+    pub(super) fn set_large_app(&mut self, last: &Piece) -> Outcome {
+        let write = postcard::from_bytes(&self.joined(last)?).map_err(|_| Refusal::UploadLost)?;
+        let done = self.set_app(write)?;
+        self.state.later.uploads.retain(|it| it.id != last.upload);
+        Ok(done)
     }
 
     /// Returns the bytes of an upload up to the end of `piece`.

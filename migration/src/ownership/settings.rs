@@ -1,7 +1,7 @@
 //! Settings that hold for the whole cluster, whichever node leads.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Ownership, Protocol, Refusal};
+use super::{Done, Level, Ownership, Protocol, Refusal};
 use crate::delivery::Delivery;
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,15 @@ impl Ownership {
     /// Returns the cluster's settings.
     pub fn settings(&self) -> &ClusterSettings {
         &self.later.settings
+    }
+
+    /// Returns the delivery that is set for a switch. Older releases know only best effort.
+    pub fn delivery_of(&self, dpid: Dpid) -> Delivery {
+        if self.level() < Level::THIRD {
+            Delivery::BestEffort
+        } else {
+            self.settings().delivery_of(dpid)
+        }
     }
 
     /// Returns the settings after these changes, or why they are refused.

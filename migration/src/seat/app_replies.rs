@@ -8,12 +8,16 @@ use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{State, limits};
 use network::App;
 use network::declared::cookie;
-use openflow::{BufferId, FlowModCommand, Message, PacketIn, PacketOut, Version, ofctl};
+use network::rules::ParsedList;
+use openflow::{
+    Action, BufferId, FlowModCommand, Message, PacketIn, PacketOut, PortNo, Version, ofctl,
+};
 
 /// What a command becomes.
 enum Effect {
     Switch(Message),
     Log(Op),
+    TickSoon,
 }
 
 /// Bytes of changes after which they are published at once.
@@ -71,6 +75,9 @@ impl<A: App> Seat<A> {
             return Err(format!("it has not converted the state of version {}", state.version));
         }
         limits::check(&reply, state).map_err(|error| error.to_string())?;
+        if let Some(rules) = self.declared.target().setup.policy.rules_of(self.dpid) {
+            reply.commands.iter().try_for_each(|command| check_rules(rules, command))?;
+        }
         let effect = |command| effect(name, command, packet, self.exit.version);
         let effects: Vec<Effect> =
             reply.commands.into_iter().map(effect).collect::<Result<_, _>>()?;
@@ -93,10 +100,27 @@ impl<A: App> Seat<A> {
             match effect {
                 Effect::Switch(message) => drop(self.command(out, &message, self.right)),
                 Effect::Log(op) => out.propose(op),
+                Effect::TickSoon => {
+                    self.apps.iter_mut().for_each(|apps| apps.hurried.extend([app]));
+                    self.wake(out);
+                }
             }
         }
         self.exit.bundles.is_filling = false;
         Ok(())
+    }
+}
+
+/// Refuses a new packet that the rules deny. One that goes through the flow tables is judged there.
+fn check_rules(rules: &ParsedList, command: &Command) -> Result<(), String> {
+    let Command::Send { actions, data: Some(data) } = command else { return Ok(()) };
+    let leaves = |action: &Action| match action {
+        Action::Output { port, .. } => *port != PortNo::TABLE,
+        action => matches!(action, Action::Group(_)),
+    };
+    match actions.iter().any(leaves).then(|| rules.denies(data)).flatten() {
+        Some(rule) => Err(format!("rule {rule} of the switch denies a packet that it has made")),
+        None => Ok(()),
     }
 }
 
@@ -138,6 +162,7 @@ fn effect(
                 ..sent
             })
         }
+        Command::TickSoon => return Ok(Effect::TickSoon),
         Command::Set { key, value, expects } => {
             let write = AppWrite { app: app.to_owned(), key, value, expects: Some(expects) };
             return Ok(Effect::Log(Op::SetApp { write, reason }));

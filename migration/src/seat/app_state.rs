@@ -19,8 +19,10 @@ impl<A: App> Seat<A> {
     pub fn app_obstacle(&self) -> Option<(usize, Obstacle)> {
         let apps = self.apps.as_ref()?;
         apps.names.iter().enumerate().find_map(|(app, name)| {
-            let Presence::Up { manifest, .. } = apps.chain.presence(app) else {
-                return Some((app, Obstacle::Down));
+            let manifest = match apps.chain.presence(app) {
+                Presence::Up { manifest, .. } => manifest,
+                Presence::Idle => return None,
+                Presence::Away | Presence::Out => return Some((app, Obstacle::Down)),
             };
             let found = apps
                 .replica
@@ -56,7 +58,7 @@ impl<A: App> Seat<A> {
         let owner = self.log.owner.filter(|owner| *owner != me && self.log.is_served);
         apps.is_admitted |= apps.replica.is_current()
             || self.log.level < Level::THIRD
-            || (owner.is_none() && self.log.is_alone(me));
+            || (owner.is_none() && self.log.is_alone);
         if apps.replica.is_current() || mode != Mode::Discard {
             apps.asked = None;
         } else if let Some(owner) = owner.filter(|owner| apps.asked.replace(*owner) != Some(*owner))
@@ -88,6 +90,7 @@ impl<A: App> Seat<A> {
         if std::mem::take(&mut apps.leads) {
             apps.restart();
             apps.chain.clear();
+            apps.hurried.clear();
             // Changes that nobody has heard of make this version one of its own.
             if apps.replica.unsent_bytes() > 0 {
                 apps.replica.publish(self.log.token);

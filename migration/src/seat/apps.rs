@@ -19,8 +19,8 @@ use baton_app::{Packet, Port};
 use network::declared::cookie;
 use network::pipeline::Stage;
 use network::{App, PortEntry, TokenBucket};
-use openflow::{Frame, Message, PacketIn, ofctl};
-use std::collections::VecDeque;
+use openflow::{Frame, Message, PacketIn, key, ofctl};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// What a seat keeps for the node's applications.
@@ -46,6 +46,8 @@ pub(super) struct Apps {
     pub(super) awaited: Option<(crate::NodeId, u8)>,
     pub(super) log_writes: TokenBucket,
     ticked_at: Duration,
+    /// The applications that want the seat's next tick.
+    pub(super) hurried: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -73,7 +75,10 @@ impl Apps {
     }
 
     pub(super) fn is_calm(&self) -> bool {
-        self.queue.is_empty() && self.chain.is_empty() && self.awaited.is_none()
+        self.queue.is_empty()
+            && self.chain.is_empty()
+            && self.awaited.is_none()
+            && self.hurried.is_empty()
     }
 
     /// Returns the place of the application whose flows have this cookie.
@@ -104,7 +109,8 @@ fn event_of(packet: &PacketIn) -> Option<Event> {
     let is_batons =
         network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
     let in_port = packet.in_port().filter(|_| !is_batons)?;
-    Some(Event::Packet(Packet { in_port, data: packet.data.clone() }))
+    let metadata = packet.fields.get(key::METADATA).unwrap_or(0);
+    Some(Event::Packet(Packet { in_port, metadata, data: packet.data.clone() }))
 }
 
 fn port_of(entry: &PortEntry) -> Port {
@@ -135,7 +141,32 @@ impl<A: App> Seat<A> {
             awaited: None,
             log_writes: TokenBucket::new(LOG_WRITES.0, LOG_WRITES.1),
             ticked_at: out.now(),
+            hurried: BTreeSet::new(),
         }));
+    }
+
+    /// Returns whether applications may be added or removed now: no packet-in is on its way to them, or to another node.
+    pub fn may_change_apps(&self) -> bool {
+        self.party.is_none()
+            && !self.is_suspended()
+            && self.gate.held() == 0
+            && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
+    }
+
+    /// As [`Self::start_apps`], for services that all nodes turn on now. No node has state of theirs to wait for.
+    pub fn add_apps(&mut self, out: &mut impl Io, names: Vec<String>) {
+        self.start_apps(out, names, Replica::default());
+        let Some(apps) = &mut self.apps else { return };
+        apps.is_admitted = true;
+        if self.gate.mode() == Mode::Process {
+            apps.replica.lead(self.log.token);
+        }
+    }
+
+    /// Forgets the applications and their state.
+    pub fn remove_apps(&mut self, out: &mut impl Io) {
+        self.stop_leading(out);
+        self.apps = None;
     }
 
     /// Returns the applications' state at this node.
@@ -233,6 +264,9 @@ impl<A: App> Seat<A> {
         self.wait_for_state(out);
         out.look_at_clock();
         let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads) else { return };
+        for app in std::mem::take(&mut apps.hurried) {
+            apps.chain.push(Event::Tick, Some(app));
+        }
         if out.now() >= apps.ticked_at + TICK_EVERY {
             apps.ticked_at = out.now();
             for app in 0..apps.names.len() {

@@ -105,6 +105,7 @@ impl<A: App> Seat<A> {
         let limitation = [
             (self.exit.version == Version::V1_0, Limitation::OldVersion),
             (!self.status.guarantees.roles, Limitation::NoRoles),
+            (self.log.has_one_node, Limitation::OneNode),
         ];
         let limitation = limitation.into_iter().find_map(|(holds, it)| holds.then_some(it));
         let (most, limitation) = match limitation {

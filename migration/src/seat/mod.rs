@@ -314,7 +314,7 @@ impl<A: App> Seat<A> {
     pub fn follow_log(&mut self, out: &mut impl Io) {
         let ours = self.party.as_ref().map(Party::id);
         self.topology = out.topology();
-        self.log = out.read(|state| LogView::of(state, self.dpid, ours));
+        self.log = out.read(|state| LogView::of(state, self.dpid, out.me(), ours));
         let owns = self.log.owner == Some(out.me());
         self.stood_by |= !owns;
         self.follow_delivery(out);

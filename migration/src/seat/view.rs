@@ -15,12 +15,13 @@ pub(super) struct LogView {
     pub(super) is_served: bool,
     pub(super) token: Token,
     pub(super) delivery: Delivery,
+    pub(super) has_one_node: bool,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
     /// Nodes that are up.
     pub(super) up: Vec<NodeId>,
-    /// Nodes that can serve the switch.
-    connected: Vec<NodeId>,
+    /// Whether no other node can serve the switch.
+    pub(super) is_alone: bool,
     /// Whether an owner has probed the ports.
     pub(super) probed: bool,
     /// The newest migration of any switch.
@@ -32,12 +33,7 @@ pub(super) struct LogView {
 }
 
 impl LogView {
-    /// Returns whether no other node can serve the switch.
-    pub(super) fn is_alone(&self, me: NodeId) -> bool {
-        self.connected.iter().all(|node| *node == me)
-    }
-
-    pub(super) fn of(state: &Ownership, dpid: Dpid, ours: Option<MigrationId>) -> Self {
+    pub(super) fn of(state: &Ownership, dpid: Dpid, me: NodeId, ours: Option<MigrationId>) -> Self {
         let switch = state.switches().get(&dpid);
         let owner = switch.and_then(|switch| switch.owner);
         let running = switch.and_then(|switch| switch.migration);
@@ -45,15 +41,13 @@ impl LogView {
         Self {
             level: state.level(),
             owner,
-            delivery: state.settings().delivery_of(dpid),
+            delivery: state.delivery_of(dpid),
+            has_one_node: state.nodes().len() == 1,
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
             up: state.nodes().iter().filter(|(_, node)| node.is_up()).map(|(id, _)| *id).collect(),
-            connected: switch
-                .into_iter()
-                .flat_map(|switch| switch.connected.keys().copied())
-                .collect(),
+            is_alone: switch.is_none_or(|switch| switch.connected.keys().all(|node| *node == me)),
             probed: switch.is_some_and(|switch| switch.probed),
             last: state.migrations().last_key_value().map(|(&id, _)| id),
             running: running.and_then(|id| Some((id, record(id)?))),

@@ -66,7 +66,6 @@ mod proxy_arp;
 mod recent;
 mod sent;
 mod snooping;
-pub(crate) mod stats;
 mod switched;
 mod tags;
 pub mod trace;
@@ -82,6 +81,7 @@ use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
 use crate::packet::ip::Datagram;
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
+use crate::stats::{DropReason, Stats};
 use crate::{
     App, AppEvent, Context, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Station, TokenBucket,
     Vlans,
@@ -99,7 +99,6 @@ use plan::Pipeline;
 use probes::{HOLD_DOWN, Probes};
 use sent::SentFlows;
 use snooping::Snooping;
-use stats::{DropReason, Stats};
 use std::time::Duration;
 use tags::with_own_tag;
 use unicast::Egress;
@@ -342,17 +341,20 @@ impl App for Forwarding {
     fn has_probed(&self) -> bool {
         self.term.is_some_and(|term| term.has_settled(Duration::ZERO, self.now))
     }
+
+    fn stats(&self) -> Stats {
+        self.stats
+    }
+
+    fn has_installed(&self, setup: &Setup) -> bool {
+        self.pipeline.has_rules_of(setup)
+    }
 }
 
 impl Forwarding {
     /// Returns the counters of the whole session, across changes of ownership.
     pub fn stats(&self) -> Stats {
         self.stats
-    }
-
-    /// Returns whether the switch has confirmed the pipeline of this setup.
-    pub fn has_installed(&self, setup: &Setup) -> bool {
-        self.pipeline.has_rules_of(setup)
     }
 
     /// Does what is due once a second.
@@ -529,16 +531,15 @@ impl Forwarding {
         self.stats.forwarded += 1;
         let pair = pair(header, in_port, port, packet.buffer_id);
         let is_news = self.sent.insert(&pair, self.now, self.hosts.revision());
+        if is_news && retag.is_empty() {
+            out.answer(Answer::Flow(&pair));
+        } else if is_news {
+            let actions = retag.iter().cloned().chain([Action::output(port)]);
+            out.send(&Message::FlowMod(FlowMod::from(&pair).with_actions(actions)));
+        }
         // The flow-mod releases a buffered packet.
-        let waits = !is_news || packet.buffer_id == BufferId::NO_BUFFER;
-        if retag.is_empty() {
-            is_news.then(|| out.answer(Answer::Flow(&pair)));
-            waits.then(|| out.answer(Answer::Forward { packet, in_port, out_port: port }));
-        } else {
-            let actions = || retag.iter().cloned().chain([Action::output(port)]);
-            is_news
-                .then(|| out.send(&Message::FlowMod(FlowMod::from(&pair).with_actions(actions()))));
-            waits.then(|| out.send(&packet_out(packet, in_port, actions())));
+        if !is_news || packet.buffer_id == BufferId::NO_BUFFER {
+            send_packet(packet, in_port, retag, port, out);
         }
         Ok(())
     }
@@ -557,7 +558,7 @@ impl Forwarding {
         }
         let retag = self.retag(cx, header, port).ok_or(DropReason::OtherVlan)?;
         self.stats.forwarded += 1;
-        out.send(&packet_out(packet, in_port, retag.into_iter().chain([Action::output(port)])));
+        send_packet(packet, in_port, retag, port, out);
         Ok(())
     }
 
@@ -618,6 +619,21 @@ impl Term {
     fn has_settled(self, up_since: Duration, now: Duration) -> bool {
         self.probed.is_some_and(|probed| up_since <= probed)
             || self.since.max(up_since) + HOLD_DOWN <= now
+    }
+}
+
+#[inline]
+fn send_packet(
+    packet: &PacketIn,
+    in_port: PortNo,
+    retag: Vec<Action>,
+    out_port: PortNo,
+    out: &mut dyn Out,
+) {
+    if retag.is_empty() {
+        out.answer(Answer::Forward { packet, in_port, out_port });
+    } else {
+        out.send(&packet_out(packet, in_port, retag.into_iter().chain([Action::output(out_port)])));
     }
 }
 

@@ -6,11 +6,11 @@
 //! A link is reported only once both ends flood; otherwise the tree would lead into a port that drops everything. LLDP does not carry
 //! the sender's readiness, but both ends of a cable come up together, so the peer is ready [`HOLD_DOWN`] after its first frame.
 
-use super::stats::DropReason;
 use crate::discovery::broadcast::{BroadcastProbe, ECHO_REPLY, ECHO_REQUEST};
 use crate::discovery::keyring::{Reach, Rejection, Signed, WINDOW};
 use crate::discovery::lldp::{self, Lldp};
 use crate::discovery::neighbours::{Neighbours, NewLink};
+use crate::stats::DropReason;
 use crate::{AppEvent, Context, Link, Out, PortEntry};
 use bytes::Bytes;
 use openflow::{Action, Dpid, Message, PacketOut, PortNo};

@@ -57,12 +57,12 @@ impl PortVlans {
     }
 
     /// Returns whether it takes frames with any tag.
-    pub(crate) fn takes_all_tags(&self) -> bool {
+    pub fn takes_all_tags(&self) -> bool {
         self.tagged.is_empty() && self.mode.is_some_and(|mode| mode != VlanMode::Access)
     }
 
     /// Returns the tags that it takes by name.
-    pub(crate) fn tags(&self) -> impl Iterator<Item = u16> {
+    pub fn tags(&self) -> impl Iterator<Item = u16> {
         let is_native =
             matches!(self.mode, Some(VlanMode::NativeUntagged | VlanMode::NativeTagged));
         let listed = self.tagged.iter().copied().filter(|_| self.mode != Some(VlanMode::Access));
@@ -133,7 +133,7 @@ impl Vlans {
     }
 
     /// Returns the settings of a port, if it has any.
-    pub(crate) fn of(&self, port: PortNo) -> Option<&PortVlans> {
+    pub fn of(&self, port: PortNo) -> Option<&PortVlans> {
         self.ports.get(&port)
     }
 

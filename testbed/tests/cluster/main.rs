@@ -44,6 +44,7 @@ mod published;
 mod records;
 mod rest;
 mod restart;
+mod services;
 mod snapshot;
 mod storms;
 mod strangers;

@@ -1,7 +1,7 @@
 //! An application whose work can be counted: it answers each packet-in with one packet-out.
 
-use network::{App, Context, ImportError, Out, Station};
-use openflow::{Action, Message, PacketIn, PacketOut, PortNo, PortStatus};
+use network::{App, Context, ImportError, Out};
+use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
 
 /// Sends every packet back where it came from.
 #[derive(Clone, Copy, Debug)]
@@ -19,12 +19,6 @@ impl App for Answering {
         };
         out.send(&Message::PacketOut(answer));
     }
-
-    fn port_status(&mut self, _: &Context<'_>, _: &PortStatus, _: &mut dyn Out) {}
-
-    fn unplugged(&mut self, _: &Context<'_>, _: &[Station], _: &mut dyn Out) {}
-
-    fn tick(&mut self, _: &Context<'_>, _: &mut dyn Out) {}
 
     fn export(&self) -> Vec<u8> {
         vec![1]

@@ -7,7 +7,7 @@ use migration::delivery::Delivery;
 use migration::gate::Limit;
 use migration::ownership::{Command, Level, Op, Ownership, Setting};
 use migration::seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
-use network::{AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
+use network::{App, AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
 use openflow::{
@@ -28,7 +28,8 @@ pub fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
     let mut node = Node::new(version, delivery);
     let settings =
         Settings { held: Limit::default(), table: TableId(0), may_meter: false, has_guest: false };
-    let mut seat = Seat::new(&mut node, switch(version), Forwarding::new(0), settings);
+    let forwarding: Box<dyn App> = std::hint::black_box(Box::new(Forwarding::new(0)));
+    let mut seat = Seat::new(&mut node, switch(version), forwarding, settings);
     let flood = flood(version);
     for round in 0..WARM_UP + rounds {
         if round <= WARM_UP {
@@ -61,7 +62,7 @@ pub fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
 /// Rounds in which the seat claims the switch, probes its ports, and learns the hosts.
 const WARM_UP: u32 = 5;
 
-fn switch(version: Version) -> SwitchInfo {
+pub(crate) fn switch(version: Version) -> SwitchInfo {
     let port = |number| Port {
         port_no: PortNo(number),
         hw_addr: MacAddr([6, 0, 0, 0, 0, number as u8]),
@@ -106,7 +107,7 @@ fn flood(version: Version) -> Bytes {
     bytes.into()
 }
 
-/// A node that is alone in its cluster, and a switch that grants roles and returns checkpoints.
+/// A node whose standby is not connected, and a switch that grants roles and returns checkpoints.
 struct Node {
     version: Version,
     state: Ownership,
@@ -129,6 +130,7 @@ impl Node {
                 up: vec![(SWITCH, GenerationId(0)).into()],
                 down: Vec::new(),
             },
+            Op::Register { node: NodeId(2), boot: 1, addresses: Default::default() },
             Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() },
         ] {
             let reply = state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
@@ -147,7 +149,7 @@ impl Node {
     }
 
     /// Gives the seat what the switch has to say.
-    fn serve(&mut self, seat: &mut Seat<Forwarding>) {
+    fn serve(&mut self, seat: &mut Seat<Box<dyn App>>) {
         for message in std::mem::take(&mut self.replies) {
             let frame = Frame { version: self.version, xid: Xid(0), message };
             seat.handle_frame(self, &frame);

@@ -3,11 +3,13 @@
 //! - [`numbered`] is the traffic of a virtual switch, whose answers can be counted.
 //! - [`sim`] runs whole clusters in virtual time, with faults, from a seed.
 //! - [`model`] visits every state of small hand-overs.
+//! - [`crashes`] does the same for crashes of owners whose standbys keep copies.
 //! - [`flood`] is the path of a packet-in by itself.
 //! - [`seeded`] is chance that a seed replays.
 
 mod answering;
 mod compat;
+pub mod crashes;
 pub mod flood;
 mod keyless;
 pub mod model;

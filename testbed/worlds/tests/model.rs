@@ -2,11 +2,13 @@
 //!
 //! The numbers of states are pinned: a change of protocol, engine or model changes them, and is looked at.
 
+use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::gate::Order;
 use migration::ownership::{Level, Protocol, Rule as Choice};
 use migration::protocol::{Fact, Rule, Step, Table};
 use stateright::Model;
 use std::collections::HashMap;
+use worlds::crashes;
 use worlds::model::{Fault, FaultKind, Flaw, Found, Move, Scenario, World, check};
 
 /// Returns what breaks first: a property, and how many moves it takes.
@@ -397,4 +399,31 @@ fn only_what_takes_a_session_a_node_or_a_stream_is_a_failure() {
     for fault in FaultKind::ALL.iter().flat_map(|kind| kind.among(1)) {
         assert_eq!(!fault.is_failure(), harmless.contains(&fault), "{fault:?}");
     }
+}
+
+/// Each weaker delivery shows that the search finds what the stronger one prevents.
+fn assert_delivery(packets: u8, crashes: u8) {
+    for (delivery, loss, disorder) in
+        [(BestEffort, true, false), (AtLeastOnce, false, true), (ExactlyOnce, false, false)]
+    {
+        let (seen, states) = crashes::Scenario { delivery, packets, crashes }.check();
+        assert_eq!(
+            seen,
+            crashes::Seen { loss, disorder, gap: false, replay: !loss },
+            "{delivery}, {states} states"
+        );
+        eprintln!("{delivery}: {states} states");
+    }
+}
+
+#[test]
+fn copies_lose_nothing_in_a_crash_and_bundles_repeat_nothing() {
+    assert_delivery(1, 1);
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn the_same_holds_for_two_packet_ins_and_for_a_crash_during_the_replay() {
+    assert_delivery(2, 1);
+    assert_delivery(1, 2);
 }

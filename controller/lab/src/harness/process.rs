@@ -10,6 +10,11 @@ use std::{fmt, fs, io};
 pub struct Process(Pid);
 
 impl Process {
+    /// Returns its id.
+    pub fn id(self) -> i32 {
+        self.0.as_raw_nonzero().get()
+    }
+
     /// Returns the process with this id.
     pub fn new(id: u32) -> Option<Self> {
         Pid::from_raw(id.try_into().ok()?).map(Self)

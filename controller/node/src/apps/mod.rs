@@ -1,15 +1,18 @@
 //! Looks after users' applications: starts their programs, ends those that hang, and tells them what all switches share.
 
 mod program;
+pub mod services;
+pub mod view;
 
 use crate::alarms::Alarms;
+use crate::cluster::feed::Feed;
 use crate::config::Config;
 use crate::log_target;
 use crate::metrics::Metrics;
 use crate::registry::Registry;
 use baton_app::protocol::Input;
-use baton_app::{Host, Link, Shared};
-use consensus::Consensus;
+use baton_app::{Link, Shared};
+use consensus::{Consensus, StateChange};
 use migration::apps::chain::Presence;
 use migration::ownership::{AlarmKind, Subject};
 use program::Program;
@@ -21,6 +24,7 @@ use std::time::Duration;
 pub(crate) struct Supervisor {
     pub(crate) config: Config,
     pub(crate) consensus: Consensus,
+    pub(crate) feed: Feed,
     pub(crate) registry: Arc<Registry>,
     pub(crate) metrics: Metrics,
     pub(crate) alarms: Alarms,
@@ -47,17 +51,37 @@ const HOLD_FOR: Duration = Duration::from_secs(3);
 /// Time for which an event without effect raises the alarm.
 const ERROR_ALARM: Duration = Duration::from_secs(30);
 
-/// Runs for the life of the process. Only a node with applications runs it.
-pub(crate) async fn run(node: Supervisor) {
-    let watch = |app| Watch { program: Program::of(app, &node.config), ..Watch::default() };
-    let mut watches: Vec<Watch> = node.config.apps.chain.iter().map(watch).collect();
+/// Runs for the life of the process. It sleeps while there is no application, and no service has a section.
+pub(crate) async fn run(mut node: Supervisor) {
+    let program = |name: &str| {
+        node.config
+            .apps
+            .chain
+            .iter()
+            .find(|app| app.name == name)
+            .and_then(|app| Program::of(app, &node.config))
+    };
+    let mut watches: Vec<Watch> = node
+        .registry
+        .apps
+        .names()
+        .map(|name| Watch { program: program(name), ..Watch::default() })
+        .collect();
     let subject = Subject::Node(node.config.node);
     loop {
-        let troubles: Vec<String> = watches
+        node.feed.take();
+        let mut troubles: Vec<String> = watches
             .iter_mut()
             .enumerate()
             .filter_map(|(place, it)| it.round(&node, place))
             .collect();
+        let services =
+            node.consensus.read(|state| services::list(state, &node.registry.apps.extensions));
+        let failed = services
+            .iter()
+            .filter(|it| !it.error.is_empty() && node.consensus.leader().borrow().is_me);
+        troubles
+            .extend(failed.map(|it| format!("service {} is not in force: {}", it.name, it.error)));
         if troubles.is_empty() {
             node.alarms.clear(&subject, AlarmKind::AppFails);
         } else {
@@ -68,7 +92,14 @@ pub(crate) async fn run(node: Supervisor) {
             );
         }
         node.metrics.apps().show(&node.registry.apps.list(node.config.node).apps);
-        tokio::time::sleep(ROUND).await;
+        node.metrics.apps().show_services(&services);
+        let changed =
+            node.feed.next_that(|change| !matches!(change, StateChange::Applied(it) if !it.apps));
+        if node.registry.apps.is_on() || !services.is_empty() {
+            tokio::time::sleep(ROUND).await;
+        } else if changed.await.is_none() {
+            return;
+        }
     }
 }
 
@@ -76,6 +107,19 @@ impl Watch {
     /// Returns what is wrong with the application, if anything.
     fn round(&mut self, node: &Supervisor, place: usize) -> Option<String> {
         let slot = &node.registry.apps.slots[place];
+        let is_service = node.registry.apps.extensions.service(&slot.name).is_some();
+        if is_service && !node.consensus.read(|state| state.apps().contains_key(&slot.name)) {
+            let mut link = slot.link();
+            let before = std::mem::replace(&mut link.presence, Presence::Idle);
+            link.greeting =
+                link.greeting.or(matches!(before, Presence::Up { .. }).then_some(before));
+            drop(link);
+            if before != Presence::Idle {
+                node.registry.apps.follow_presence();
+                node.registry.nudge_all();
+            }
+            return None;
+        }
         let link = slot.link().clone();
         let ended = self
             .program
@@ -106,6 +150,7 @@ impl Watch {
                 .unwrap_or(current.presence);
             current.changes += u64::from(has_changed);
             drop(current);
+            node.registry.apps.follow_presence();
             node.registry.nudge_all();
         }
         let heard = slot.heard.load(Ordering::Relaxed);
@@ -127,11 +172,9 @@ impl Watch {
 
     /// Updates what all switches share; returns whether it has changed.
     fn follow_cluster(&mut self, node: &Supervisor, name: &str, wants_network: bool) -> bool {
-        let link =
-            |it: &network::Link| Link { from: (it.from, it.from_port), to: (it.to, it.to_port) };
         let (cluster, links) = node.consensus.read(|state| {
             let links: Vec<Link> =
-                state.links().iter().filter(|_| wants_network).map(link).collect();
+                state.links().iter().filter(|_| wants_network).map(view::link).collect();
             (state.apps().get(name).cloned().unwrap_or_default(), links)
         });
         let directory = wants_network.then(|| node.registry.hosts.directory());
@@ -141,16 +184,7 @@ impl Watch {
         {
             return false;
         }
-        let hosts = directory.iter().flat_map(|directory| {
-            directory.iter().map(|it| Host {
-                mac: it.station.address,
-                vlan: it.station.vlan,
-                at: (it.dpid, it.port),
-                addresses: directory.addresses_of(it).collect(),
-            })
-        });
-        let mut hosts: Vec<Host> = hosts.collect();
-        hosts.sort_by_key(|host| (host.vlan, host.mac));
+        let hosts = directory.as_deref().map(view::hosts).unwrap_or_default();
         let shared = Arc::new(Shared { cluster, links, hosts });
         std::mem::replace(&mut self.shared, Arc::clone(&shared)) != shared
     }

@@ -1,14 +1,17 @@
 //! Queries to other nodes, over their peer ports.
 
 use crate::cluster::joining::dial;
+use crate::registry::own_states;
 use crate::registry::{Registry, own_loads};
 use crate::transport::security::Security;
 use baton_proto::admin::ListLoadsReply;
 use baton_proto::peer::LoadsRequest;
 use baton_proto::peer::peer_client::PeerClient;
+use baton_proto::peer::{DeclaredStates, SessionRequest};
 use consensus::Consensus;
 use migration::NodeId;
 use migration::ownership::Ownership;
+use openflow::Dpid;
 use std::future::ready;
 use std::time::Duration;
 use tonic::transport::Channel;
@@ -99,3 +102,24 @@ pub async fn loads(
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1_200);
 /// Bytes of an answer: above the largest reply of a switch that a session accepts.
 const MAX_ANSWER: usize = 320 << 20;
+
+/// Asks the owner of a switch for the state of each declared object.
+pub async fn declared_states(
+    me: NodeId,
+    security: &Security,
+    registry: &Registry,
+    dpid: Dpid,
+    owner: Option<(NodeId, String)>,
+) -> Option<DeclaredStates> {
+    match owner? {
+        (owner, _) if owner == me => own_states(registry, dpid).await.ok(),
+        owner => {
+            let mut peer = connect(security, &owner, STATES_TIMEOUT).await.ok()?;
+            let reply = peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await;
+            Some(reply.ok()?.into_inner())
+        }
+    }
+}
+
+/// Time that the owner of a switch has to report the states of its objects.
+const STATES_TIMEOUT: Duration = Duration::from_secs(10);

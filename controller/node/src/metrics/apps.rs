@@ -1,12 +1,14 @@
 //! Users' applications.
 
-use baton_proto::admin::App;
+use baton_proto::admin::{App, Service};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, PoisonError};
 
 #[derive(Debug, Default)]
 pub(crate) struct Apps {
@@ -14,6 +16,11 @@ pub(crate) struct Apps {
     events: Family<ByApp, Counter>,
     errors: Family<ByApp, Counter>,
     busy: Family<ByApp, Counter<f64, AtomicU64>>,
+    in_force: Family<ByApp, Gauge>,
+    objects: Family<ByApp, Gauge>,
+    notes: Family<ByApp, Gauge>,
+    /// The services that have series.
+    services: Mutex<BTreeSet<String>>,
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
@@ -41,7 +48,35 @@ impl Apps {
             Unit::Seconds,
             all.busy.clone(),
         );
+        registry.register(
+            "app_in_force",
+            "Whether the switches have the plan of a service",
+            all.in_force.clone(),
+        );
+        registry.register("app_objects", "Flows and groups of a service", all.objects.clone());
+        registry.register(
+            "app_notes",
+            "Things that a service lacks, such as backends that are down",
+            all.notes.clone(),
+        );
         all
+    }
+
+    pub(crate) fn show_services(&self, services: &[Service]) {
+        let mut shown = self.services.lock().unwrap_or_else(PoisonError::into_inner);
+        for app in shown.extract_if(.., |name| services.iter().all(|it| it.name != *name)) {
+            let label = ByApp { app };
+            for family in [&self.up, &self.in_force, &self.objects, &self.notes] {
+                family.remove(&label);
+            }
+        }
+        for service in services {
+            shown.insert(service.name.clone());
+            let label = ByApp { app: service.name.clone() };
+            self.in_force.get_or_create(&label).set(service.is_in_force.into());
+            self.objects.get_or_create(&label).set(service.objects as i64);
+            self.notes.get_or_create(&label).set(service.notes.len() as i64);
+        }
     }
 
     pub(crate) fn show(&self, apps: &[App]) {

@@ -159,6 +159,15 @@ fn used() -> Metrics {
         ..Default::default()
     };
     metrics.apps().show(&[app.clone(), app]);
+    for name in ["gone", "chains"] {
+        let service = baton_proto::admin::Service {
+            name: name.to_owned(),
+            is_in_force: true,
+            objects: 9,
+            ..Default::default()
+        };
+        metrics.apps().show_services(&[service]);
+    }
     metrics.certificates([("gone".to_owned(), 1)]);
     metrics.certificates([("node CA".to_owned(), 90), ("node-1".to_owned(), -5)]);
     metrics

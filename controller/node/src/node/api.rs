@@ -22,6 +22,11 @@ pub trait Api: Send + Sync {
     /// Receives each applied entry, in the order of the log. It runs on the log's thread, and must not block.
     fn observe(&self, state: &Ownership, change: &StateChange, revision: Revision);
 
+    /// Returns what the program adds to the node.
+    fn extensions(&self) -> crate::registry::Extensions {
+        Default::default()
+    }
+
     /// Serves the admin port until `stop` resolves.
     fn serve_admin(
         &self,

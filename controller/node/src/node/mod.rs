@@ -149,7 +149,8 @@ async fn serve(
     let metrics = Metrics::of(config.node, &config.data_dir);
     let audit = Audit::new(config.node, metrics.clone());
     let alarms = Alarms::new(metrics.clone());
-    let registry = Arc::new(Registry::with(config.guest.address, Apps::new(&config.apps)));
+    let registry =
+        Arc::new(Registry::with(config.guest.address, Apps::new(&config, api.extensions())));
     let warm_up = config.guest.address.map(|_| config.guest.patience.warm_up);
     let monitor = Monitor::new(warm_up.unwrap_or_default());
     let (observer, feed) =
@@ -264,15 +265,15 @@ async fn serve(
         let registry = Arc::clone(&registry);
         tokio::spawn(guest::run(id, address, registry, metrics.clone(), alarms.clone()));
     }
-    if !config.apps.chain.is_empty() {
-        tokio::spawn(crate::apps::run(crate::apps::Supervisor {
-            config: config.clone(),
-            consensus: consensus.clone(),
-            registry: Arc::clone(&registry),
-            metrics: metrics.clone(),
-            alarms: alarms.clone(),
-        }));
-    }
+    tokio::spawn(crate::apps::run(crate::apps::Supervisor {
+        config: config.clone(),
+        consensus: consensus.clone(),
+        feed: log.feed.clone(),
+        registry: Arc::clone(&registry),
+        metrics: metrics.clone(),
+        alarms: alarms.clone(),
+    }));
+    crate::apps::services::start(&member, &registry, &config.flow_tables);
     if let Some(settings) = config.backup.clone() {
         tokio::spawn(backup::run(id, settings, consensus.clone(), alarms.clone()));
     }

@@ -2,7 +2,9 @@
 
 use super::{Command, Registry};
 use crate::config;
+use baton_app::direct::{App, Forwarding};
 use baton_app::protocol::{Input, Reply};
+use baton_app::service::Service;
 use baton_app::{Manifest, State, limits};
 use baton_proto::admin as proto;
 use migration::NodeId;
@@ -10,7 +12,7 @@ use migration::apps::chain::Presence;
 use migration::apps::replica::Replica;
 use openflow::Dpid;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -23,6 +25,41 @@ pub struct Apps {
     pub(crate) slots: Vec<Slot>,
     /// The state that ended sessions have left.
     left: Mutex<BTreeMap<Dpid, Replica>>,
+    /// What the program adds to the node.
+    pub extensions: Extensions,
+    /// Whether any application is not idle. Sessions have no chain otherwise.
+    is_on: AtomicBool,
+}
+
+/// What a program adds to its nodes, besides the applications of their chains.
+#[derive(Clone, Default)]
+pub struct Extensions {
+    /// Services, by name.
+    pub services: Vec<(String, Arc<dyn Service>)>,
+    /// Makes what answers a switch in place of Baton's forwarding, which it is given.
+    pub forwarding: Option<Arc<Replacement>>,
+}
+
+type Replacement = dyn Fn(Forwarding) -> Box<dyn App> + Send + Sync;
+
+impl Extensions {
+    /// Returns the service of this name.
+    pub fn service(&self, name: &str) -> Option<&Arc<dyn Service>> {
+        self.services.iter().find(|(known, _)| known == name).map(|(_, service)| service)
+    }
+
+    pub(crate) fn forwarding(&self, built_in: Forwarding) -> Box<dyn App> {
+        match &self.forwarding {
+            Some(replace) => replace(built_in),
+            None => Box::new(built_in),
+        }
+    }
+}
+
+impl std::fmt::Debug for Extensions {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.services.iter().map(|(name, _)| name)).finish()
+    }
 }
 
 /// One application.
@@ -75,11 +112,17 @@ const MAX_LEFT: usize = 16_384;
 const SHOWN: (usize, usize) = (1_000, 1_000);
 
 impl Apps {
-    pub(crate) fn new(config: &config::Apps) -> Self {
-        let slot = |app: &config::App| Slot {
-            name: app.name.clone(),
+    /// The handlers of services come first: they consume only the packets that their own flows have sent.
+    pub(crate) fn new(config: &config::Config, extensions: Extensions) -> Self {
+        let services = extensions
+            .services
+            .iter()
+            .filter(|(_, it)| config.guest.address.is_none() && it.handlers().is_some());
+        let chain = config.apps.chain.iter().map(|app| (&app.name, Presence::Away));
+        let slot = |(name, presence): (&String, Presence)| Slot {
+            name: name.clone(),
             link: Mutex::new(Link {
-                presence: Presence::Away,
+                presence,
                 inputs: None,
                 changes: 0,
                 why: "it has not connected yet".to_owned(),
@@ -92,7 +135,26 @@ impl Apps {
             errors: AtomicU64::new(0),
             last_error: Mutex::default(),
         };
-        Self { slots: config.chain.iter().map(slot).collect(), left: Mutex::default() }
+        let slots =
+            services.map(|(name, _)| (name, Presence::Idle)).chain(chain).map(slot).collect();
+        Self {
+            slots,
+            left: Mutex::default(),
+            extensions,
+            is_on: (!config.apps.chain.is_empty()).into(),
+        }
+    }
+
+    pub(crate) fn is_on(&self) -> bool {
+        self.is_on.load(Ordering::Relaxed)
+    }
+
+    /// Takes in that the presence of a service may have changed.
+    pub(crate) fn follow_presence(&self) {
+        self.is_on.store(
+            self.slots.iter().any(|slot| slot.link().presence != Presence::Idle),
+            Ordering::Relaxed,
+        );
     }
 
     /// Returns the names of the applications.
@@ -108,12 +170,13 @@ impl Apps {
                 Presence::Up { manifest, .. } => ("up", manifest.version),
                 Presence::Away => ("away", 0),
                 Presence::Out => ("out", 0),
+                Presence::Idle => return None,
             };
             let [events, busy_us, errors] =
                 [&slot.events, &slot.busy_us, &slot.errors].map(|it| it.load(Ordering::Relaxed));
             let (node, name, state, last_error) =
                 (node.0, slot.name.clone(), state.to_owned(), lock(&slot.last_error).clone());
-            proto::App {
+            Some(proto::App {
                 node,
                 name,
                 state,
@@ -123,9 +186,12 @@ impl Apps {
                 busy_ms: busy_us / 1_000,
                 errors,
                 last_error,
-            }
+            })
         };
-        proto::ListAppsReply { apps: self.slots.iter().map(app).collect(), ..Default::default() }
+        proto::ListAppsReply {
+            apps: self.slots.iter().filter_map(app).collect(),
+            ..Default::default()
+        }
     }
 
     pub(crate) fn keep(&self, dpid: Dpid, state: Replica) {
@@ -161,7 +227,8 @@ impl Registry {
         manifest: Manifest,
     ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
         let Some(place) = self.apps.names().position(|known| known == name) else {
-            let known = self.apps.names().collect::<Vec<_>>().join(", ");
+            let is_users = |name: &&str| self.apps.extensions.service(name).is_none();
+            let known = self.apps.names().filter(is_users).collect::<Vec<_>>().join(", ");
             return Err(Status::not_found(format!(
                 "this node's applications are [{known}]; start it with --app {name:?}"
             )));

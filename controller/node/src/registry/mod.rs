@@ -11,7 +11,7 @@ mod report;
 mod unplugged;
 mod usage;
 
-pub use apps::{Apps, Attachment};
+pub use apps::{Apps, Attachment, Extensions};
 pub(crate) use apps::{Link, Replies};
 pub(crate) use busy::NodeLoad;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
@@ -110,7 +110,7 @@ pub(crate) enum Command {
     /// A second connection claims the same switch: see whether this one is still alive.
     Probe,
     /// Report the status of the switch's declared objects.
-    Declared(oneshot::Sender<Vec<Status>>),
+    Declared(oneshot::Sender<(u64, Vec<Status>)>),
     /// Send a multipart request to the switch.
     Query(Box<Query>),
     /// Delete flows.
@@ -168,6 +168,11 @@ impl Registry {
     /// Returns a snapshot of the session with `dpid`.
     pub fn session(&self, dpid: Dpid) -> Option<SessionView> {
         self.lock().get(&dpid).map(|session| session.shared.view(dpid))
+    }
+
+    /// Returns a switch's version, and whether it is Open vSwitch, if this node has a session with it.
+    pub(crate) fn make_of(&self, dpid: Dpid) -> Option<(Version, bool)> {
+        self.lock().get(&dpid).map(|it| (it.shared.version, it.shared.status().is_open_vswitch))
     }
 
     /// Returns the names of a switch's ports, if this node has a session with it.

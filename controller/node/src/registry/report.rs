@@ -27,14 +27,14 @@ pub async fn own_states(registry: &Registry, dpid: Dpid) -> Result<DeclaredState
     let (reply_to, receiver) = oneshot::channel();
     let busy = || Status::unavailable("the session with the switch does not answer");
     registry.post(dpid, Command::Declared(reply_to)).map_err(|_| busy())?;
-    let states =
+    let (revision, states) =
         timeout(REPLY_TIMEOUT, receiver).await.ok().and_then(Result::ok).ok_or_else(busy)?;
     let state = |status: declared::Status| {
         let (state, error) = describe_state(&status.state);
         let (kind, name) = (status.kind.name().to_owned(), status.name.to_string());
         DeclaredState { kind, name, state: state.to_owned(), error }
     };
-    Ok(DeclaredStates { states: states.into_iter().map(state).collect() })
+    Ok(DeclaredStates { states: states.into_iter().map(state).collect(), revision })
 }
 
 /// Returns the name of a state, and the switch's error if it refuses the object.

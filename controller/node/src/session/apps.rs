@@ -8,7 +8,7 @@ use baton_app::protocol::{Event, Input};
 use migration::apps::chain::Presence;
 use migration::ownership::{AlarmKind, Subject};
 use migration::seat::{Obstacle, Seat};
-use network::Forwarding;
+use network::App;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -46,22 +46,46 @@ impl AppLinks {
 }
 
 impl Driver<'_> {
-    pub(super) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
+    pub(super) fn start_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
         let apps = &self.io.node.registry.apps;
-        if apps.slots.is_empty() {
-            return;
+        self.state.apps.obstacle = *self.state.shared.app_obstacle();
+        if apps.is_on() || self.state.apps.obstacle.is_some() {
+            let state = apps.take(self.state.dpid);
+            let names = self.link_apps();
+            seat.start_apps(self, names, state);
         }
+    }
+
+    /// Returns the names of the applications, and keeps a way to each.
+    fn link_apps(&mut self) -> Vec<String> {
+        let apps = &self.io.node.registry.apps;
         self.state.apps.links =
             apps.slots.iter().map(|slot| (slot.link().clone(), Vec::new())).collect();
-        let (names, state) =
-            (apps.names().map(str::to_owned).collect(), apps.take(self.state.dpid));
-        self.state.apps.obstacle = *self.state.shared.app_obstacle();
-        seat.start_apps(self, names, state);
+        apps.names().map(str::to_owned).collect()
+    }
+
+    /// Gives the seat a chain when the first service is turned on, and takes it away after the last.
+    pub(super) fn follow_services(&mut self, seat: &mut Seat<Box<dyn App>>) {
+        let is_on = self.io.node.registry.apps.is_on();
+        if is_on != self.state.apps.is_empty() || !seat.may_change_apps() {
+            return;
+        }
+        if is_on {
+            let names = self.link_apps();
+            seat.add_apps(self, names);
+            self.follow_apps(seat);
+        } else {
+            seat.remove_apps(self);
+            self.advance_apps(seat);
+            self.state.apps.links.clear();
+        }
     }
 
     /// Tells the seat how the applications serve now.
-    pub(super) fn follow_apps(&mut self, seat: &mut Seat<Forwarding>) {
-        for (app, slot) in self.io.node.registry.apps.slots.iter().enumerate() {
+    pub(super) fn follow_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
+        for (app, slot) in
+            self.io.node.registry.apps.slots.iter().enumerate().take(self.state.apps.links.len())
+        {
             let mut link = slot.link().clone();
             seat.follow_app(app, link.presence);
             if link.changes != self.state.apps.links[app].0.changes {
@@ -75,7 +99,7 @@ impl Driver<'_> {
 
     pub(super) fn take_replies(
         &mut self,
-        seat: &mut Seat<Forwarding>,
+        seat: &mut Seat<Box<dyn App>>,
         Replies { app, replies, busy }: Replies,
     ) {
         self.io.node.load.add(busy);
@@ -85,7 +109,7 @@ impl Driver<'_> {
     }
 
     /// Lets the seat go on, and sends its questions. It follows every call of the seat.
-    pub(super) fn advance_apps(&mut self, seat: &mut Seat<Forwarding>) {
+    pub(super) fn advance_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
         seat.advance_apps(self);
         self.state.apps.send();
         let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
@@ -98,7 +122,7 @@ impl Driver<'_> {
     }
 
     /// Ends the connection of an application that leaves one event unanswered.
-    pub(super) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
+    pub(super) fn tick_apps(&mut self, seat: &Seat<Box<dyn App>>) {
         self.report_obstacle();
         let (apps, node) = (&mut self.state.apps, &self.io.node);
         let ticks = apps
@@ -115,7 +139,7 @@ impl Driver<'_> {
     }
 
     /// Keeps the state for the switch's next session.
-    pub(super) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
+    pub(super) fn leave_apps(&mut self, seat: &Seat<Box<dyn App>>) {
         self.state.apps.send();
         if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
             self.io.node.registry.apps.keep(self.state.dpid, state.clone());

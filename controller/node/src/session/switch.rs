@@ -10,8 +10,8 @@ use crate::guest::Link;
 use crate::registry::{Ceiling, Query, Replies, SharedState, Smoother, Usage};
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
-use network::Forwarding;
 use network::declared::{PortNames, Status};
+use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
 use openflow::{Dpid, FlowMod, Frame, Message};
@@ -21,7 +21,7 @@ use std::sync::atomic::Ordering;
 
 /// One switch, as this node's session with it sees it.
 pub(crate) struct Switch {
-    seat: Seat<Forwarding>,
+    seat: Seat<Box<dyn App>>,
     state: DriverState,
     queries: Queries,
     guest: Option<Box<GuestSession>>,
@@ -42,6 +42,7 @@ impl Switch {
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid));
         let app = if config.answer_arp { app } else { app.without_answers() };
+        let app = io.node.registry.apps.extensions.forwarding(app);
         *shared.port_names() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
         let queries = Queries::new(info.version);
@@ -58,6 +59,7 @@ impl Switch {
     /// Applies the current state of the log.
     pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
         let mut driver = Driver { io, state: &mut self.state };
+        driver.follow_services(&mut self.seat);
         driver.follow_apps(&mut self.seat);
         self.seat.follow_log(&mut driver);
         self.advance_apps(io);
@@ -132,6 +134,7 @@ impl Switch {
     }
 
     fn advance_apps(&mut self, io: &mut SwitchIo) {
+        Driver { io, state: &mut self.state }.follow_services(&mut self.seat);
         if !self.state.apps.is_empty() {
             Driver { io, state: &mut self.state }.advance_apps(&mut self.seat);
             self.publish_packet_ins();
@@ -200,12 +203,12 @@ impl Switch {
         self.seat.delete_flows(&mut Driver { io, state: &mut self.state }, flows)
     }
 
-    /// Returns the status of each declared object.
-    pub(crate) fn declared_states(&self) -> Vec<Status> {
+    /// Returns the revision of the declarations, and the status of each object.
+    pub(crate) fn declared_states(&self) -> (u64, Vec<Status>) {
         let (mut states, setup) =
             (self.seat.declared_states(), &self.seat.declared().target().setup);
         setup::add_rule_state(&mut states, setup, self.seat.app().has_installed(setup));
-        states
+        (self.seat.declared().target().revision, states)
     }
 
     /// Ends the session: nothing is known of the switch any more.

@@ -14,13 +14,12 @@ pub type Factory = Arc<dyn Fn() -> Box<dyn Application> + Send + Sync>;
 /// Starts the thread of an application. If the node ends its connection because it hung, a new copy connects once the handler returns.
 pub(crate) fn start(
     name: String,
-    factory: Factory,
+    factory: impl Fn() -> Option<Box<dyn Application>> + Send + 'static,
     registry: Arc<Registry>,
 ) -> std::io::Result<()> {
     let thread = std::thread::Builder::new().name(format!("app-{name}"));
     let run = move || {
-        loop {
-            let app = factory();
+        while let Some(app) = factory() {
             let (attachment, mut batches) = match registry.attach(&name, app.manifest()) {
                 Ok(attached) => attached,
                 Err(status) => {

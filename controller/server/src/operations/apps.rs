@@ -2,18 +2,19 @@
 
 use super::request::Attributed;
 use super::{Operations, parse};
-use baton_app::Item;
 use baton_app::limits::MAX_CLUSTER_STATE;
+use baton_app::{Item, SECTION};
+use baton_node::apps::{services, view};
+use baton_node::cluster::proposal;
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, Subject};
 use openflow::Dpid;
 use std::future::ready;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 use tonic::Status;
-
-/// The key that holds an application's section of the `apply` file.
-const CONFIG: &str = "config";
 
 impl Operations {
     /// Returns the applications of every node that is up and answers.
@@ -26,7 +27,7 @@ impl Operations {
             let configs = state
                 .apps()
                 .iter()
-                .filter_map(|(name, map)| Some((name.clone(), map.get(CONFIG)?.value.clone())));
+                .filter_map(|(name, map)| Some((name.clone(), map.get(SECTION)?.value.clone())));
             (up.filter_map(|(id, _)| peer_of(state, *id)).collect(), configs.collect())
         });
         let own = || ready(Ok(node.registry.apps.list(node.id)));
@@ -37,7 +38,9 @@ impl Operations {
             .filter_map(|(_, answer)| answer.ok())
             .flat_map(|it| it.apps)
             .collect();
-        Ok(proto::ListAppsReply { apps, configs })
+        let services =
+            node.consensus.read(|state| services::list(state, &node.registry.apps.extensions));
+        Ok(proto::ListAppsReply { apps, configs, services })
     }
 
     /// Returns an application's state of the cluster, or that of a switch as its owner has it.
@@ -66,7 +69,11 @@ impl Operations {
                     .1?
             }
         };
-        if state.keys == 0 && self.list_apps().await?.apps.iter().all(|it| it.name != *app) {
+        let is_service = node.registry.apps.extensions.service(app).is_some();
+        if state.keys == 0
+            && !is_service
+            && self.list_apps().await?.apps.iter().all(|it| it.name != *app)
+        {
             return Err(Status::not_found(format!(
                 "no node runs an application {app:?}; next: baton app list"
             )));
@@ -94,8 +101,17 @@ impl Operations {
                 state.check_level(&op).and_then(|()| state.check_app_write(&write))
             })
             .await?;
+            self.check_service(&write).await?;
             if !dry_run {
-                self.propose(requester, op).await?;
+                let upload = RandomState::new().hash_one(self.node.id);
+                for op in Op::set_app(write.clone(), upload, requester.reason.clone()) {
+                    match op {
+                        Op::Stage(_) => {
+                            proposal::propose(&self.node.consensus, Default::default(), op).await?
+                        }
+                        op => self.propose(requester.clone(), op).await?,
+                    };
+                }
                 self.catch_up_if(true).await?;
             }
             let mut state = self.cluster_state(&write.app);
@@ -103,6 +119,49 @@ impl Operations {
             Ok(state)
         };
         self.audited(&call, run).await
+    }
+
+    /// Refuses a section that its service cannot plan, or that a connected switch cannot carry out.
+    async fn check_service(
+        &self,
+        AppWrite { app, key, value, .. }: &AppWrite,
+    ) -> Result<(), Status> {
+        let node = &self.node;
+        let apps = &node.registry.apps;
+        let Some(service) = apps.extensions.service(app) else {
+            // An application may get its section before it runs, so only a near miss is a mistake.
+            let is_new = value.is_some() && apps.names().all(|name| name != app);
+            let meant =
+                apps.extensions.services.iter().find(|(name, _)| {
+                    is_new && strsim::osa_distance(name, &app.to_lowercase()) <= 1
+                });
+            return meant.map_or(Ok(()), |(name, _)| {
+                Err(Status::invalid_argument(format!(
+                    "there is no application {app}; did you mean the service {name}?"
+                )))
+            });
+        };
+        if key != SECTION {
+            return Err(Status::invalid_argument(format!(
+                "{app} is a service, and keeps its state by itself; next: edit its section, and apply it"
+            )));
+        }
+        if value.is_none() {
+            return Ok(());
+        }
+        self.catch_up().await?;
+        let (network, unfit, items) = node.consensus.read(|state| {
+            let (network, mut unfit) = view::network(state, &node.registry, &node.flow_tables);
+            unfit.retain(|dpid, _| {
+                state.switches().get(dpid).is_some_and(|it| !it.connected.is_empty())
+            });
+            (network, unfit, state.apps().get(app).cloned().unwrap_or_default())
+        });
+        if let Some(why) = unfit.into_values().next() {
+            return Err(Status::failed_precondition(why));
+        }
+        let planned = services::plan(Arc::clone(service), network, &items, value.clone()).await;
+        planned.map(drop).map_err(Status::invalid_argument)
     }
 
     /// Refuses to move a switch to a node whose application cannot take it. The log would only say that the node has no session.

@@ -6,16 +6,13 @@ use super::{Operations, batches, clip, parse};
 use crate::Node;
 use crate::convert::declared_of;
 use baton_node::cluster::proposal::Requester;
-use baton_node::cluster::query::{connect, peer_of};
-use baton_node::registry::own_states;
+use baton_node::cluster::query::{declared_states, peer_of};
 use baton_proto::admin as proto;
-use baton_proto::peer::SessionRequest;
 use migration::NodeId;
 use migration::ownership::{Declarations, Done, ObjectKind, Op};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -27,8 +24,6 @@ pub(crate) type Objects = ReceiverStream<Result<proto::ListDeclaredReply, Status
 const MAX_IN_REPLY: usize = 1_000;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 4;
-/// Time that the owner of a switch has to report the states of its objects.
-const STATES_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Operations {
     /// Declares or withdraws flows, groups and meters of a switch.
@@ -165,16 +160,7 @@ pub(super) type States = BTreeMap<(String, String), (String, String)>;
 
 /// Asks the owner of a switch for the state of each object.
 pub(super) async fn states(node: &Node, dpid: Dpid, owner: Option<(NodeId, String)>) -> States {
-    let answer = async {
-        match owner? {
-            (owner, _) if owner == node.id => own_states(&node.registry, dpid).await.ok(),
-            owner => {
-                let mut peer = connect(&node.security, &owner, STATES_TIMEOUT).await.ok()?;
-                let reply = peer.show_declared(SessionRequest { dpid: dpid.to_string() }).await;
-                Some(reply.ok()?.into_inner())
-            }
-        }
-    };
+    let answer = declared_states(node.id, &node.security, &node.registry, dpid, owner);
     // The API reports an object without a state as such.
     let states = answer.await.into_iter().flat_map(|reply| reply.states);
     states.map(|it| ((it.kind, it.name), (it.state, it.error))).collect()

@@ -82,8 +82,9 @@ struct RawFile {
     expect: Option<Vec<Rule>>,
     connections: Option<Vec<ConnectionChange>>,
     placement: Option<Placement>,
+    /// Unlike a map of JSON, this refuses a repeated key at any depth.
     #[serde(default, deserialize_with = "present")]
-    apps: Option<BTreeMap<String, serde_json::Value>>,
+    apps: Option<Mapping>,
 }
 
 /// The section `switches`. A plain map would drop the objects of a switch that is listed twice.
@@ -260,10 +261,11 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
     if switches.is_empty()
         && written.connections.is_none()
         && written.placement.is_none()
+        && written.apps.is_none()
         && !has_policy
     {
         return Err(
-            "it declares nothing; expected switches, gateways, expect, connections or placement"
+            "it declares nothing; expected switches, gateways, expect, connections, placement or apps"
                 .to_owned(),
         );
     }
@@ -310,7 +312,11 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         replaces,
         connections: written.connections.map(connections).transpose()?,
         placement: written.placement,
-        apps: written.apps,
+        apps: written
+            .apps
+            .map(|apps| serde_json::to_value(apps).and_then(serde_json::from_value))
+            .transpose()
+            .map_err(|error| format!("apps: {error}"))?,
     })
 }
 

@@ -21,6 +21,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "connect",
             "connection",
             "app",
+            "schedule",
         ],
     ),
     ("Cluster administration", &["cluster", "node", "upgrade", "snapshot", "pki", "audit"]),

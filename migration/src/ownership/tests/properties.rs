@@ -199,6 +199,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Protect(_)
         | Op::Set { .. }
         | Op::SetApp { .. }
+        | Op::SetLargeApp { .. }
         | Op::NodesDownAvoiding { .. }
         | Op::Stage(_)
         | Op::SetPolicy { .. }

@@ -6,6 +6,7 @@
 //!
 //! The first rule that matches a packet decides.
 
+mod frame;
 mod names;
 pub(crate) mod parse;
 pub(crate) mod search;

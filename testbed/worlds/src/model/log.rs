@@ -1,10 +1,11 @@
 //! The log: the real [`Ownership`], and what each node can read of it.
 
 use super::scenario::Scenario;
+use migration::delivery::Delivery;
 use migration::engine::Standing;
 use migration::ownership::{Command, Migration, Ownership, State};
 use migration::ownership::{
-    Done, Level, MigrationId, MoveRequest, NodeId, Op, Protocol, Rule, Token,
+    Done, Level, MigrationId, MoveRequest, NodeId, Op, Protocol, Rule, Setting, Token,
 };
 use migration::report::Report;
 use openflow::{Dpid, GenerationId};
@@ -61,6 +62,11 @@ impl Log {
         let mut past = Past(Ownership::default());
         if level > Level::FIRST {
             past.apply(Op::Raise(level));
+        }
+        if level >= Level::THIRD {
+            // Copies have a model of their own.
+            let changes = vec![Setting::Delivery(Delivery::BestEffort)];
+            past.apply(Op::Set { changes, reason: String::new() });
         }
         let exchange = protocol.table().exchange;
         let nodes: Vec<NodeId> = (0..=candidates).map(node_id).collect();

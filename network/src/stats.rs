@@ -26,7 +26,7 @@ impl Stats {
         self.dropped[reason as usize]
     }
 
-    pub(super) fn drop(&mut self, reason: DropReason) {
+    pub(crate) fn drop(&mut self, reason: DropReason) {
         self.dropped[reason as usize] += 1;
     }
 }

@@ -1,0 +1,76 @@
+//! The VLAN ids that chains take. Each step has two: an even one for requests, and the next for replies.
+
+use baton_app::Outcome;
+use baton_app::service::{Network, Plan, digest};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The steps that have tags, by a digest of their meaning.
+#[derive(Debug, Default, Deserialize, Serialize)]
+pub(crate) struct Tags {
+    /// The pair that was given last. Pairs are given in turn, so a frame on its way never meets a new meaning.
+    last: u16,
+    pairs: BTreeMap<String, u16>,
+    #[serde(skip)]
+    before: BTreeMap<String, u16>,
+}
+
+const FIRST: u16 = 3_072;
+const PAIRS: u16 = 511;
+/// The VLAN of the middleboxes' ports.
+pub(crate) const ISOLATED: u16 = 4_094;
+/// The match of all these ids.
+pub(crate) const TAGGED: &str = "vlan_tci=0x1c00/0x1c00";
+const KEY: &str = "tags";
+
+impl Tags {
+    pub(crate) fn of(plan: &Plan) -> Outcome<Self> {
+        let Self { last, pairs, .. } = plan.get(KEY)?.unwrap_or_default();
+        Ok(Self { last, pairs: BTreeMap::new(), before: pairs })
+    }
+
+    /// Returns the tag of a step's requests.
+    pub(crate) fn take(&mut self, meaning: &str) -> Outcome<u16> {
+        let key = format!("{:x}", digest(meaning));
+        let pair = match self.pairs.get(&key).or(self.before.get(&key)) {
+            Some(pair) => *pair,
+            None => {
+                let is_free = |pair: &u16| {
+                    self.pairs.values().chain(self.before.values()).all(|taken| taken != pair)
+                };
+                let free = (1..=PAIRS).map(|ahead| (self.last + ahead) % PAIRS).find(is_free);
+                self.last = free.ok_or(format!("the old and the new chains have more than {PAIRS} steps in all VLANs; change fewer at once"))?;
+                self.last
+            }
+        };
+        self.pairs.insert(key, pair);
+        Ok(FIRST + 2 * pair)
+    }
+
+    pub(crate) fn store(&self, plan: &mut Plan) -> Outcome {
+        plan.state.remove(KEY);
+        if self.pairs.is_empty() { Ok(()) } else { plan.set(KEY, self) }
+    }
+}
+
+/// Returns the VLANs that ports name or hosts are in, with 0 for frames without one.
+pub(crate) fn vlans_in_use(network: &Network) -> Outcome<BTreeSet<u16>> {
+    let named: BTreeSet<u16> = network
+        .switches
+        .values()
+        .flat_map(|view| view.named_vlans())
+        .filter(|vlan| *vlan != ISOLATED)
+        .collect();
+    if let Some(vlan) = named.range(FIRST..).next() {
+        return Err(
+            format!("a port is in VLAN {vlan}, and chains need the ids from {FIRST} on").into()
+        );
+    }
+    // A host on a port without settings can invent VLANs, and must not use up the tags.
+    let seen: BTreeSet<u16> =
+        network.hosts.iter().map(|host| host.vlan).filter(|vlan| *vlan < FIRST).collect();
+    Ok(named.into_iter().chain(seen.into_iter().take(MAX_UNNAMED)).chain([0]).collect())
+}
+
+/// VLANs that no port names, and that get tags because hosts are in them.
+const MAX_UNNAMED: usize = 16;

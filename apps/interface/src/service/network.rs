@@ -1,0 +1,181 @@
+//! The network, as a service sees it.
+
+use super::Vlans;
+use crate::{Host, Link, Outcome};
+use openflow::{Dpid, MacAddr, PortNo};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::IpAddr;
+
+/// A switch and one of its ports.
+pub type Place = (Dpid, PortNo);
+
+/// Switches, links and hosts at one moment.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Network {
+    /// The time, in milliseconds since 1970.
+    pub unix_ms: u64,
+    /// The switches that can run services: Open vSwitch with Baton's pipeline.
+    pub switches: BTreeMap<Dpid, View>,
+    /// The cables between them, in both directions.
+    pub links: Vec<Link>,
+    /// Whether bridges that Baton does not control join any of its ports.
+    pub has_segments: bool,
+    /// Whether Baton routes between VLANs.
+    pub has_gateways: bool,
+    /// The hosts at them.
+    pub hosts: Vec<Host>,
+}
+
+/// One switch.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct View {
+    /// Its name, for people.
+    pub name: String,
+    /// The VLANs of its ports. Cables carry every VLAN, and are left out.
+    pub vlans: Vlans,
+    /// Its access rules, in order, as `baton rule list` writes them.
+    pub rules: Vec<String>,
+}
+
+/// Shortest paths to one switch: for each other switch that reaches it, the link to take.
+pub type Tree = BTreeMap<Dpid, Link>;
+
+impl Network {
+    /// Reads a place such as `s3:4`. The port need not exist yet.
+    pub fn place(&self, text: &str) -> Outcome<Place> {
+        let wrong = || format!("{text:?}: expected a switch and the number of a port, like s3:4");
+        let (switch, port) = text.trim().rsplit_once(':').ok_or_else(wrong)?;
+        let port = port.parse().ok().filter(|port| (1..0xff00).contains(port)).ok_or_else(wrong)?;
+        let named = self
+            .switches
+            .iter()
+            .find(|(_, view)| view.name.eq_ignore_ascii_case(switch))
+            .map(|(dpid, _)| *dpid);
+        let numbered = || {
+            switch
+                .strip_prefix(['s', 'S'])
+                .map_or_else(|| switch.parse().ok(), |number| number.parse().ok().map(Dpid))
+        };
+        let dpid = named.or_else(numbered).filter(|dpid| self.switches.contains_key(dpid));
+        Ok((
+            dpid.ok_or_else(|| {
+                format!("{text:?}: there is no such switch; next: baton switch list")
+            })?,
+            PortNo(port),
+        ))
+    }
+
+    /// Writes a place as [`Self::place`] reads it.
+    pub fn name_of(&self, (dpid, port): Place) -> String {
+        format!(
+            "{}:{port}",
+            self.switches.get(&dpid).map_or_else(|| dpid.to_string(), |view| view.name.clone())
+        )
+    }
+
+    /// Returns the host of each IP address. If several VLANs use an address, the lowest counts.
+    pub fn hosts_by_address(&self) -> BTreeMap<IpAddr, &Host> {
+        self.hosts
+            .iter()
+            .rev()
+            .flat_map(|host| host.addresses.iter().map(move |address| (*address, host)))
+            .collect()
+    }
+
+    /// Returns the links that leave a switch.
+    pub fn links_of(&self, dpid: Dpid) -> impl Iterator<Item = &Link> {
+        self.links.iter().filter(move |link| link.from.0 == dpid)
+    }
+
+    /// Returns shortest paths to a switch.
+    pub fn tree_to(&self, root: Dpid) -> Tree {
+        let mut arriving = BTreeMap::<Dpid, Vec<Link>>::new();
+        self.links.iter().for_each(|link| arriving.entry(link.to.0).or_default().push(*link));
+        let (mut tree, mut open) = (Tree::new(), VecDeque::from([root]));
+        while let Some(dpid) = open.pop_front() {
+            for link in arriving.remove(&dpid).unwrap_or_default() {
+                if link.from.0 != root && !tree.contains_key(&link.from.0) {
+                    tree.insert(link.from.0, link);
+                    open.push_back(link.from.0);
+                }
+            }
+        }
+        tree
+    }
+
+    /// Returns a fabric for tests. Leaves are `s1` and up, with hosts `10.0.LEAF.PORT` at their first ports. Spines are `s101` and up.
+    pub fn leaves_and_spines(leaves: u8, spines: u8, hosts: u8) -> Self {
+        let mut network = Self::default();
+        for number in (1..=leaves).chain(101..101 + spines) {
+            network.switches.insert(
+                Dpid(number.into()),
+                View { name: format!("s{number}"), ..View::default() },
+            );
+        }
+        let place = |switch: u8, port: u8| (Dpid(switch.into()), PortNo(port.into()));
+        for leaf in 1..=leaves {
+            network.hosts.extend((1..=hosts).map(|port| Host {
+                mac: MacAddr([2, 0, 0, 0, leaf, port]),
+                vlan: 0,
+                at: place(leaf, port),
+                addresses: vec![[10, 0, leaf, port].into()],
+            }));
+            for spine in 1..=spines {
+                let (from, to) = (place(leaf, hosts + spine), place(100 + spine, leaf));
+                network.links.extend([Link { from, to }, Link { from: to, to: from }]);
+            }
+        }
+        network
+    }
+}
+
+impl View {
+    /// Returns the VLANs that some port names.
+    pub fn named_vlans(&self) -> BTreeSet<u16> {
+        self.vlans
+            .ports()
+            .filter_map(|port| self.vlans.of(port))
+            .flat_map(|it| it.tagged.iter().copied().chain(it.untagged))
+            .collect()
+    }
+
+    /// Returns the flows of a table that writes a frame's VLAN into bits 0 to 11 of `reg10`, or 4095 if its port does not take it.
+    pub fn vlan_table(&self, table: u8) -> Vec<String> {
+        let from_tag = "move:NXM_OF_VLAN_TCI[0..11]->NXM_NX_REG10[0..11]";
+        let load =
+            |vlan: Option<u16>| format!("load:{}->NXM_NX_REG10[0..11]", vlan.unwrap_or(0xfff));
+        let mut flows = vec![format!("table={table},priority=1,actions={from_tag}")];
+        for settings in self.vlans.ports().filter_map(|port| self.vlans.of(port)) {
+            let frames = format!("table={table},in_port={}", settings.port);
+            flows.push(format!(
+                "{frames},priority=4,vlan_tci=0/0xfff,actions={}",
+                load(self.vlans.enter(settings.port, None))
+            ));
+            if !settings.takes_all_tags() {
+                flows.extend(
+                    settings.tags().map(|vlan| {
+                        format!("{frames},priority=3,dl_vlan={vlan},actions={from_tag}")
+                    }),
+                );
+                flows.push(format!("{frames},priority=2,actions={}", load(None)));
+            }
+        }
+        flows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_place_is_read_in_each_spelling() {
+        let network = Network::leaves_and_spines(12, 1, 1);
+        for text in ["s12:4", " S12:4 ", "c:4", "0x0c:4", "00:00:00:00:00:00:00:0c:4"] {
+            assert_eq!(network.place(text).unwrap(), (Dpid(12), PortNo(4)), "{text}");
+        }
+        for text in ["s12", "s13:4", "s12:0", "s12:65534", ":", ""] {
+            assert!(network.place(text).is_err(), "{text}");
+        }
+    }
+}

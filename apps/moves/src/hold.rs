@@ -1,0 +1,177 @@
+//! Holds frames in the state of their switch, so they follow it to another node, and asks the new port for its host.
+
+use crate::{Mover, PASS_ON, Phase, id_in, key_of};
+use baton_app::service::arp_probe;
+use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+/// The handlers.
+#[derive(Debug)]
+pub(crate) struct Holder;
+
+/// What a switch holds. Each frame has a key of its own, with its port in front of its bytes.
+#[derive(Debug, Default, Deserialize, Serialize)]
+struct Held {
+    queues: BTreeMap<u32, Queue>,
+    bytes: usize,
+    /// Frames that were dropped, and are not reported yet.
+    dropped: u64,
+    released_ms: u64,
+}
+
+/// The numbers of the frames for one host.
+#[derive(Debug, Deserialize, Serialize)]
+struct Queue {
+    first: u64,
+    end: u64,
+    since_ms: u64,
+}
+
+/// What marks a frame to hold. The low half has its host's number.
+pub(crate) const METADATA: u64 = 0xba5e_0002 << 32;
+/// How the keys begin that count a switch's dropped frames.
+pub(crate) const DROPPED: &str = "dropped/";
+/// Bytes that one switch holds: 8,000 full frames.
+const MAX_BYTES: usize = 12 << 20;
+/// What a frame's key adds to that.
+const KEY_BYTES: usize = 24;
+/// Frames that are released at once, and for each millisecond since. Queues on the way take a few hundred.
+const BURST: usize = 100;
+const PER_MS: u64 = 4;
+/// Time for which frames wait for a move that this node has not heard of.
+const UNKNOWN_MS: u64 = 1_000;
+const HELD: &str = "held";
+
+impl Application for Holder {
+    fn manifest(&self) -> Manifest {
+        Manifest { wants_ticks: true, ..Manifest::default() }
+    }
+
+    fn gained(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        self.changed(switch)
+    }
+
+    fn changed(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        switch.tick_soon();
+        release(switch, switch.get(HELD)?.unwrap_or_default(), 0)
+    }
+
+    fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet) -> Outcome<Verdict> {
+        if packet.metadata >> 32 != METADATA >> 32 {
+            return Ok(Verdict::Pass);
+        }
+        let (id, mut held): (_, Held) =
+            (packet.metadata as u32, switch.get(HELD)?.unwrap_or_default());
+        let frame = [&(packet.in_port.0 as u16).to_be_bytes(), &packet.data[..]].concat();
+        if held.bytes + frame.len() + KEY_BYTES > MAX_BYTES {
+            held.dropped += 1;
+        } else {
+            let queue = held.queues.entry(id).or_insert(Queue {
+                first: 0,
+                end: 0,
+                since_ms: switch.unix_ms,
+            });
+            switch.set_bytes(&format!("{id}/{}", queue.end), &frame);
+            (queue.end, held.bytes) = (queue.end + 1, held.bytes + frame.len() + KEY_BYTES);
+        }
+        release(switch, held, 1).map(|()| Verdict::Consume)
+    }
+
+    fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        let mut held: Held = switch.get(HELD)?.unwrap_or_default();
+        if held.dropped > 0 {
+            let key = format!("{DROPPED}{}", switch.dpid);
+            let before: u64 = switch.cluster_get(&key)?.unwrap_or_default();
+            switch.compare_and_set(&key, Some(&(before + std::mem::take(&mut held.dropped))))?;
+        }
+        probe(switch)?;
+        release(switch, held, 0)
+    }
+}
+
+/// Sends the first frames of the hosts that are no longer held, and keeps the rest. A frame that has `come` makes room for one more.
+fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
+    let mut room = come + BURST.min((switch.unix_ms.abs_diff(held.released_ms) * PER_MS) as usize);
+    for (id, queue) in &mut held.queues {
+        let mover: Option<Mover> = switch.cluster_get(&key_of(*id))?;
+        if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
+            continue;
+        }
+        while queue.first < queue.end && room > 0 {
+            let key = format!("{id}/{}", queue.first);
+            if let Some((port, frame)) = switch.get_bytes(&key).and_then(<[u8]>::split_first_chunk)
+            {
+                let (port, frame) = (u16::from_be_bytes(*port), frame.to_vec());
+                held.bytes -= size_of::<u16>() + frame.len() + KEY_BYTES;
+                switch.send(&format!("load:{port}->NXM_OF_IN_PORT[],{PASS_ON}"), frame)?;
+            }
+            switch.delete(&key);
+            (queue.first, room, held.released_ms) = (queue.first + 1, room - 1, switch.unix_ms);
+        }
+    }
+    held.queues.retain(|_, queue| queue.first < queue.end);
+    if held.queues.is_empty() && held.dropped == 0 {
+        switch.delete(HELD);
+        return Ok(());
+    }
+    switch.tick_soon();
+    switch.set(HELD, &held)
+}
+
+/// Asks the new ports of this switch for their hosts, which may send nothing by themselves.
+fn probe(switch: &mut Switch<'_>) -> Outcome {
+    let keys = switch.shared.cluster.keys().filter(|key| id_in(key).is_some());
+    let movers = keys.map(|key| switch.cluster_get::<Mover>(key)).collect::<Outcome<Vec<_>>>()?;
+    let dpid = switch.dpid;
+    let awaited =
+        movers.into_iter().flatten().filter(|it| it.phase == Phase::Held && it.place().0 == dpid);
+    for mover in awaited.take((limits::MAX_COMMANDS - BURST) / 2 - 1) {
+        switch.tick_soon();
+        let is_up = switch.ports.iter().any(|port| port.number == mover.place().1 && port.is_up);
+        if let Some(IpAddr::V4(address)) =
+            mover.addresses.iter().find(|address| is_up && address.is_ipv4())
+        {
+            switch.send(&format!("output:{}", mover.place().1), arp_probe(*address, mover.tag))?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use baton_app::kit::Network;
+    use baton_app::openflow::PortNo;
+    use baton_app::protocol::Event;
+    use std::time::Duration;
+
+    fn feed(network: &mut Network, frame: Vec<u8>) -> usize {
+        let packet = Packet { in_port: PortNo(1), metadata: METADATA | 7, data: frame.into() };
+        network.event(Event::Packet(packet)).unwrap().sent.len()
+    }
+
+    #[test]
+    fn held_frames_survive_a_crash_and_leave_once_and_in_order() -> Outcome {
+        let mut network = Network::new(|| Holder)?;
+        let frames = || (0..500_u16).map(|number| number.to_be_bytes().to_vec());
+        assert_eq!(frames().map(|frame| feed(&mut network, frame)).sum::<usize>(), 0);
+        network.kill_owner()?;
+        let ticks =
+            (0..5).flat_map(|_| network.pass(Duration::from_millis(UNKNOWN_MS)).unwrap().sent);
+        assert!(ticks.map(|(_, frame)| frame).eq(frames()));
+        Ok(())
+    }
+
+    #[test]
+    fn frames_beyond_the_limit_are_counted() -> Outcome {
+        let mut network = Network::new(|| Holder)?;
+        for _ in 0..MAX_BYTES / 60_026 + 3 {
+            feed(&mut network, vec![0; 60_000]);
+        }
+        network.pass(Duration::ZERO)?;
+        assert_eq!(network.cluster_get("dropped/0000000000000001"), Some(3));
+        Ok(())
+    }
+}

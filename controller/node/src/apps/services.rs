@@ -1,0 +1,388 @@
+//! Puts the plans of [services](baton_app::service) into force. Runs on the leader.
+//!
+//! All progress is in the log, so a new leader plans again and goes on. Each write expects the revision that its plan has read.
+
+use super::view;
+use crate::cluster::member::Member;
+use crate::cluster::query::{declared_states, peer_of};
+use crate::config::{FlowTables, Named};
+use crate::registry::{Extensions, Registry};
+use baton_app::service::{Network, Plan, STATUS, Service, Status};
+use baton_app::{Item, SECTION};
+use baton_proto::admin as proto;
+use consensus::{MAX_COMMAND_BYTES, StateChange};
+use migration::ownership::{
+    AppWrite, Declaration, Declarations, Done, ObjectKind, Op, Ownership, SERVICE_OBJECTS,
+};
+use openflow::Dpid;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// One service at one node.
+struct Planner {
+    name: String,
+    service: Arc<dyn Service>,
+    member: Member,
+    registry: Arc<Registry>,
+    tables: FlowTables,
+}
+
+/// All that a plan and its changes depend on.
+#[derive(Clone)]
+struct Inputs {
+    network: Network,
+    unfit: BTreeMap<Dpid, String>,
+    items: Arc<BTreeMap<String, Item>>,
+    declared: BTreeMap<Dpid, Arc<Declarations>>,
+}
+
+/// Why a round has ended early.
+enum Stop {
+    /// The log has changed, or does not answer.
+    Stale,
+    /// The operator must know of this.
+    Failed(String),
+}
+
+type Changes = BTreeMap<Dpid, Vec<Declaration>>;
+
+/// Least time between two rounds.
+const PAUSE: Duration = Duration::from_millis(20);
+/// Time after which a round that has failed is repeated.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// Time for which objects outlast their plan, for packets that are on their way.
+const LINGER: Duration = Duration::from_millis(300);
+/// Time that a switch has to install the objects of a stage.
+const INSTALL_WITHIN: Duration = Duration::from_secs(30);
+/// Notes that a status holds, and bytes of each.
+const MAX_NOTES: (usize, usize) = (20, 500);
+
+/// Starts a task for each service. It sleeps until the service has a section.
+pub(crate) fn start(member: &Member, registry: &Arc<Registry>, tables: &FlowTables) {
+    for (name, service) in registry.apps.extensions.services.clone() {
+        let (member, registry, tables) = (member.clone(), Arc::clone(registry), tables.clone());
+        tokio::spawn(Planner { name, service, member, registry, tables }.run());
+    }
+}
+
+/// Returns the services that are on.
+pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
+    let service = |(name, _): &(String, _)| {
+        let items = state.apps().get(name)?;
+        let status: Option<Status> =
+            items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
+        let revision = items.get(SECTION).map_or(0, |it| it.revision);
+        let Status { objects, notes, error, .. } = status.clone().unwrap_or_default();
+        let is_current = status.is_some_and(|it| it.revision == revision);
+        let (is_in_force, error) =
+            (is_current && error.is_none(), error.filter(|_| is_current).unwrap_or_default());
+        Some(proto::Service {
+            name: name.clone(),
+            is_in_force,
+            objects: objects as u64,
+            notes,
+            error,
+        })
+    };
+    extensions.services.iter().filter_map(service).collect()
+}
+
+/// Calls a service. A panic counts as an error.
+pub async fn plan(
+    service: Arc<dyn Service>,
+    network: Network,
+    items: &BTreeMap<String, Item>,
+    section: Option<String>,
+) -> Result<Plan, String> {
+    let state = items
+        .iter()
+        .filter(|(key, _)| *key != SECTION)
+        .map(|(key, it)| (key.clone(), it.value.clone()))
+        .collect();
+    let planned = tokio::task::spawn_blocking(move || {
+        Plan::of(&*service, &network, state, section.as_deref())
+    })
+    .await;
+    planned.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+}
+
+impl Planner {
+    async fn run(self) {
+        let log = &self.member.log;
+        let (mut leadership, mut feed, mut hosts) =
+            (log.consensus.leader(), log.feed.clone(), self.registry.hosts.watch());
+        let mut settled: Option<(Inputs, Option<Instant>)> = None;
+        while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
+            feed.take();
+            hosts.mark_unchanged();
+            let inputs = log.consensus.read(|state| self.inputs(state));
+            let is_on = inputs.is_some();
+            let is_settled = |inputs: &Inputs| {
+                settled.as_ref().is_some_and(|(known, due)| {
+                    known.is_like(inputs) && due.is_none_or(|due| due > Instant::now())
+                })
+            };
+            if let Some(inputs) = inputs.filter(|inputs| !is_settled(inputs)) {
+                let again = self.round(&inputs).await;
+                settled = Some((inputs, again.map(|after| Instant::now() + after)));
+                sleep(PAUSE).await;
+                continue;
+            }
+            settled.take_if(|_| !is_on);
+            let due = settled.as_ref().and_then(|(_, due)| *due);
+            tokio::select! {
+                change = feed.next_that(|change| is_on || !matches!(change, StateChange::Applied(it) if !it.apps)) => {
+                    if change.is_none() {
+                        return;
+                    }
+                }
+                _ = leadership.changed() => settled = None,
+                Ok(()) = hosts.changed(), if is_on => {}
+                () = tokio::time::sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
+            }
+            if is_on {
+                sleep(PAUSE).await;
+            }
+        }
+    }
+
+    fn inputs(&self, state: &Ownership) -> Option<Inputs> {
+        let items = Arc::clone(state.apps().get(&self.name)?);
+        let (network, unfit) = view::network(state, &self.registry, &self.tables);
+        Some(Inputs { network, unfit, items, declared: state.declared().clone() })
+    }
+
+    /// Returns the time after which the next round is due, even if nothing changes.
+    async fn round(&self, inputs: &Inputs) -> Option<Duration> {
+        let section = inputs.items.get(SECTION);
+        let mut status =
+            Status { revision: section.map_or(0, |it| it.revision), ..Status::default() };
+        let done = async {
+            let section = section.map(|it| it.value.clone());
+            let plan =
+                plan(Arc::clone(&self.service), inputs.network.clone(), &inputs.items, section)
+                    .await
+                    .map_err(Stop::Failed)?;
+            let notes = inputs.unfit.values().chain(&plan.notes).take(MAX_NOTES.0);
+            (status.objects, status.notes) =
+                (plan.objects.len(), notes.map(|note| clip(note)).collect());
+            self.put_in_force(inputs, &plan).await.map(|()| plan)
+        };
+        let (again, is_over) = match done.await {
+            Ok(plan) => (
+                plan.again_in_ms.map(Duration::from_millis),
+                section.is_none() && plan.objects.is_empty() && plan.state.is_empty(),
+            ),
+            Err(Stop::Stale) => return Some(PAUSE),
+            Err(Stop::Failed(why)) => {
+                status.error = Some(clip(&why));
+                (Some(RETRY_AFTER), false)
+            }
+        };
+        let status = serde_json::to_string(&status).ok().filter(|_| !is_over);
+        self.write(inputs, STATUS, status.as_ref()).await.map_or(Some(PAUSE), |()| again)
+    }
+
+    async fn put_in_force(&self, inputs: &Inputs, plan: &Plan) -> Result<(), Stop> {
+        let prefix = format!("{SERVICE_OBJECTS}{}/", self.name);
+        let mut revisions = inputs.declared.iter().map(|(dpid, it)| (*dpid, it.revision)).collect();
+        let mut stages = BTreeMap::<Option<u32>, Changes>::new();
+        let mut want = |stage, dpid, kind, name, spec| {
+            stages.entry(stage).or_default().entry(dpid).or_default().push(Declaration {
+                kind,
+                name,
+                spec,
+                adopts: false,
+            })
+        };
+        for (&(dpid, port), settings) in &plan.ports {
+            want(
+                None,
+                dpid,
+                ObjectKind::Port,
+                port.to_string(),
+                settings.as_ref().map(ToString::to_string),
+            );
+        }
+        for ((dpid, kind, name), object) in &plan.objects {
+            want(
+                Some(object.stage),
+                *dpid,
+                *kind,
+                format!("{prefix}{name}"),
+                Some(object.text.clone()),
+            );
+        }
+        for wanted in stages.values() {
+            self.declare(inputs, wanted, &mut revisions).await?;
+            for (&dpid, objects) in wanted {
+                self.await_switch(dpid, revisions.get(&dpid).copied().unwrap_or(0), objects)
+                    .await?;
+            }
+        }
+        let deleted = inputs.items.keys().filter(|key| {
+            ![SECTION, STATUS].contains(&key.as_str()) && !plan.state.contains_key(*key)
+        });
+        for key in plan.state.keys().chain(deleted) {
+            self.write(inputs, key, plan.state.get(key)).await?;
+        }
+        // A switch that is unfit for a moment keeps what it has. Flows of table 0 lead to the others, and go first.
+        let keeps = |dpid| inputs.unfit.contains_key(dpid) && inputs.items.contains_key(SECTION);
+        let mut stale = BTreeMap::<bool, Changes>::new();
+        for (dpid, declared) in inputs.declared.iter().filter(|(dpid, _)| !keeps(dpid)) {
+            for ((kind, name), object) in &declared.objects {
+                if name
+                    .strip_prefix(&prefix)
+                    .is_some_and(|it| !plan.objects.contains_key(&(*dpid, *kind, it.to_owned())))
+                {
+                    let is_inner = *kind != ObjectKind::Flow || object.spec.contains("table=");
+                    let removal =
+                        Declaration { kind: *kind, name: name.clone(), spec: None, adopts: false };
+                    stale.entry(is_inner).or_default().entry(*dpid).or_default().push(removal);
+                }
+            }
+        }
+        for removals in stale.values() {
+            sleep(LINGER).await;
+            self.declare(inputs, removals, &mut revisions).await?;
+        }
+        Ok(())
+    }
+
+    /// Puts the changes that are news into the log.
+    async fn declare(
+        &self,
+        inputs: &Inputs,
+        changes: &Changes,
+        revisions: &mut BTreeMap<Dpid, u64>,
+    ) -> Result<(), Stop> {
+        for (&dpid, changes) in changes {
+            let known = |it: &Declaration| {
+                Some(&inputs.declared.get(&dpid)?.objects.get(&(it.kind, it.name.clone()))?.spec)
+            };
+            let mut news: Vec<_> =
+                changes.iter().filter(|it| known(it) != it.spec.as_ref()).cloned().collect();
+            // Flows use groups.
+            news.sort_by_key(|it| it.kind != ObjectKind::Group);
+            let size =
+                |it: &Declaration| it.name.len() + it.spec.as_ref().map_or(0, String::len) + 16;
+            for changes in baton_proto::batch::split(news, MAX_COMMAND_BYTES - 1_024, size)
+                .into_iter()
+                .filter(|it| !it.is_empty())
+            {
+                let revision = revisions.entry(dpid).or_default();
+                match self
+                    .decide(Op::Declare {
+                        dpid,
+                        expects: Some(*revision),
+                        changes,
+                        reason: self.reason(),
+                    })
+                    .await?
+                {
+                    Done::Declared { revision: next } => *revision = next,
+                    _ => return Err(Stop::Stale),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until a switch has these objects. One that no node is connected to gets them when it returns.
+    async fn await_switch(
+        &self,
+        dpid: Dpid,
+        revision: u64,
+        objects: &[Declaration],
+    ) -> Result<(), Stop> {
+        let (log, deadline) = (&self.member.log, Instant::now() + INSTALL_WITHIN);
+        while Instant::now() < deadline {
+            let owner = log.consensus.read(|state| {
+                let switch = state.switches().get(&dpid).filter(|it| !it.connected.is_empty())?;
+                Some(switch.owner.and_then(|owner| peer_of(state, owner)))
+            });
+            let Some(owner) = owner else { return Ok(()) };
+            let answer =
+                declared_states(log.id, &self.member.security, &self.registry, dpid, owner).await;
+            if let Some(answer) = answer.filter(|it| it.revision >= revision) {
+                let states: BTreeMap<_, _> =
+                    answer.states.iter().map(|it| ((&*it.kind, &*it.name), it)).collect();
+                let found =
+                    objects.iter().filter_map(|it| states.get(&(it.kind.name(), &*it.name)));
+                let mut lacking = found.filter(|it| {
+                    !["installed", "rewritten", "removed", "no-port", "on-link"]
+                        .contains(&&*it.state)
+                });
+                match lacking.next() {
+                    None => return Ok(()),
+                    Some(it) if it.state == "pending" => {}
+                    Some(it) => {
+                        return Err(Stop::Failed(format!(
+                            "switch {} does not take {}: {} {}",
+                            Named(dpid),
+                            it.name,
+                            it.state,
+                            it.error
+                        )));
+                    }
+                }
+            }
+            sleep(PAUSE).await;
+            if !log.consensus.leader().borrow().is_me {
+                return Err(Stop::Stale);
+            }
+        }
+        Err(Stop::Failed(format!(
+            "switch {} has not confirmed its flows for {} s",
+            Named(dpid),
+            INSTALL_WITHIN.as_secs()
+        )))
+    }
+
+    /// Writes a key of the service's state, if it differs.
+    async fn write(&self, inputs: &Inputs, key: &str, value: Option<&String>) -> Result<(), Stop> {
+        let known = inputs.items.get(key);
+        if known.map(|it| &it.value) == value {
+            return Ok(());
+        }
+        let expects = Some(known.map_or(0, |it| it.revision));
+        let write = AppWrite {
+            app: self.name.clone(),
+            key: key.to_owned(),
+            value: value.cloned(),
+            expects,
+        };
+        self.decide(Op::SetApp { write, reason: self.reason() }).await.map(drop)
+    }
+
+    async fn decide(&self, op: Op) -> Result<Done, Stop> {
+        use migration::ownership::Refusal::{AppKeyChanged, Redeclared};
+        match self.member.log.decide(op).await.map(|reply| reply.result) {
+            Ok(Ok(done)) => Ok(done),
+            Err(_) | Ok(Err(Redeclared { .. } | AppKeyChanged { .. })) => Err(Stop::Stale),
+            Ok(Err(refusal)) => Err(Stop::Failed(refusal.to_string())),
+        }
+    }
+
+    fn reason(&self) -> String {
+        format!("service {}", self.name)
+    }
+}
+
+impl Inputs {
+    /// Returns whether both are the same but for the time.
+    fn is_like(&self, other: &Self) -> bool {
+        let revisions = |it: &Self| {
+            it.declared.iter().map(|(dpid, it)| (*dpid, it.revision)).collect::<Vec<_>>()
+        };
+        (&self.unfit, &self.items, revisions(self))
+            == (&other.unfit, &other.items, revisions(other))
+            && self.network == Network { unix_ms: self.network.unix_ms, ..other.network.clone() }
+    }
+}
+
+fn clip(text: &str) -> String {
+    text[..text.floor_char_boundary(MAX_NOTES.1)].to_owned()
+}

@@ -1,0 +1,94 @@
+//! The network, as applications and services see it.
+
+use crate::clock::unix_ms;
+use crate::config::FlowTables;
+use crate::registry::Registry;
+use baton_app::service::{Network, View};
+use baton_app::{Host, Link};
+use migration::ownership::{ObjectKind, Ownership};
+use network::pipeline::flat;
+use network::{Directory, Mode, PortVlans, Vlans};
+use openflow::{Dpid, PortNo, TableId};
+use std::collections::BTreeMap;
+
+/// Returns the network of the switches that can run services, and why each of the others cannot.
+pub fn network(
+    state: &Ownership,
+    registry: &Registry,
+    tables: &FlowTables,
+) -> (Network, BTreeMap<Dpid, String>) {
+    let (mut switches, mut unfit) = (BTreeMap::new(), BTreeMap::new());
+    for &dpid in state.switches().keys() {
+        let name =
+            registry.port_names(dpid).and_then(|it| it.name_of(PortNo::LOCAL).map(str::to_owned));
+        let name = name.unwrap_or_else(|| dpid.to_string());
+        match obstacle(state, registry, tables, dpid) {
+            Some(why) => drop(unfit.insert(dpid, format!("switch {name} {why}"))),
+            None => drop(switches.insert(dpid, view(state, dpid, name))),
+        }
+    }
+    let is_fit = |dpid| switches.contains_key(&dpid);
+    let links =
+        state.links().iter().filter(|it| is_fit(it.from) && is_fit(it.to)).map(link).collect();
+    let mut hosts = hosts(&registry.hosts.directory());
+    hosts.retain(|host| is_fit(host.at.0));
+    let (has_segments, has_gateways) =
+        (!state.paths().is_empty(), !state.policy().routing.gateways.is_empty());
+    (Network { unix_ms: unix_ms(), switches, links, has_segments, has_gateways, hosts }, unfit)
+}
+
+fn obstacle(
+    state: &Ownership,
+    registry: &Registry,
+    tables: &FlowTables,
+    dpid: Dpid,
+) -> Option<&'static str> {
+    // The log hears of a new switch's mode a second after this node knows what it is.
+    let has_pipeline = |(version, is_open_vswitch)| {
+        flat::Switch::has_pipeline(is_open_vswitch, version, registry.has_guest())
+    };
+    if state.policy().mode != Mode::Switched {
+        Some("forwards reactively; next: baton forwarding switched")
+    } else if !state.switching().contains(&dpid)
+        && !registry.make_of(dpid).is_some_and(has_pipeline)
+    {
+        Some(
+            "does not run Baton's pipeline, which needs Open vSwitch with OpenFlow 1.3 or later, and no guest",
+        )
+    } else if tables.of(dpid) != TableId(0) {
+        Some(
+            "has Baton's forwarding in another table than 0; next: remove openflow.table from the configuration",
+        )
+    } else {
+        None
+    }
+}
+
+fn view(state: &Ownership, dpid: Dpid, name: String) -> View {
+    let ports = state.declared().get(&dpid).into_iter().flat_map(|it| it.of_kind(ObjectKind::Port));
+    let is_edge = |it: &PortVlans| {
+        !state.links().iter().any(|link| (link.from, link.from_port) == (dpid, it.port))
+    };
+    let rules = state.policy().list_of(dpid).into_iter().flat_map(|it| it.list.with_default());
+    View {
+        name,
+        vlans: Vlans::new(ports.filter_map(|port| port.spec.parse().ok()).filter(is_edge)),
+        rules: rules.map(|rule| rule.to_string()).collect(),
+    }
+}
+
+pub(super) fn link(link: &network::Link) -> Link {
+    Link { from: (link.from, link.from_port), to: (link.to, link.to_port) }
+}
+
+pub(super) fn hosts(directory: &Directory) -> Vec<Host> {
+    let hosts = directory.iter().map(|it| Host {
+        mac: it.station.address,
+        vlan: it.station.vlan,
+        at: (it.dpid, it.port),
+        addresses: directory.addresses_of(it).collect(),
+    });
+    let mut hosts: Vec<Host> = hosts.collect();
+    hosts.sort_by_key(|host| (host.vlan, host.mac));
+    hosts
+}

@@ -1,0 +1,136 @@
+"""Hosts move between switches under traffic, with their VLAN and their rules, and lose no frame."""
+
+import itertools
+import socket
+import threading
+
+from baton import wait_until
+from harness import lost, say, vsctl
+
+from .site import Fabric, Site, inside, paced, settle, spawn
+
+
+def run(is_short):
+    Stream.rate = 250 if is_short else 1_000
+    with Site("moves", Fabric(3, 1, 9)) as site:
+        sender, host, denied, outsider = (site[name] for name in ("h19", "h1", "h20", "h10"))
+        rack, ports = [site[f"h{number}"] for number in range(1, 10)], itertools.count(30)
+        access = {"ports": [f"port={port},tag=10" for port in range(1, 10)]}
+        site.apply({"switches": {"s1": access, "s2": {}, "s3": access, "s101": {}}, "rules": [{"deny": f"icmp,nw_src={denied.IP()},nw_dst={host.IP()}"}]})
+        wait_until("the VLAN", lambda: lost(outsider, host.IP(), 1) and not lost(sender, host.IP(), 1))
+        site.meet([*rack, sender])
+        site.follow_page()
+        site.assert_covered({"web": {"hosts": {"10.0.0.77": "s2:1"}}}, f"in_port=1,dl_dst={host.MAC()}", "--at", "s3")
+        finish(site, "database", {host: ("s2", 20)})
+        stream, echo, moves = Stream(sender, [host]), Echo(sender, host), 3 if is_short else 50
+        with site.migrating():
+            for number in range(moves):
+                places = {host: ("s2" if number % 2 else "s1", next(ports))}
+                begin(site, "database", places)
+                finish(site, "database", places)
+            result = {"moves": moves, "one_host": stream.finish(), "tcp_bytes": echo.finish()}
+            assert lost(denied, host.IP(), 1) and lost(outsider, host.IP(), 1) and not lost(sender, host.IP(), 1)
+            result["deadline"] = misses_deadline(site, sender, host)
+            result["gateway"] = behind_gateway(site, sender, rack, ports)
+        stream, places = Stream(sender, [host]), {host: ("s1", next(ports))}
+        begin(site, "crash", places)
+        with site.without_owner(site["s3"]):
+            finish(site, "crash", places)
+        result["kill"] = stream.finish()
+        say(result)
+        assert all(result[it]["lost"] == result[it]["twice"] == 0 for it in ("one_host", "deadline", "gateway")) and result["kill"]["lost"] == 0
+        site.take_back()
+        assert not lost(sender, host.IP(), 1), "the host has lost its VLAN"
+        return {**result, "migrations": site.migrations}
+
+
+def begin(site, name, places, **more):
+    site.set({name: {"hosts": {host.IP(): "{}:{}".format(*place) for host, place in places.items()}, **more}})
+
+
+def finish(site, name, places):
+    """Plugs the hosts' cables into their new ports, as a hypervisor would."""
+    assert site.state()[f"move/{name}"] == "ready"
+    # One process runs all switches, and reads no port while it changes one. Many changes at once would overflow the sender's.
+    for host, (switch, port) in places.items():
+        cable = host.defaultIntf().link.intf2.name
+        vsctl("del-port", cable)
+        vsctl("add-port", switch, cable, "--", "set", "interface", cable, f"ofport_request={port}")
+    wait_until("the hosts to arrive", lambda: site.state()[f"move/{name}"] == "done")
+    wait_until("the direct way", lambda: site.cluster.ask("app", "list")["services"][0]["objects"] == 0)
+
+
+def misses_deadline(site, sender, host):
+    stream = Stream(sender, [host])
+    begin(site, "late", {host: ("s2", 25)}, deadline_s=1)
+    wait_until("the deadline", lambda: site.state()["move/late"] == "returned")
+    assert "port=25" not in str(site.cluster.ask("port", "list"))
+    return stream.finish()
+
+
+def behind_gateway(site, sender, rack, ports):
+    """Moves a router and the eight hosts that are reached through it."""
+    gateway, *children = rack
+    gateway.cmd(f"sysctl -w net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.{gateway.defaultIntf()}.send_redirects=0")
+    for child in children:
+        sender.cmd(f"ip route add {child.IP()} via {gateway.IP()}")
+        assert not lost(sender, child.IP(), 1)
+    stream, places = Stream(sender, children), {host: ("s2", next(ports)) for host in (*children, gateway)}
+    begin(site, "rack", places)
+    finish(site, "rack", places)
+    return stream.finish()
+
+
+class Stream:
+    """Numbered datagrams to some hosts in turn."""
+
+    ports, rate = itertools.count(7_000), 0
+
+    def __init__(self, sender, hosts):
+        port, self.heard, self.sent, self.stop = next(self.ports), [[] for _ in hosts], 0, threading.Event()
+        for host, heard in zip(hosts, self.heard):
+            receiver = inside(host, socket.AF_INET, socket.SOCK_DGRAM)
+            receiver.bind(("", port))
+            spawn(heard.extend, iter(lambda receiver=receiver: int(receiver.recv(64)), None))
+        self.thread = threading.Thread(target=self.send, args=(inside(sender, socket.AF_INET, socket.SOCK_DGRAM), [(it.IP(), port) for it in hosts]), daemon=True)
+        self.thread.start()
+
+    def send(self, udp, addresses):
+        for address in paced(itertools.cycle(addresses), self.rate):
+            if self.stop.is_set():
+                return
+            self.sent += 1
+            udp.sendto(b"%d" % self.sent, address)
+
+    def finish(self):
+        self.stop.set()
+        self.thread.join()
+        different = lambda: sum(len(set(it)) for it in self.heard)
+        settle(lambda: different() == self.sent)
+        if missing := sorted(set(range(1, self.sent + 1)).difference(*self.heard)):
+            say(f"missing: {missing[:20]} … {missing[-1]}")
+        overtaken = sum(number < newest for heard in self.heard for number, newest in zip(heard, itertools.accumulate(heard, max)))
+        return {"sent": self.sent, "lost": self.sent - different(), "twice": sum(map(len, self.heard)) - different(), "overtaken": overtaken}
+
+
+class Echo:
+    """A TCP connection that carries bytes both ways all the time."""
+
+    def __init__(self, sender, host):
+        server, self.client, self.count = inside(host), inside(sender), 0
+        server.bind(("", 7))
+        server.listen()
+        self.client.connect((host.IP(), 7))
+        spawn(self.talk, server.accept()[0])
+
+    def talk(self, far):
+        for _ in paced(itertools.count(), 50):
+            self.client.sendall(b".")
+            far.sendall(far.recv(1))
+            self.count += len(self.client.recv(1))
+
+    def finish(self):
+        before = self.count
+        wait_until("the connection to carry more", lambda: self.count > before)
+        self.client.shutdown(socket.SHUT_RDWR)
+        return self.count

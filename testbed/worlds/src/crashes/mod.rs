@@ -1,0 +1,278 @@
+//! A model checker for [delivery](migration::delivery): every interleaving of some packet-ins with crashes of their owners.
+//!
+//! The shipped seats run against the virtual switch. What a dead owner has written may arrive late, in part, or never.
+
+mod node;
+
+use bytes::Bytes;
+use migration::NodeId;
+use migration::delivery::Delivery;
+use migration::ownership::{Command, Level, Op, Ownership, Setting};
+use migration::seat::{HandOver, Timer};
+use node::{Node, SWITCH};
+use openflow::{GenerationId, PortNo};
+use stateright::{Checker, Model, Property};
+use std::sync::Arc;
+use std::time::Duration;
+use vswitch::{ConnectionId, Output, Switch};
+
+/// What is explored.
+#[derive(Clone, Copy, Debug)]
+pub struct Scenario {
+    /// The cluster's setting.
+    pub delivery: Delivery,
+    /// Packet-ins that the switch raises, at any time.
+    pub packets: u8,
+    /// Owners that crash, one after the other. There is one node more.
+    pub crashes: u8,
+}
+
+/// What a search has seen in any last state.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Seen {
+    /// A packet-in was never answered.
+    pub loss: bool,
+    /// One was answered twice, or after a later one.
+    pub disorder: bool,
+    /// A node reported a gap.
+    pub gap: bool,
+    /// A node replayed a copy.
+    pub replay: bool,
+}
+
+/// The switch, the nodes and the log.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub struct World {
+    switch: Switch,
+    nodes: Vec<Arc<Node>>,
+    log: Arc<Ownership>,
+    raised: u8,
+    /// The packets that have left the switch.
+    answered: Vec<u8>,
+    has_ticked: bool,
+    ended: bool,
+}
+
+/// What happens next.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Move {
+    /// The switch raises a packet-in.
+    Raise,
+    /// The switch takes a node's next message.
+    Take(usize),
+    /// A node reads so many messages of the switch at once.
+    Read(usize, usize),
+    /// The owner sends the checkpoint that is due.
+    Tick(usize),
+    /// The owner dies.
+    Crash(usize),
+    /// The rest of what it has written is lost.
+    Cut(usize),
+    /// The log gives the switch to another node.
+    FailOver(usize),
+    /// Nothing more happens.
+    End,
+}
+
+impl Scenario {
+    /// Visits every state; returns what it has seen, and how many states there are.
+    pub fn check(self) -> (Seen, usize) {
+        let checker = self.checker().spawn_dfs().join();
+        let [loss, disorder, gap, replay] =
+            ["loss", "disorder", "gap", "replay"].map(|name| checker.discovery(name).is_some());
+        (Seen { loss, disorder, gap, replay }, checker.unique_state_count())
+    }
+}
+
+impl Model for Scenario {
+    type State = World;
+    type Action = Move;
+
+    fn init_states(&self) -> Vec<World> {
+        vec![World::new(*self)]
+    }
+
+    fn actions(&self, world: &World, moves: &mut Vec<Move>) {
+        if world.ended {
+            return;
+        }
+        world.transfers(moves);
+        let owner = world.owner();
+        moves.extend((world.raised < self.packets).then_some(Move::Raise));
+        moves.extend((!world.nodes[owner].is_alive()).then_some(Move::FailOver(owner)));
+        moves.extend(moves.is_empty().then_some(Move::End));
+        if world.nodes[owner].is_alive()
+            && world.nodes.iter().filter(|node| node.is_alive()).count() > 1
+        {
+            moves.push(Move::Crash(owner));
+            moves.extend(
+                (!world.has_ticked && self.delivery == Delivery::AtLeastOnce)
+                    .then_some(Move::Tick(owner)),
+            );
+        }
+    }
+
+    fn next_state(&self, world: &World, next: Move) -> Option<World> {
+        let mut world = world.clone();
+        world.take(next);
+        Some(world)
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![
+            Property::sometimes("loss", |_, it: &World| {
+                it.ended && (1..=it.raised).any(|packet| !it.answered.contains(&packet))
+            }),
+            Property::sometimes("disorder", |_, it: &World| {
+                !it.answered.is_sorted_by(|one, next| one < next)
+            }),
+            Property::sometimes("gap", |_, it: &World| it.nodes.iter().any(|node| node.io.has_gap)),
+            Property::sometimes("replay", |_, it: &World| {
+                it.nodes.iter().any(|node| node.io.has_replayed)
+            }),
+        ]
+    }
+}
+
+impl World {
+    /// Returns a world in which the first node owns the switch, and the others are in step.
+    fn new(Scenario { delivery, crashes, .. }: Scenario) -> Self {
+        let (switch, log) = (Switch::new(SWITCH, 2), Arc::default());
+        let mut world = Self {
+            switch,
+            nodes: Vec::new(),
+            log,
+            raised: 0,
+            answered: Vec::new(),
+            has_ticked: false,
+            ended: false,
+        };
+        world.decide(Op::Raise(Level::NEWEST));
+        world.decide(Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() });
+        let nodes = (0..=u64::from(crashes)).map(|number| NodeId(number + 1));
+        for node in nodes.clone() {
+            world.decide(Op::Register { node, boot: 1, addresses: Default::default() });
+            world.decide(Op::Connected {
+                node,
+                boot: 1,
+                up: vec![(SWITCH, GenerationId(0)).into()],
+                down: Vec::new(),
+            });
+        }
+        for (place, node) in nodes.enumerate() {
+            world.switch.connect(connection(place), &mut Vec::new());
+            world.nodes.push(Arc::new(Node::new(node, Arc::clone(&world.log))));
+            world.settle();
+        }
+        world.step(0, |seat, io| seat.handle_timer(io, Timer::Tick));
+        world.settle();
+        // The first owner has had nothing to replay from.
+        world.change(0, |node| node.io.has_gap = false);
+        world
+    }
+
+    fn settle(&mut self) {
+        let mut moves = Vec::new();
+        while let Some(next) = {
+            self.transfers(&mut moves);
+            moves.drain(..).next()
+        } {
+            self.take(next);
+        }
+    }
+
+    /// Appends the moves of messages.
+    fn transfers(&self, moves: &mut Vec<Move>) {
+        for (n, node) in self.nodes.iter().enumerate() {
+            let (writes, unread) = (!node.io.to_switch.is_empty(), node.unread.len());
+            moves.extend(writes.then_some(Move::Take(n)));
+            moves.extend((writes && !node.is_alive()).then_some(Move::Cut(n)));
+            moves.extend((unread > 0).then_some(Move::Read(n, 1)));
+            moves.extend((unread > 1 && n == self.owner()).then_some(Move::Read(n, unread)));
+        }
+    }
+
+    fn take(&mut self, next: Move) {
+        let mut outputs = Vec::new();
+        match next {
+            Move::Raise => {
+                self.raised += 1;
+                self.switch.receive(
+                    PortNo(1),
+                    Bytes::from(vec![self.raised; 60]),
+                    Duration::ZERO,
+                    &mut outputs,
+                );
+            }
+            Move::Take(n) => {
+                let message =
+                    self.change(n, |node| node.io.to_switch.pop_front()).unwrap_or_default();
+                self.switch.handle(connection(n), &message, Duration::ZERO, &mut outputs);
+            }
+            Move::Read(n, count) => {
+                let frames: Vec<_> = self.change(n, |node| node.unread.drain(..count).collect());
+                self.step(n, |seat, io| {
+                    frames.iter().for_each(|frame| seat.handle_frame(io, frame));
+                    seat.flush(io);
+                });
+            }
+            Move::Tick(n) => {
+                self.has_ticked = true;
+                self.step(n, |seat, io| seat.handle_timer(io, Timer::Tick));
+            }
+            Move::Crash(n) => self.change(n, Node::die),
+            Move::Cut(n) => self.change(n, |node| node.io.to_switch.clear()),
+            Move::FailOver(n) => {
+                self.decide(Op::NodesDown { nodes: vec![(self.nodes[n].io.me, 1)] })
+            }
+            Move::End => self.ended = true,
+        }
+        for output in outputs {
+            match output {
+                Output::Send { to, frame } => {
+                    self.change(to.0 as usize, |node| node.receive(frame))
+                }
+                Output::Emit { data, .. } => self.answered.push(data[0]),
+                Output::Close(_) | Output::Changed { .. } => {}
+            }
+        }
+    }
+
+    fn decide(&mut self, op: Op) {
+        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
+        Arc::make_mut(&mut self.log)
+            .apply(command)
+            .result
+            .expect("the model proposes only what the log allows");
+        for n in 0..self.nodes.len() {
+            let log = Arc::clone(&self.log);
+            self.step(n, |seat, io| {
+                io.log = log;
+                seat.follow_log(io);
+            });
+        }
+    }
+
+    /// Calls a seat. What it tells other nodes arrives at once.
+    fn step(&mut self, n: usize, call: impl FnOnce(&mut node::Seat, &mut node::Driver)) {
+        for (to, message) in self.change(n, |node| node.call(call)) {
+            self.tell(to, message);
+        }
+    }
+
+    fn tell(&mut self, to: NodeId, message: HandOver) {
+        self.step(to.0 as usize - 1, |seat, io| seat.handle_peer(io, message));
+    }
+
+    fn change<T>(&mut self, n: usize, change: impl FnOnce(&mut Node) -> T) -> T {
+        change(Arc::make_mut(&mut self.nodes[n]))
+    }
+
+    fn owner(&self) -> usize {
+        self.log.owner_of(SWITCH).map_or(0, |owner| owner.0 as usize - 1)
+    }
+}
+
+fn connection(node: usize) -> ConnectionId {
+    ConnectionId(node as _)
+}

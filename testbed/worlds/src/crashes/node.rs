@@ -1,0 +1,203 @@
+//! A node of that model: the shipped seat, and its connection to the switch.
+
+use crate::answering::Answering;
+use crate::keyless::keyring;
+use bytes::Bytes;
+use migration::NodeId;
+use migration::gate::Limit;
+use migration::ownership::{Op, Ownership};
+use migration::seat::{Excess, HandOver, Io, SeatEvent, Settings, SwitchStatus, Timer};
+use network::{AppEvent, Keyring, Signer, Station, Topology};
+use openflow::{Dpid, Frame, Hello, Message, TableId, Version, Xid};
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(super) type Seat = migration::seat::Seat<Answering>;
+
+pub(super) const SWITCH: Dpid = Dpid(1);
+const VERSION: Version = Version::V1_4;
+
+#[derive(Clone, Debug)]
+pub(super) struct Node {
+    /// The seat while the node lives, and a digest of all of it.
+    seat: Option<(Arc<Seat>, u64)>,
+    pub(super) io: Driver,
+    pub(super) unread: VecDeque<Frame>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Driver {
+    pub(super) me: NodeId,
+    pub(super) log: Arc<Ownership>,
+    pub(super) to_switch: VecDeque<Bytes>,
+    pub(super) has_gap: bool,
+    pub(super) has_replayed: bool,
+    last_xid: u32,
+    commands: BTreeMap<u32, Message>,
+    words: Vec<(NodeId, HandOver)>,
+}
+
+impl Node {
+    pub(super) fn new(me: NodeId, log: Arc<Ownership>) -> Self {
+        let mut io = Driver { me, log, ..Driver::default() };
+        io.send(&Message::Hello(Hello { highest: VERSION.wire(), elements: Vec::new() }));
+        let settings = Settings {
+            held: Limit::default(),
+            table: TableId(0),
+            may_meter: false,
+            has_guest: false,
+        };
+        let seat = Seat::new(&mut io, crate::flood::switch(VERSION), Answering, settings);
+        Self { seat: Some((Arc::new(seat), 0)), io, unread: VecDeque::new() }
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        self.seat.is_some()
+    }
+
+    pub(super) fn die(&mut self) {
+        (self.seat, self.unread, self.io.last_xid) = (None, VecDeque::new(), 0);
+    }
+
+    pub(super) fn receive(&mut self, frame: Frame) {
+        self.unread.extend(self.is_alive().then_some(frame));
+    }
+
+    /// Calls the seat, if the node lives; returns what it tells other nodes.
+    pub(super) fn call(
+        &mut self,
+        call: impl FnOnce(&mut Seat, &mut Driver),
+    ) -> Vec<(NodeId, HandOver)> {
+        if let Some((seat, digest)) = &mut self.seat {
+            call(Arc::make_mut(seat), &mut self.io);
+            let mut hasher = DefaultHasher::new();
+            format!("{seat:?}").hash(&mut hasher);
+            *digest = hasher.finish();
+        }
+        std::mem::take(&mut self.io.words)
+    }
+
+    fn key(&self) -> impl Eq + Hash {
+        let Driver { to_switch, has_gap, has_replayed, last_xid, .. } = &self.io;
+        (
+            self.seat.as_ref().map(|(_, digest)| digest),
+            &self.unread,
+            to_switch,
+            has_gap,
+            has_replayed,
+            last_xid,
+        )
+    }
+}
+
+impl PartialEq for Node {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Node {}
+
+impl Hash for Node {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.key().hash(state);
+    }
+}
+
+impl Io for Driver {
+    fn me(&self) -> NodeId {
+        self.me
+    }
+
+    fn now(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn look_at_clock(&mut self) {}
+
+    fn unix_us(&self) -> u64 {
+        0
+    }
+
+    fn has_lease(&self) -> bool {
+        true
+    }
+
+    fn had_lease(&self) -> bool {
+        true
+    }
+
+    fn read<T>(&self, read: impl FnOnce(&Ownership) -> T) -> T {
+        read(&self.log)
+    }
+
+    fn topology(&self) -> Arc<Topology> {
+        Arc::default()
+    }
+
+    fn keys(&self) -> Arc<Keyring> {
+        keyring(Signer(0))
+    }
+
+    fn unplugged(&mut self) -> Vec<Arc<[Station]>> {
+        Vec::new()
+    }
+
+    fn load(&self) -> u32 {
+        0
+    }
+
+    fn excess(&self) -> Excess {
+        Excess::default()
+    }
+
+    fn send(&mut self, message: &Message) -> Xid {
+        self.last_xid += 1;
+        let (xid, mut bytes) = (Xid(self.last_xid), Vec::new());
+        openflow::encode(VERSION, xid, message, &mut bytes)
+            .expect("the version can say all that a seat sends");
+        self.to_switch.push_back(bytes.into());
+        xid
+    }
+
+    fn send_command(&mut self, message: &Message) -> Xid {
+        let xid = self.send(message);
+        self.commands.insert(xid.0, message.clone());
+        xid
+    }
+
+    fn take_back(&mut self, xid: Xid) -> Option<Message> {
+        self.commands.remove(&xid.0)
+    }
+
+    fn forget_commands(&mut self) {}
+
+    fn set_timer(&mut self, _: Timer, _: Duration) {}
+
+    fn clear_timer(&mut self, _: Timer) {}
+
+    fn tell(&mut self, to: NodeId, message: HandOver) {
+        self.words.push((to, message));
+    }
+
+    fn propose(&mut self, _: Op) {}
+
+    fn take_place(&mut self) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn give_place_back(&mut self) {}
+
+    fn nudge(&mut self) {}
+
+    fn tell_cluster(&mut self, _: AppEvent) {}
+
+    fn show(&mut self, _: &SwitchStatus) {}
+
+    fn report(&mut self, event: SeatEvent<'_>) {
+        self.has_gap |= matches!(event, SeatEvent::Gap(_));
+        self.has_replayed |= matches!(event, SeatEvent::Replayed(1..));
+    }
+}
