@@ -14,9 +14,13 @@ fn set(cluster: &Cluster, round_trip_ms: u64, sync_ms: u64) {
 
 /// Founds a cluster under these conditions.
 async fn found(extra: &str, round_trip_ms: u64, sync_ms: u64) -> Cluster {
-    let options = Options { proxied: true, extra: extra.to_owned(), ..Options::default() };
+    found_with(Options { extra: extra.to_owned(), ..Options::default() }, round_trip_ms, sync_ms)
+        .await
+}
+
+async fn found_with(options: Options, round_trip_ms: u64, sync_ms: u64) -> Cluster {
     admit(3).await;
-    let mut cluster = Cluster::prepare(options).await.unwrap();
+    let mut cluster = Cluster::prepare(Options { proxied: true, ..options }).await.unwrap();
     cluster.allow_slow_disks().await.unwrap();
     set(&cluster, round_trip_ms, sync_ms);
     cluster.run_all().unwrap();
@@ -60,12 +64,15 @@ async fn distant_nodes_with_slow_disks_become_healthy_and_show_why_their_timing_
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn with_pre_copy_packet_ins_wait_for_no_commit() {
-    let cluster = found("", 40, 100).await;
+async fn with_pre_copy_packet_ins_wait_for_no_commit_and_for_no_state() {
+    let baton = Some(beside_this_executable("troubled").unwrap());
+    let cluster = found_with(Options { baton, ..Options::default() }, 40, 100).await;
     until_slow(&cluster, "health", is_healthy).await;
     let mut lab = Lab::new(cluster);
     lab.add_switch(|switch| switch);
     lab.settled().await.unwrap();
+    expect(&lab.cluster, "app set troubled blocks 50", DONE).await;
+    until_json(&lab.cluster, "app state troubled s1", "10 MB", |it| it["keys"] == 50).await;
     lab.set_rate(200);
     let mut medians = Vec::new();
     for protocol in ["erc", "erc-precopy"] {

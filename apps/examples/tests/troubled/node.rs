@@ -1,16 +1,26 @@
-//! A node for tests. Its application hangs where the cluster's key `hangs` names its process, and a hub replaces Baton's forwarding.
+//! A node for tests. A hub replaces Baton's forwarding. Its application hangs in the process that the cluster's key `hangs` names,
+//! and fills each switch's state with as many blocks as `blocks` says.
 
 use baton_app::direct::{App, Context, ImportError, Out, miss};
 use baton_app::openflow::{Action, Message, PacketIn, PacketOut, PortNo};
 use baton_app::{Application, Outcome, Switch};
 use std::process::ExitCode;
 
-struct Hanging;
+struct Troubled;
 
-impl Application for Hanging {
+impl Application for Troubled {
     fn changed(&mut self, switch: &mut Switch<'_>) -> Outcome {
         while switch.cluster_get("hangs")? == Some(std::process::id()) {
             std::thread::park();
+        }
+        self.tick(switch)
+    }
+
+    fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        let count = switch.keys().len();
+        if count < switch.cluster_get("blocks")?.unwrap_or(0) {
+            switch.set_bytes(&count.to_string(), &vec![b'0'; 200_000]);
+            switch.tick_soon();
         }
         Ok(())
     }
@@ -47,5 +57,5 @@ impl App for Hub {
 }
 
 fn main() -> ExitCode {
-    controller::Builder::default().app("hanging", || Hanging).forwarding(|_| Hub).main()
+    controller::Builder::default().app("troubled", || Troubled).forwarding(|_| Hub).main()
 }

@@ -8,7 +8,8 @@
 //! A run is a sequence of packet-ins from one read. Nothing is decoded, copied or allocated per packet-in, so a shed one costs only
 //! its read.
 
-use bytes::{Buf, Bytes};
+use super::class::is_checkpoint;
+use bytes::Bytes;
 use migration::gate::Limit;
 use openflow::framing;
 use std::collections::VecDeque;
@@ -69,25 +70,24 @@ impl Backlog {
         taken
     }
 
-    /// Drops the oldest packet-ins beyond the limits; returns their number.
+    /// Drops the oldest packet-ins beyond the limits; returns their number, without checkpoints.
     pub(crate) fn shed(&mut self) -> usize {
-        let before = self.packets;
+        let mut shed = 0;
         while self.packets > self.limit.packets || self.bytes > self.limit.bytes {
             let Some(run) = self.runs.front_mut() else { break };
             let beyond = self.packets.saturating_sub(self.limit.packets).max(1);
             let packets = run.packets.min(beyond);
             let whole = length_of(&run.bytes, packets);
-            run.bytes.advance(whole);
+            shed += packets - checkpoints_in(&run.bytes.split_to(whole));
             self.forget(packets, whole);
         }
-        before - self.packets
+        shed
     }
 
-    /// Drops all packet-ins; returns their number.
+    /// Drops all packet-ins; returns their number, without checkpoints.
     pub(crate) fn clear(&mut self) -> usize {
-        self.runs.clear();
-        self.bytes = 0;
-        std::mem::take(&mut self.packets)
+        (self.bytes, self.packets) = (0, 0);
+        self.runs.drain(..).map(|run| run.packets - checkpoints_in(&run.bytes)).sum()
     }
 
     fn forget(&mut self, packets: usize, bytes: usize) {
@@ -100,6 +100,12 @@ impl Backlog {
             }
         }
     }
+}
+
+/// Checkpoints wait in their place, which the standbys count from, but nobody loses a packet with them.
+fn checkpoints_in(mut bytes: &[u8]) -> usize {
+    let messages = std::iter::from_fn(|| bytes.split_off(..framing::first_length(bytes).ok()??));
+    messages.filter(|message| is_checkpoint(message)).count()
 }
 
 /// Returns how long the first `messages` messages of `bytes` are together, in bytes.

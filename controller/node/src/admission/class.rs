@@ -1,5 +1,9 @@
 //! Classifies a message without decoding it.
 
+use bytes::Bytes;
+use migration::delivery::Checkpoint;
+use openflow::{Frame, Message};
+
 /// The class of a message, for admission.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Class {
@@ -32,6 +36,13 @@ impl Class {
     }
 }
 
+/// Returns whether a packet-in is a checkpoint of delivery.
+pub(super) fn is_checkpoint(message: &[u8]) -> bool {
+    let decoded = || Frame::decode(&Bytes::copy_from_slice(message));
+    Class::peek(message) == Class::Marker
+        && matches!(decoded(), Ok(Frame { message: Message::PacketIn(it), .. }) if Checkpoint::read(&it).is_some())
+}
+
 /// Returns the packet in a packet-in from its ethertype on, if it reaches so far.
 fn from_ethertype(version: u8, message: &[u8]) -> Option<&[u8]> {
     let packet = if version == V1_0 {
@@ -59,11 +70,7 @@ const BEACON: &[u8; 8] = b"\x88\xb5BEACON";
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bytes::Bytes;
-    use openflow::{
-        BufferId, Frame, Match, Message, PacketIn, PacketInReason, PortNo, TableId, Version, Xid,
-        key,
-    };
+    use openflow::{BufferId, Match, PacketIn, PacketInReason, PortNo, TableId, Version, Xid, key};
 
     fn encoded(version: Version, message: Message) -> Vec<u8> {
         let mut bytes = vec![];
