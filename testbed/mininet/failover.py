@@ -4,9 +4,9 @@
     sudo python3 testbed/mininet/failover.py                10 times, a minute
     sudo python3 testbed/mininet/failover.py --times 100
 
-One host sends frames with the time at which they left to an address that no host has, so that the switch asks its
+One host sends frames to an address that no host has, so that the switch asks its
 controller about each of them and floods it; another host takes the time of what arrives. Recovery is from the kill
-(SIGKILL) to the first arrival of a frame that was sent after it. The stages are what the nodes measured
+(SIGKILL) to the end of the silence that follows it. The stages are what the nodes measured
 themselves: `detection` by the leader, `take-over` by the new owner. `stood_still_us` is the longest that the machine let
 nobody run meanwhile, which no controller can be faster than. Ends with one JSON object; exits 0 if another node
 answered each time, and none but the killed one lost a switch.
@@ -75,7 +75,7 @@ def main():
 
 
 def send(interface, rate):
-    """Sends frames that say when they left, until its input ends."""
+    """Sends frames that differ by their time, until its input ends."""
     raw = raw_socket(interface)
     head = UNKNOWN_HOST + raw.getsockname()[4] + struct.pack("!H", ETHERTYPE) + MAGIC
     while not select.select([sys.stdin], [], [], 1 / rate)[0]:
@@ -83,7 +83,7 @@ def send(interface, rate):
 
 
 def receive(interface):
-    """Tells each gap in what arrives: when it began and ended, and when what ended it had left."""
+    """Tells each gap in what arrives: when it began and ended."""
     raw = raw_socket(interface)
     raw.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER)
     last = 0
@@ -96,8 +96,7 @@ def receive(interface):
             continue
         now = time.monotonic_ns()
         if now - last > GAP_NS:
-            (left,) = struct.unpack("!Q", frame[22:30])
-            print(json.dumps({"from": last, "to": now, "left": left}), flush=True)
+            print(json.dumps({"from": last, "to": now}), flush=True)
         last = now
 
 
@@ -157,7 +156,7 @@ def kill_owner(cluster, switch, receiver):
         if not select.select([receiver.stdout], [], [], 30)[0]:
             raise AssertionError("nobody answers 30 s after the owner was killed")
         gap = json.loads(receiver.stdout.readline())
-        if gap["left"] > killed_at:
+        if gap["to"] > killed_at + GAP_NS:
             break
     after = {node: measured(cluster, node) for node in before}
     stages = {}

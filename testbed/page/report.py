@@ -31,7 +31,7 @@ def run_example(home):
     example = example.replace("ERC against ElastiCon", f'"{HOSTILE}"').replace("8s", "5s").replace("repetitions: 2", "")
     example = example.replace("compare:", f'compare:\n  policy: [round-robin, "true \'=,{HOSTILE[:19]}\'"]')
     timing = "{lease_ms: 1500, detect_ms: 1800, election_min_ms: 700, election_max_ms: 1000}"
-    (home / "mine.yaml").write_text(f"{example}\nfaults: [{{at: 2s, kill: 1}}]\nsettings: {{timing: {timing}}}\n")
+    (home / "mine.yaml").write_text(f"{example}\nfaults: [{{at: 2s, kill: 1}}]\ndelivery: best-effort\nsettings: {{timing: {timing}}}\n")
     subprocess.run([baton, "experiment", "run", "mine.yaml"], cwd=home, user=user, check=True)
     return home / "mine-results"
 

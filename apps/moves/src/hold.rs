@@ -1,7 +1,7 @@
 //! Holds frames in the state of their switch, so they follow it to another node, and asks the new port for its host.
 
 use crate::{Mover, PASS_ON, Phase, id_in, key_of};
-use baton_app::service::arp_probe;
+use baton_app::service::{AS_OWN, arp_probe};
 use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -94,6 +94,7 @@ impl Application for Holder {
 /// Sends the first frames of the hosts that are no longer held, and keeps the rest. A frame that has `come` makes room for one more.
 fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
     let mut room = come + BURST.min((switch.unix_ms.abs_diff(held.released_ms) * PER_MS) as usize);
+    let mut senders = None;
     for (id, queue) in &mut held.queues {
         let mover: Option<Mover> = switch.cluster_get(&key_of(*id))?;
         if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
@@ -105,7 +106,11 @@ fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
             {
                 let (port, frame) = (u16::from_be_bytes(*port), frame.to_vec());
                 held.bytes -= size_of::<u16>() + frame.len() + KEY_BYTES;
-                switch.send(&format!("load:{port}->NXM_OF_IN_PORT[],{PASS_ON}"), frame)?;
+                let senders = senders.get_or_insert_with(|| movers(switch));
+                switch.send(
+                    &format!("{},{PASS_ON}", entry((switch.dpid.0, port.into()), &frame, senders)),
+                    frame,
+                )?;
             }
             switch.delete(&key);
             (queue.first, room, held.released_ms) = (queue.first + 1, room - 1, switch.unix_ms);
@@ -120,13 +125,33 @@ fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
     switch.set(HELD, &held)
 }
 
+/// Returns the actions by which a frame re-enters where it came in. If its sender moves too, that port may be gone.
+fn entry(place: (u64, u32), frame: &[u8], movers: &[Mover]) -> String {
+    let tag = match frame.get(12..16) {
+        Some(&[0x81, 0, high, low]) => Some(u16::from_be_bytes([high, low]) & 0xfff),
+        _ => None,
+    };
+    let is_sender =
+        |it: &&Mover| (it.from, it.tag, Some(&it.mac[..])) == (place, tag, frame.get(6..12));
+    match movers.iter().find(is_sender) {
+        Some(Mover { tag: None, vlan: vlan @ 1.., .. }) => {
+            format!("push_vlan:0x8100,load:{vlan}->NXM_OF_VLAN_TCI[0..11],{AS_OWN}")
+        }
+        Some(_) => AS_OWN.to_owned(),
+        None => format!("load:{}->NXM_OF_IN_PORT[]", place.1),
+    }
+}
+
+fn movers(switch: &Switch<'_>) -> Vec<Mover> {
+    let keys = switch.shared.cluster.keys().filter(|key| id_in(key).is_some());
+    keys.filter_map(|key| switch.cluster_get(key).ok()?).collect()
+}
+
 /// Asks the new ports of this switch for their hosts, which may send nothing by themselves.
 fn probe(switch: &mut Switch<'_>) -> Outcome {
-    let keys = switch.shared.cluster.keys().filter(|key| id_in(key).is_some());
-    let movers = keys.map(|key| switch.cluster_get::<Mover>(key)).collect::<Outcome<Vec<_>>>()?;
     let dpid = switch.dpid;
     let awaited =
-        movers.into_iter().flatten().filter(|it| it.phase == Phase::Held && it.place().0 == dpid);
+        movers(switch).into_iter().filter(|it| it.phase == Phase::Held && it.place().0 == dpid);
     for mover in awaited.take((limits::MAX_COMMANDS - BURST) / 2 - 1) {
         switch.tick_soon();
         let is_up = switch.ports.iter().any(|port| port.number == mover.place().1 && port.is_up);

@@ -41,8 +41,9 @@ struct Mover {
     mac: [u8; 6],
     vlan: u16,
     addresses: Vec<IpAddr>,
+    from: (u64, u32),
     to: (u64, u32),
-    /// The tag that its frames have at the new port.
+    /// The tag that its frames have at both ports.
     tag: Option<u16>,
     /// The VLAN settings that the new port had.
     replaced: Option<String>,

@@ -50,6 +50,7 @@ pub(crate) fn start(
                 mac: host.mac.0,
                 vlan: host.vlan,
                 addresses: host.addresses.iter().copied().take(MAX_ADDRESSES).collect(),
+                from: (host.at.0.0, host.at.1.0),
                 to: (to.0.0, to.1.0),
                 tag: old.vlans.leave(host.at.1, host.vlan).flatten(),
                 replaced: new.vlans.of(to.1).map(ToString::to_string),

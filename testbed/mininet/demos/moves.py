@@ -77,7 +77,11 @@ def behind_gateway(site, sender, rack, ports):
         assert not lost(sender, child.IP(), 1)
     stream, places = Stream(sender, children), {host: ("s2", next(ports)) for host in (*children, gateway)}
     begin(site, "rack", places)
+    # These frames are held at a port that is gone when they are released.
+    among = Stream(gateway, children, count=50)
+    among.thread.join()
     finish(site, "rack", places)
+    assert among.finish()["lost"] == 0
     return stream.finish()
 
 
@@ -86,17 +90,18 @@ class Stream:
 
     ports, rate = itertools.count(7_000), 0
 
-    def __init__(self, sender, hosts):
+    def __init__(self, sender, hosts, count=None):
         port, self.heard, self.sent, self.stop = next(self.ports), [[] for _ in hosts], 0, threading.Event()
         for host, heard in zip(hosts, self.heard):
             receiver = inside(host, socket.AF_INET, socket.SOCK_DGRAM)
             receiver.bind(("", port))
             spawn(heard.extend, iter(lambda receiver=receiver: int(receiver.recv(64)), None))
-        self.thread = threading.Thread(target=self.send, args=(inside(sender, socket.AF_INET, socket.SOCK_DGRAM), [(it.IP(), port) for it in hosts]), daemon=True)
+        addresses = itertools.cycle((host.IP(), port) for host in hosts)
+        self.thread = threading.Thread(target=self.send, args=(inside(sender, socket.AF_INET, socket.SOCK_DGRAM), itertools.islice(addresses, count)), daemon=True)
         self.thread.start()
 
     def send(self, udp, addresses):
-        for address in paced(itertools.cycle(addresses), self.rate):
+        for address in paced(addresses, self.rate):
             if self.stop.is_set():
                 return
             self.sent += 1

@@ -23,6 +23,7 @@ struct File {
     slowdowns: Option<Slowdowns>,
     load: Option<load::Entry>,
     faults: Option<Vec<faults::Entry>>,
+    delivery: Option<Word>,
     move_every: Option<Time>,
     compare: Option<case::Compare>,
     settings: Option<toml::Table>,
@@ -90,6 +91,11 @@ impl Experiment {
             seed: file.seed.unwrap_or(1),
             load: file.load.unwrap_or_default().check(&network.topology, duration, home)?,
             faults: faults::check(&file.faults.unwrap_or_default(), nodes, duration)?,
+            delivery: file
+                .delivery
+                .map(|it| it.0.to_lowercase().parse())
+                .transpose()
+                .map_err(|why| format!("delivery: {why}"))?,
             move_every,
             slowdowns: file.slowdowns,
             settings: settings::with_apps(file.settings.unwrap_or_default(), file.apps, home)?,

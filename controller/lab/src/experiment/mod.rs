@@ -58,6 +58,8 @@ pub struct Experiment {
     pub seed: u64,
     load: Load,
     faults: Vec<Fault>,
+    /// What a crash does to packet-ins, unless it is the default.
+    delivery: Option<migration::delivery::Delivery>,
     move_every: Duration,
     slowdowns: Option<Slowdowns>,
     /// More configuration for every node.

@@ -179,6 +179,9 @@ impl Lab {
         policy: &Policy,
         logs: &Path,
     ) -> Result<(), Failure> {
+        if let Some(delivery) = experiment.delivery {
+            self.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
+        }
         match policy {
             Policy::None | Policy::RoundRobin(..) => {}
             Policy::BuiltIn => {
