@@ -6,7 +6,8 @@ set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$(mktemp -d)"
 
-"$BATON" experiment example backbone >backbone.yaml
+# An unoptimised build spends 10 ms of a move on the standbys' copies, which is neither a hop nor a commit.
+{ "$BATON" experiment example backbone; echo "delivery: best-effort"; } >backbone.yaml
 "$BATON" experiment run backbone.yaml -o json >virtual.json
 "$BATON" experiment run backbone.yaml --mininet -o json >real.json
 jq -sce 'map(.cases[0] | {median_ms: .total.p50_ms, predicted_ms: .predicted_p50_ms, migrations, packet_ins, lost, repeated})' virtual.json real.json | tee both.json

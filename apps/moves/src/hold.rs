@@ -18,7 +18,9 @@ struct Held {
     bytes: usize,
     /// Frames that were dropped, and are not reported yet.
     dropped: u64,
-    released_ms: u64,
+    /// Frames that may be released now, and when that was computed.
+    room: usize,
+    counted_ms: u64,
 }
 
 /// The numbers of the frames for one host.
@@ -38,8 +40,8 @@ const MAX_BYTES: usize = 12 << 20;
 /// What a frame's key adds to that.
 const KEY_BYTES: usize = 24;
 /// Frames that are released at once, and for each millisecond since. Queues on the way take a few hundred.
-const BURST: usize = 100;
-const PER_MS: u64 = 4;
+const BURST: usize = 150;
+const PER_MS: u64 = 3;
 /// Time for which frames wait for a move that this node has not heard of.
 const UNKNOWN_MS: u64 = 1_000;
 const HELD: &str = "held";
@@ -55,7 +57,7 @@ impl Application for Holder {
 
     fn changed(&mut self, switch: &mut Switch<'_>) -> Outcome {
         switch.tick_soon();
-        release(switch, switch.get(HELD)?.unwrap_or_default(), 0)
+        release(switch, switch.get(HELD)?.unwrap_or_default())
     }
 
     fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet) -> Outcome<Verdict> {
@@ -76,7 +78,7 @@ impl Application for Holder {
             switch.set_bytes(&format!("{id}/{}", queue.end), &frame);
             (queue.end, held.bytes) = (queue.end + 1, held.bytes + frame.len() + KEY_BYTES);
         }
-        release(switch, held, 1).map(|()| Verdict::Consume)
+        release(switch, held).map(|()| Verdict::Consume)
     }
 
     fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
@@ -87,20 +89,22 @@ impl Application for Holder {
             switch.compare_and_set(&key, Some(&(before + std::mem::take(&mut held.dropped))))?;
         }
         probe(switch)?;
-        release(switch, held, 0)
+        release(switch, held)
     }
 }
 
-/// Sends the first frames of the hosts that are no longer held, and keeps the rest. A frame that has `come` makes room for one more.
-fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
-    let mut room = come + BURST.min((switch.unix_ms.abs_diff(held.released_ms) * PER_MS) as usize);
+/// Sends the first frames of the hosts that are no longer held, and keeps the rest.
+fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
+    let earned =
+        switch.unix_ms.abs_diff(std::mem::replace(&mut held.counted_ms, switch.unix_ms)) * PER_MS;
+    held.room = BURST.min(held.room + earned as usize);
     let mut senders = None;
     for (id, queue) in &mut held.queues {
         let mover: Option<Mover> = switch.cluster_get(&key_of(*id))?;
         if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
             continue;
         }
-        while queue.first < queue.end && room > 0 {
+        while queue.first < queue.end && held.room > 0 {
             let key = format!("{id}/{}", queue.first);
             if let Some((port, frame)) = switch.get_bytes(&key).and_then(<[u8]>::split_first_chunk)
             {
@@ -113,7 +117,7 @@ fn release(switch: &mut Switch<'_>, mut held: Held, come: usize) -> Outcome {
                 )?;
             }
             switch.delete(&key);
-            (queue.first, room, held.released_ms) = (queue.first + 1, room - 1, switch.unix_ms);
+            (queue.first, held.room) = (queue.first + 1, held.room - 1);
         }
     }
     held.queues.retain(|_, queue| queue.first < queue.end);

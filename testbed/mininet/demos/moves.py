@@ -113,7 +113,8 @@ class Stream:
         different = lambda: sum(len(set(it)) for it in self.heard)
         settle(lambda: different() == self.sent)
         if missing := sorted(set(range(1, self.sent + 1)).difference(*self.heard)):
-            say(f"missing: {missing[:20]} … {missing[-1]}")
+            runs = [[number for _, number in run] for _, run in itertools.groupby(enumerate(missing), lambda it: it[1] - it[0])]
+            say(f"missing, as first number and count: {[(run[0], len(run)) for run in runs[:40]]}")
         overtaken = sum(number < newest for heard in self.heard for number, newest in zip(heard, itertools.accumulate(heard, max)))
         return {"sent": self.sent, "lost": self.sent - different(), "twice": sum(map(len, self.heard)) - different(), "overtaken": overtaken}
 

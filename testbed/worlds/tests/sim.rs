@@ -65,7 +65,7 @@ fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
-    let scenario = Scenario { seed: 143, migrations: 60, faults: 0, ..Scenario::default() };
+    let scenario = Scenario { seed: 43, migrations: 60, faults: 0, ..Scenario::default() };
     let outcome = sim::run(&Scenario { trace: true, ..scenario });
     assert_eq!(outcome.violations, [""; 0]);
     let is_abort = |line: &String| line.contains("the marker came before");

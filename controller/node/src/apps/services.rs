@@ -216,11 +216,7 @@ impl Planner {
             );
         }
         for wanted in stages.values() {
-            self.declare(inputs, wanted, &mut revisions).await?;
-            for (&dpid, objects) in wanted {
-                self.await_switch(dpid, revisions.get(&dpid).copied().unwrap_or(0), objects)
-                    .await?;
-            }
+            self.carry_out(inputs, wanted, &mut revisions).await?;
         }
         let deleted = inputs.items.keys().filter(|key| {
             ![SECTION, STATUS].contains(&key.as_str()) && !plan.state.contains_key(*key)
@@ -246,7 +242,21 @@ impl Planner {
         }
         for removals in stale.values() {
             sleep(LINGER).await;
-            self.declare(inputs, removals, &mut revisions).await?;
+            self.carry_out(inputs, removals, &mut revisions).await?;
+        }
+        Ok(())
+    }
+
+    /// Declares changes, and waits until the switches have made them.
+    async fn carry_out(
+        &self,
+        inputs: &Inputs,
+        changes: &Changes,
+        revisions: &mut BTreeMap<Dpid, u64>,
+    ) -> Result<(), Stop> {
+        self.declare(inputs, changes, revisions).await?;
+        for (&dpid, changes) in changes {
+            self.await_switch(dpid, revisions.get(&dpid).copied().unwrap_or(0), changes).await?;
         }
         Ok(())
     }
@@ -290,7 +300,7 @@ impl Planner {
         Ok(())
     }
 
-    /// Waits until a switch has these objects. One that no node is connected to gets them when it returns.
+    /// Waits until a switch has made these changes. One that no node is connected to makes them when it returns.
     async fn await_switch(
         &self,
         dpid: Dpid,
