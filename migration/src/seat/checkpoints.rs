@@ -2,7 +2,7 @@
 
 use super::packets::PACKET_OVERHEAD;
 use super::replay::Recovery;
-use super::{Body, HandOver, Io, Right, Seat, SeatEvent, bundle, masks};
+use super::{Body, HandOver, Io, Right, Seat, SeatEvent, TICK_EVERY, bundle, masks};
 use crate::delivery::{
     Checkpoint, Copies, Delivery, Gap, Limitation, Name, Position, Stamp, cursor,
 };
@@ -10,6 +10,7 @@ use crate::gate::{Limit, Mode};
 use crate::{MigrationId, NodeId};
 use network::App;
 use openflow::{ErrorCode, Message, PacketIn, Role, Version, Xid};
+use std::time::Duration;
 
 /// What a seat keeps for delivery.
 #[derive(Clone, Debug)]
@@ -22,6 +23,8 @@ pub(super) struct Checkpoints {
     pub(super) next: Name,
     /// Packet-ins that this node has answered since its last checkpoint.
     unconfirmed: u32,
+    /// Until when ticks send no checkpoint for so few.
+    quiet_until: Duration,
     /// Whether a standby wants a checkpoint, to get in step.
     is_wanted: bool,
     /// The checkpoint that was sent for it. The one that follows its return has a position that the standby knows.
@@ -45,6 +48,9 @@ pub(super) struct Checkpoints {
 
 /// Answers after which a checkpoint is due. A crash repeats at most so many.
 const MAX_UNCONFIRMED: u32 = 32;
+/// What each switch of the cluster adds to the pause between the checkpoints of ticks, and the longest such pause. Thousands of switches
+/// with few packet-ins would otherwise send as many checkpoints as packet-ins.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(8));
 /// Bundles after which a switch that carries out none is left alone.
 const MAX_TRIALS: u8 = 3;
 
@@ -56,6 +62,7 @@ impl Checkpoints {
             copies: Copies::new(limit),
             next: first,
             unconfirmed: 0,
+            quiet_until: Duration::ZERO,
             is_wanted: false,
             first_of_two: None,
             asked: None,
@@ -80,6 +87,11 @@ impl Checkpoints {
     /// Returns whether a checkpoint should follow soon.
     pub(super) fn is_due(&self) -> bool {
         self.is_on() && (self.unconfirmed > 0 || self.is_wanted || self.wants_trial())
+    }
+
+    /// The same for a tick at this time.
+    pub(super) fn is_due_at(&self, now: Duration) -> bool {
+        self.is_due() && (now >= self.quiet_until || self.is_wanted || self.wants_trial())
     }
 
     fn wants_trial(&self) -> bool {
@@ -157,6 +169,15 @@ impl<A: App> Seat<A> {
             if self.may_write(out) {
                 self.send_checkpoint(out);
             }
+        }
+    }
+
+    /// As [`Self::send_due_checkpoint`], for a tick.
+    pub(super) fn tick_checkpoints(&mut self, out: &mut impl Io) {
+        if self.checkpoints.is_due_at(out.now()) {
+            let pause = (PAUSE.0 * self.log.switches as u32).min(PAUSE.1);
+            self.checkpoints.quiet_until = out.now() + pause.saturating_sub(TICK_EVERY);
+            self.send_due_checkpoint(out);
         }
     }
 

@@ -504,7 +504,8 @@ impl<A: App> Seat<A> {
             self.forget_meter(out);
             self.forget_flows(out);
         } else if out.has_lease() {
-            self.send_due_checkpoint(out);
+            self.flush(out);
+            self.tick_checkpoints(out);
             for stations in unplugged {
                 self.with_app(out, |app, cx, commands| app.unplugged(cx, &stations, commands));
             }

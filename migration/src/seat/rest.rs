@@ -36,7 +36,7 @@ impl<A: App> Seat<A> {
     pub(super) fn is_calm(&self, out: &impl Io) -> bool {
         self.gate.mode() == Mode::Process
             && self.party.is_none()
-            && !self.checkpoints.is_due()
+            && !self.checkpoints.is_due_at(out.now())
             && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
             && (self.exit.has_guest || self.app.is_calm())
             && self.declared.is_owner()

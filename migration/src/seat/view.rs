@@ -16,6 +16,8 @@ pub(super) struct LogView {
     pub(super) token: Token,
     pub(super) delivery: Delivery,
     pub(super) has_one_node: bool,
+    /// How many switches the cluster has.
+    pub(super) switches: usize,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
     /// Nodes that are up.
@@ -43,6 +45,7 @@ impl LogView {
             owner,
             delivery: state.delivery_of(dpid),
             has_one_node: state.nodes().len() == 1,
+            switches: state.switches().len(),
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
