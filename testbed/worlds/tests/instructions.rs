@@ -11,7 +11,7 @@ const COUNTS: [(Version, Delivery, u64); 5] = [
     (V1_3, BestEffort, 1_678),
     (V1_4, BestEffort, 1_678),
     (V1_5, BestEffort, 1_678),
-    (V1_3, AtLeastOnce, 1_923),
+    (V1_3, AtLeastOnce, 1_902),
 ];
 /// Room for another release of the compiler, in percent.
 const TOLERANCE: u64 = 8;
