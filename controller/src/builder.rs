@@ -65,3 +65,35 @@ impl Builder {
         self
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use baton_app::service::{Network, Plan};
+    use proptest::prelude::*;
+
+    /// A section of each service, in the order of the builder.
+    const SECTIONS: [&str; 5] = [
+        r#"{"web": {"address": "10.0.0.100:80", "backends": {"10.0.1.1": 3}, "vlan": 0}}"#,
+        r#"{"functions": {"a": {"in": "s1:8", "out": "s1:9"}}, "classes": [{"name": "x", "match": "tcp,tp_dst=80", "through": ["a"]}]}"#,
+        r#"{"rack": {"hosts": {"10.0.1.0/24": "s2:9"}, "deadline_s": 5}}"#,
+        r#"{"239.1.1.1": ["10.0.1.1", "s2:2"]}"#,
+        r#"{"link_mbit": 10, "jobs": {"a": {"ring": ["10.0.1.1", "10.0.2.1"], "compute_ms": 200, "megabytes": 0.2}}}"#,
+    ];
+
+    proptest! {
+        #[test]
+        fn an_edited_section_is_refused_or_planned_alike_twice(which in 0..SECTIONS.len(), place: prop::sample::Index, text in "[0-9]{0,3}|[-.:/es,=]") {
+            let (mut section, network) = (SECTIONS[which].to_owned(), Network::leaves_and_spines(2, 1, 2));
+            let (_, service) = &Builder::default().extensions.services[which];
+            let plan = |state, section: &str| Plan::of(&**service, &network, state, Some(section));
+            prop_assert!(!plan(Default::default(), &section).unwrap().objects.is_empty());
+            let place = place.index(section.len());
+            section.replace_range(place..=place, &text);
+            if let Ok(first) = plan(Default::default(), &section) {
+                let second = plan(first.state.clone(), &section).unwrap();
+                prop_assert_eq!((first.objects, first.state), (second.objects, second.state));
+            }
+        }
+    }
+}
