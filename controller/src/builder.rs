@@ -1,7 +1,6 @@
 //! A program of the user's own: `baton` with applications inside.
 
 use baton_app::Application;
-use baton_app::direct::{App, Forwarding};
 use baton_app::service::Service;
 use baton_node::registry::Extensions;
 use baton_server::Factory;
@@ -52,16 +51,6 @@ impl Builder {
     pub fn service(mut self, name: &str, service: impl Service + 'static) -> Self {
         self.extensions.services.retain(|(known, _)| known != name);
         self.extensions.services.push((name.to_owned(), Arc::new(service)));
-        self
-    }
-
-    /// Replaces Baton's forwarding at each switch. That also finds links and installs rules, so call it for all that you do not change.
-    #[must_use]
-    pub fn forwarding<A: App + 'static>(
-        mut self,
-        replace: impl Fn(Forwarding) -> A + Send + Sync + 'static,
-    ) -> Self {
-        self.extensions.forwarding = Some(Arc::new(move |built_in| Box::new(replace(built_in))));
         self
     }
 }

@@ -94,6 +94,54 @@ pub struct Duplicate {
     pub there: (Station, Dpid, PortNo),
 }
 
+/// Where the receiver of a frame is, by the table of hosts and the shortest paths.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum Route {
+    /// It is behind this port.
+    Settled(PortNo),
+    /// It is behind this port, but the host or the path is so new that other switches may not know it yet.
+    Provisional(PortNo),
+    /// It is unknown, or it is a group.
+    #[default]
+    Unknown,
+    /// It is at another switch, and all ports that lead there are down.
+    Unreachable,
+}
+
+/// How a frame leaves its switch. It gets the tag that its VLAN has at each port, and no port of another VLAN sends it.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Egress {
+    /// By this port. In reactive mode a flow sends the next frames of the same two hosts there, until one of them moves.
+    Flow(PortNo),
+    /// By this port, without a flow.
+    Once(PortNo),
+    /// By all ports that cause no loop.
+    Flood,
+    /// Not at all.
+    Drop,
+}
+
+impl From<Route> for Egress {
+    /// Returns the choice of a bridge. A flow along a provisional route could form a loop with those of other switches.
+    #[inline]
+    fn from(route: Route) -> Self {
+        match route {
+            Route::Settled(port) => Self::Flow(port),
+            Route::Provisional(port) => Self::Once(port),
+            Route::Unknown => Self::Flood,
+            Route::Unreachable => Self::Drop,
+        }
+    }
+}
+
+/// The caller's part in the answer to a packet-in.
+pub struct Choice<'a> {
+    /// Whether the last owner has left the packet-in unanswered.
+    pub is_replay: bool,
+    /// Chooses the egress of a host's frame, given its ingress port and its route. Discovery frames, and those that the switch's ports or VLANs refuse, do not get here.
+    pub egress: &'a mut dyn FnMut(PortNo, Route) -> Egress,
+}
+
 /// An application, for one switch.
 pub trait App: Send {
     /// This node is the switch's master, newly or still; the switch may have lost its flows.
@@ -105,6 +153,16 @@ pub trait App: Send {
     /// Handles a packet-in that the last owner has not answered. It may be seconds old.
     fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
         self.packet_in(cx, packet, out);
+    }
+
+    /// As [`Self::packet_in`] or [`Self::replay`], with the egress that the caller chooses. An application without routes does not ask.
+    fn answer(&mut self, cx: &Context<'_>, packet: &PacketIn, by: Choice<'_>, out: &mut dyn Out) {
+        if by.is_replay { self.replay(cx, packet, out) } else { self.packet_in(cx, packet, out) }
+    }
+
+    /// Returns the route that a packet would have now.
+    fn route(&self, _cx: &Context<'_>, _packet: &PacketIn) -> Route {
+        Route::Unknown
     }
 
     /// A port came, went or changed; `cx.ports` shows it already.
@@ -164,81 +222,5 @@ pub trait App: Send {
     /// Returns whether the switch has confirmed the rules and VLANs of this setup.
     fn has_installed(&self, _setup: &Setup) -> bool {
         false
-    }
-}
-
-/// Lets a program choose the application when it starts.
-impl App for Box<dyn App> {
-    fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        (**self).owned(cx, out);
-    }
-
-    #[inline]
-    fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
-        (**self).packet_in(cx, packet, out);
-    }
-
-    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
-        (**self).replay(cx, packet, out);
-    }
-
-    fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
-        (**self).port_status(cx, status, out);
-    }
-
-    fn unplugged(&mut self, cx: &Context<'_>, stations: &[Station], out: &mut dyn Out) {
-        (**self).unplugged(cx, stations, out);
-    }
-
-    fn tick(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        (**self).tick(cx, out);
-    }
-
-    fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
-        (**self).reply(xid, message, now)
-    }
-
-    fn advance(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        (**self).advance(cx, out);
-    }
-
-    fn is_preparing(&self, setup: &Setup, dpid: Dpid) -> bool {
-        (**self).is_preparing(setup, dpid)
-    }
-
-    fn is_calm(&self) -> bool {
-        (**self).is_calm()
-    }
-
-    fn export(&self) -> Vec<u8> {
-        (**self).export()
-    }
-
-    fn import(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
-        (**self).import(bytes)
-    }
-
-    fn export_changes(&self, copy: &[u8]) -> Vec<u8> {
-        (**self).export_changes(copy)
-    }
-
-    fn import_changes(&mut self, bytes: &[u8]) -> Result<(), ImportError> {
-        (**self).import_changes(bytes)
-    }
-
-    fn disowned(&mut self) {
-        (**self).disowned();
-    }
-
-    fn has_probed(&self) -> bool {
-        (**self).has_probed()
-    }
-
-    fn stats(&self) -> Stats {
-        (**self).stats()
-    }
-
-    fn has_installed(&self, setup: &Setup) -> bool {
-        (**self).has_installed(setup)
     }
 }

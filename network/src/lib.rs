@@ -18,7 +18,7 @@ mod stats;
 #[cfg(test)]
 mod tests;
 
-pub use app::{App, AppEvent, Context, Duplicate, Out};
+pub use app::{App, AppEvent, Choice, Context, Duplicate, Egress, Out, Route};
 pub use compat::*;
 pub use discovery::keyring::{Key, Keyring, Secret, Signer, Tag};
 pub use discovery::link::Link;

@@ -15,12 +15,25 @@ pub(crate) struct Checks {
     section: (u64, Section),
 }
 
+/// What one switch has to check.
+#[derive(Default)]
+struct Due<'a> {
+    /// Its backends, each with its virtual address and its host.
+    connect: BTreeMap<SocketAddrV4, (Ipv4Addr, &'a Host)>,
+    /// Addresses without a host, and their VLANs. One switch of the network asks for them.
+    resolve: BTreeSet<(Ipv4Addr, u16)>,
+}
+
 /// The port that checks come from. It lies above those that Linux gives to clients.
 pub(crate) const PORT: u16 = 61_999;
 /// What marks their replies.
 pub(crate) const METADATA: u64 = 0xba5e_0001 << 32;
 /// Checks without a reply after which a backend is down.
 const MAX_MISSED: u8 = 3;
+/// Backends that one tick checks; the next ones follow a tenth of a second later. Each may take three commands.
+const BATCH: usize = (limits::MAX_COMMANDS - 1) / 3;
+/// The key of the switch's state that says where the next batch begins.
+const NEXT: &str = "next";
 const SEQUENCE: u32 = 1;
 
 /// Returns the key of the cluster's state that says that a backend is down.
@@ -40,30 +53,12 @@ impl Application for Checks {
             self.section =
                 (revision, switch.cluster_get::<Option<_>>(SECTION)?.flatten().unwrap_or_default());
         }
-        let hosts: BTreeMap<_, _> = shared
-            .hosts
-            .iter()
-            .flat_map(|host| host.addresses.iter().map(move |it| (*it, host)))
-            .collect();
-        let is_first = shared.links.iter().all(|link| link.from.0 >= switch.dpid);
-        let (mut due, mut unknown) = (BTreeMap::new(), BTreeSet::new());
-        for address in self.section.1.values() {
-            for (backend, _) in address.backends() {
-                match hosts.get(&(*backend.ip()).into()) {
-                    None if is_first => unknown.extend([(*backend.ip(), address.vlan)]),
-                    Some(host) if host.at.0 == switch.dpid && address.is_checked() => {
-                        due.extend([(backend, (*address.address.ip(), *host))])
-                    }
-                    _ => {}
-                }
-            }
-        }
-        for key in
-            switch.keys().iter().filter(|key| !key.parse().is_ok_and(|it| due.contains_key(&it)))
-        {
-            switch.delete(key);
-        }
-        for (backend, (from, host)) in due.into_iter().take(limits::MAX_COMMANDS / 3) {
+        let checks = self.checks_at(switch);
+        let is_kept =
+            |key: &str| key == NEXT || key.parse().is_ok_and(|it| checks.connect.contains_key(&it));
+        switch.keys().iter().filter(|key| !is_kept(key)).for_each(|key| switch.delete(key));
+        let first: usize = switch.get(NEXT)?.unwrap_or_default();
+        for (&backend, &(from, host)) in checks.connect.iter().skip(first).take(BATCH) {
             let missed: u8 = switch.get(&backend.to_string())?.unwrap_or_default();
             if missed >= MAX_MISSED {
                 report(switch, backend, false)?;
@@ -71,10 +66,15 @@ impl Application for Checks {
             switch.set(&backend.to_string(), &(missed + 1).min(MAX_MISSED))?;
             switch.send("table", segment(from, host, backend, true)?)?;
         }
-        for (ip, vlan) in unknown.into_iter().take(limits::MAX_COMMANDS / 3) {
+        for &(ip, vlan) in checks.resolve.iter().skip(first).take(BATCH) {
             switch.send("table", arp_probe(ip, Some(vlan).filter(|vlan| *vlan != 0)))?;
         }
-        Ok(())
+        if first + BATCH >= checks.connect.len().max(checks.resolve.len()) {
+            switch.delete(NEXT);
+            return Ok(());
+        }
+        switch.tick_soon();
+        switch.set(NEXT, &(first + BATCH))
     }
 
     fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet) -> Outcome<Verdict> {
@@ -85,7 +85,7 @@ impl Application for Checks {
             net: Some(NetSlice::Ipv4(ip)),
             transport: Some(TransportSlice::Tcp(tcp)),
             ..
-        }) = SlicedPacket::from_ethernet(&packet.data)
+        }) = SlicedPacket::from_ethernet(packet.data)
         else {
             return Ok(Verdict::Consume);
         };
@@ -113,6 +113,26 @@ impl Application for Checks {
             }
         }
         Ok(Verdict::Consume)
+    }
+}
+
+impl Checks {
+    fn checks_at<'a>(&self, switch: &Switch<'a>) -> Due<'a> {
+        let shared = switch.shared;
+        let (hosts, mut due) = (Host::by_address(&shared.hosts), Due::default());
+        let is_first = shared.links.iter().all(|link| link.from.0 >= switch.dpid);
+        for address in self.section.1.values() {
+            for (backend, _) in address.backends() {
+                match hosts.get(&(*backend.ip()).into()) {
+                    None if is_first => due.resolve.extend([(*backend.ip(), address.vlan)]),
+                    Some(host) if host.at.0 == switch.dpid && address.is_checked() => {
+                        due.connect.extend([(backend, (*address.address.ip(), *host))])
+                    }
+                    _ => {}
+                }
+            }
+        }
+        due
     }
 }
 
@@ -147,7 +167,7 @@ fn segment(from: Ipv4Addr, host: &Host, to: SocketAddrV4, is_syn: bool) -> Outco
 mod tests {
     use super::*;
     use baton_app::openflow::PortNo;
-    use baton_app::protocol::Event;
+    use baton_app::protocol::{Event, OwnedPacket};
     use baton_app::{kit, service};
     use std::time::Duration;
 
@@ -171,13 +191,29 @@ mod tests {
         ip.tcp(80, PORT, 7, 1_024).syn().ack(SEQUENCE + 1).write_to_vec(&mut frame, &[])?;
         for port in [2, 1] {
             assert!(is_down(&network));
-            network.event(Event::Packet(Packet {
-                in_port: PortNo(port),
-                metadata: METADATA,
-                data: frame.clone().into(),
-            }))?;
+            let reply = OwnedPacket::new(PortNo(port), frame.clone());
+            network.event(Event::Packet(OwnedPacket { metadata: METADATA, ..reply }))?;
         }
         assert!(!is_down(&network));
+        Ok(())
+    }
+
+    #[test]
+    fn every_one_of_a_thousand_backends_is_checked_across_moves() -> Outcome {
+        let mut network = kit::Network::new(Checks::default)?;
+        network.set_hosts(service::Network::leaves_and_spines(1, 0, 1).hosts)?;
+        let address = |port| {
+            let address = format!("10.0.0.100:{port}");
+            (address.clone(), serde_json::json!({"address": address, "backends": ["10.0.1.1"]}))
+        };
+        let section: serde_json::Value = (1..=1_000).map(address).collect();
+        network.set(SECTION, Some(&section.to_string()))?;
+        let mut checked = BTreeSet::new();
+        for _ in 0..1_000_usize.div_ceil(BATCH) {
+            checked.extend(network.pass(Duration::from_millis(100))?.sent);
+            network.move_switch()?;
+        }
+        assert_eq!((checked.len(), network.get::<usize>(NEXT)), (1_000, None));
         Ok(())
     }
 }

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use baton_app::openflow::{MacAddr, key};
 use baton_lab::harness::cluster::Options;
 use baton_lab::harness::{LONG, LONG_LEASES, Lab, ensure, wait_until};
 
@@ -18,6 +19,13 @@ async fn start(delivery: &str) -> Lab {
     };
     wait_until(delivery, LONG, is_in_force).await.unwrap();
     lab
+}
+
+async fn start_troubled() -> Lab {
+    let baton = Some(env!("CARGO_BIN_EXE_troubled").into());
+    Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
+        .await
+        .unwrap()
 }
 
 /// Returns the packet-ins that the application has counted, and those that the switch has raised.
@@ -64,10 +72,7 @@ async fn the_state_counts_each_packet_in_once_across_moves_and_a_kill() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
-    let baton = Some(env!("CARGO_BIN_EXE_troubled").into());
-    let lab = Lab::start(Options { baton, extra: LONG_LEASES.to_owned(), ..Options::default() }, 1)
-        .await
-        .unwrap();
+    let lab = start_troubled().await;
     lab.set_rate(200);
     lab.answers(50).await.unwrap();
     let owner = lab.owner(&lab.switches[0]).await.unwrap();
@@ -81,6 +86,27 @@ async fn a_handler_that_hangs_costs_its_node_the_switch_and_nothing_else() {
     assert_eq!(report.lost, 0, "{report:?}");
     let nodes = lab.cluster.call(&["node", "list"]).await.unwrap();
     assert!(nodes["nodes"].as_array().unwrap().iter().all(|it| it["state"] == "up"), "{nodes}");
-    let hosts = lab.cluster.call(&["host", "list"]).await.unwrap();
-    assert_eq!(hosts["hosts"].as_array().unwrap().len(), 0, "the hub learns nothing");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_application_forwards_as_baton_does_but_for_the_host_that_it_cuts_off() {
+    let lab = start_troubled().await;
+    let (switch, host) = (&lab.switches[0], |number| MacAddr([2, 9, 0, 0, 0, number]));
+    let send = |from: u8, to: u8| {
+        switch.receive(from.into(), [&host(to).0[..], &host(from).0, &[8, 0], &[0; 50]].concat())
+    };
+    let has_flow = |from| {
+        let from = Some(host(from));
+        switch.look(|it| it.flows().iter().any(|flow| flow.fields.get(key::ETH_SRC) == from))
+    };
+    let both_ways = async || {
+        [(1, 2), (2, 1)].into_iter().for_each(|(from, to)| send(from, to));
+        ensure(has_flow(1) && has_flow(2), "a flow is missing")
+    };
+    wait_until("flows along the routes", LONG, both_ways).await.unwrap();
+    // Packet-ins are answered in order.
+    send(3, 1);
+    send(4, 1);
+    wait_until("the later frame's flow", LONG, async || ensure(has_flow(4), "none")).await.unwrap();
+    assert!(!has_flow(3));
 }

@@ -1,7 +1,7 @@
 //! Tests an application without a cluster, a switch or root.
 
-use crate::protocol::{Command, Event, Input, Reply};
-use crate::{Application, Host, Item, Outcome, Packet, Port, Runner, Shared, State};
+use crate::protocol::{Command, Event, Input, OwnedPacket, Reply};
+use crate::{Application, Host, Item, Outcome, Port, Runner, Shared, State, Verdict};
 use bytes::Bytes;
 use openflow::{Dpid, PortNo, ofctl};
 use serde::de::DeserializeOwned;
@@ -27,8 +27,8 @@ pub struct Network {
 pub struct Answer {
     /// The actions and the bytes of each packet that it has sent.
     pub sent: Vec<(String, Bytes)>,
-    /// Whether it has passed the packet on.
-    pub passes: bool,
+    /// What becomes of the packet.
+    pub verdict: Verdict,
 }
 
 const SWITCH: Dpid = Dpid(1);
@@ -48,13 +48,9 @@ impl Network {
         network.move_switch().map(|()| network)
     }
 
-    /// Feeds a packet; returns the handler's error, if it fails.
+    /// Feeds a packet whose receiver is unknown; returns the handler's error, if it fails.
     pub fn packet(&mut self, in_port: u32, data: &[u8]) -> Outcome<Answer> {
-        self.event(Event::Packet(Packet {
-            in_port: PortNo(in_port),
-            metadata: 0,
-            data: Bytes::copy_from_slice(data),
-        }))
+        self.event(Event::Packet(OwnedPacket::new(PortNo(in_port), data.to_vec())))
     }
 
     /// Lets time pass, and then ticks once.
@@ -137,7 +133,7 @@ impl Network {
         let own =
             if let Event::Packet(packet) = &event { packet.data.clone() } else { Bytes::new() };
         let input = Input::Event { dpid: SWITCH, number: 0, unix_ms: self.unix_ms, event };
-        let (_, Reply { passes, commands, changes, error, .. }) =
+        let (_, Reply { verdict, commands, changes, error, .. }) =
             self.runner.handle(input).ok_or("no reply")?;
         if let Some(error) = error {
             return Err(error.into());
@@ -163,6 +159,6 @@ impl Network {
                 Command::TickSoon | Command::Declare { flow: None, .. } => {}
             }
         }
-        Ok(Answer { sent, passes })
+        Ok(Answer { sent, verdict })
     }
 }

@@ -28,9 +28,10 @@
 //! A handler is a transaction: its commands and its changes of state take effect together, or not at all. Keep whatever must last in
 //! the [`Switch`], because the next event may go to another node. [`protocol`] and [`Runner`] are the node's side of this.
 //!
-//! A [`service`] plans the flows of the whole network from a section of the `apply` file. Code that must answer within the session's own
-//! task, as Baton's forwarding does, implements [`direct::App`].
+//! A [`service`] plans the flows of the whole network from a section of the `apply` file. [`Forwarding`] is the application that ends
+//! every chain.
 
+mod forwarding;
 pub mod kit;
 pub mod limits;
 pub mod protocol;
@@ -40,13 +41,8 @@ mod state;
 mod switch;
 mod view;
 
-/// The interface of Baton's forwarding: handlers that run in the session's task, and whose commands take effect at once.
-///
-/// There is no transaction and no timeout, and state moves only in planned hand-overs. In return a packet-in needs no queue and no other thread.
-pub mod direct {
-    pub use network::{App, Context, Forwarding, ImportError, Out, miss};
-}
-
+pub use forwarding::Forwarding;
+pub use network::{Egress, Route};
 pub use openflow;
 pub use runner::Runner;
 pub use state::{Change, State};
@@ -62,12 +58,15 @@ pub type Error = Box<dyn std::error::Error + Send + Sync>;
 pub type Outcome<T = ()> = Result<T, Error>;
 
 /// What becomes of a packet.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum Verdict {
     /// The next application gets it, and after the last one Baton's forwarding.
     Pass,
     /// Nobody else gets it.
+    #[default]
     Consume,
+    /// Nobody else gets it. Baton learns its sender, and sends it on in this way.
+    Deliver(Egress),
 }
 
 /// What a node must know of an application.
@@ -105,7 +104,7 @@ pub trait Application: Send {
     fn lost(&mut self, dpid: openflow::Dpid) {}
 
     /// The switch has sent a packet.
-    fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet) -> Outcome<Verdict> {
+    fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet<'_>) -> Outcome<Verdict> {
         Ok(Verdict::Pass)
     }
 

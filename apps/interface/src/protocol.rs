@@ -3,7 +3,7 @@
 //! The node asks ahead: it sends many events before the first reply has taken effect. If one does not take effect, the node sends the
 //! state again, and asks the rest again under new numbers.
 
-use crate::{Change, Packet, Port, Shared, State};
+use crate::{Change, Packet, Port, Route, Shared, State, Verdict};
 use bytes::Bytes;
 use openflow::{Action, Dpid, FlowMod, PortNo};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub enum Input {
 #[allow(missing_docs, reason = "the handlers are documented")]
 pub enum Event {
     Gained,
-    Packet(Packet),
+    Packet(OwnedPacket),
     Port(Port),
     FlowRemoved(String),
     Error(String),
@@ -50,13 +50,36 @@ pub enum Event {
     Changed,
 }
 
+/// A [`Packet`] on its way to an application.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[allow(missing_docs, reason = "the fields of `Packet` are documented")]
+pub struct OwnedPacket {
+    pub in_port: PortNo,
+    pub metadata: u64,
+    pub route: Route,
+    pub data: Bytes,
+}
+
+impl OwnedPacket {
+    /// Returns a packet without metadata, whose receiver is unknown.
+    pub fn new(in_port: PortNo, data: impl Into<Bytes>) -> Self {
+        Self { in_port, metadata: 0, route: Route::Unknown, data: data.into() }
+    }
+
+    /// Returns it as a handler sees it.
+    pub fn view(&self) -> Packet<'_> {
+        let Self { in_port, metadata, route, ref data } = *self;
+        Packet { in_port, metadata, route, data }
+    }
+}
+
 /// All that an application wants for one event.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reply {
     /// The event's number.
     pub number: u64,
-    /// Whether the next application gets the packet.
-    pub passes: bool,
+    /// What becomes of the packet.
+    pub verdict: Verdict,
     /// Commands, in order.
     pub commands: Vec<Command>,
     /// Changes of the switch's state.

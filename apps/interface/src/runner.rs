@@ -1,11 +1,11 @@
 //! Calls the handlers of an application, each as a transaction.
 
 use crate::protocol::{Event, Input, Reply};
-use crate::{Application, Outcome, Port, Shared, State, Switch, Verdict, limits};
+use crate::{Application, Outcome, Packet, Port, Shared, State, Switch, Verdict, limits};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// An application, with its copies of what the node has told it.
 pub struct Runner {
@@ -43,6 +43,15 @@ impl Runner {
         None
     }
 
+    /// Calls the handler of a packet without a runner, a queue or a copy. Only its verdict takes effect, and it sees an empty [`Switch`].
+    #[inline]
+    pub fn verdict(app: &mut impl Application, dpid: Dpid, packet: &Packet<'_>) -> Verdict {
+        static EMPTY: LazyLock<(State, Shared)> = LazyLock::new(Default::default);
+        let ((state, shared), changes, commands) = (&*EMPTY, None, Vec::new());
+        let mut switch = Switch { dpid, unix_ms: 0, ports: &[], shared, state, changes, commands };
+        app.packet(&mut switch, packet).unwrap_or_default()
+    }
+
     fn answer(&mut self, dpid: Dpid, number: u64, unix_ms: u64, event: &Event) -> Outcome<Reply> {
         let (state, ports) =
             self.switches.get_mut(&dpid).ok_or("the state of the switch was not loaded")?;
@@ -50,7 +59,7 @@ impl Runner {
             ports.retain(|known| known.number != port.number);
             ports.push(port.clone());
         }
-        let (changes, commands) = (BTreeMap::new(), Vec::new());
+        let (changes, commands) = (None, Vec::new());
         let mut switch =
             Switch { dpid, unix_ms, ports, shared: &self.shared, state, changes, commands };
         let verdict = catch_unwind(AssertUnwindSafe(|| call(&mut *self.app, &mut switch, event)));
@@ -61,7 +70,7 @@ impl Runner {
                 text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default()
             )
         })??;
-        let reply = switch.into_reply(number, verdict == Verdict::Pass);
+        let reply = switch.into_reply(number, verdict);
         limits::check(&reply, state)?;
         reply.changes.iter().for_each(|change| state.apply(change));
         if *event == Event::Gained {
@@ -73,7 +82,7 @@ impl Runner {
 
 fn call(app: &mut dyn Application, switch: &mut Switch<'_>, event: &Event) -> Outcome<Verdict> {
     match event {
-        Event::Packet(packet) => return app.packet(switch, packet),
+        Event::Packet(packet) => return app.packet(switch, &packet.view()),
         Event::Gained => {
             let from = switch.state.version;
             if from != app.manifest().version && !switch.state.is_empty() {

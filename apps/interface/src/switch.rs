@@ -1,7 +1,7 @@
 //! A switch, as a handler sees it during one event.
 
 use crate::protocol::{Command, Reply};
-use crate::{Change, Outcome, Port, Shared, State};
+use crate::{Change, Outcome, Port, Shared, State, Verdict};
 use bytes::Bytes;
 use openflow::ofctl::Ports;
 use openflow::{Dpid, PortNo};
@@ -23,7 +23,8 @@ pub struct Switch<'a> {
     /// The cluster's state, links and hosts.
     pub shared: &'a Shared,
     pub(crate) state: &'a State,
-    pub(crate) changes: BTreeMap<String, Option<Arc<[u8]>>>,
+    /// None until the first change: even an empty map takes time to drop.
+    pub(crate) changes: Option<BTreeMap<String, Option<Arc<[u8]>>>>,
     pub(crate) commands: Vec<Command>,
 }
 
@@ -35,34 +36,33 @@ impl Switch<'_> {
 
     /// Returns the value of a key as it is kept.
     pub fn get_bytes(&self, key: &str) -> Option<&[u8]> {
-        self.changes
-            .get(key)
-            .map_or_else(|| self.state.get(key), Option::as_ref)
-            .map(|value| &**value)
+        let changed = self.changes.as_ref().and_then(|changes| changes.get(key));
+        changed.map_or_else(|| self.state.get(key), Option::as_ref).map(|value| &**value)
     }
 
     /// Sets the value of a key to bytes that need not be JSON.
     pub fn set_bytes(&mut self, key: &str, value: &[u8]) {
-        self.changes.insert(key.to_owned(), Some(value.into()));
+        self.changes.get_or_insert_default().insert(key.to_owned(), Some(value.into()));
     }
 
     /// Sets the value of a key.
     pub fn set<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Outcome {
-        self.changes.insert(key.to_owned(), Some(serde_json::to_vec(value)?.into()));
+        self.changes
+            .get_or_insert_default()
+            .insert(key.to_owned(), Some(serde_json::to_vec(value)?.into()));
         Ok(())
     }
 
     /// Deletes a key.
     pub fn delete(&mut self, key: &str) {
-        self.changes.insert(key.to_owned(), None);
+        self.changes.get_or_insert_default().insert(key.to_owned(), None);
     }
 
     /// Returns all keys.
     pub fn keys(&self) -> BTreeSet<String> {
-        let kept =
-            self.state.iter().map(|(key, _)| key).filter(|key| !self.changes.contains_key(*key));
-        let set = self.changes.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| &**key);
-        kept.chain(set).map(str::to_owned).collect()
+        let changed = self.changes.iter().flatten().map(|(key, _)| &**key);
+        let all = self.state.iter().map(|(key, _)| key).chain(changed);
+        all.filter(|key| self.get_bytes(key).is_some()).map(str::to_owned).collect()
     }
 
     /// Adds a flow, written as for `ovs-ofctl`. With `delete` or `modify` in front, it changes flows of this application.
@@ -120,15 +120,16 @@ impl Switch<'_> {
         Ok(())
     }
 
-    pub(crate) fn into_reply(self, number: u64, passes: bool) -> Reply {
+    pub(crate) fn into_reply(self, number: u64, verdict: Verdict) -> Reply {
         let is_new = |change: &Change| self.state.get(&change.key) != change.value.as_ref();
         let changes = self
             .changes
             .into_iter()
+            .flatten()
             .map(|(key, value)| Change { key, value })
             .filter(is_new)
             .collect();
-        Reply { number, passes, commands: self.commands, changes, error: None }
+        Reply { number, verdict, commands: self.commands, changes, error: None }
     }
 }
 

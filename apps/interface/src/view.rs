@@ -1,6 +1,7 @@
 //! What an application sees of packets, ports and the cluster.
 
 use bytes::Bytes;
+use network::Route;
 use openflow::{Dpid, MacAddr, PortNo};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -8,17 +9,19 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 /// A packet that a switch has sent to its controller.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Packet {
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Packet<'a> {
     /// The port by which it came in.
     pub in_port: PortNo,
     /// What a flow has written into the field `metadata`; otherwise 0.
     pub metadata: u64,
+    /// Where its receiver is. The packets just before it may not have been learnt from yet.
+    pub route: Route,
     /// The packet from its Ethernet header on. A crate such as `etherparse` reads it.
-    pub data: Bytes,
+    pub data: &'a Bytes,
 }
 
-impl Packet {
+impl Packet<'_> {
     /// Returns its receiver.
     pub fn dst(&self) -> MacAddr {
         self.address(0)
@@ -85,4 +88,12 @@ pub struct Host {
     pub at: (Dpid, PortNo),
     /// Its IP addresses.
     pub addresses: Vec<IpAddr>,
+}
+
+impl Host {
+    /// Returns the host of each address; of several, the first.
+    pub fn by_address(hosts: &[Self]) -> BTreeMap<IpAddr, &Self> {
+        let hosts = hosts.iter().rev();
+        hosts.flat_map(|host| host.addresses.iter().map(move |it| (*it, host))).collect()
+    }
 }

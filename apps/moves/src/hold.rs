@@ -173,11 +173,11 @@ mod tests {
     use super::*;
     use baton_app::kit::Network;
     use baton_app::openflow::PortNo;
-    use baton_app::protocol::Event;
+    use baton_app::protocol::{Event, OwnedPacket};
     use std::time::Duration;
 
     fn feed(network: &mut Network, frame: Vec<u8>) -> usize {
-        let packet = Packet { in_port: PortNo(1), metadata: METADATA | 7, data: frame.into() };
+        let packet = OwnedPacket { metadata: METADATA | 7, ..OwnedPacket::new(PortNo(1), frame) };
         network.event(Event::Packet(packet)).unwrap().sent.len()
     }
 

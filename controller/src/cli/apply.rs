@@ -296,7 +296,7 @@ fn objects_to_change(
     let known = known
         .objects
         .iter()
-        .filter(|it| !is_managed(&it.name) && (may_remove(&it.name) || is_wanted(it)));
+        .filter(|it| !is_managed(&it.name, &it.actor) && (may_remove(&it.name) || is_wanted(it)));
     let known = known.map(|it| ((it.kind.as_str(), &it.name), &it.spec));
     let wanted = wanted.iter().map(|((kind, name), spec)| ((ObjectKind::name(*kind), name), spec));
     let (difference, changes) =

@@ -74,7 +74,7 @@ fn if_permitted<T>(section: &str, read: Result<T, Failure>) -> Result<Option<T>,
 fn objects(switch: ListDeclaredReply) -> Objects {
     let ListDeclaredReply { mut objects, table, .. } = switch;
     // Connections and services get their flows again.
-    objects.retain(|object| !is_managed(&object.name));
+    objects.retain(|object| !is_managed(&object.name, &object.actor));
     let (rules, of_rules) = rules_among(&objects, table);
     objects.retain(|object| object.kind != "flow" || !of_rules.contains(&object.name));
     let mut lists = BTreeMap::<_, Vec<Value>>::new();

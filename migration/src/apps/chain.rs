@@ -8,8 +8,8 @@
 //! Each application gets its events in the order in which they take effect, and answers each as if the earlier ones had. If one does
 //! not, the chain [restarts](Chain::restart).
 
-use baton_app::Manifest;
 use baton_app::protocol::{Event, Reply};
+use baton_app::{Manifest, Verdict};
 use std::collections::VecDeque;
 
 /// How an application serves this node.
@@ -172,8 +172,8 @@ impl Chain {
             .peekable();
         for reply in replies {
             let Some(job) = jobs.next_if(|job| job.asked == Some(reply.number)) else { continue };
-            let ends =
-                matches!(job.event, Event::Packet(_)) && (!reply.passes || reply.error.is_some());
+            let ends = matches!(job.event, Event::Packet(_))
+                && (reply.verdict != Verdict::Pass || reply.error.is_some());
             (job.ahead.start, job.asked) = (if ends { job.ahead.end } else { app + 1 }, None);
             job.replies.push((app, reply));
         }
@@ -236,7 +236,7 @@ impl Job {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use baton_app::Packet;
+    use baton_app::protocol::OwnedPacket;
     use openflow::PortNo;
     use proptest::prelude::*;
 
@@ -255,7 +255,7 @@ mod tests {
             }
             let mut expected = [const { Vec::new() }; APPS];
             for (place, (is_packet, app)) in events.into_iter().enumerate() {
-                let packet = Packet { in_port: PortNo(app as u32), metadata: 0, data: vec![place as u8].into() };
+                let packet = OwnedPacket::new(PortNo(app as u32), vec![place as u8]);
                 let (event, only) = if is_packet { (Event::Packet(packet), None) } else { (Event::Error(place.to_string()), Some(app % APPS)) };
                 let readers = only.map_or(0..=app.min(APPS - 1), |app| app..=app);
                 readers.for_each(|app| expected[app].push(event.clone()));
@@ -264,9 +264,10 @@ mod tests {
             let (mut asked, mut open) = ([const { Vec::new() }; APPS], [const { VecDeque::new() }; APPS]);
             for app in turns.into_iter().chain((0..APPS).cycle().take(200)) {
                 chain.ask(|Question { app, number, event, .. }| {
-                    let passes = !matches!(event, Event::Packet(it) if it.in_port.0 == app as u32);
+                    let consumes = matches!(event, Event::Packet(it) if it.in_port.0 == app as u32);
+                    let verdict = if consumes { Verdict::Consume } else { Verdict::Pass };
                     asked[app].push(event.clone());
-                    open[app].push_back(Reply { number, passes, ..Reply::default() });
+                    open[app].push_back(Reply { number, verdict, ..Reply::default() });
                 });
                 chain.take_replies(app, Vec::from_iter(open[app].pop_front()));
                 while chain.next().is_some_and(|(_, is_done)| is_done) {

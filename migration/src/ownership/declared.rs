@@ -53,9 +53,16 @@ pub struct Declaration {
     pub adopts: bool,
 }
 
-/// Returns whether a connection or a service keeps the object of this name, so that files leave it out.
-pub fn is_managed(name: &str) -> bool {
-    name.starts_with(CONNECTION_FLOWS) || name.starts_with(SERVICE_OBJECTS)
+/// Returns whether a connection or a service keeps the object that `actor` has declared, so that files leave it out.
+pub fn is_managed(name: &str, actor: &str) -> bool {
+    // Users of earlier releases may have chosen a name like a service's.
+    let service = name.strip_prefix(SERVICE_OBJECTS).and_then(|rest| rest.split_once('/'));
+    name.starts_with(CONNECTION_FLOWS) || service.is_some_and(|(it, _)| actor == service_actor(it))
+}
+
+/// Returns the actor of a service's changes.
+pub fn service_actor(service: &str) -> String {
+    format!("service {service}")
 }
 
 /// How the names of a service's objects begin. The service's name and a slash follow.

@@ -59,6 +59,7 @@ pub use connections::{
 };
 pub use declared::{
     Declaration, Declarations, MAX_OBJECT_NAME, MAX_OBJECTS, Object, SERVICE_OBJECTS, is_managed,
+    service_actor,
 };
 pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,

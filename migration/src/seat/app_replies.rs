@@ -5,7 +5,7 @@ use super::{Io, Seat, SeatEvent};
 use crate::apps::chain::{Job, Presence};
 use crate::ownership::{AppWrite, Declaration, Level, ObjectKind, Op};
 use baton_app::protocol::{Command, Event, Reply};
-use baton_app::{State, limits};
+use baton_app::{State, Verdict, limits};
 use network::App;
 use network::declared::cookie;
 use network::rules::ParsedList;
@@ -24,20 +24,20 @@ enum Effect {
 const PUBLISH_AT: usize = 32 << 10;
 
 impl<A: App> Seat<A> {
-    /// Lets the replies to one event take effect; returns whether its packet is passed on. The caller has checked the lease.
+    /// Lets the replies to one event take effect; returns the last verdict on its packet. The caller has checked the lease.
     pub(super) fn carry_out_job(
         &mut self,
         out: &mut impl Io,
         job: Job,
         packet: Option<&PacketIn>,
-    ) -> bool {
+    ) -> Verdict {
         // The changes of this event must not be published before its packet counts as answered.
         if self.apps.as_ref().is_some_and(|apps| apps.replica.unsent_bytes() >= PUBLISH_AT) {
             self.publish_state(out);
         }
-        let mut passes = true;
+        let mut verdict = Verdict::Pass;
         for (app, reply) in job.replies {
-            passes = reply.passes;
+            verdict = reply.verdict;
             let has_changes = !reply.changes.is_empty();
             if let Err(why) =
                 self.carry_out_reply(out, app, reply, job.event == Event::Gained, packet)
@@ -50,10 +50,10 @@ impl<A: App> Seat<A> {
                     apps.restart();
                     apps.chain.reload();
                 }
-                return false;
+                return Verdict::Consume;
             }
         }
-        passes
+        verdict
     }
 
     fn carry_out_reply(
@@ -81,19 +81,18 @@ impl<A: App> Seat<A> {
         let effect = |command| effect(name, command, packet, self.exit.version);
         let effects: Vec<Effect> =
             reply.commands.into_iter().map(effect).collect::<Result<_, _>>()?;
-        for _ in effects.iter().filter(|effect| matches!(effect, Effect::Log(_))) {
-            if self.log.level < Level::THIRD {
-                return Err(
-                    "the cluster's state needs cluster level 3: finish the upgrade".to_owned()
-                );
-            }
-            if !apps.log_writes.spend(out.now()) {
-                return Err(format!(
-                    "a switch may cause {} writes to the log in a second",
-                    LOG_WRITES.0
-                ));
-            }
+        let writes = effects.iter().filter(|effect| matches!(effect, Effect::Log(_))).count();
+        if writes > 0 && self.log.level < Level::THIRD {
+            return Err("the cluster's state needs cluster level 3: finish the upgrade".to_owned());
         }
+        // A refused event takes no tokens, so it succeeds when it is repeated later.
+        if writes > 0 && apps.log_writes.look(out.now()) < writes {
+            return Err(format!(
+                "a switch may cause {} writes to the log in a second",
+                LOG_WRITES.0
+            ));
+        }
+        apps.log_writes.take(writes, out.now());
         apps.replica.change(name, manifest.version, reply.changes);
         self.exit.bundles.is_filling = self.checkpoints.bundles();
         for effect in effects {

@@ -8,14 +8,15 @@
 //! To the rest of the seat this is only a slow connection: a marker behind unanswered packet-ins has not arrived yet. A hand-over
 //! thus waits for all replies up to its cut, with any protocol. What the gate releases returns to the front of the queue.
 
+use super::packets::context;
 use super::{Held, Io, Marker, Party, Reading, Right, Seat, SeatEvent};
 use crate::apps::chain::{Chain, Job, Presence, Question, WINDOW};
 use crate::apps::replica::{Piece, Replica};
 use crate::delivery::Checkpoint;
 use crate::engine::Side;
 use crate::gate::Mode;
-use baton_app::protocol::{Event, Input, Reply};
-use baton_app::{Packet, Port};
+use baton_app::protocol::{Event, Input, OwnedPacket, Reply};
+use baton_app::{Port, Route};
 use network::declared::cookie;
 use network::pipeline::Stage;
 use network::{App, PortEntry, TokenBucket};
@@ -105,12 +106,12 @@ impl Waiting {
 }
 
 /// Returns a packet-in as applications see it. They see neither discovery frames, nor copies of what the switch has forwarded.
-fn event_of(packet: &PacketIn) -> Option<Event> {
+fn packet_of(packet: &PacketIn, route: Route) -> Option<OwnedPacket> {
     let is_batons =
         network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
     let in_port = packet.in_port().filter(|_| !is_batons)?;
     let metadata = packet.fields.get(key::METADATA).unwrap_or(0);
-    Some(Event::Packet(Packet { in_port, metadata, data: packet.data.clone() }))
+    Some(OwnedPacket { in_port, metadata, route, data: packet.data.clone() })
 }
 
 fn port_of(entry: &PortEntry) -> Port {
@@ -310,6 +311,7 @@ impl<A: App> Seat<A> {
             return;
         };
         apps.chain.greet();
+        let cx = context!(self, out.now());
         while apps.chain.len() < WINDOW {
             let packet = match (
                 is_catching_up,
@@ -321,7 +323,9 @@ impl<A: App> Seat<A> {
                 _ => break,
             };
             apps.scanned += 1;
-            packet.and_then(event_of).into_iter().for_each(|event| apps.chain.push(event, None));
+            if let Some(packet) = packet.and_then(|it| packet_of(it, self.app.route(&cx, it))) {
+                apps.chain.push(Event::Packet(packet), None);
+            }
         }
         let (dpid, unix_ms) = (self.dpid, out.unix_us() / 1_000);
         apps.chain.ask(|Question { app, needs_state, number, event }| {
@@ -375,7 +379,7 @@ impl<A: App> Seat<A> {
         let (Some(apps), Some(held)) = (self.apps.as_deref_mut(), self.overdue.front()) else {
             return false;
         };
-        if !apps.take_turn(held.packet().and_then(event_of)) {
+        if !apps.take_turn(held.packet().and_then(|it| packet_of(it, Route::Unknown))) {
             return false;
         }
         let Some(held) = self.overdue.pop_front() else { return false };
@@ -390,7 +394,7 @@ impl<A: App> Seat<A> {
     fn step_queue(&mut self, out: &mut impl Io, answers: bool, is_catching_up: bool) -> bool {
         let Some(apps) = self.apps.as_deref_mut() else { return false };
         let Some(next) = apps.queue.front() else { return false };
-        if answers && !apps.take_turn(next.packet().and_then(event_of)) {
+        if answers && !apps.take_turn(next.packet().and_then(|it| packet_of(it, Route::Unknown))) {
             return false;
         }
         if !answers && !is_catching_up && apps.scanned > 0 {
@@ -417,10 +421,11 @@ impl<A: App> Seat<A> {
 }
 
 impl Apps {
-    /// Returns whether the next message may be handled. If it is an `event` for applications, their replies are made ready.
-    fn take_turn(&mut self, event: Option<Event>) -> bool {
-        if let Some(event) = event {
-            if self.chain.next() != Some((&event, true)) {
+    /// Returns whether the next message may be handled. If it is a `packet` for applications, their replies are made ready.
+    fn take_turn(&mut self, packet: Option<OwnedPacket>) -> bool {
+        if let Some(packet) = packet {
+            let Some((Event::Packet(asked), true)) = self.chain.next() else { return false };
+            if *asked != (OwnedPacket { route: asked.route, ..packet }) {
                 return false;
             }
             self.ready = self.chain.pop();

@@ -8,8 +8,10 @@ use super::{
 use crate::delivery::{Checkpoint, Stamp};
 use crate::engine::{self, Side};
 use crate::gate::{Mode, Order, Verdict};
-use network::{App, Context, Out};
-use openflow::{Message, PacketIn, Xid};
+use baton_app::protocol::Event;
+use baton_app::{Forwarding, Packet, Runner};
+use network::{App, Choice, Context, Egress, Out, Route};
+use openflow::{Dpid, Message, PacketIn, Xid};
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -18,6 +20,25 @@ const LEASE_EVERY: Duration = Duration::from_millis(10);
 
 /// Bytes that a held packet-in takes besides its data.
 pub(super) const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
+
+/// Returns the [`Context`] of a seat. Unlike a method, it leaves the seat's other fields free to be changed.
+macro_rules! context {
+    ($seat:ident, $now:expr) => {
+        network::Context {
+            dpid: $seat.dpid,
+            now: $now,
+            ports: &$seat.ports,
+            probed: $seat.stood_by && $seat.log.probed,
+            topology: &$seat.topology,
+            // While any node is too old to tell of its hosts, none does.
+            directory: $seat.directory.as_deref().filter(|_| $seat.topology.has_segments()),
+            vlans: &$seat.declared.target().vlans,
+            setup: &$seat.declared.target().setup,
+            keys: &$seat.keys,
+        }
+    };
+}
+pub(super) use context;
 
 impl<A: App> Seat<A> {
     pub(super) fn handle_packet_in(&mut self, out: &mut impl Io, packet: &PacketIn) {
@@ -46,7 +67,7 @@ impl<A: App> Seat<A> {
         // What the gate would let through is not copied.
         if self.gate.mode() == Mode::Process {
             out.report(SeatEvent::Heard(Disposition::Processed));
-            if !self.process(out, packet, stamp, A::packet_in) {
+            if !self.process(out, packet, stamp, false) {
                 // The fence has stopped it.
                 self.keep_copy(out, packet, stamp);
                 self.hold_again(out, [Held::Packet(packet.clone(), stamp)]);
@@ -73,22 +94,15 @@ impl<A: App> Seat<A> {
         out: &mut impl Io,
         packet: &PacketIn,
         stamp: Option<Stamp>,
-        answer: impl FnOnce(&mut A, &Context<'_>, &PacketIn, &mut dyn Out),
+        is_replay: bool,
     ) -> bool {
         let fenced = self.exit.fenced;
         if self.exit.has_guest {
             self.heard.push(GuestPacket::Own(packet.clone()));
         } else if self.apps.is_some() && !out.had_lease() {
             return false;
-        } else if self
-            .apps
-            .as_mut()
-            .and_then(|apps| apps.ready.take())
-            .is_none_or(|job| self.carry_out_job(out, job, Some(packet)))
-        {
-            self.exit.bundles.is_filling = self.checkpoints.bundles();
-            self.with_app_now(out, |app, cx, commands| answer(app, cx, packet, commands));
-            self.exit.bundles.is_filling = false;
+        } else {
+            self.answer(out, packet, is_replay);
         }
         out.report(SeatEvent::Processed);
         let has_passed = self.exit.fenced == fenced;
@@ -96,6 +110,32 @@ impl<A: App> Seat<A> {
             self.note_answer(out, stamp);
         }
         has_passed
+    }
+
+    /// Lets the replies of users' applications take effect. If they pass the packet on, Baton's forwarding is asked.
+    #[inline]
+    fn answer(&mut self, out: &mut impl Io, packet: &PacketIn, is_replay: bool) {
+        let mut chosen = None;
+        if let Some(job) = self.apps.as_mut().and_then(|apps| apps.ready.take()) {
+            let asked = if let Event::Packet(it) = &job.event { it.route } else { Route::Unknown };
+            match self.carry_out_job(out, job, Some(packet)) {
+                baton_app::Verdict::Pass => {}
+                baton_app::Verdict::Consume => return,
+                baton_app::Verdict::Deliver(egress) => chosen = Some((asked, egress)),
+            }
+        }
+        let dpid = self.dpid;
+        let egress = &mut |in_port, route| match chosen {
+            None => forward(dpid, Packet { in_port, metadata: 0, route, data: &packet.data }),
+            // A flow would outlast the route that it was chosen for.
+            Some((asked, Egress::Flow(port))) if asked != route => Egress::Once(port),
+            Some((_, egress)) => egress,
+        };
+        self.exit.bundles.is_filling = self.checkpoints.bundles();
+        self.with_app_now(out, |app, cx, it| {
+            app.answer(cx, packet, Choice { is_replay, egress }, it)
+        });
+        self.exit.bundles.is_filling = false;
     }
 
     /// As [`Self::process`], for what was held back.
@@ -106,8 +146,8 @@ impl<A: App> Seat<A> {
         }
         match held {
             _ if held.stamp().is_some_and(|it| self.checkpoints.copies.is_answered(it)) => true,
-            Held::Packet(packet, stamp) => self.process(out, packet, *stamp, A::packet_in),
-            Held::Copy(packet, stamp) => self.process(out, packet, Some(*stamp), A::replay),
+            Held::Packet(packet, stamp) => self.process(out, packet, *stamp, false),
+            Held::Copy(packet, stamp) => self.process(out, packet, Some(*stamp), true),
             Held::Marker(marker) => {
                 self.passed_marker = Some(*marker);
                 true
@@ -331,15 +371,10 @@ impl<A: App> Seat<A> {
         out: &mut impl Io,
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
-        let (dpid, now, probed) = (self.dpid, out.now(), self.stood_by && self.log.probed);
         if let Some(directory) = out.new_directory() {
             self.directory = Some(directory);
         }
-        let (ports, topology, keys) = (&self.ports, &*self.topology, &*self.keys);
-        // While any node is too old to tell of its hosts, none does.
-        let directory = self.directory.as_deref().filter(|_| topology.has_segments());
-        let (vlans, setup) = (&*self.declared.target().vlans, &*self.declared.target().setup);
-        let cx = Context { dpid, now, ports, probed, topology, directory, vlans, setup, keys };
+        let cx = context!(self, out.now());
         let (exit, right, gate) = (&mut self.exit, self.right, self.gate.mode());
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
     }
@@ -370,5 +405,14 @@ impl<A: App> Seat<A> {
     /// Sends a command, which can be taken back, if the fence lets it through; returns whether it does.
     pub(super) fn command(&mut self, out: &mut impl Io, command: &Message, right: Right) -> bool {
         self.sending(out, right).command(command)
+    }
+}
+
+/// Asks Baton's forwarding. It reads no state and no metadata, and cannot hang, so it needs no thread of its own.
+#[inline]
+fn forward(dpid: Dpid, packet: Packet<'_>) -> Egress {
+    match Runner::verdict(&mut Forwarding, dpid, &packet) {
+        baton_app::Verdict::Deliver(egress) => egress,
+        baton_app::Verdict::Pass | baton_app::Verdict::Consume => Egress::Drop,
     }
 }

@@ -71,7 +71,7 @@ impl Forwarding {
     }
 
     /// Handles a frame to the gateway that the switch has not routed.
-    pub(super) fn route(
+    pub(super) fn route_at_gateway(
         &mut self,
         cx: &Context<'_>,
         header: &Header,

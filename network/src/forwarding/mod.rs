@@ -83,8 +83,8 @@ use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
 use crate::stats::{DropReason, Stats};
 use crate::{
-    App, AppEvent, Context, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Station, TokenBucket,
-    Vlans,
+    App, AppEvent, Choice, Context, Egress, GATEWAY_MAC, ImportError, Loop, Out, PortEntry, Route,
+    Station, TokenBucket, Vlans,
 };
 use addresses::AddressChecks;
 use answered::Answered;
@@ -101,7 +101,6 @@ use sent::SentFlows;
 use snooping::Snooping;
 use std::time::Duration;
 use tags::with_own_tag;
-use unicast::Egress;
 use view::View;
 
 /// Bridges one switch.
@@ -202,9 +201,18 @@ impl App for Forwarding {
     }
 
     fn packet_in(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        self.answer(cx, packet, Choice { is_replay: false, egress: &mut |_, it| it.into() }, out);
+    }
+
+    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
+        self.answer(cx, packet, Choice { is_replay: true, egress: &mut |_, it| it.into() }, out);
+    }
+
+    fn answer(&mut self, cx: &Context<'_>, packet: &PacketIn, by: Choice<'_>, out: &mut dyn Out) {
         self.refresh(cx, out);
         self.stats.packet_ins += 1;
-        if let Err(reason) = self.answer(cx, packet, out) {
+        self.is_replay = by.is_replay;
+        if let Err(reason) = self.handle_frame(cx, packet, by.egress, out) {
             self.stats.drop(reason);
         }
         if self.pipeline.is_switched() {
@@ -212,10 +220,13 @@ impl App for Forwarding {
         }
     }
 
-    fn replay(&mut self, cx: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
-        self.is_replay = true;
-        self.packet_in(cx, packet, out);
-        self.is_replay = false;
+    fn route(&self, cx: &Context<'_>, packet: &PacketIn) -> Route {
+        let route = || {
+            let (mut header, in_port) = (Header::of(&packet.data)?, packet.in_port()?);
+            header.vlan = self.vlan_of(cx, &header, in_port)?;
+            Some(self.route_of(cx, &header, in_port))
+        };
+        route().unwrap_or_default()
     }
 
     fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
@@ -377,6 +388,7 @@ impl Forwarding {
     }
 
     /// Catches up with the clock, the setup, the topology and the VLANs.
+    #[inline(always)]
     fn refresh(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.now = cx.now;
         if self.term.is_none() {
@@ -436,10 +448,11 @@ impl Forwarding {
         self.forget_earlier_vlans(cx, out);
     }
 
-    fn answer(
+    fn handle_frame(
         &mut self,
         cx: &Context<'_>,
         packet: &PacketIn,
+        choose: &mut dyn FnMut(PortNo, Route) -> Egress,
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
         let mut header = Header::of(&packet.data).ok_or(DropReason::Malformed)?;
@@ -478,14 +491,21 @@ impl Forwarding {
         }
         let is_copy = Stage::of(packet.cookie) == Some(Stage::Copy)
             || cx.setup.flows.mirrors.contains(&packet.cookie);
+        self.forget_if_misled(header.to(), in_port);
+        let egress = choose(in_port, self.route_of(cx, &header, in_port));
         if is_copy || self.pipeline.is_switched() || header.dst == GATEWAY_MAC {
-            return self.answer_without_flow(cx, &header, (packet, in_port), is_copy, out);
+            return self.answer_without_flow(
+                cx,
+                &header,
+                (packet, in_port),
+                (egress, is_copy),
+                out,
+            );
         }
-        let way = self.egress(cx, &header, in_port);
-        let has_returned = match way {
-            Ok(Egress::Flow(_)) | Err(_) => false,
-            Ok(Egress::Once(_)) => self.guard.has_passed(in_port, &packet.data, self.now),
-            Ok(Egress::Unknown) => !self.guard.may_flood(
+        let has_returned = match egress {
+            Egress::Flow(_) | Egress::Drop => false,
+            Egress::Once(_) => self.guard.has_passed(in_port, &packet.data, self.now),
+            Egress::Flood => !self.guard.may_flood(
                 cx.dpid,
                 in_port,
                 &with_own_tag(&header, &packet.data),
@@ -498,7 +518,7 @@ impl Forwarding {
         }
         let arp = cx.directory.and_then(|_| ArpMessage::parse(&header, &packet.data));
         self.learn(cx, &header, in_port, arp, out);
-        match way? {
+        match egress {
             Egress::Flow(port) if port == in_port => Err(DropReason::Hairpin),
             // Without a flow, the host's next frame tells where it is.
             Egress::Flow(port) if self.is_outdated(cx, &header, in_port) => {
@@ -506,8 +526,9 @@ impl Forwarding {
             }
             Egress::Flow(port) => self.forward(cx, &header, packet, in_port, port, out),
             Egress::Once(port) => self.forward_once(cx, &header, packet, in_port, port, out),
-            Egress::Unknown if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
-            Egress::Unknown => self.flood(cx, &header, packet, in_port, out),
+            Egress::Flood if self.resolves(cx, &header, packet, in_port, arp, out) => Ok(()),
+            Egress::Flood => self.flood(cx, &header, packet, in_port, out),
+            Egress::Drop => Err(DropReason::Nowhere),
         }
     }
 
@@ -598,7 +619,7 @@ impl Forwarding {
     }
 
     /// Returns whether a port that has been up since then has been probed for long enough.
-    #[inline]
+    #[inline(always)]
     fn is_settled(&self, up_since: Duration) -> bool {
         self.term.is_some_and(|term| term.has_settled(up_since, self.now))
     }

@@ -3,10 +3,9 @@
 //! The host answers itself, so an answer is never out of date, and it obeys the rules like any other frame.
 
 use super::Forwarding;
-use super::unicast::Egress;
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
-use crate::{Context, Out};
+use crate::{Context, Out, Route};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
 
 impl Forwarding {
@@ -31,7 +30,9 @@ impl Forwarding {
             .filter(|user| user.answers_for(request.target) && user.place() != (cx.dpid, in_port));
         let Some(user) = user.filter(|_| may_pass) else { return false };
         let unicast = Header { dst: user.station.address, ..*header };
-        let Ok(Egress::Flow(port) | Egress::Once(port)) = self.egress(cx, &unicast, in_port) else {
+        let (Route::Settled(port) | Route::Provisional(port)) =
+            self.route_of(cx, &unicast, in_port)
+        else {
             return false;
         };
         let (Some(retag), Some(answered)) = (self.retag(cx, header, port), &mut self.answered)

@@ -8,11 +8,10 @@
 
 use super::Forwarding;
 use super::tags::with_own_tag;
-use super::unicast::Egress;
 use crate::hosts::table::Learnt;
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
-use crate::{AppEvent, Context, DropReason, GATEWAY_MAC, Out};
+use crate::{AppEvent, Context, DropReason, Egress, GATEWAY_MAC, Out};
 use openflow::{PacketIn, PortNo};
 
 impl Forwarding {
@@ -22,13 +21,12 @@ impl Forwarding {
         cx: &Context<'_>,
         header: &Header,
         (packet, in_port): (&PacketIn, PortNo),
-        is_copy: bool,
+        (egress, is_copy): (Egress, bool),
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
         let (is_switched, is_for_gateway) =
             (self.pipeline.is_switched(), header.dst == GATEWAY_MAC);
-        let way = self.egress(cx, header, in_port);
-        let floods = way == Ok(Egress::Unknown) && !is_for_gateway;
+        let floods = egress == Egress::Flood && !is_for_gateway;
         if is_switched && floods {
             self.check_flood(cx, header, &packet.data, in_port, out)?;
         } else if !is_copy
@@ -53,16 +51,17 @@ impl Forwarding {
         }
         if is_for_gateway {
             return is_gateway
-                .then(|| self.route(cx, header, &packet.data, out))
+                .then(|| self.route_at_gateway(cx, header, &packet.data, out))
                 .ok_or(DropReason::Reserved);
         }
-        match way? {
+        match egress {
             Egress::Flow(port) | Egress::Once(port) => {
                 self.forward_once(cx, header, packet, in_port, port, out)
             }
             // Other switches may have flooded it without the controller, so no guard would know it.
-            Egress::Unknown if self.view.silent.contains(&in_port) => Err(DropReason::Blocked),
-            Egress::Unknown => self.flood(cx, header, packet, in_port, out),
+            Egress::Flood if self.view.silent.contains(&in_port) => Err(DropReason::Blocked),
+            Egress::Flood => self.flood(cx, header, packet, in_port, out),
+            Egress::Drop => Err(DropReason::Nowhere),
         }
     }
 

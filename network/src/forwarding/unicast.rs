@@ -1,24 +1,13 @@
-//! Chooses the egress port of a unicast frame.
+//! Finds the route of a unicast frame.
 
 use super::Forwarding;
 use super::paths::CONVERGENCE;
 use crate::hosts::directory::Place;
 use crate::packet::ethernet::Header;
 use crate::policy::ecmp::FlowHash;
-use crate::{Context, DropReason, Station};
+use crate::{Context, Route, Station};
 use openflow::PortNo;
 use std::time::Duration;
-
-/// Where to send a frame.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Egress {
-    /// Output to this port, and install a flow.
-    Flow(PortNo),
-    /// Output to this port without a flow: other nodes may not have converged yet.
-    Once(PortNo),
-    /// The destination is unknown.
-    Unknown,
-}
 
 /// Age of a host before frames from other switches get flows to it. Until then some nodes may flood, and copies arrive by several
 /// paths.
@@ -28,30 +17,34 @@ const SETTLED: Duration = Duration::from_millis(200);
 const HOST_SYNC: Duration = Duration::from_millis(10);
 
 impl Forwarding {
-    /// Returns where to send a frame that arrived on `in_port`.
-    pub(super) fn egress(
-        &mut self,
-        cx: &Context<'_>,
-        header: &Header,
-        in_port: PortNo,
-    ) -> Result<Egress, DropReason> {
+    /// Forgets the receiver of a frame that it has learnt behind the link by which the frame came, while the tree changes.
+    /// The neighbour sent the frame here or flooded it: one of the two switches has the old topology.
+    #[inline(always)]
+    pub(super) fn forget_if_misled(&mut self, receiver: Station, in_port: PortNo) {
+        let is_changing = self.flush.is_some() && !self.view.has_paths;
+        if is_changing && self.view.is_link(in_port) && self.hosts.find(receiver) == Some(in_port) {
+            self.hosts.forget(receiver);
+        }
+    }
+
+    /// Returns the route of a frame that arrived on `in_port`.
+    pub(super) fn route_of(&self, cx: &Context<'_>, header: &Header, in_port: PortNo) -> Route {
         if !self.view.has_paths {
-            let port = self.tree_port(cx, header.to(), in_port);
-            return Ok(port.map_or(Egress::Unknown, Egress::Flow));
+            return self.tree_port(cx, header.to()).map_or(Route::Unknown, Route::Settled);
         }
         if header.dst.is_multicast() {
-            return Ok(Egress::Unknown);
+            return Route::Unknown;
         }
         if let Some(host) = self.hosts.get(header.to()) {
             let (port, is_new) = (host.port, host.stay(self.now) < SETTLED);
             let is_open = cx.ports.find_up(port).is_some_and(|(entry, up_since)| {
                 entry.sends() && self.is_settled(up_since) && self.accepts_from(cx, entry)
             });
-            return Ok(match is_open {
-                false => Egress::Unknown,
-                true if is_new && !self.is_edge(in_port) => Egress::Once(port),
-                true => Egress::Flow(port),
-            });
+            return match is_open {
+                false => Route::Unknown,
+                true if is_new && !self.is_edge(in_port) => Route::Provisional(port),
+                true => Route::Settled(port),
+            };
         }
         let place = cx.directory.and_then(|directory| directory.place_of(header.to()));
         // A transit switch that does not know the host yet would flood the frame, but not back to where the host may be.
@@ -60,8 +53,8 @@ impl Forwarding {
             is_elsewhere && (place.placed_at + HOST_SYNC <= self.now || !self.is_edge(in_port))
         };
         match place.filter(is_known) {
-            Some(place) => self.next_hop(cx, header, in_port, place).ok_or(DropReason::Nowhere),
-            None => Ok(Egress::Unknown),
+            Some(place) => self.next_hop(cx, header, in_port, place).unwrap_or(Route::Unreachable),
+            None => Route::Unknown,
         }
     }
 
@@ -72,7 +65,7 @@ impl Forwarding {
         header: &Header,
         in_port: PortNo,
         place: Place,
-    ) -> Option<Egress> {
+    ) -> Option<Route> {
         let is_usable = |port| {
             let up = cx.ports.find_up(port).filter(|(entry, _)| entry.sends());
             port != in_port && up.is_some_and(|(_, up_since)| self.is_settled(up_since))
@@ -81,21 +74,13 @@ impl Forwarding {
         let way = self.paths.choose(cx.dpid, place.dpid, hash, self.now, is_usable)?;
         let has_settled = !place.has_moved || place.placed_at + CONVERGENCE <= self.now;
         let may_flow = self.is_edge(in_port) || (way.is_steady && has_settled);
-        Some(if may_flow { Egress::Flow(way.port) } else { Egress::Once(way.port) })
+        Some(if may_flow { Route::Settled(way.port) } else { Route::Provisional(way.port) })
     }
 
     /// Returns the port that leads to `station` along the tree, if it is known and takes frames.
-    fn tree_port(&mut self, cx: &Context<'_>, station: Station, in_port: PortNo) -> Option<PortNo> {
+    fn tree_port(&self, cx: &Context<'_>, station: Station) -> Option<PortNo> {
         let port = self.hosts.find(station)?;
         let (entry, up_since) = cx.ports.find_up(port).filter(|(entry, _)| entry.sends())?;
-        if !self.is_settled(up_since) || !self.accepts_from(cx, entry) {
-            return None;
-        }
-        if port == in_port && self.flush.is_some() && self.view.is_link(port) {
-            // The neighbour sent the frame here or flooded it: one of the two switches has the old topology.
-            self.hosts.forget(station);
-            return None;
-        }
-        Some(port)
+        (self.is_settled(up_since) && self.accepts_from(cx, entry)).then_some(port)
     }
 }

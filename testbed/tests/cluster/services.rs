@@ -28,6 +28,17 @@ async fn a_section_is_refused_for_a_mistake_and_for_a_switch_without_the_pipelin
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_users_flow_with_a_name_like_a_services_is_exported_and_pruned() {
+    let lab = start(1).await;
+    let flow = "{name: services/web/a, flow: 'tcp,tp_dst=80,actions=drop'}";
+    apply(&lab.cluster, &format!("switches: {{1: {{flows: [{flow}]}}}}"), DONE).await;
+    let exported = async || expect(&lab.cluster, "export", DONE).await.json.to_string();
+    assert!(exported().await.contains("services/web/a"));
+    apply(&lab.cluster, "switches: {1: {flows: []}}", DONE).await;
+    expect(&lab.cluster, "flow remove 1 services/web/a", 3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_section_longer_than_an_entry_of_the_log_comes_back_from_a_backup() {
     let mut cluster = start_cluster(long_leases()).await;

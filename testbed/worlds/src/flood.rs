@@ -7,7 +7,7 @@ use migration::delivery::Delivery;
 use migration::gate::Limit;
 use migration::ownership::{Command, Level, Op, Ownership, Setting};
 use migration::seat::{Body, Excess, HandOver, Io, Seat, SeatEvent, Settings, SwitchStatus, Timer};
-use network::{App, AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
+use network::{AppEvent, Directory, Forwarding, Keyring, Signer, Station, Topology};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
 use openflow::{
@@ -28,8 +28,7 @@ pub fn answer(version: Version, delivery: Delivery, rounds: u32) -> u64 {
     let mut node = Node::new(version, delivery);
     let settings =
         Settings { held: Limit::default(), table: TableId(0), may_meter: false, has_guest: false };
-    let forwarding: Box<dyn App> = std::hint::black_box(Box::new(Forwarding::new(0)));
-    let mut seat = Seat::new(&mut node, switch(version), forwarding, settings);
+    let mut seat = Seat::new(&mut node, switch(version), Forwarding::new(0), settings);
     let flood = flood(version);
     for round in 0..WARM_UP + rounds {
         if round <= WARM_UP {
@@ -149,7 +148,7 @@ impl Node {
     }
 
     /// Gives the seat what the switch has to say.
-    fn serve(&mut self, seat: &mut Seat<Box<dyn App>>) {
+    fn serve(&mut self, seat: &mut Seat<Forwarding>) {
         for message in std::mem::take(&mut self.replies) {
             let frame = Frame { version: self.version, xid: Xid(0), message };
             seat.handle_frame(self, &frame);

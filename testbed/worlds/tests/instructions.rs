@@ -7,11 +7,11 @@ use worlds::flood::{self, HOSTS};
 
 /// The count of each case in the profile `model` on x86-64. Change one with the code that changes it, and say why.
 const COUNTS: [(Version, Delivery, u64); 5] = [
-    (V1_0, BestEffort, 1_679),
-    (V1_3, BestEffort, 1_678),
-    (V1_4, BestEffort, 1_678),
-    (V1_5, BestEffort, 1_678),
-    (V1_3, AtLeastOnce, 1_902),
+    (V1_0, BestEffort, 1_697),
+    (V1_3, BestEffort, 1_696),
+    (V1_4, BestEffort, 1_696),
+    (V1_5, BestEffort, 1_696),
+    (V1_3, AtLeastOnce, 1_915),
 ];
 /// Room for another release of the compiler, in percent.
 const TOLERANCE: u64 = 8;

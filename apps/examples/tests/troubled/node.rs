@@ -1,9 +1,7 @@
-//! A node for tests. A hub replaces Baton's forwarding. Its application hangs in the process that the cluster's key `hangs` names,
-//! and fills each switch's state with as many blocks as `blocks` says.
+//! A node for tests. One application hangs in the process that the cluster's key `hangs` names,
+//! and fills each switch's state with as many blocks as `blocks` says. Another takes the place of Baton's forwarding, and cuts off one host.
 
-use baton_app::direct::{App, Context, ImportError, Out, miss};
-use baton_app::openflow::{Action, Message, PacketIn, PacketOut, PortNo};
-use baton_app::{Application, Outcome, Switch};
+use baton_app::{Application, Egress, Forwarding, Outcome, Packet, Switch, Verdict};
 use std::process::ExitCode;
 
 struct Troubled;
@@ -26,36 +24,20 @@ impl Application for Troubled {
     }
 }
 
-struct Hub;
+struct Isolating;
 
-impl App for Hub {
-    fn owned(&mut self, _: &Context<'_>, out: &mut dyn Out) {
-        out.send(&Message::FlowMod(miss()));
-    }
-
-    fn packet_in(&mut self, _: &Context<'_>, packet: &PacketIn, out: &mut dyn Out) {
-        let flood = PacketOut::new([Action::output(PortNo::FLOOD)], packet.data.clone());
-        out.send(&Message::PacketOut(PacketOut {
-            in_port: packet.in_port().unwrap_or(flood.in_port),
-            ..flood
-        }));
-    }
-
-    fn export(&self) -> Vec<u8> {
-        Vec::new()
-    }
-
-    fn import(&mut self, _: &[u8]) -> Result<(), ImportError> {
-        Ok(())
-    }
-
-    fn disowned(&mut self) {}
-
-    fn has_probed(&self) -> bool {
-        true
+impl Application for Isolating {
+    fn packet(&mut self, switch: &mut Switch<'_>, packet: &Packet<'_>) -> Outcome<Verdict> {
+        if packet.src().0 == [2, 9, 0, 0, 0, 3] {
+            return Ok(Verdict::Deliver(Egress::Drop));
+        }
+        Forwarding.packet(switch, packet)
     }
 }
 
 fn main() -> ExitCode {
-    controller::Builder::default().app("troubled", || Troubled).forwarding(|_| Hub).main()
+    controller::Builder::default()
+        .app("troubled", || Troubled)
+        .app("isolating", || Isolating)
+        .main()
 }

@@ -75,11 +75,7 @@ impl Network {
 
     /// Returns the host of each IP address. If several VLANs use an address, the lowest counts.
     pub fn hosts_by_address(&self) -> BTreeMap<IpAddr, &Host> {
-        self.hosts
-            .iter()
-            .rev()
-            .flat_map(|host| host.addresses.iter().map(move |address| (*address, host)))
-            .collect()
+        Host::by_address(&self.hosts)
     }
 
     /// Returns the links that leave a switch.

@@ -13,6 +13,7 @@ use baton_proto::admin as proto;
 use consensus::{MAX_COMMAND_BYTES, StateChange};
 use migration::ownership::{
     AppWrite, Declaration, Declarations, Done, ObjectKind, Op, Ownership, SERVICE_OBJECTS,
+    is_managed, service_actor,
 };
 use openflow::Dpid;
 use std::collections::BTreeMap;
@@ -231,6 +232,7 @@ impl Planner {
             for ((kind, name), object) in &declared.objects {
                 if name
                     .strip_prefix(&prefix)
+                    .filter(|_| is_managed(name, &object.actor))
                     .is_some_and(|it| !plan.objects.contains_key(&(*dpid, *kind, it.to_owned())))
                 {
                     let is_inner = *kind != ObjectKind::Flow || object.spec.contains("table=");
@@ -369,7 +371,13 @@ impl Planner {
 
     async fn decide(&self, op: Op) -> Result<Done, Stop> {
         use migration::ownership::Refusal::{AppKeyChanged, Redeclared};
-        match self.member.log.decide(op).await.map(|reply| reply.result) {
+        match self
+            .member
+            .log
+            .decide_for(service_actor(&self.name), op)
+            .await
+            .map(|reply| reply.result)
+        {
             Ok(Ok(done)) => Ok(done),
             Err(_) | Ok(Err(Redeclared { .. } | AppKeyChanged { .. })) => Err(Stop::Stale),
             Ok(Err(refusal)) => Err(Stop::Failed(refusal.to_string())),
@@ -377,7 +385,7 @@ impl Planner {
     }
 
     fn reason(&self) -> String {
-        format!("service {}", self.name)
+        service_actor(&self.name)
     }
 }
 

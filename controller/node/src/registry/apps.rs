@@ -2,7 +2,6 @@
 
 use super::{Command, Registry};
 use crate::config;
-use baton_app::direct::{App, Forwarding};
 use baton_app::protocol::{Input, Reply};
 use baton_app::service::Service;
 use baton_app::{Manifest, State, limits};
@@ -36,23 +35,12 @@ pub struct Apps {
 pub struct Extensions {
     /// Services, by name.
     pub services: Vec<(String, Arc<dyn Service>)>,
-    /// Makes what answers a switch in place of Baton's forwarding, which it is given.
-    pub forwarding: Option<Arc<Replacement>>,
 }
-
-type Replacement = dyn Fn(Forwarding) -> Box<dyn App> + Send + Sync;
 
 impl Extensions {
     /// Returns the service of this name.
     pub fn service(&self, name: &str) -> Option<&Arc<dyn Service>> {
         self.services.iter().find(|(known, _)| known == name).map(|(_, service)| service)
-    }
-
-    pub(crate) fn forwarding(&self, built_in: Forwarding) -> Box<dyn App> {
-        match &self.forwarding {
-            Some(replace) => replace(built_in),
-            None => Box::new(built_in),
-        }
     }
 }
 

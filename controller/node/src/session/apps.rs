@@ -8,7 +8,7 @@ use baton_app::protocol::{Event, Input};
 use migration::apps::chain::Presence;
 use migration::ownership::{AlarmKind, Subject};
 use migration::seat::{Obstacle, Seat};
-use network::App;
+use network::Forwarding;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ impl AppLinks {
 }
 
 impl Driver<'_> {
-    pub(super) fn start_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
+    pub(super) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
         let apps = &self.io.node.registry.apps;
         self.state.apps.obstacle = *self.state.shared.app_obstacle();
         if apps.is_on() || self.state.apps.obstacle.is_some() {
@@ -65,7 +65,7 @@ impl Driver<'_> {
     }
 
     /// Gives the seat a chain when the first service is turned on, and takes it away after the last.
-    pub(super) fn follow_services(&mut self, seat: &mut Seat<Box<dyn App>>) {
+    pub(super) fn follow_services(&mut self, seat: &mut Seat<Forwarding>) {
         let is_on = self.io.node.registry.apps.is_on();
         if is_on != self.state.apps.is_empty() || !seat.may_change_apps() {
             return;
@@ -82,7 +82,7 @@ impl Driver<'_> {
     }
 
     /// Tells the seat how the applications serve now.
-    pub(super) fn follow_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
+    pub(super) fn follow_apps(&mut self, seat: &mut Seat<Forwarding>) {
         for (app, slot) in
             self.io.node.registry.apps.slots.iter().enumerate().take(self.state.apps.links.len())
         {
@@ -99,7 +99,7 @@ impl Driver<'_> {
 
     pub(super) fn take_replies(
         &mut self,
-        seat: &mut Seat<Box<dyn App>>,
+        seat: &mut Seat<Forwarding>,
         Replies { app, replies, busy }: Replies,
     ) {
         self.io.node.load.add(busy);
@@ -109,7 +109,7 @@ impl Driver<'_> {
     }
 
     /// Lets the seat go on, and sends its questions. It follows every call of the seat.
-    pub(super) fn advance_apps(&mut self, seat: &mut Seat<Box<dyn App>>) {
+    pub(super) fn advance_apps(&mut self, seat: &mut Seat<Forwarding>) {
         seat.advance_apps(self);
         self.state.apps.send();
         let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
@@ -122,7 +122,7 @@ impl Driver<'_> {
     }
 
     /// Ends the connection of an application that leaves one event unanswered.
-    pub(super) fn tick_apps(&mut self, seat: &Seat<Box<dyn App>>) {
+    pub(super) fn tick_apps(&mut self, seat: &Seat<Forwarding>) {
         self.report_obstacle();
         let (apps, node) = (&mut self.state.apps, &self.io.node);
         let ticks = apps
@@ -139,7 +139,7 @@ impl Driver<'_> {
     }
 
     /// Keeps the state for the switch's next session.
-    pub(super) fn leave_apps(&mut self, seat: &Seat<Box<dyn App>>) {
+    pub(super) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
         self.state.apps.send();
         if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
             self.io.node.registry.apps.keep(self.state.dpid, state.clone());

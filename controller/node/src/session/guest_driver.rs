@@ -8,7 +8,7 @@ use guest::{Answered, Count, Host};
 use migration::ownership::{Level, Ownership};
 use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
-use network::App;
+use network::Forwarding;
 use network::declared::Target;
 use openflow::{Frame, Message, Xid};
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// A seat with its node, during one call.
 pub(super) struct SeatContext<'a> {
-    pub(super) seat: &'a mut Seat<Box<dyn App>>,
+    pub(super) seat: &'a mut Seat<Forwarding>,
     pub(super) driver: Driver<'a>,
 }
 

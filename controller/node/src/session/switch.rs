@@ -21,7 +21,7 @@ use std::sync::atomic::Ordering;
 
 /// One switch, as this node's session with it sees it.
 pub(crate) struct Switch {
-    seat: Seat<Box<dyn App>>,
+    seat: Seat<Forwarding>,
     state: DriverState,
     queries: Queries,
     guest: Option<Box<GuestSession>>,
@@ -42,7 +42,6 @@ impl Switch {
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid));
         let app = if config.answer_arp { app } else { app.without_answers() };
-        let app = io.node.registry.apps.extensions.forwarding(app);
         *shared.port_names() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
         let queries = Queries::new(info.version);

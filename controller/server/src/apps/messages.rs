@@ -1,7 +1,7 @@
 //! Converts between the messages of `app.proto` and those of [`baton_app::protocol`].
 
 use baton_app::protocol::{Command, Event, Input, Reply};
-use baton_app::{Change, Host, Link, Port, Shared};
+use baton_app::{Change, Host, Link, Port, Shared, Verdict};
 use baton_proto::app::{self as proto, Empty, command, input::Kind};
 use bytes::Bytes;
 use openflow::Dpid;
@@ -70,11 +70,12 @@ fn shared(Shared { cluster, links, hosts }: &Shared) -> proto::Shared {
 /// Returns a reply. A command that cannot be read makes it a failed one.
 pub(super) fn reply(reply: proto::Reply, ports: &dyn Ports) -> Reply {
     let proto::Reply { number, passes, commands, changes, error, .. } = reply;
+    let verdict = if passes { Verdict::Pass } else { Verdict::Consume };
     let change =
         |proto::Change { key, value }| Change { key, value: value.map(|value| (*value).into()) };
     let changes = changes.into_iter().map(change).collect();
     match commands.into_iter().map(|it| command(it.kind, ports)).collect() {
-        Ok(commands) => Reply { number, passes, commands, changes, error },
+        Ok(commands) => Reply { number, verdict, commands, changes, error },
         Err(why) => Reply { number, changes, error: Some(why), ..Reply::default() },
     }
 }
