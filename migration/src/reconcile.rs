@@ -139,6 +139,12 @@ impl Reconciler {
         self.support
     }
 
+    /// Returns whether the switch has given the wanted role, so that a look is only routine.
+    pub fn is_settled(&self) -> bool {
+        let has_role = self.wanted.role().is_some_and(|(role, _)| self.seen == Some(role));
+        has_role && self.asking.is_none() && self.failures.count == 0
+    }
+
     /// Takes note that a hand-over ended with this role, granted with this token.
     pub fn assume(&mut self, role: Role, token: Token) {
         (self.seen, self.granted, self.asking) = (Some(role), Some(token), None);

@@ -192,9 +192,11 @@ impl Ownership {
     /// for that.
     pub fn orphans(&self) -> impl Iterator<Item = (Dpid, Token)> + '_ {
         self.switches.iter().filter_map(|(&dpid, switch)| {
-            let served = switch.owner.is_some_and(|owner| self.can_serve(owner, dpid));
-            let reachable = switch.connected.keys().any(|&node| self.can_serve(node, dpid));
-            (!served && (reachable || self.is_deserted(dpid))).then_some((dpid, switch.token))
+            let is_up = |node: &NodeId| self.nodes.get(node).is_some_and(Node::is_up);
+            let served =
+                switch.owner.is_some_and(|it| is_up(&it) && switch.connected.contains_key(&it));
+            (!served && (switch.connected.keys().any(is_up) || self.is_deserted(dpid)))
+                .then_some((dpid, switch.token))
         })
     }
 }

@@ -304,6 +304,7 @@ impl<A: App> Seat<A> {
     }
 
     fn ask_ahead(&mut self, out: &mut impl Io) {
+        self.follow_directory(out);
         let (is_catching_up, answers) = (self.is_catching_up(), self.gate.mode() == Mode::Process);
         let Some(apps) =
             self.apps.as_deref_mut().filter(|apps| apps.leads && (answers || is_catching_up))

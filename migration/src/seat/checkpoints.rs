@@ -105,6 +105,7 @@ impl<A: App> Seat<A> {
         if self.exit.bundles.is_open() {
             self.send_checkpoint(out);
         }
+        self.wake_if_busy(out);
     }
 
     /// Returns which asynchronous messages this session wants.

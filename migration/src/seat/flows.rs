@@ -37,7 +37,8 @@ impl<A: App> Seat<A> {
         if self.exit.miss_flow.takes_it_again(now) {
             out.report(SeatEvent::MissFlow(Ok(())));
         }
-        match self.exit.miss_flow.due(now) {
+        let slowness = self.slowness();
+        match self.exit.miss_flow.due(now, slowness) {
             Some(Task::Put) => {
                 out.report(SeatEvent::MissFlowPut);
                 let miss = Message::FlowMod(self.exit.miss.clone());

@@ -100,15 +100,15 @@ impl MissFlow {
         is_new
     }
 
-    /// Returns what is due.
-    pub(super) fn due(&mut self, now: Duration) -> Option<Task> {
+    /// Returns what is due. Comparisons are rarer by the factor `slowness`.
+    pub(super) fn due(&mut self, now: Duration, slowness: u32) -> Option<Task> {
         if let Some(at) = self.missing {
             return (now >= at).then_some(Task::Put);
         }
         if self.question.is_some_and(|(_, asked_at, _)| now >= asked_at + TIMEOUT) {
             (self.question, self.mute) = (None, true);
         }
-        let is_due = self.compared_at.is_none_or(|at| now >= at + COMPARE_EVERY);
+        let is_due = self.compared_at.is_none_or(|at| now >= at + COMPARE_EVERY * slowness);
         (is_due && !self.mute && self.question.is_none()).then_some(Task::Compare)
     }
 
@@ -200,7 +200,7 @@ mod tests {
         let mut puts = 0;
         for tenth in 0..seconds * 10 {
             let now = S * 1_000 + S * tenth / 10;
-            if miss_flow.due(now) == Some(Task::Put) {
+            if miss_flow.due(now, 1) == Some(Task::Put) {
                 miss_flow.put(now);
                 puts += 1;
                 after(miss_flow, now);
@@ -234,7 +234,7 @@ mod tests {
         miss_flow.put(Duration::ZERO);
         for second in (100..110).chain(120..125) {
             miss_flow.lose(S * second);
-            assert_eq!(miss_flow.due(S * second), Some(Task::Put), "{second}");
+            assert_eq!(miss_flow.due(S * second, 1), Some(Task::Put), "{second}");
             miss_flow.put(S * second);
         }
     }
@@ -267,19 +267,23 @@ mod tests {
     #[test]
     fn a_comparison_finds_what_no_message_told() {
         let (mut miss_flow, miss) = (MissFlow::default(), miss());
-        assert_eq!(miss_flow.due(Duration::ZERO), Some(Task::Compare), "a new owner asks at once");
+        assert_eq!(
+            miss_flow.due(Duration::ZERO, 1),
+            Some(Task::Compare),
+            "a new owner asks at once"
+        );
         miss_flow.ask(Xid(1), Duration::ZERO);
         let others = miss.clone().with_cookie(7);
         let learnt = miss.clone().with_match(Match::any().with(key::IN_PORT, PortNo(1)));
         miss_flow.learn(Xid(1), &[stats(&others), stats(&miss)], &miss, true, S);
         miss_flow.learn(Xid(1), &[], &miss, false, S);
-        assert_eq!(miss_flow.due(S), None);
-        assert_eq!(miss_flow.due(COMPARE_EVERY), Some(Task::Compare));
+        assert_eq!(miss_flow.due(S, 1), None);
+        assert_eq!(miss_flow.due(COMPARE_EVERY, 1), Some(Task::Compare));
         miss_flow.ask(Xid(2), COMPARE_EVERY);
         miss_flow.learn(Xid(1), &[], &miss, false, COMPARE_EVERY);
-        assert_eq!(miss_flow.due(COMPARE_EVERY), None, "an answer to something else");
+        assert_eq!(miss_flow.due(COMPARE_EVERY, 1), None, "an answer to something else");
         miss_flow.learn(Xid(2), &[stats(&others), stats(&learnt)], &miss, false, COMPARE_EVERY);
-        assert_eq!(miss_flow.due(COMPARE_EVERY), Some(Task::Put));
+        assert_eq!(miss_flow.due(COMPARE_EVERY, 1), Some(Task::Put));
     }
 
     #[test]
@@ -291,7 +295,7 @@ mod tests {
         let mut says_nothing = MissFlow::default();
         says_nothing.ask(Xid(1), Duration::ZERO);
         for miss_flow in [&mut refuses, &mut says_nothing] {
-            assert!((1..1_000).all(|second| miss_flow.due(S * second).is_none()));
+            assert!((1..1_000).all(|second| miss_flow.due(S * second, 1).is_none()));
         }
     }
 

@@ -139,6 +139,10 @@ pub struct Seat<A> {
     packet_ins: u64,
     /// Whether the next tick is a late one.
     rests: bool,
+    /// `packet_ins` at the last tick.
+    ticked_after: u64,
+    /// Counts the looks from a start that differs by switch, so that the routine ones of a large cluster are spread.
+    looks: u32,
     /// What the log said of the switch, when last looked at.
     log: LogView,
     /// When this node learnt that the switch is its own, until the switch agrees.
@@ -243,6 +247,8 @@ impl<A: App> Seat<A> {
             keys: out.keys(),
             packet_ins: 0,
             rests: false,
+            ticked_after: 0,
+            looks: info.dpid.0 as u32,
             log: LogView::default(),
             claimed_at: None,
             exit: Exit::new(info.version, settings.table, settings.has_guest),
@@ -382,7 +388,6 @@ impl<A: App> Seat<A> {
     #[inline]
     fn handle_now(&mut self, out: &mut impl Io, frame: &Frame) {
         if let Message::PacketIn(packet) = &frame.message {
-            self.wake(out);
             return self.handle_packet_in(out, packet);
         }
         if let Message::BundleControl(_) = frame.message
@@ -477,7 +482,7 @@ impl<A: App> Seat<A> {
             Timer::Lease => self.resume(out),
             Timer::Early => self.forget_early(out),
             Timer::Look => {
-                self.reconcile(out, reconcile::Event::Tick);
+                self.check_role(out);
                 self.ask_for_checkpoint(out);
                 self.look_at_state();
                 if self.party.is_none() {

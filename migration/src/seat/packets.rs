@@ -371,12 +371,22 @@ impl<A: App> Seat<A> {
         out: &mut impl Io,
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
-        if let Some(directory) = out.new_directory() {
-            self.directory = Some(directory);
-        }
+        self.follow_directory(out);
         let cx = context!(self, out.now());
         let (exit, right, gate) = (&mut self.exit, self.right, self.gate.mode());
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
+    }
+
+    #[inline]
+    pub(super) fn follow_directory(&mut self, out: &mut impl Io) {
+        if let Some(directory) = out.new_directory() {
+            self.directory = Some(directory);
+        }
+    }
+
+    /// Lets go of the hosts' directory. The next [`Io::new_directory`] must return one.
+    pub fn release_directory(&mut self) {
+        self.directory = None;
     }
 
     pub(super) fn sending<'a, O: Io>(&'a mut self, out: &'a mut O, right: Right) -> Sending<'a, O> {

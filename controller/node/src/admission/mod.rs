@@ -35,6 +35,8 @@ use tokio::time::{Instant, sleep};
 
 /// Interval between samples of packet-in rates.
 const INTERVAL: Duration = Duration::from_millis(50);
+/// What each switch adds to the interval, if they are so many that sampling would be a load itself.
+const INTERVAL_A_SWITCH: Duration = Duration::from_micros(100);
 /// Interval between samples of processor load while idle.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 /// Load of the session threads below which switches cannot delay each other.
@@ -54,12 +56,12 @@ pub(crate) async fn run(deps: Dependencies, sessions: Handle) {
     let mut regulator = Regulator::new(*tenant_rate);
     let runtime = sessions.metrics();
     let (mut last, mut last_busy) = (Instant::now(), busy_time(&runtime));
-    let (mut is_idle, mut limited) = (false, 0);
+    let (mut is_idle, mut limited, mut interval) = (false, 0, INTERVAL);
     loop {
         if is_idle {
             next_round(IDLE_INTERVAL).await
         } else {
-            sleep(INTERVAL).await
+            sleep(interval).await
         }
         let now = Instant::now();
         let (elapsed, busy) = (now - last, busy_time(&runtime));
@@ -73,6 +75,7 @@ pub(crate) async fn run(deps: Dependencies, sessions: Handle) {
             continue;
         }
         let ceilings = regulator.handle(elapsed, share, samples(&deps));
+        interval = INTERVAL.max(INTERVAL_A_SWITCH * ceilings.len() as u32);
         limited = registry.set_ceilings(&ceilings);
         metrics.switches_limited(limited);
     }

@@ -3,6 +3,7 @@
 use super::anomalies::Anomalies;
 use super::declared::{Now, Reader};
 use super::dependencies::Dependencies;
+use super::directory::Snapshots;
 use super::setup::{Builder, Inputs};
 use super::task::SwitchIo;
 use super::timers;
@@ -19,7 +20,7 @@ use openflow::{Answer, Dpid, Message, Xid};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::sync::OwnedSemaphorePermit;
 
 /// The driver's state between calls.
 pub(super) struct DriverState {
@@ -33,7 +34,7 @@ pub(super) struct DriverState {
     /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
     /// Where hosts are.
-    directory: watch::Receiver<Arc<Directory>>,
+    pub(super) directory: Snapshots,
     /// Held while this node is a candidate in a migration.
     slot: Option<OwnedSemaphorePermit>,
     declared: Reader,
@@ -50,7 +51,7 @@ impl DriverState {
     pub(super) fn new(dpid: Dpid, shared: Arc<SharedState>, node: &Dependencies) -> Self {
         let unplugged = node.registry.unplugged.count();
         let (anomalies, declared) = (Anomalies::default(), Reader::default());
-        let directory = node.registry.hosts.watch();
+        let directory = Snapshots::new(node.registry.hosts.watch());
         Self {
             dpid,
             shared,
@@ -144,9 +145,7 @@ impl Io for Driver<'_> {
     }
 
     fn new_directory(&mut self) -> Option<Arc<Directory>> {
-        // Most of the time there is none, which costs one load and no lock.
-        let is_new = self.state.directory.has_changed().unwrap_or(false);
-        is_new.then(|| self.state.directory.borrow_and_update().clone())
+        self.state.directory.next(self.io.uptime)
     }
 
     fn load(&self) -> u32 {

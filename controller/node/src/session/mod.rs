@@ -13,6 +13,7 @@ mod anomalies;
 mod apps;
 mod declared;
 mod dependencies;
+mod directory;
 mod driver;
 mod events;
 mod flusher;

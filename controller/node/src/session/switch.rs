@@ -61,7 +61,7 @@ impl Switch {
         driver.follow_services(&mut self.seat);
         driver.follow_apps(&mut self.seat);
         self.seat.follow_log(&mut driver);
-        self.advance_apps(io);
+        self.end_call(io);
         self.with_guest(io, GuestSession::follow_log);
         self.with_guest(io, GuestSession::follow_seat);
     }
@@ -113,13 +113,13 @@ impl Switch {
     /// Ends a run of messages from the switch.
     pub(crate) fn flush(&mut self, io: &mut SwitchIo) {
         self.seat.flush(&mut Driver { io, state: &mut self.state });
-        self.advance_apps(io);
+        self.end_call(io);
     }
 
     /// Takes in replies of a user's application.
     pub(crate) fn handle_replies(&mut self, io: &mut SwitchIo, replies: Replies) {
         Driver { io, state: &mut self.state }.take_replies(&mut self.seat, replies);
-        self.advance_apps(io);
+        self.end_call(io);
     }
 
     /// Returns the state of a user's application.
@@ -132,11 +132,15 @@ impl Switch {
         self.seat.is_congested()
     }
 
-    fn advance_apps(&mut self, io: &mut SwitchIo) {
+    /// Does what follows every call of the seat.
+    fn end_call(&mut self, io: &mut SwitchIo) {
         Driver { io, state: &mut self.state }.follow_services(&mut self.seat);
         if !self.state.apps.is_empty() {
             Driver { io, state: &mut self.state }.advance_apps(&mut self.seat);
             self.publish_packet_ins();
+        }
+        if self.state.directory.recall(self.seat.mode() == Mode::Discard) {
+            self.seat.release_directory();
         }
     }
 
@@ -147,7 +151,7 @@ impl Switch {
         }
         self.seat.handle_timer(&mut Driver { io, state: &mut self.state }, timer);
         self.with_guest(io, GuestSession::follow_seat);
-        self.advance_apps(io);
+        self.end_call(io);
         if timer == Timer::Tick {
             Driver { io, state: &mut self.state }.tick_apps(&self.seat);
             self.check_declared(io);
@@ -173,7 +177,7 @@ impl Switch {
         }
         self.seat.handle_peer(&mut Driver { io, state: &mut self.state }, message);
         self.with_guest(io, GuestSession::follow_seat);
-        self.advance_apps(io);
+        self.end_call(io);
     }
 
     /// Acts for the node's guest, if there is one.

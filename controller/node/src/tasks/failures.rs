@@ -18,7 +18,7 @@ use consensus::{StateChange, Status};
 use migration::ownership::{AbortReason, LeaseTiming, Level, NodeId, Op, Ownership, State};
 use migration::{MigrationId, Token};
 use openflow::Dpid;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
@@ -195,7 +195,7 @@ impl Detector {
     fn round(&mut self, leader: &Leader, state: &Ownership) -> Vec<Op> {
         let now = Instant::now();
         let mut ops = Vec::new();
-        let orphans: Vec<(Dpid, Token)> = state.orphans().collect();
+        let orphans: BTreeSet<(Dpid, Token)> = state.orphans().collect();
         self.orphans.retain(|orphan, _| orphans.contains(orphan));
         for orphan in orphans {
             let since = *self.orphans.entry(orphan).or_insert(now);

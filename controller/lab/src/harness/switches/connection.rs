@@ -77,11 +77,11 @@ async fn read(
     mut from: impl AsyncRead + Unpin,
     shared: &Shared,
 ) -> io::Result<()> {
-    let mut buffer = BytesMut::with_capacity(CHUNK);
+    let (mut buffer, mut room) = (BytesMut::new(), MIN_READ);
     let mut probed = false;
     loop {
-        buffer.reserve(CHUNK);
-        match timeout(PROBE_AFTER, from.read_buf(&mut buffer)).await {
+        buffer.reserve(room);
+        let read = match timeout(PROBE_AFTER, from.read_buf(&mut buffer)).await {
             Ok(Ok(0)) => return Ok(()),
             Ok(read) => read?,
             Err(_) if probed => return Err(io::ErrorKind::TimedOut.into()),
@@ -91,7 +91,7 @@ async fn read(
                 continue;
             }
         };
-        probed = false;
+        (probed, room) = (false, (2 * read).clamp(MIN_READ, MAX_READ));
         let mut core = shared.lock();
         loop {
             match next_frame(&mut buffer) {
@@ -120,7 +120,9 @@ async fn write(
     }
 }
 
-const CHUNK: usize = 64 << 10;
+/// Room for a read. A lab may have tens of thousands of quiet connections.
+const MIN_READ: usize = 2 << 10;
+const MAX_READ: usize = 64 << 10;
 const DIAL_LIMIT: Duration = Duration::from_secs(5);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LAST_PAUSE: Duration = Duration::from_secs(1);

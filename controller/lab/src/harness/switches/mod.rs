@@ -32,7 +32,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, interval, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use vswitch::{ConnectionId, DEFAULT_SERIAL, Quirks, Switch};
 
 /// A running virtual switch; dropping it closes its connections.
@@ -331,7 +331,7 @@ impl VirtualSwitch {
             if last.1.elapsed() >= wanted {
                 return;
             }
-            tokio::time::sleep(BETWEEN_LOOKS).await;
+            sleep(BETWEEN_LOOKS).await;
         }
     }
 
@@ -377,9 +377,11 @@ async fn raise_at_rate(shared: Arc<Shared>) {
 }
 
 async fn tick(shared: Arc<Shared>) {
-    let mut clock = interval(BETWEEN_TICKS);
     loop {
-        clock.tick().await;
+        let expires = |flow: &vswitch::Flow| flow.idle_timeout > 0 || flow.hard_timeout > 0;
+        let has_timeouts = shared.lock().switch().flows().iter().any(expires);
+        // No timeout is shorter than a second.
+        sleep(if has_timeouts { BETWEEN_TICKS } else { Duration::from_secs(1) }).await;
         shared.lock().tick(shared.now());
     }
 }
