@@ -131,6 +131,7 @@ impl Entry<'_> {
             Op::Commit { id, token, winner } => self.commit(id, token, winner),
             Op::Abort { id, reason } => self.abort(id, reason),
             Op::Finish { id, winner, report } => self.finish(id, winner, report),
+            Op::AdvanceEach(steps) => self.advance_each(steps),
             Op::Links(change) => self.links(&change),
             Op::Cordon { node, reason } => self.cordon(node, reason),
             Op::Uncordon { node } => self.uncordon(node),
@@ -444,6 +445,16 @@ impl Entry<'_> {
         self.changes.migrations.insert(id);
         self.changes.switches.insert(dpid);
         Ok(id)
+    }
+
+    fn advance_each(&mut self, steps: Vec<super::Advance>) -> Outcome {
+        let actor = self.actor.clone();
+        for step in steps {
+            // The parties read the outcome from the migration's record.
+            drop(self.carry_out(step.into()));
+            (self.actor, self.served) = (actor.clone(), None);
+        }
+        Ok(Done::Applied)
     }
 
     fn commit(&mut self, id: MigrationId, token: Token, winner: NodeId) -> Outcome {

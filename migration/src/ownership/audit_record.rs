@@ -178,6 +178,7 @@ impl Op {
                 ("declare dead", format!("node {}", list(&nodes)), "")
             }
             Self::Assign { dpid, .. } => ("assign", format!("switch {dpid}"), ""),
+            Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
             Self::Finish { id, .. } => ("finish", format!("migration {id}"), ""),
             Self::Retime(_) => ("retime", String::new(), ""),

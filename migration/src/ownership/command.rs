@@ -306,6 +306,8 @@ pub enum Op {
         /// Why, in the words of whoever asks.
         reason: String,
     },
+    /// Each of these is carried out as by itself. One that is refused does not affect the others.
+    AdvanceEach(Vec<super::Advance>),
 }
 
 /// A request to move a switch.

@@ -85,7 +85,7 @@ impl Op {
             Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
             Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,
             Self::Set { .. } | Self::SetApp { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
-            Self::SetLargeApp { .. } => Level::THIRD,
+            Self::SetLargeApp { .. } | Self::AdvanceEach(_) => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
             Self::Alarms(change) => change.level(),
         }

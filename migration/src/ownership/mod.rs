@@ -9,6 +9,7 @@
 //! - A migration's point of no return is the entry [`Op::Commit`], a compare-and-swap on the switch's
 //!   reserved token and the migration's state `Open`.
 
+mod advance;
 mod alarm;
 mod answers;
 mod apply;
@@ -44,6 +45,7 @@ mod timing;
 
 pub use crate::compat::ownership::*;
 pub use crate::protocol::{Protocol, UnknownName};
+pub use advance::Advance;
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
 };

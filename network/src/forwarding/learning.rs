@@ -96,7 +96,7 @@ impl Forwarding {
     /// Adopts the directory's hosts at this switch, and reports those that it lacks.
     pub(super) fn share_hosts(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let Some(directory) = cx.directory else { return };
-        for known in directory.iter().filter(|known| known.dpid == cx.dpid) {
+        for known in directory.at(cx.dpid) {
             if self.is_edge(known.port) {
                 self.hosts.inherit(known.station, Host::new(known.port, self.now));
             }

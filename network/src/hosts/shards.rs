@@ -43,6 +43,10 @@ impl<K: Clone + Eq + Hash, V: Clone> Shards<K, V> {
         self.len += usize::from(self.part_for(&key).insert(key, value).is_none());
     }
 
+    pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        self.part_for(key).get_mut(key)
+    }
+
     pub(crate) fn remove(&mut self, key: &K) {
         if self.get(key).is_some() {
             self.part_for(key).remove(key);

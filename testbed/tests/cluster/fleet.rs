@@ -14,12 +14,12 @@ async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_releas
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_drain_opens_several_moves_in_one_entry_and_loses_nothing() {
+async fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
     admit_alone().await;
     let options =
-        drain::Options { switches: vec![48], rate: 480, parallel: 16, common: Common::default() };
+        drain::Options { switches: vec![300], rate: 300, parallel: 64, common: Common::default() };
     let drained = &drain::run(&options).await.unwrap()[0];
-    assert!(drained.report.is_exactly_once() && drained.entries < 3 * drained.moved, "{drained:?}");
+    assert!(drained.report.is_exactly_once() && drained.entries < 2 * drained.moved, "{drained:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

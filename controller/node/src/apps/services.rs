@@ -118,7 +118,8 @@ impl Planner {
         while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
             feed.take();
             hosts.mark_unchanged();
-            let inputs = log.consensus.read(|state| self.inputs(state));
+            let mut inputs = log.consensus.read(|state| self.inputs(state));
+            inputs.iter_mut().for_each(|it| view::add_hosts(&mut it.network, &self.registry));
             let is_on = inputs.is_some();
             let is_settled = |inputs: &Inputs| {
                 settled.as_ref().is_some_and(|(known, due)| {

@@ -11,7 +11,7 @@ use network::{Directory, Mode, PortVlans, Vlans};
 use openflow::{Dpid, PortNo, TableId};
 use std::collections::BTreeMap;
 
-/// Returns the network of the switches that can run services, and why each of the others cannot.
+/// Returns the network of the switches that can run services, and why each of the others cannot. [`add_hosts`] completes it.
 pub fn network(
     state: &Ownership,
     registry: &Registry,
@@ -30,11 +30,16 @@ pub fn network(
     let is_fit = |dpid| switches.contains_key(&dpid);
     let links =
         state.links().iter().filter(|it| is_fit(it.from) && is_fit(it.to)).map(link).collect();
-    let mut hosts = hosts(&registry.hosts.directory());
-    hosts.retain(|host| is_fit(host.at.0));
+    let hosts = Vec::new();
     let (has_segments, has_gateways) =
         (!state.paths().is_empty(), !state.policy().routing.gateways.is_empty());
     (Network { unix_ms: unix_ms(), switches, links, has_segments, has_gateways, hosts }, unfit)
+}
+
+/// Adds the hosts. They may be very many, so the caller should not hold the log's lock.
+pub fn add_hosts(network: &mut Network, registry: &Registry) {
+    network.hosts = hosts(&registry.hosts.directory());
+    network.hosts.retain(|host| network.switches.contains_key(&host.at.0));
 }
 
 fn obstacle(

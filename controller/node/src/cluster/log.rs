@@ -10,6 +10,7 @@ use migration::ownership::{Command, Op, Reply};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
 
 /// A cheap handle to the log.
 #[derive(Clone)]
@@ -94,7 +95,7 @@ impl Log {
     }
 
     /// Proposes `op` without waiting for the result.
-    pub(crate) fn propose_in_background(&self, op: Op) {
+    pub(crate) fn propose_in_background(&self, op: Op) -> JoinHandle<()> {
         let log = self.clone();
         self.runtime.spawn(async move {
             match log.propose(op).await {
@@ -104,7 +105,7 @@ impl Log {
                 Ok(_) => {}
                 Err(error) => tracing::warn!(target: log_target::CLUSTER_LOG, %error, "a step of a migration is not in the log yet"),
             }
-        });
+        })
     }
 
     async fn measured<R>(&self, proposal: impl Future<Output = R>) -> R {

@@ -1,6 +1,7 @@
 //! This node as a member of the cluster: the replicated log, membership, and messages between nodes.
 
 pub(crate) mod address_change;
+pub(crate) mod advances;
 pub(crate) mod bootstrap;
 pub mod feed;
 mod hosts;

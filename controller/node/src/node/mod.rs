@@ -13,6 +13,7 @@ use crate::backup;
 use crate::balancing;
 use crate::clock::Clock;
 use crate::cluster::address_change;
+use crate::cluster::advances::Advances;
 use crate::cluster::bootstrap;
 use crate::cluster::feed::{self, Feed};
 use crate::cluster::joining::{self, Join};
@@ -249,7 +250,7 @@ async fn serve(
         registry: Arc::clone(&registry),
     };
     threads.log.spawn(failures::run(leader));
-    tokio::spawn(drain::run(log.clone(), Arc::clone(&registry)));
+    tokio::spawn(drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations));
     tokio::spawn(groups::run(log.clone()));
     tokio::spawn(balancing::enforce_rules(log.clone()));
     tokio::spawn(load::run(Arc::clone(&load), Arc::clone(&peers)));
@@ -302,6 +303,7 @@ async fn serve(
         links,
         discovery,
         slots: MigrationSlots::new(config.limits.inbound_migrations),
+        advances: Advances::start(log.clone()),
         retention: Default::default(),
         guest_versions: Versions::default(),
         load,

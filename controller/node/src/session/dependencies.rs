@@ -5,6 +5,7 @@ use super::slots::MigrationSlots;
 use crate::alarms::Alarms;
 use crate::audit::Audit;
 use crate::clock::Clock;
+use crate::cluster::advances::Advances;
 use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::peers::Peers;
@@ -32,6 +33,7 @@ pub(crate) struct Dependencies {
     pub(crate) links: Arc<Links>,
     pub(crate) discovery: Arc<Discovery>,
     pub(crate) slots: MigrationSlots,
+    pub(crate) advances: Advances,
     pub(crate) retention: Retention,
     pub(crate) guest_versions: Versions,
     pub(crate) load: Arc<Load>,

@@ -200,7 +200,10 @@ impl Io for Driver<'_> {
     }
 
     fn propose(&mut self, op: Op) {
-        self.io.node.log.propose_in_background(op);
+        match op.into_advance() {
+            Ok(step) => self.io.node.advances.propose(step),
+            Err(op) => drop(self.io.node.log.propose_in_background(*op)),
+        }
     }
 
     fn take_place(&mut self) -> Result<(), String> {

@@ -19,6 +19,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Longest time between rounds during a drain; a log change starts one at once.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+/// Longest wait for half of a drain's slots to be free. Moves that open together share their entries in the log.
+const GATHER_FOR: Duration = Duration::from_millis(50);
 /// Minimum timeout of a move, so that one started near the drain's deadline can finish.
 const MIN_MOVE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Time between two attempts at one switch, after every candidate has declined.
@@ -28,10 +30,18 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 struct Progress {
     since: Instant,
     opened: Vec<MigrationId>,
+    opened_at: Instant,
     /// The rest of the last plan. Planning scans all switches, so it is repeated only when the plan is used up or invalid.
     planned: VecDeque<(Dpid, NodeId)>,
     /// Candidates that declined a switch, and when.
     avoided: BTreeMap<(Dpid, NodeId), Instant>,
+}
+
+/// What a drain must know of the other nodes.
+struct Targets {
+    stalling: Vec<NodeId>,
+    /// Migrations that each takes at once. It declines further ones.
+    inbound: usize,
 }
 
 /// The next action for one drain.
@@ -40,8 +50,8 @@ enum Action {
     End { node: NodeId, drain: DrainId },
 }
 
-/// Runs all drains whenever this node leads.
-pub(crate) async fn run(log: Log, registry: Arc<Registry>) {
+/// Runs all drains whenever this node leads. Other nodes are assumed to take as many `inbound` migrations at once as this one.
+pub(crate) async fn run(log: Log, registry: Arc<Registry>, inbound: usize) {
     let mut drains = BTreeMap::<DrainId, Progress>::new();
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
@@ -51,8 +61,10 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>) {
             continue;
         }
         feed.take();
-        let actions =
-            log.consensus.read(|state| round(state, &registry.busy.stalling(state), &mut drains));
+        let actions = log.consensus.read(|state| {
+            let targets = Targets { stalling: registry.busy.stalling(state), inbound };
+            round(state, &targets, &mut drains)
+        });
         for action in actions {
             apply(&log, &mut drains, action).await;
         }
@@ -79,7 +91,7 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>) {
 
 fn round(
     state: &Ownership,
-    stalling: &[NodeId],
+    targets: &Targets,
     drains: &mut BTreeMap<DrainId, Progress>,
 ) -> Vec<Action> {
     let running = || {
@@ -92,7 +104,7 @@ fn round(
     for (node, drain) in running() {
         let progress = drains.entry(drain.id).or_insert_with(Progress::new);
         progress.record_aborts(state);
-        actions.extend(progress.next(state, stalling, node, drain));
+        actions.extend(progress.next(state, targets, node, drain));
     }
     actions
 }
@@ -102,6 +114,7 @@ impl Progress {
         Self {
             since: Instant::now(),
             opened: Vec::new(),
+            opened_at: Instant::now(),
             planned: VecDeque::new(),
             avoided: BTreeMap::new(),
         }
@@ -122,7 +135,7 @@ impl Progress {
     fn next(
         &mut self,
         state: &Ownership,
-        stalling: &[NodeId],
+        targets: &Targets,
         node: NodeId,
         drain: &Drain,
     ) -> Option<Action> {
@@ -139,6 +152,9 @@ impl Progress {
             return (under_way == 0).then_some(end);
         }
         let slots = (drain.order.parallel as usize).saturating_sub(under_way);
+        if slots < under_way && self.opened_at.elapsed() < GATHER_FOR {
+            return None;
+        }
         let is_valid = |&(dpid, to): &(Dpid, NodeId)| {
             state.owner_of(dpid) == Some(node)
                 && state.check_open(dpid, &[to], Protocol::Erc).is_ok()
@@ -146,7 +162,7 @@ impl Progress {
         if self.planned.is_empty() || !self.planned.iter().take(slots).all(is_valid) {
             // A node that stalls is better than one that has declined.
             let plan = state.drain_plan(node, |dpid, to| {
-                (self.avoided.contains_key(&(dpid, to)), stalling.contains(&to))
+                (self.avoided.contains_key(&(dpid, to)), targets.stalling.contains(&to))
             });
             if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {
                 return Some(end);
@@ -156,7 +172,14 @@ impl Progress {
             };
             self.planned = plan.moves.into_iter().filter(may_retry).collect();
         }
-        let next = self.planned.drain(..slots.min(self.planned.len()));
+        let mut moves_to = BTreeMap::new();
+        let has_room = |&&(_, to): &&(Dpid, NodeId)| {
+            let moves = moves_to.entry(to).or_insert_with(|| state.moves_of(to));
+            *moves += 1;
+            *moves <= targets.inbound
+        };
+        let count = self.planned.iter().take(slots).take_while(has_room).count();
+        let next = self.planned.drain(..count);
         let moves: Vec<_> =
             next.map(|(dpid, to)| GroupMove { dpid, to, reason: reason(node, drain) }).collect();
         let (actor, within) = (drain.actor.clone(), left.clamp(MIN_MOVE_TIMEOUT, MOVE_TIMEOUT));
@@ -177,6 +200,7 @@ async fn apply(log: &Log, drains: &mut BTreeMap<DrainId, Progress>, action: Acti
             let opened = moves::open(log, &actor, moves, within).await;
             if let Some(progress) = drains.get_mut(&drain) {
                 progress.opened.extend(opened);
+                progress.opened_at = Instant::now();
             }
         }
         Action::End { node: drained, drain } => {

@@ -150,13 +150,14 @@ impl Operations {
             return Ok(());
         }
         self.catch_up().await?;
-        let (network, unfit, items) = node.consensus.read(|state| {
+        let (mut network, unfit, items) = node.consensus.read(|state| {
             let (network, mut unfit) = view::network(state, &node.registry, &node.flow_tables);
             unfit.retain(|dpid, _| {
                 state.switches().get(dpid).is_some_and(|it| !it.connected.is_empty())
             });
             (network, unfit, state.apps().get(app).cloned().unwrap_or_default())
         });
+        view::add_hosts(&mut network, &node.registry);
         if let Some(why) = unfit.into_values().next() {
             return Err(Status::failed_precondition(why));
         }

@@ -79,3 +79,24 @@ fn the_way_back_leaves_out_what_has_moved_on() {
     let back: Vec<_> = replica.0.way_back(&group).iter().map(|it| (it.dpid.0, it.to)).collect();
     assert_eq!(back, [(3, S), (1, S)]);
 }
+
+#[test]
+fn steps_in_one_entry_do_what_they_do_one_by_one() {
+    let mut together = Replica::with_four_at_one_node();
+    together.apply(Op::Raise(Level::THIRD)).unwrap();
+    let open = |dpid| MoveRequest { dpid: Dpid(dpid), candidates: vec![T], ..Default::default() };
+    let Ok(Done::OpenedEach(ids)) = together.apply(Op::OpenEach([1, 2, 3].map(open).to_vec()))
+    else {
+        panic!()
+    };
+    let commit =
+        |id, winner| Advance::Commit { id, token: together.0.migrations()[&id].token, winner };
+    let finish = |id| Advance::Finish { id, winner: T, report: Report::default() };
+    let steps =
+        [commit(ids[0], T), commit(ids[1], U), finish(ids[2]), commit(ids[2], T), finish(ids[0])];
+    let mut apart = together.clone();
+    let results = steps.clone().map(|step| apart.apply(step.into()).is_ok());
+    assert_eq!(results, [true, false, false, true, true]);
+    assert_eq!(together.apply(Op::AdvanceEach(steps.to_vec())), Ok(Done::Applied));
+    assert_eq!((together.owners(), &together.0), (vec![T, S, T, S], &apart.0));
+}

@@ -200,6 +200,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Set { .. }
         | Op::SetApp { .. }
         | Op::SetLargeApp { .. }
+        | Op::AdvanceEach(_)
         | Op::NodesDownAvoiding { .. }
         | Op::Stage(_)
         | Op::SetPolicy { .. }

@@ -28,6 +28,7 @@ use crate::Station;
 use crate::hosts::shards::Shards;
 use crate::packet::resolution::ArpMessage;
 use openflow::{Dpid, PortNo};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,6 +40,8 @@ pub struct Directory {
     records: Shards<Station, Entry>,
     /// The hosts that use an address in a VLAN.
     users: Shards<(u16, IpAddr), Arc<[Station]>>,
+    /// The hosts whose records name a switch.
+    by_switch: Shards<Dpid, Arc<BTreeSet<Station>>>,
     revision: u64,
 }
 
@@ -125,7 +128,12 @@ impl Default for Directory {
 impl Directory {
     /// Returns an empty directory; `seed` must be secret from hosts.
     pub fn new(seed: u64) -> Self {
-        Self { records: Shards::new(seed), users: Shards::new(seed), revision: 0 }
+        Self {
+            records: Shards::new(seed),
+            users: Shards::new(seed),
+            by_switch: Shards::new(seed),
+            revision: 0,
+        }
     }
 
     /// Returns a number that grows when a host comes, moves or goes, and when an address may have another user.
@@ -174,6 +182,12 @@ impl Directory {
     /// Returns all hosts that have not gone, in any order.
     pub fn iter(&self) -> impl Iterator<Item = &HostRecord> {
         self.records.iter().map(|(_, entry)| &*entry.record).filter(|record| !record.gone)
+    }
+
+    /// Returns the hosts at one switch that have not gone.
+    pub(crate) fn at(&self, dpid: Dpid) -> impl Iterator<Item = &HostRecord> {
+        let stations = self.by_switch.get(&dpid).into_iter().flat_map(|stations| stations.iter());
+        stations.filter_map(|station| self.find(*station))
     }
 
     /// Returns the records to send to another node, including departures, for the switches that `is_reported` selects.
@@ -263,6 +277,7 @@ impl Directory {
         let old = self.records.iter().map(|(_, entry)| &entry.record).filter(|it| is_old(it));
         for record in old.cloned().collect::<Vec<_>>() {
             self.leave_addresses(&record, &[]);
+            self.leave_switch(&record);
             self.records.remove(&record.station);
             self.revision += 1;
         }
@@ -273,6 +288,10 @@ impl Directory {
         let addresses = record.addresses_in_use();
         if let Some(before) = before {
             self.leave_addresses(before, addresses);
+        }
+        if before.is_none_or(|before| before.dpid != record.dpid) {
+            before.into_iter().for_each(|before| self.leave_switch(before));
+            self.enter_switch(&record);
         }
         let mut is_contested = false;
         let is_new = |it: &&IpAddr| {
@@ -289,6 +308,21 @@ impl Directory {
             before.is_some_and(|it| view(it) == view(&record) && it.addresses == record.addresses);
         self.revision += u64::from(is_contested || !is_same);
         self.records.insert(record.station, entry);
+    }
+
+    fn enter_switch(&mut self, record: &HostRecord) {
+        match self.by_switch.get_mut(&record.dpid) {
+            Some(stations) => drop(Arc::make_mut(stations).insert(record.station)),
+            None => self.by_switch.insert(record.dpid, Arc::new([record.station].into())),
+        }
+    }
+
+    fn leave_switch(&mut self, record: &HostRecord) {
+        let Some(stations) = self.by_switch.get_mut(&record.dpid) else { return };
+        Arc::make_mut(stations).remove(&record.station);
+        if stations.is_empty() {
+            self.by_switch.remove(&record.dpid);
+        }
     }
 
     fn leave_addresses(&mut self, before: &HostRecord, kept: &[IpAddr]) {

@@ -85,6 +85,7 @@ fn one_host_too_many_is_refused_and_old_ones_make_room() {
     directory.observe(Dpid(1), &seen(0, 1, Some(ip(1))), FORGET_AFTER_S, AT);
     directory.expire(FORGET_AFTER_S + 1);
     assert_eq!((directory.iter().count(), directory.records.len()), (1, 1));
+    assert_eq!(directory.by_switch.iter().map(|(_, hosts)| hosts.len()).sum::<usize>(), 1);
     assert_eq!(directory.observe(Dpid(1), &late, 1, AT).0, Merged::New);
 }
 
@@ -123,6 +124,10 @@ fn known(records: &[Arc<HostRecord>]) -> Known {
     let mut directory = Directory::default();
     for record in records {
         directory.merge(record, AT);
+    }
+    for dpid in (1..4).map(Dpid) {
+        let scanned = directory.iter().filter(|host| host.dpid == dpid).map(|host| host.station);
+        assert!(directory.at(dpid).map(|host| host.station).eq(BTreeSet::from_iter(scanned)));
     }
     let users = directory.users.iter().map(|(key, users)| {
         let mut users = users.to_vec();

@@ -11,7 +11,7 @@ pub struct Options {
     /// Switches of the cluster; several numbers separated by commas
     #[arg(long, value_delimiter = ',', default_value = "100,1000,3000", value_parser = clap::value_parser!(u64).range(3..))]
     pub switches: Vec<u64>,
-    /// Packet-ins a second that they raise together; each raises at least one
+    /// Packet-ins a second that they raise together; if it is below their number, some raise none
     #[arg(long, default_value_t = 3_000)]
     pub rate: u64,
     /// Switches on the move at once
@@ -42,8 +42,11 @@ pub async fn run(options: &Options) -> Result<Vec<Drained>, Failure> {
     let mut all = Vec::new();
     for &switches in &options.switches {
         let lab = start(options.common.baton.clone(), 3, switches, "").await?;
-        lab.switches.iter().for_each(|switch| switch.set_rate((options.rate / switches).max(1)));
-        // Each switch has raised a packet-in by then, and raises the next during the drain.
+        for (before, switch) in (0..).zip(&lab.switches) {
+            let rate_of_first = |count: u64| options.rate * count / switches;
+            switch.set_rate(rate_of_first(before + 1) - rate_of_first(before));
+        }
+        // Each busy switch has raised a packet-in by then, and raises the next during the drain.
         tokio::time::sleep(Duration::from_millis(1_950)).await;
         let applied = async || {
             let nodes = lab.cluster.call(&["node", "list"]).await?;
