@@ -22,7 +22,7 @@ impl Application for Script {
         let count = switch.get::<u64>("count")?.unwrap_or_default() + 1;
         switch.set("count", &count)?;
         switch.forward("output:eth2")?;
-        match str::from_utf8(&packet.data)? {
+        match str::from_utf8(packet.data)? {
             "" => {}
             "panic" => panic!("on purpose"),
             "flood" => (0..MAX_COMMANDS).try_for_each(|_| switch.forward("flood"))?,
