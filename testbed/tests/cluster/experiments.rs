@@ -111,7 +111,7 @@ async fn a_program_relieves_an_overloaded_node_and_a_crash_loses_packet_ins() {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("load.csv"), "Time;s1\r\n0;0\r\n1,5;100\r\n").unwrap();
     let file = format!(
-        "topology: linear,1\nnodes: [{{capacity: 50}}, {{}}, {{}}]\nload: {{kind: trace, file: load.csv}}\nduration: 6s\n\
+        "topology: linear,1\ndelivery: best-effort\nnodes: [{{capacity: 50}}, {{}}, {{}}]\nload: {{kind: trace, file: load.csv}}\nduration: 6s\n\
          faults: [{{at: 5s, kill: 2}}]\ncompare: {{policy: [baton migrate s1 --to 1, baton migrate s1 --to 2]}}\n{LEASES}"
     );
     let (cases, _) = end(begin(home.path(), &file), DONE).await;

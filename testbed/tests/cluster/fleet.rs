@@ -30,7 +30,8 @@ async fn ranked_candidates_avoid_a_node_with_bursts() {
         nodes: 3,
         candidates: 1,
         migrations: 60,
-        lead_seconds: 0,
+        // The cluster needs some seconds to notice the bursts.
+        lead_seconds: 8,
         seed: 1,
         common: Common::default(),
     };
