@@ -344,10 +344,6 @@ impl Engine {
 
     /// The switch has another master.
     fn hear_demotion(&mut self, actions: &mut Vec<Action>) {
-        // The marker will not reach a slave, and the commit may be made: the source's stream ends here.
-        if self.terms.protocol.copies_early() && self.knows(Fact::Chosen) {
-            self.learn(Fact::Marked, actions);
-        }
         match self.side {
             // If it is one of ours, the log tells of it, and the switch refuses this token.
             Side::Target | Side::Heir if self.knows(Fact::Granted) => {

@@ -56,6 +56,12 @@ impl Table {
     pub fn marks_by_role(&self) -> bool {
         self.target.iter().any(|rule| rule.steps.contains(&Step::MarkByRole))
     }
+
+    /// Returns whether the source's cut is `ROLE_STATUS`, which not every switch sends.
+    pub fn needs_role_status(&self) -> bool {
+        let cuts = |rule: &Rule| rule.steps.contains(&Step::Gate(Order::Shadow));
+        self.source.iter().any(|rule| rule.needs.contains(&Fact::Demoted) && cuts(rule))
+    }
 }
 
 /// What of a candidate's first answer the source chooses by.
@@ -131,6 +137,10 @@ pub enum Fact {
     Collected,
     /// The log holds the end.
     Done,
+    /// The source goes on answering after it has sent the application's state, so that changes follow.
+    Copying,
+    /// The source must not choose a target any more.
+    Withdrawn,
 }
 
 /// What a party does.
@@ -176,6 +186,8 @@ pub enum Step {
     Commit,
     /// Tells the log that all is done.
     Finish,
+    /// Counts a fact as known.
+    Learn(Fact),
 }
 
 /// Which table a party runs.

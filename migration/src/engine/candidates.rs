@@ -106,11 +106,7 @@ impl Engine {
     }
 
     fn choose_one(&mut self, node: NodeId, actions: &mut Vec<Action>) {
-        if self.side != Side::Source || self.knows(Fact::Chosen) {
-            return;
-        }
-        // It has asked for an abort, and would not hear the marker that follows a commit.
-        if self.terms.protocol.copies_early() && self.knows(Fact::Demoted) {
+        if self.side != Side::Source || self.knows(Fact::Chosen) || self.knows(Fact::Withdrawn) {
             return;
         }
         self.target = node;

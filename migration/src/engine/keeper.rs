@@ -11,7 +11,7 @@ impl Engine {
             return;
         }
         let awaits_taken = self.table.exchange.target_is_equal && !self.knows(Fact::Taken);
-        let awaits_cut = self.terms.protocol.copies_early() && !self.knows(Fact::Marked);
+        let awaits_cut = self.knows(Fact::Copying) && !self.knows(Fact::Marked);
         match self.last_word {
             Some(step) => self.take(step, actions),
             None if (awaits_taken || awaits_cut) && self.knows(Fact::Chosen) => {

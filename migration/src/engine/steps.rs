@@ -68,6 +68,7 @@ impl Engine {
             }
             Step::CutFlow => return self.cut_flow(actions),
             Step::SendBarrier(barrier) => Action::SendBarrier(barrier),
+            Step::Learn(fact) => return self.learn(fact, actions),
             Step::Gate(order) => Action::Gate(order),
             Step::Choose => Action::Gate(Order::Choose(self.target)),
             Step::Commit => {

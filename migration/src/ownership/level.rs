@@ -44,7 +44,7 @@ impl fmt::Display for Level {
 impl Protocol {
     /// Returns the level from which on all nodes know it.
     pub fn level(self) -> Level {
-        if self == Self::ErcPrecopy { Level::THIRD } else { Level::FIRST }
+        if self.copies_early() { Level::THIRD } else { Level::FIRST }
     }
 }
 

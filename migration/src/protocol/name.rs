@@ -1,5 +1,6 @@
 //! The protocols by name.
 
+use super::{Fact, Step};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -72,7 +73,7 @@ impl Protocol {
 
     /// Returns whether the source goes on answering after it has sent the state, so that changes follow.
     pub fn copies_early(self) -> bool {
-        self == Self::ErcPrecopy
+        self.table().source.iter().any(|rule| rule.steps.contains(&Step::Learn(Fact::Copying)))
     }
 
     /// Returns whether every packet-in is answered exactly once when nothing fails.

@@ -27,7 +27,14 @@ use crate::gate::Order;
 pub(super) const TABLE: Table = Table {
     source: &[
         Rule { needs: &[Fact::Opened], steps: &[Step::TellStart] },
-        Rule { needs: &[Fact::Chosen], steps: &[Step::Commit, Step::TellState] },
+        Rule {
+            needs: &[Fact::Chosen],
+            steps: &[Step::Learn(Fact::Copying), Step::Commit, Step::TellState],
+        },
+        // A slave would not hear the marker that follows a commit.
+        Rule { needs: &[Fact::Demoted], steps: &[Step::Learn(Fact::Withdrawn)] },
+        // If the commit may be made already, the source's stream ends here instead.
+        Rule { needs: &[Fact::Chosen, Fact::Demoted], steps: &[Step::Learn(Fact::Marked)] },
         Rule {
             needs: &[Fact::Marked],
             steps: &[Step::Gate(Order::Shadow), Step::SendBarrier(Barrier::Drain)],

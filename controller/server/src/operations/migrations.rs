@@ -176,7 +176,7 @@ impl Operations {
             );
             return Err(Status::failed_precondition(why));
         }
-        if protocol == Protocol::Direct {
+        if protocol.table().needs_role_status() {
             check_role_status(&self.node, requested.dpid).await?;
         }
         if request.auto > 0 && requested.candidates.is_empty() {

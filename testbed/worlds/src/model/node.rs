@@ -177,10 +177,7 @@ impl Setting<'_> {
     pub(crate) fn concerns(&self, node: NodeId, reply: Reply) -> bool {
         match reply {
             Reply::Marker { of } => node == self.terms.source || node == of || self.may_lose_source,
-            Reply::RoleStatus => {
-                let ends_stream = self.terms.protocol.copies_early() || self.needs(Fact::Demoted);
-                self.has_foreign_master || ends_stream
-            }
+            Reply::RoleStatus => self.has_foreign_master || self.needs(Fact::Demoted),
             _ => true,
         }
     }
