@@ -33,9 +33,9 @@ impl<A: App> Seat<A> {
         let mut states = self.declared.states();
         let ports = states.iter_mut().filter(|status| status.kind == Kind::Port);
         for (status, port) in ports.zip(self.declared.target().vlans.ports()) {
-            if self.ports.get(port).is_none() {
+            if self.view.ports.get(port).is_none() {
                 status.state = State::NoPort(port.to_string());
-            } else if self.topology.is_cable(self.dpid, port) {
+            } else if self.view.topology.is_cable(self.view.dpid, port) {
                 status.state = State::OnLink;
             } else if self.exit.has_guest || self.exit.version == Version::V1_0 {
                 status.state = State::Unsupported;
@@ -46,7 +46,7 @@ impl<A: App> Seat<A> {
 
     /// Deletes flows that nobody declared, as the switch's owner; returns whether all of it was sent.
     pub fn delete_flows(&mut self, out: &mut impl Io, flows: &[FlowMod]) -> bool {
-        self.log.owner == Some(out.me())
+        self.view.log.owner == Some(out.me())
             && self.with_reconciler(out, |_, sender| {
                 let delete =
                     |flow: &FlowMod| sender.send(&Message::FlowMod(flow.clone())).is_some();
@@ -58,7 +58,7 @@ impl<A: App> Seat<A> {
     /// Takes in what is declared. A standby does so too, so that a hand-over never waits for thousands of flows to be read.
     pub(super) fn follow_declared(&mut self, out: &mut impl Io) {
         self.declared.declare(&out.declared(), out.now());
-        if self.log.owner != Some(out.me()) {
+        if self.view.log.owner != Some(out.me()) {
             self.declared.stand_by();
         }
         self.make_room_for_declared(out);
@@ -71,7 +71,7 @@ impl<A: App> Seat<A> {
             self.declared.owned(now);
         }
         self.with_reconciler(out, |declared, sender| declared.tick(now, sender));
-        for op in Op::expire(self.dpid, self.declared.take_expired(now)) {
+        for op in Op::expire(self.view.dpid, self.declared.take_expired(now)) {
             out.propose(op);
         }
         self.make_room_for_declared(out);
@@ -134,8 +134,8 @@ impl<A: App> Seat<A> {
         act: impl FnOnce(&mut Reconciler, &mut dyn Sender) -> T,
     ) -> T {
         // Users' flows must not forward what the rules deny, and the rules of release 0.2 go only once their successors are there.
-        let is_shut =
-            self.party.is_some() || self.app.is_preparing(&self.declared.target().setup, self.dpid);
+        let is_shut = self.party().is_some()
+            || self.app.is_preparing(&self.declared.target().setup, self.view.dpid);
         let sending =
             Sending { exit: &mut self.exit, out, right: Right::Owner, gate: self.gate.mode() };
         act(&mut self.declared, &mut DeclaredSender { sending, is_shut })

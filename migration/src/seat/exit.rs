@@ -2,6 +2,7 @@
 
 use super::bundle::Bundles;
 use super::miss_flow::{self, MissFlow};
+use super::requests::Requests;
 use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
 use network::{AppEvent, Out};
@@ -19,8 +20,9 @@ pub(super) struct Exit {
     pub(super) has_guest: bool,
     pub(super) miss_flow: MissFlow,
     /// Messages that the fence has stopped.
-    pub(super) fenced: u64,
+    fenced: u64,
     pub(super) bundles: Bundles,
+    pub(super) requests: Requests,
 }
 
 /// The same, while something is sent in one capacity.
@@ -43,11 +45,18 @@ impl Exit {
             miss_flow: MissFlow::default(),
             fenced: 0,
             bundles: Bundles::default(),
+            requests: Requests::default(),
         }
     }
 
+    /// Returns how many messages the fence has stopped.
+    #[inline]
+    pub(super) fn fenced(&self) -> u64 {
+        self.fenced
+    }
+
     /// Returns whether `message` would put Baton's own flow into the place of a declared one.
-    pub(super) fn yields(&self, message: &Message) -> bool {
+    fn yields(&self, message: &Message) -> bool {
         let puts_miss = |flow| miss_flow::puts_miss(&self.miss, flow);
         self.yields_miss && matches!(message, Message::FlowMod(flow) if puts_miss(flow))
     }
@@ -63,6 +72,13 @@ impl<O: Io> Sending<'_, O> {
             self.out.report(SeatEvent::Fenced(message.type_name()));
         }
         passes
+    }
+
+    /// Sends `message`, if the fence lets it through at this moment.
+    pub(super) fn write(&mut self, message: &Message) -> Option<Xid> {
+        self.out.look_at_clock();
+        let passes = self.lets(message) && !self.exit.yields(message);
+        passes.then(|| self.out.send(self.in_its_table(message).as_ref().unwrap_or(message)))
     }
 
     /// Sends a command, which can be taken back, if the fence lets it through; returns whether it does.
@@ -89,7 +105,7 @@ impl<O: Io> Sending<'_, O> {
     }
 
     /// Returns `message` with the table that is configured for Baton's flows at this switch, if it adds one elsewhere.
-    pub(super) fn in_its_table(&self, message: &Message) -> Option<Message> {
+    fn in_its_table(&self, message: &Message) -> Option<Message> {
         let table_id = self.exit.miss.table_id;
         match message {
             Message::FlowMod(flow)

@@ -1,10 +1,11 @@
 //! The flow that Baton needs at the switch, kept there while this node answers for it; and its table.
 
 use super::miss_flow::{self, Task};
-use super::{Io, Right, Seat, SeatEvent};
+use super::requests::Request;
+use super::{Io, Seat, SeatEvent};
 use crate::gate::Mode;
 use network::App;
-use openflow::{Desc, ErrorCode, FlowRemoved, Message, MultipartReply, MultipartReplyBody, Xid};
+use openflow::{ErrorCode, FlowRemoved, Message, MultipartReply, MultipartReplyBody, Xid};
 
 impl<A: App> Seat<A> {
     /// Gives the switch all that the application needs there: it may have none of it.
@@ -37,20 +38,22 @@ impl<A: App> Seat<A> {
         if self.exit.miss_flow.takes_it_again(now) {
             out.report(SeatEvent::MissFlow(Ok(())));
         }
-        let slowness = self.slowness();
+        let slowness = self.view.log.slowness();
         match self.exit.miss_flow.due(now, slowness) {
             Some(Task::Put) => {
                 out.report(SeatEvent::MissFlowPut);
                 let miss = Message::FlowMod(self.exit.miss.clone());
-                self.command(out, &miss, Right::Owner);
+                self.sending(out).command(&miss);
             }
             // During a hand-over nothing is asked that could be in its way.
-            Some(Task::Compare) if self.party.is_none() => {
+            Some(Task::Compare) if self.party().is_none() => {
                 let question = Message::MultipartRequest(miss_flow::question(
                     &self.exit.miss,
                     self.exit.version,
                 ));
-                self.exit.miss_flow.ask(out.send(&question), now);
+                let xid = out.send(&question);
+                self.exit.requests.record(xid, Request::Tables);
+                self.exit.miss_flow.ask(xid, now);
             }
             Some(Task::Compare) | None => {}
         }
@@ -84,18 +87,9 @@ impl<A: App> Seat<A> {
             return;
         }
         match &reply.body {
-            MultipartReplyBody::Flow(flows) if self.hear_cursor(out, xid, flows) => {}
             MultipartReplyBody::Flow(flows) => {
                 let now = out.now();
                 self.exit.miss_flow.learn(xid, flows, &self.exit.miss, reply.has_more(), now);
-            }
-            // It tells only who loses a role, which may not happen before it matters.
-            MultipartReplyBody::Desc(desc) if is_open_vswitch(desc) => {
-                // Imitations have its name, and not its extensions.
-                let is_genuine = desc.mfr_desc.to_string().contains("Nicira");
-                self.show(out, |status| status.is_open_vswitch = is_genuine);
-                self.learn_role_status(out);
-                self.follow_declared(out);
             }
             body => self.learn_of_meters(out, body),
         }
@@ -119,9 +113,4 @@ impl<A: App> Seat<A> {
         }
         true
     }
-}
-
-/// Returns whether the switch is known to tell a controller when it loses its role.
-fn is_open_vswitch(desc: &Desc) -> bool {
-    desc.hw_desc.to_string().contains("Open vSwitch")
 }

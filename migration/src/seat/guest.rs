@@ -1,14 +1,20 @@
 //! A seat whose packet-ins another controller answers: the node's guest.
 //!
 //! The application rests, and the seat keeps no flow at the switch. The switch sends packet-ins to standbys too. Each comes out
-//! of [`Seat::take_heard`] once: to be answered if the gate lets it through, and as a copy if another node answers it.
+//! of [`Seat::take_heard`](super::Seat::take_heard) once: to be answered if the gate lets it through, and as a copy if another node answers it.
 
-use super::{Held, Io, Marker, Reading, Right, Seat};
+use super::view::LogView;
+use super::{Io, Marker, Reading, SwitchStatus};
 use crate::NodeId;
-use crate::gate::{Mode, Order};
-use network::App;
-use openflow::{Message, PacketIn, Role};
+use crate::gate::Mode;
+use openflow::{PacketIn, Role};
 use serde::{Deserialize, Serialize};
+
+/// The packet-ins for the guest, which the driver takes after every call.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Guest {
+    packets: Vec<GuestPacket>,
+}
 
 /// A packet-in for the guest.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -68,45 +74,46 @@ pub struct GuestConfiguration {
     pub objects: Vec<u64>,
 }
 
-impl<A: App> Seat<A> {
-    /// Returns the packet-ins for the guest since the last call, in the switch's order.
-    pub fn take_heard(&mut self) -> Vec<GuestPacket> {
-        std::mem::take(&mut self.heard)
+impl Guest {
+    pub(super) fn take(&mut self) -> Vec<GuestPacket> {
+        std::mem::take(&mut self.packets)
     }
 
-    /// Returns whose guest may change the switch, as of the last look at the clock.
-    pub fn say(&self, out: &impl Io) -> Writer {
-        match (self.gate.mode(), self.log.owner) {
-            (Mode::Process, _) if out.had_lease() => Writer::Ours,
-            (Mode::Process | Mode::Shadow, _) => Writer::Undecided,
-            _ if !self.log.is_served => Writer::Vacant,
-            (_, Some(owner)) if owner != out.me() => Writer::Theirs(owner),
-            (Mode::Buffer | Mode::Discard, _) => Writer::Undecided,
-        }
+    /// Gives the guest a packet-in to answer.
+    pub(super) fn answer(&mut self, packet: &PacketIn) {
+        self.packets.push(GuestPacket::Own(packet.clone()));
     }
 
-    /// Returns whether the fence lets a message of a guest through at this moment, and counts it if not.
-    pub fn lets_guest(&mut self, out: &mut impl Io, message: &Message) -> bool {
-        out.look_at_clock();
-        self.sending(out, Right::Owner).lets(message)
+    /// Gives the guest copies of packet-ins that another node answers.
+    pub(super) fn copy<'a>(&mut self, packets: impl IntoIterator<Item = &'a PacketIn>) {
+        self.packets.extend(packets.into_iter().cloned().map(GuestPacket::Copy));
     }
 
     /// Takes in a packet-in that only the guest is to see; returns whether it is one.
     ///
     /// Hand-overs count on a slave hearing nothing, so the gate does not see what comes in that role.
-    pub(super) fn overhear(&mut self, packet: &PacketIn) -> bool {
-        let is_slave = self.status.role == Role::Slave && self.status.guarantees.roles;
+    pub(super) fn overhear(
+        &mut self,
+        packet: &PacketIn,
+        status: &SwitchStatus,
+        gate: Mode,
+    ) -> bool {
+        let is_slave = status.role == Role::Slave && status.guarantees.roles;
         let is_marker = matches!(Marker::read(packet), Reading::Marker(_));
-        let is_copy = !is_marker && (is_slave || self.gate.mode() == Mode::Discard);
-        if is_copy {
-            self.heard.push(GuestPacket::Copy(packet.clone()));
-        }
+        let is_copy = !is_marker && (is_slave || gate == Mode::Discard);
+        self.copy(is_copy.then_some(packet));
         is_copy || is_slave
     }
+}
 
-    /// Makes copies of the packet-ins that `order` is about to leave to another node.
-    pub(super) fn copy_dropped(&mut self, order: Order) {
-        let dropped = self.gate.dropped_by(order).filter_map(Held::packet);
-        self.heard.extend(dropped.cloned().map(GuestPacket::Copy));
+impl Writer {
+    pub(super) fn of(out: &impl Io, gate: Mode, log: &LogView) -> Self {
+        match (gate, log.owner) {
+            (Mode::Process, _) if out.had_lease() => Self::Ours,
+            (Mode::Process | Mode::Shadow, _) => Self::Undecided,
+            _ if !log.is_served => Self::Vacant,
+            (_, Some(owner)) if owner != out.me() => Self::Theirs(owner),
+            (Mode::Buffer | Mode::Discard, _) => Self::Undecided,
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Has a switch that goes on flooding drop what is too much, while this node answers for it.
 
-use super::{Excess, Io, Meter, Right, Seat, SeatEvent, TICK_EVERY};
+use super::{Excess, Io, Meter, Seat, SeatEvent, TICK_EVERY};
 use network::App;
 use openflow::MultipartReplyBody;
 
@@ -8,12 +8,12 @@ impl<A: App> Seat<A> {
     /// Looks whether the meter is wanted; called with every tick while this node answers, under its lease.
     pub(super) fn look_at_meter(&mut self, out: &mut impl Io) {
         // During a hand-over nothing changes that its parties rely on.
-        if !self.may_meter || self.party.is_some() {
+        if !self.may_meter || self.party().is_some() {
             return;
         }
-        if self.metered_since != Some(self.log.token) {
+        if self.metered_since != Some(self.view.log.token) {
             self.forget_meter(out);
-            self.metered_since = Some(self.log.token);
+            self.metered_since = Some(self.view.log.token);
             for question in Meter::questions() {
                 out.send(&question);
             }
@@ -25,7 +25,7 @@ impl<A: App> Seat<A> {
         let Some(change) = self.meter.look(TICK_EVERY, shed, per_second) else { return };
         out.report(SeatEvent::MeterChanged(change));
         for command in change.commands(self.exit.miss.clone()) {
-            self.write(out, &command, Right::Owner);
+            self.sending(out).write(&command);
         }
         self.count_meter(out, was_set);
     }

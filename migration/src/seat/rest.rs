@@ -2,76 +2,68 @@
 //!
 //! Most switches are idle most of the time, and a node may have thousands.
 
-use super::{Io, Seat, TICK_EVERY, Timer};
+use super::{Io, Timer};
 use crate::gate::Mode;
-use crate::reconcile;
-use network::App;
 use std::time::Duration;
 
+/// Counts packet-ins, and sets the time of the next tick.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Pace {
+    /// Packet-ins that came in this session.
+    packet_ins: u64,
+    /// `packet_ins` at the last tick.
+    ticked_after: u64,
+    /// Whether the next tick is a late one.
+    rests: bool,
+}
+
+/// Time between the application's regular rounds.
+pub(super) const TICK_EVERY: Duration = Duration::from_millis(100);
 /// Time between ticks while nothing is going on.
-const REST: Duration = Duration::from_secs(1);
+pub(super) const REST: Duration = Duration::from_secs(1);
 /// The same while another node answers for the switch.
 const STANDBY: Duration = Duration::from_secs(4);
 /// Packet-ins between two ticks that do not end a rest by their number alone.
 const FEW_PACKET_INS: u64 = 8;
-/// Switches of the cluster for each of which routine questions are asked once less often, and the most that they are slowed.
-const SLOWER_EVERY: usize = 500;
-const MAX_SLOWNESS: usize = 10;
 
-impl<A: App> Seat<A> {
-    /// Returns the factor of the time between routine questions to the switch. In a large cluster they would outnumber the packet-ins.
-    pub(super) fn slowness(&self) -> u32 {
-        self.log.switches.div_ceil(SLOWER_EVERY).clamp(1, MAX_SLOWNESS) as u32
-    }
-
-    /// Asks the switch for this node's role, unless that is routine and its turn has not come.
-    pub(super) fn check_role(&mut self, out: &mut impl Io) {
-        self.looks = self.looks.wrapping_add(1);
-        if !self.reconciler.is_settled() || self.looks.is_multiple_of(self.slowness()) {
-            self.reconcile(out, reconcile::Event::Tick);
-        }
-    }
-
-    /// Ends a rest if the last packet-ins have left something to do, or were many.
+impl Pace {
     #[inline]
-    pub(super) fn wake_if_busy(&mut self, out: &mut impl Io) {
-        let is_resting = self.rests && self.gate.mode() != Mode::Discard;
-        if is_resting
-            && (self.packet_ins > self.ticked_after + FEW_PACKET_INS || !self.is_calm(out))
-        {
-            self.wake(out);
-        }
+    pub(super) fn count(&mut self, packet_ins: u64) {
+        self.packet_ins += packet_ins;
     }
 
-    /// Sets the time of the next tick.
-    pub(super) fn plan_tick(&mut self, out: &mut impl Io) {
-        let pause = match self.gate.mode() {
-            Mode::Discard => STANDBY,
-            _ if self.is_calm(out) => REST,
-            _ => TICK_EVERY,
-        };
-        (self.rests, self.ticked_after) = (pause > TICK_EVERY, self.packet_ins);
-        out.set_timer(Timer::Tick, pause);
+    pub(super) fn packet_ins(&self) -> u64 {
+        self.packet_ins
     }
 
-    /// Ends the rest of a node that answers for the switch.
-    pub(super) fn wake(&mut self, out: &mut impl Io) {
-        if self.rests && self.gate.mode() != Mode::Discard {
+    /// Returns whether so many packet-ins came since the last tick that a rest must end.
+    #[inline]
+    pub(super) fn is_busy(&self) -> bool {
+        self.packet_ins > self.ticked_after + FEW_PACKET_INS
+    }
+
+    /// Returns whether a node that answers for the switch, or may have to, is resting.
+    #[inline]
+    pub(super) fn rests(&self, gate: Mode) -> bool {
+        self.rests && gate != Mode::Discard
+    }
+
+    /// Ends such a rest.
+    pub(super) fn wake(&mut self, out: &mut impl Io, gate: Mode) {
+        if self.rests(gate) {
             self.rests = false;
             out.set_timer(Timer::Tick, TICK_EVERY);
         }
     }
 
-    /// Returns whether nothing needs a tick before a rest would end.
-    pub(super) fn is_calm(&self, out: &impl Io) -> bool {
-        self.gate.mode() == Mode::Process
-            && self.party.is_none()
-            && !self.checkpoints.is_due_at(out.now())
-            && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
-            && (self.exit.has_guest || self.app.is_calm())
-            && self.declared.is_owner()
-            && self.declared.is_idle_at(out.now() + REST)
-            && !self.exit.miss_flow.is_missing()
-            && self.meter.is_calm()
+    /// Sets the time of the next tick.
+    pub(super) fn plan_tick(&mut self, out: &mut impl Io, gate: Mode, is_calm: bool) {
+        let pause = match gate {
+            Mode::Discard => STANDBY,
+            _ if is_calm => REST,
+            _ => TICK_EVERY,
+        };
+        (self.rests, self.ticked_after) = (pause > TICK_EVERY, self.packet_ins);
+        out.set_timer(Timer::Tick, pause);
     }
 }

@@ -1,186 +1,141 @@
-//! What a session asks of the switch about roles, and what it makes of the answers.
+//! Has the switch agree with the log about this node's role, outside of hand-overs.
 //!
-//! A switch may have no roles, or answer as if it had. Then the log and the lease decide alone who serves it, and a
-//! hand-over's requests for a role count as granted once all that was sent before them has taken effect.
+//! A switch may have no roles, or answer as if it had. Then the log and the lease decide alone who serves it.
 
-use super::{Guarantees, Io, Refused, Seat, SeatEvent};
+use super::cx::Cx;
+use super::requests::Request;
+use super::view::LogView;
+use super::{Guarantees, Io, Refused, SeatEvent};
 use crate::Token;
-use crate::engine::{self, SwitchEvent};
-use crate::gate::{Mode, Order};
-use crate::reconcile::{self, Wanted};
-use network::App;
-use openflow::{
-    ErrorCode, GenerationId, Message, MultipartRequest, MultipartRequestBody, Role, RoleRequest,
-    Version, Xid,
-};
+use crate::reconcile::{self, Event, Reconciler};
+use openflow::channel::SwitchInfo;
+use openflow::{ErrorCode, Message, Role, RoleRequest, Version};
+use std::time::Duration;
 
-impl<A: App> Seat<A> {
-    pub(super) fn want(&mut self, out: &mut impl Io, wanted: Wanted) {
-        self.reconcile(out, reconcile::Event::Wanted(wanted));
+/// This node's role at the switch, and what the switch has shown of its roles.
+#[derive(Clone, Debug)]
+pub(super) struct Roles {
+    reconciler: Reconciler,
+    /// OpenFlow 1.0 has neither generation ids nor `ROLE_STATUS`.
+    is_old: bool,
+    /// Whether the switch tells a controller that it has lost its role: it has done so, or is known for it.
+    tells_role_status: bool,
+    /// Counts the looks from a start that differs by switch, so that the routine ones of a large cluster are spread.
+    looks: u32,
+    /// When this node learnt that the switch is its own, until the switch agrees.
+    claimed_at: Option<Duration>,
+}
+
+/// What the other parts must follow.
+pub(super) enum Change {
+    /// This node answers for the switch from now on.
+    Answers,
+    /// The switch has restarted, and has lost all that it was told.
+    Restarted,
+}
+
+/// Time between looks at the role that the switch gives this node.
+pub(super) const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+impl Roles {
+    pub(super) fn new(info: &SwitchInfo) -> Self {
+        let (reconciler, is_old) = (Reconciler::new(info.role), info.version == Version::V1_0);
+        let reconciler = if is_old { reconciler.without_looks() } else { reconciler };
+        let looks = info.dpid.0 as u32;
+        Self { reconciler, is_old, tells_role_status: false, looks, claimed_at: None }
     }
 
-    /// Asks for a role in a hand-over.
-    pub(super) fn ask_role(
-        &mut self,
-        out: &mut impl Io,
-        role: Role,
-        generation: GenerationId,
-    ) -> Xid {
-        let xid = if self.reconciler.support().roles {
-            request(out, role, generation)
-        } else {
-            out.send(&Message::BarrierRequest)
-        };
-        self.party_role = Some((xid, role));
-        xid
+    pub(super) fn state_key(&self) -> &Reconciler {
+        &self.reconciler
     }
 
-    /// Asks a switch that has roles which one this node has; the answer shows on the card.
-    pub(super) fn look(&self, out: &mut impl Io, token: Token) {
-        if self.reconciler.support().roles {
-            request(out, Role::NoChange, token.into());
-        }
+    pub(super) fn guarantees(&self) -> Guarantees {
+        let support = self.reconciler.support();
+        let generations = support.generations && !self.is_old;
+        Guarantees { roles: support.roles, generations, role_status: self.tells_role_status }
     }
 
-    /// Returns the role that the hand-over asked for with `xid`, if it did.
-    fn asked_by_party(&self, xid: Xid) -> Option<Role> {
-        let is_last = self.party.as_ref().is_some_and(|party| party.role_request == Some(xid));
-        self.party_role.filter(|(asked, _)| is_last && *asked == xid).map(|(_, role)| role)
-    }
-
-    /// Takes in the answer to a hand-over's request for a role, if `xid` was one; returns whether it was.
-    pub(super) fn grant_party(&mut self, out: &mut impl Io, xid: Xid) -> bool {
-        let asked = self.asked_by_party(xid);
-        // Some switches call everybody master, and none grants another role than the one that was asked for.
-        if let Some(role) = asked {
-            self.drive(out, engine::Event::Switch(SwitchEvent::RoleReply(role)));
-        }
-        asked.is_some()
-    }
-
-    pub(super) fn handle_role(
-        &mut self,
-        out: &mut impl Io,
-        xid: Xid,
-        role: Role,
-        generation: GenerationId,
-    ) {
-        if !self.grant_party(out, xid) && self.role_request == Some(xid) {
-            self.role_request = None;
-            self.reconcile(out, reconcile::Event::Seen(role, generation));
-        }
-        // An id that follows no claim says nothing about elections, and the log must not count by it.
-        let keeps = self.reconciler.support().generations;
-        let generation = if keeps { generation } else { GenerationId::UNDEFINED };
-        self.show(out, |status| (status.role, status.generation) = (role, generation));
-    }
-
-    /// Takes in that the switch refused a request for a role, if `xid` was one; returns whether it was.
-    pub(super) fn handle_role_refused(
-        &mut self,
-        out: &mut impl Io,
-        xid: Xid,
-        code: ErrorCode,
-    ) -> bool {
-        let is_stale = code == ErrorCode::ROLE_STALE;
-        if self.asked_by_party(xid).is_some() {
-            out.report(SeatEvent::Refused(Refused::PartyRole, code));
-            if is_stale {
-                self.drive(out, engine::Event::Switch(SwitchEvent::RoleRefused));
-            } else {
-                self.grant_party(out, xid);
-            }
-            return true;
-        }
-        if self.role_request != Some(xid) {
-            return false;
-        }
-        self.role_request = None;
-        out.report(SeatEvent::Refused(Refused::Role, code));
-        let event =
-            if is_stale { reconcile::Event::Refused } else { reconcile::Event::Unsupported };
-        self.reconcile(out, event);
-        true
-    }
-
-    pub(super) fn reconcile(&mut self, out: &mut impl Io, event: reconcile::Event) {
-        let mut actions = Vec::new();
-        self.reconciler.handle(event, &mut actions);
-        self.show_guarantees(out);
-        for action in actions {
-            match action {
-                reconcile::Action::Look => {
-                    let token = GenerationId(self.log.token.0);
-                    self.role_request = Some(request(out, Role::NoChange, token));
-                }
-                reconcile::Action::Claim(role, token) => {
-                    self.role_request = Some(request(out, role, token.into()));
-                }
-                reconcile::Action::Settled(role) | reconcile::Action::LeaseOnly(role) => {
-                    self.settled(out, role);
-                }
-                reconcile::Action::Restarted => {
-                    out.report(SeatEvent::SwitchRestarted);
-                    out.send(&self.async_masks());
-                    self.forget_meter(out);
-                    if self.gate.mode() == Mode::Process {
-                        self.furnish(out);
-                    }
-                }
-                // The node's presence round tells the log, whose token then grows beyond it.
-                reconcile::Action::Newer(generation) => {
-                    out.report(SeatEvent::NewerElection(generation));
-                }
-            }
-        }
-    }
-
-    /// The switch agrees with the log about this node's role, or has none to give.
-    fn settled(&mut self, out: &mut impl Io, role: Role) {
-        let equal = self.log.equals.contains(&out.me());
-        let answers = role == if equal { Role::Equal } else { Role::Master };
-        if !answers || self.log.owner != Some(out.me()) {
-            return;
-        }
-        if self.gate.mode() == Mode::Process || self.suspended.is_some() {
-            return;
-        }
-        out.look_at_clock();
-        let after = self.claimed_at.take().map(|at| out.now().saturating_sub(at));
-        out.report(SeatEvent::Answers { role, token: self.log.token, after });
-        self.order(out, Order::ReleaseAll);
-        // A migration that opened meanwhile waits for this.
-        self.join_running(out);
-    }
-
-    /// Asks what the switch is: some are known for what they have no occasion to show.
-    pub(super) fn ask_description(&mut self, out: &mut impl Io) {
-        let request = MultipartRequest::new(MultipartRequestBody::Desc);
-        out.send(&Message::MultipartRequest(request));
+    /// Returns whether the switch's generation id follows claims. If not, it says nothing about elections.
+    pub(super) fn keeps_generations(&self) -> bool {
+        self.reconciler.support().generations
     }
 
     /// Records that the switch tells a controller when it loses its role.
-    pub(super) fn learn_role_status(&mut self, out: &mut impl Io) {
-        self.tells_role_status = self.exit.version > Version::V1_0;
-        self.show_guarantees(out);
+    pub(super) fn learn_role_status(&mut self) {
+        self.tells_role_status = !self.is_old;
     }
 
-    /// Shows what the switch lacks.
-    fn show_guarantees(&mut self, out: &mut impl Io) {
-        let support = self.reconciler.support();
-        let guarantees = Guarantees {
-            roles: support.roles,
-            generations: support.generations && self.exit.version > Version::V1_0,
-            role_status: self.tells_role_status,
-        };
-        let had_roles = self.status.guarantees.roles;
-        self.show(out, |status| status.guarantees = guarantees);
-        if had_roles != guarantees.roles {
-            self.follow_delivery(out);
+    /// Records since when the log has this node as the owner, if it does.
+    pub(super) fn claim_since(&mut self, now: Option<Duration>) {
+        self.claimed_at = now;
+    }
+
+    /// Adopts the role that a hand-over has won.
+    pub(super) fn assume(&mut self, role: Role, token: Token) {
+        self.reconciler.assume(role, token);
+        self.claimed_at = None;
+    }
+
+    /// Counts a look; returns whether to ask the switch. A routine look waits for its turn.
+    pub(super) fn is_look_due(&mut self, log: &LogView) -> bool {
+        self.looks = self.looks.wrapping_add(1);
+        !self.reconciler.is_settled() || self.looks.is_multiple_of(log.slowness())
+    }
+
+    /// Takes in what happened; each of the steps that it returns goes to [`Self::apply`].
+    pub(super) fn handle(&mut self, event: Event) -> Vec<reconcile::Action> {
+        let mut steps = Vec::new();
+        self.reconciler.handle(event, &mut steps);
+        steps
+    }
+
+    pub(super) fn apply(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        step: reconcile::Action,
+    ) -> Option<Change> {
+        match step {
+            reconcile::Action::Look => {
+                cx.request(Request::Role, &request(Role::NoChange, cx.view.log.token))
+            }
+            reconcile::Action::Claim(role, token) => {
+                cx.request(Request::Role, &request(role, token))
+            }
+            reconcile::Action::Settled(role) | reconcile::Action::LeaseOnly(role) => {
+                return self.settle(cx, role);
+            }
+            reconcile::Action::Restarted => {
+                cx.out.report(SeatEvent::SwitchRestarted);
+                return Some(Change::Restarted);
+            }
+            // The node's presence round tells the log, whose token then grows beyond it.
+            reconcile::Action::Newer(id) => cx.out.report(SeatEvent::NewerElection(id)),
         }
+        None
+    }
+
+    /// The switch agrees with the log about this node's role, or has none to give.
+    fn settle(&mut self, cx: &mut Cx<'_, impl Io>, role: Role) -> Option<Change> {
+        let (log, me) = (&cx.view.log, cx.out.me());
+        let owners_role = if log.equals.contains(&me) { Role::Equal } else { Role::Master };
+        let owns = role == owners_role && log.owner == Some(me);
+        if !owns || cx.gate.is_open() || cx.gate.is_suspended() {
+            return None;
+        }
+        cx.out.look_at_clock();
+        let after = self.claimed_at.take().map(|at| cx.out.now().saturating_sub(at));
+        cx.out.report(SeatEvent::Answers { role, token: log.token, after });
+        Some(Change::Answers)
     }
 }
 
-fn request(out: &mut impl Io, role: Role, generation_id: GenerationId) -> Xid {
-    out.send(&Message::RoleRequest(RoleRequest::new(role, generation_id)))
+/// Reports that the switch has refused the reconciler's request; returns what that means to it.
+pub(super) fn refusal(out: &mut impl Io, code: ErrorCode) -> Event {
+    out.report(SeatEvent::Refused(Refused::Role, code));
+    if code == ErrorCode::ROLE_STALE { Event::Refused } else { Event::Unsupported }
+}
+
+/// Returns the request for `role`, with `token` as its generation id.
+pub(super) fn request(role: Role, token: Token) -> Message {
+    Message::RoleRequest(RoleRequest::new(role, token.into()))
 }

@@ -1,10 +1,34 @@
-//! What the log says of one switch.
+//! What a seat knows of its switch and of the cluster. Every part may read it, and only the seat changes it.
 
+use super::{Guarantees, Io, SwitchStatus};
 use crate::delivery::Delivery;
+use crate::gate::Mode;
 use crate::ownership::{Level, Migration, Ownership};
 use crate::{MigrationId, NodeId, Token};
-use openflow::Dpid;
+use network::declared::Target;
+use network::{Context, Directory, Keyring, PortTable, Topology};
+use openflow::channel::SwitchInfo;
+use openflow::{Dpid, GenerationId, Version};
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What the switch, the log and the node have told a seat.
+#[derive(Clone, Debug)]
+pub(super) struct View {
+    pub(super) dpid: Dpid,
+    pub(super) status: SwitchStatus,
+    pub(super) log: LogView,
+    /// Whether this node was not the owner at some time since this session began. An owner whose session begins anew
+    /// may face a switch that has restarted.
+    pub(super) stood_by: bool,
+    pub(super) ports: PortTable,
+    pub(super) topology: Arc<Topology>,
+    /// Where hosts are, if nodes tell each other.
+    pub(super) directory: Option<Arc<Directory>>,
+    /// Keys for discovery frames, as of the last tick.
+    pub(super) keys: Arc<Keyring>,
+}
 
 /// What the log said of one switch, when last looked at.
 #[derive(Clone, Debug, Default)]
@@ -34,8 +58,78 @@ pub(super) struct LogView {
     pub(super) ours: Option<Migration>,
 }
 
+/// Switches of the cluster for each of which routine questions are asked once less often, and the most that they are slowed.
+const SLOWER_EVERY: usize = 500;
+const MAX_SLOWNESS: usize = 10;
+
+impl View {
+    pub(super) fn new(out: &impl Io, info: SwitchInfo) -> Self {
+        Self {
+            dpid: info.dpid,
+            status: SwitchStatus::of(&info),
+            log: LogView::default(),
+            stood_by: false,
+            ports: PortTable::new(info.ports, out.now()),
+            topology: out.topology(),
+            directory: None,
+            keys: out.keys(),
+        }
+    }
+
+    /// Reads the log again. `ours` is the migration that this node is a party of.
+    pub(super) fn follow_log(&mut self, out: &impl Io, ours: Option<MigrationId>) {
+        self.topology = out.topology();
+        self.log = out.read(|state| LogView::of(state, self.dpid, out.me(), ours));
+        self.stood_by |= self.log.owner != Some(out.me());
+    }
+
+    #[inline]
+    pub(super) fn follow_directory(&mut self, out: &mut impl Io) {
+        if let Some(directory) = out.new_directory() {
+            self.directory = Some(directory);
+        }
+    }
+
+    /// Changes the status, and publishes it if it differs.
+    pub(super) fn show(&mut self, out: &mut impl Io, change: impl FnOnce(&mut SwitchStatus)) {
+        let before = self.status;
+        change(&mut self.status);
+        if self.status != before {
+            out.show(&self.status);
+        }
+    }
+
+    /// Returns the inputs of a call to the application.
+    #[inline]
+    pub(super) fn context<'a>(&'a self, now: Duration, declared: &'a Target) -> Context<'a> {
+        Context {
+            dpid: self.dpid,
+            now,
+            ports: &self.ports,
+            probed: self.stood_by && self.log.probed,
+            topology: &self.topology,
+            // While any node is too old to tell of its hosts, none does.
+            directory: self.directory.as_deref().filter(|_| self.topology.has_segments()),
+            vlans: &declared.vlans,
+            setup: &declared.setup,
+            keys: &self.keys,
+        }
+    }
+}
+
 impl LogView {
-    pub(super) fn of(state: &Ownership, dpid: Dpid, me: NodeId, ours: Option<MigrationId>) -> Self {
+    /// Returns the factor of the time between routine questions to the switch. In a large cluster they would outnumber the packet-ins.
+    pub(super) fn slowness(&self) -> u32 {
+        self.switches.div_ceil(SLOWER_EVERY).clamp(1, MAX_SLOWNESS) as u32
+    }
+
+    /// Returns whether this node may become a party of `id` once its log has got there.
+    pub(super) fn may_yet_join(&self, id: MigrationId) -> bool {
+        let running = self.running.as_ref().is_some_and(|(running, _)| *running == id);
+        running || self.last.is_none_or(|last| id > last)
+    }
+
+    fn of(state: &Ownership, dpid: Dpid, me: NodeId, ours: Option<MigrationId>) -> Self {
         let switch = state.switches().get(&dpid);
         let owner = switch.and_then(|switch| switch.owner);
         let running = switch.and_then(|switch| switch.migration);
@@ -55,6 +149,28 @@ impl LogView {
             last: state.migrations().last_key_value().map(|(&id, _)| id),
             running: running.and_then(|id| Some((id, record(id)?))),
             ours: ours.and_then(record),
+        }
+    }
+}
+
+impl SwitchStatus {
+    /// Returns what a switch shows when it greets.
+    pub fn of(info: &SwitchInfo) -> Self {
+        Self {
+            role: info.role,
+            generation: info.generation_id.unwrap_or(GenerationId::UNDEFINED),
+            gate: Mode::Discard,
+            n_ports: info.ports.len(),
+            probed: false,
+            is_open_vswitch: false,
+            delivery: Delivery::BestEffort,
+            limitation: None,
+            is_in_step: false,
+            guarantees: Guarantees {
+                roles: true,
+                generations: info.version > Version::V1_0,
+                role_status: false,
+            },
         }
     }
 }

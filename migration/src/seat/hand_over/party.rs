@@ -1,13 +1,12 @@
 //! One party of one hand-over: the engine, and what the engine does not
-//! know: the nonce, the transaction ids of requests under way, what another party has kept, and what was seen
+//! know: the nonce, what another party has kept, and what was seen
 //! when.
 
-use super::state_key::PartyKey;
-use super::{Account, Io, Marker};
-use crate::engine::{Action, Barrier, Engine, Event};
+use crate::engine::{Action, Engine, Event};
 use crate::report::{self, Mark, Message as Kind, Report, What};
+use crate::seat::{Account, Io, Marker};
 use crate::{MigrationId, NodeId};
-use openflow::{ControllerReason, ControllerStatus, Message, PacketIn, Role, ShortId, Xid};
+use openflow::{ControllerReason, ControllerStatus, Message, PacketIn, Role, ShortId};
 
 /// A party of one hand-over.
 #[derive(Clone, Debug)]
@@ -15,10 +14,8 @@ pub struct Party {
     pub(super) engine: Engine,
     /// What the hand-over's markers carry.
     pub(super) nonce: u64,
-    /// The last role request.
-    pub(super) role_request: Option<Xid>,
-    /// The last barrier, and what it waits for.
-    pub(super) barrier: Option<(Xid, Barrier)>,
+    /// Whether it has asked for a role. The reply to an earlier party means nothing to it.
+    pub(super) has_asked_role: bool,
     /// What was measured; at the target it holds the source's part too, once that has come.
     pub(super) report: Report,
     /// Commands that the switch refused: this party's own, or those of another that has handed them over.
@@ -36,6 +33,10 @@ pub struct Party {
     state: Vec<u8>,
 }
 
+/// What a party's further decisions depend on.
+pub(super) type PartyKey<'a> =
+    (&'a Engine, bool, &'a [Message], &'a (Vec<PacketIn>, Vec<Message>), bool);
+
 /// Bytes of application state that a target takes; a source that sends more is not believed.
 const MAX_STATE: usize = 16 << 20;
 
@@ -44,8 +45,7 @@ impl Party {
         Self {
             engine,
             nonce,
-            role_request: None,
-            barrier: None,
+            has_asked_role: false,
             report: Report::default(),
             refused: Vec::new(),
             kept: (Vec::new(), Vec::new()),
@@ -63,14 +63,7 @@ impl Party {
     }
 
     pub(super) fn state_key(&self) -> PartyKey<'_> {
-        PartyKey {
-            engine: &self.engine,
-            role_request: self.role_request,
-            barrier: self.barrier,
-            refused: &self.refused,
-            kept: &self.kept,
-            state_told: self.state_told,
-        }
+        (&self.engine, self.has_asked_role, &self.refused, &self.kept, self.state_told)
     }
 
     /// Returns the engine that decides about it.

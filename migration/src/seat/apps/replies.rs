@@ -1,17 +1,27 @@
 //! Lets the replies of users' applications take effect.
 
-use super::apps::LOG_WRITES;
-use super::{Io, Seat, SeatEvent};
+use super::{Apps, LOG_WRITES};
 use crate::apps::chain::{Job, Presence};
 use crate::ownership::{AppWrite, Declaration, Level, ObjectKind, Op};
+use crate::seat::cx::Cx;
+use crate::seat::{Io, Right, SeatEvent};
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{State, Verdict, limits};
-use network::App;
 use network::declared::cookie;
 use network::rules::ParsedList;
 use openflow::{
     Action, BufferId, FlowModCommand, Message, PacketIn, PacketOut, PortNo, Version, ofctl,
 };
+
+/// What the replies to one event are checked against, and sent with.
+#[derive(Clone, Copy)]
+pub(crate) struct Occasion<'a> {
+    /// The packet-in that is the event, if it is one.
+    pub(crate) packet: Option<&'a PacketIn>,
+    /// The rules of the switch.
+    pub(crate) rules: Option<&'a ParsedList>,
+    pub(crate) right: Right,
+}
 
 /// What a command becomes.
 enum Effect {
@@ -20,35 +30,25 @@ enum Effect {
     TickSoon,
 }
 
-/// Bytes of changes after which they are published at once.
-const PUBLISH_AT: usize = 32 << 10;
-
-impl<A: App> Seat<A> {
+impl Apps {
     /// Lets the replies to one event take effect; returns the last verdict on its packet. The caller has checked the lease.
-    pub(super) fn carry_out_job(
+    pub(crate) fn carry_out(
         &mut self,
-        out: &mut impl Io,
+        cx: &mut Cx<'_, impl Io>,
         job: Job,
-        packet: Option<&PacketIn>,
+        occasion: Occasion<'_>,
     ) -> Verdict {
-        // The changes of this event must not be published before its packet counts as answered.
-        if self.apps.as_ref().is_some_and(|apps| apps.replica.unsent_bytes() >= PUBLISH_AT) {
-            self.publish_state(out);
-        }
         let mut verdict = Verdict::Pass;
+        let is_first = job.event == Event::Gained;
         for (app, reply) in job.replies {
             verdict = reply.verdict;
             let has_changes = !reply.changes.is_empty();
-            if let Err(why) =
-                self.carry_out_reply(out, app, reply, job.event == Event::Gained, packet)
-            {
-                out.report(SeatEvent::AppFailed(app, &why));
+            if let Err(why) = self.carry_out_reply(cx, app, reply, is_first, occasion) {
+                cx.out.report(SeatEvent::AppFailed(app, &why));
                 // Later replies rest on changes that have not been made.
-                if let Some(apps) =
-                    self.apps.as_mut().filter(|apps| has_changes || apps.names.len() > 1)
-                {
-                    apps.restart();
-                    apps.chain.reload();
+                if has_changes || self.names.len() > 1 {
+                    self.restart();
+                    self.chain.reload();
                 }
                 return Verdict::Consume;
             }
@@ -58,16 +58,15 @@ impl<A: App> Seat<A> {
 
     fn carry_out_reply(
         &mut self,
-        out: &mut impl Io,
+        cx: &mut Cx<'_, impl Io>,
         app: usize,
         reply: Reply,
         is_first: bool,
-        packet: Option<&PacketIn>,
+        Occasion { packet, rules, right }: Occasion<'_>,
     ) -> Result<(), String> {
-        let Some(apps) = self.apps.as_deref_mut() else { return Ok(()) };
-        let Presence::Up { manifest, .. } = apps.chain.presence(app) else { return Ok(()) };
-        let (name, empty) = (&apps.names[app], State::default());
-        let state = apps.replica.state(name).unwrap_or(&empty);
+        let Presence::Up { manifest, .. } = self.chain.presence(app) else { return Ok(()) };
+        let (name, empty) = (&self.names[app], State::default());
+        let state = self.replica.state(name).unwrap_or(&empty);
         if let Some(error) = reply.error {
             return Err(error);
         }
@@ -75,37 +74,32 @@ impl<A: App> Seat<A> {
             return Err(format!("it has not converted the state of version {}", state.version));
         }
         limits::check(&reply, state).map_err(|error| error.to_string())?;
-        if let Some(rules) = self.declared.target().setup.policy.rules_of(self.dpid) {
+        if let Some(rules) = rules {
             reply.commands.iter().try_for_each(|command| check_rules(rules, command))?;
         }
-        let effect = |command| effect(name, command, packet, self.exit.version);
+        let effect = |command| effect(name, command, packet, cx.exit.version);
         let effects: Vec<Effect> =
             reply.commands.into_iter().map(effect).collect::<Result<_, _>>()?;
         let writes = effects.iter().filter(|effect| matches!(effect, Effect::Log(_))).count();
-        if writes > 0 && self.log.level < Level::THIRD {
+        if writes > 0 && cx.view.log.level < Level::THIRD {
             return Err("the cluster's state needs cluster level 3: finish the upgrade".to_owned());
         }
         // A refused event takes no tokens, so it succeeds when it is repeated later.
-        if writes > 0 && apps.log_writes.look(out.now()) < writes {
+        if writes > 0 && self.log_writes.look(cx.out.now()) < writes {
             return Err(format!(
                 "a switch may cause {} writes to the log in a second",
                 LOG_WRITES.0
             ));
         }
-        apps.log_writes.take(writes, out.now());
-        apps.replica.change(name, manifest.version, reply.changes);
-        self.exit.bundles.is_filling = self.checkpoints.bundles();
+        self.log_writes.take(writes, cx.out.now());
+        self.replica.change(name, manifest.version, reply.changes);
         for effect in effects {
             match effect {
-                Effect::Switch(message) => drop(self.command(out, &message, self.right)),
-                Effect::Log(op) => out.propose(op),
-                Effect::TickSoon => {
-                    self.apps.iter_mut().for_each(|apps| apps.hurried.extend([app]));
-                    self.wake(out);
-                }
+                Effect::Switch(message) => drop(cx.sending(right).command(&message)),
+                Effect::Log(op) => cx.out.propose(op),
+                Effect::TickSoon => drop(self.hurried.insert(app)),
             }
         }
-        self.exit.bundles.is_filling = false;
         Ok(())
     }
 }

@@ -1,0 +1,316 @@
+//! Users' applications at a seat. They answer later, so the switch's messages wait for them in a queue.
+//!
+//! ```text
+//!   switch ──> queue ──────────────> gate ──> replies take effect ──> forwarding
+//!                └─ ask ahead ─> applications ──┘
+//! ```
+//!
+//! To the rest of the seat this is only a slow connection: a marker behind unanswered packet-ins has not arrived yet. A hand-over
+//! thus waits for all replies up to its cut, with any protocol. What the gate releases returns to the front of the queue.
+
+mod replies;
+mod state;
+
+pub(super) use replies::Occasion;
+pub use state::Obstacle;
+
+use super::cx::Cx;
+use super::packets::Held;
+use super::{Io, Marker, Reading, SeatEvent};
+use crate::NodeId;
+use crate::apps::chain::{Chain, Job, Presence, Question, WINDOW};
+use crate::apps::replica::Replica;
+use baton_app::protocol::{Event, Input, OwnedPacket, Reply};
+use baton_app::{Port, Route};
+use network::declared::cookie;
+use network::pipeline::Stage;
+use network::{PortEntry, PortTable, TokenBucket};
+use openflow::{ErrorCode, Frame, Message, PacketIn, PortNo, key, ofctl};
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+/// What a seat keeps for the node's applications.
+#[derive(Clone, Debug)]
+pub(super) struct Apps {
+    names: Vec<String>,
+    chain: Chain,
+    replica: Replica,
+    queue: VecDeque<Waiting>,
+    /// How many of the next messages the chain knows of.
+    scanned: usize,
+    /// The replies to the packet-in at hand.
+    ready: Option<Job>,
+    /// Whether this node's changes are the ones that count.
+    leads: bool,
+    /// Whether this node has had the state once, or has had nobody to get it from.
+    is_admitted: bool,
+    /// Whether standbys wait for an entry, even an empty one.
+    owes_entry: bool,
+    /// The node that was last asked for the state.
+    asked: Option<NodeId>,
+    /// The source whose last changes are missing, and the ticks since.
+    awaited: Option<(NodeId, u8)>,
+    log_writes: TokenBucket,
+    ticked_at: Duration,
+    /// The applications that want the seat's next tick.
+    hurried: BTreeSet<usize>,
+}
+
+/// A message that waits for the applications.
+#[derive(Clone, Debug)]
+pub(super) enum Waiting {
+    Frame(Frame),
+    Released(Held),
+}
+
+/// Waiting messages from which on the switch is not read.
+const MAX_QUEUE: usize = 4_096;
+/// Writes to the log that the applications of one switch may ask for in a second, and at once.
+const LOG_WRITES: (u32, u32) = (100, 1_000);
+const TICK_EVERY: Duration = Duration::from_secs(1);
+
+impl Apps {
+    /// Returns the applications with the state that an earlier session has left.
+    pub(super) fn new(out: &impl Io, names: Vec<String>, mut replica: Replica) -> Self {
+        replica.doubt();
+        Self {
+            // Replies to an earlier session may still come.
+            chain: Chain::new(names.len(), out.unix_us()),
+            names,
+            replica,
+            queue: VecDeque::new(),
+            scanned: 0,
+            ready: None,
+            leads: false,
+            is_admitted: false,
+            owes_entry: false,
+            asked: None,
+            awaited: None,
+            log_writes: TokenBucket::new(LOG_WRITES.0, LOG_WRITES.1),
+            ticked_at: out.now(),
+            hurried: BTreeSet::new(),
+        }
+    }
+
+    /// Returns whether nothing is on its way to the applications, and none needs a tick.
+    pub(super) fn is_calm(&self) -> bool {
+        self.queue.is_empty()
+            && self.chain.is_empty()
+            && self.awaited.is_none()
+            && !self.is_hurried()
+    }
+
+    /// Returns whether an application wants the seat's next tick.
+    pub(super) fn is_hurried(&self) -> bool {
+        !self.hurried.is_empty()
+    }
+
+    pub(super) fn is_congested(&self) -> bool {
+        self.queue.len() >= MAX_QUEUE && !self.replica.awaits()
+    }
+
+    pub(super) fn awaited_reply(&self) -> Option<(usize, u64)> {
+        self.chain.awaited()
+    }
+
+    pub(super) fn set_presence(&mut self, app: usize, presence: Presence) {
+        if self.chain.set_presence(app, presence) {
+            self.scanned = 0;
+        }
+    }
+
+    pub(super) fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
+        self.chain.take_replies(app, replies);
+    }
+
+    /// Tells one application, or all, of an event, if this node answers for the switch.
+    pub(super) fn tell(&mut self, event: Event, only: Option<usize>) {
+        if self.leads {
+            self.chain.push(event, only);
+        }
+    }
+
+    /// Tells the applications of a message of the switch that concerns them.
+    pub(super) fn report(&mut self, message: &Message, ports: &PortTable) {
+        match message {
+            Message::PortStatus(status) => {
+                let gone = PortEntry { port: status.port.clone(), up_since: None };
+                let port = port_of(ports.get(status.port.port_no).unwrap_or(&gone));
+                self.tell(Event::Port(port), None);
+            }
+            Message::FlowRemoved(removed) => {
+                if let Some(app) = self.owner_of(removed.cookie) {
+                    let fields = ofctl::fields(&removed.fields).to_string();
+                    self.tell(Event::FlowRemoved(fields), Some(app));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Tells an application that the switch has refused its flow.
+    pub(super) fn report_refused(&mut self, out: &mut impl Io, command: &Message, code: ErrorCode) {
+        if let Message::FlowMod(flow) = command
+            && let Some(app) = self.owner_of(flow.cookie)
+            && code != ErrorCode::BAD_REQUEST_IS_SLAVE
+        {
+            let why = format!("the switch refused {}: {code}", ofctl::flow(flow));
+            out.report(SeatEvent::AppFailed(app, &why));
+            self.tell(Event::Error(why), Some(app));
+        }
+    }
+
+    /// Returns the place of the application whose flows have this cookie.
+    fn owner_of(&self, flow: u64) -> Option<usize> {
+        self.names.iter().position(|name| cookie::of_app(name) == flow)
+    }
+
+    pub(super) fn tick(&mut self, cx: &mut Cx<'_, impl Io>) {
+        self.wait_for_state(cx);
+        cx.out.look_at_clock();
+        if !self.leads {
+            return;
+        }
+        for app in std::mem::take(&mut self.hurried) {
+            self.chain.push(Event::Tick, Some(app));
+        }
+        if cx.out.now() >= self.ticked_at + TICK_EVERY {
+            self.ticked_at = cx.out.now();
+            for app in 0..self.names.len() {
+                if matches!(self.chain.presence(app), Presence::Up { manifest, .. } if manifest.wants_ticks)
+                {
+                    self.chain.push(Event::Tick, Some(app));
+                }
+            }
+        }
+    }
+
+    pub(super) fn enqueue(&mut self, frame: &Frame) {
+        self.queue.push_back(Waiting::Frame(frame.clone()));
+    }
+
+    /// Puts what the gate has released before all that waits.
+    pub(super) fn put_back(&mut self, released: VecDeque<Held>) {
+        self.restart();
+        released.into_iter().rev().for_each(|held| self.queue.push_front(Waiting::Released(held)));
+    }
+
+    /// Asks again about all that waits.
+    pub(super) fn restart(&mut self) {
+        self.chain.restart();
+        self.scanned = 0;
+    }
+
+    /// Asks about the packet-ins up to the next marker: the overdue ones if this node `is_catching_up`, else those of the queue.
+    pub(super) fn ask_ahead(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        is_catching_up: bool,
+        route: impl Fn(&PacketIn) -> Route,
+    ) {
+        self.chain.greet();
+        while self.chain.len() < WINDOW {
+            let next = (cx.gate.overdue().get(self.scanned), self.queue.get(self.scanned));
+            let packet = match next {
+                (Some(held), _) if is_catching_up => held.packet(),
+                (_, Some(waiting)) if !is_catching_up && !waiting.is_marker() => waiting.packet(),
+                _ => break,
+            };
+            self.scanned += 1;
+            if let Some((packet, in_port, metadata)) = packet.and_then(for_apps) {
+                let (route, data) = (route(packet), packet.data.clone());
+                self.chain
+                    .push(Event::Packet(OwnedPacket { in_port, metadata, route, data }), None);
+            }
+        }
+        let (dpid, unix_ms) = (cx.view.dpid, cx.out.unix_us() / 1_000);
+        self.chain.ask(|Question { app, needs_state, number, event }| {
+            if needs_state {
+                let state = self.replica.state(&self.names[app]).cloned().unwrap_or_default();
+                let ports = cx.view.ports.iter().map(port_of).collect();
+                cx.out.ask_app(app, Input::Load { dpid, state, ports });
+            }
+            cx.out.ask_app(app, Input::Event { dpid, number, unix_ms, event: event.clone() });
+        });
+    }
+
+    /// Returns the next event with all its replies, unless it is a packet: that waits for its packet-in.
+    pub(super) fn pop_event(&mut self) -> Option<Job> {
+        let (event, is_complete) = self.chain.next()?;
+        if is_complete && !matches!(event, Event::Packet(_)) { self.chain.pop() } else { None }
+    }
+
+    /// Returns the next message of the queue, unless it must wait. [`Self::end_turn`] must follow its handling.
+    pub(super) fn pop_message(&mut self, answers: bool, is_catching_up: bool) -> Option<Waiting> {
+        if self.queue.is_empty() || (answers && !self.take_turn(None)) {
+            return None;
+        }
+        if !answers && !is_catching_up && self.scanned > 0 {
+            self.restart();
+        }
+        self.queue.pop_front()
+    }
+
+    /// Returns whether `overdue`, or else the front of the queue, may be handled. If it is a packet for applications, their
+    /// replies are made ready.
+    pub(super) fn take_turn(&mut self, overdue: Option<&Held>) -> bool {
+        let packet = overdue.map_or_else(|| self.queue.front()?.packet(), Held::packet);
+        if let Some((packet, in_port, metadata)) = packet.and_then(for_apps) {
+            let Some((Event::Packet(asked), true)) = self.chain.next() else { return false };
+            if (asked.in_port, asked.metadata, &asked.data) != (in_port, metadata, &packet.data) {
+                return false;
+            }
+            self.ready = self.chain.pop();
+        }
+        self.scanned = self.scanned.saturating_sub(1);
+        true
+    }
+
+    /// Returns the replies to the packet-in at hand.
+    #[inline]
+    pub(super) fn take_ready(&mut self) -> Option<Job> {
+        self.ready.take()
+    }
+
+    /// Restarts the chain if the packet at hand has not been processed after all.
+    pub(super) fn end_turn(&mut self) {
+        if self.ready.take().is_some() {
+            self.restart();
+            self.chain.reload();
+        }
+    }
+}
+
+impl Waiting {
+    fn packet(&self) -> Option<&PacketIn> {
+        match self {
+            Self::Frame(Frame { message: Message::PacketIn(packet), .. }) => Some(packet),
+            Self::Frame(_) => None,
+            Self::Released(held) => held.packet(),
+        }
+    }
+
+    fn is_marker(&self) -> bool {
+        matches!(self, Self::Released(Held::Marker(_)))
+            || self
+                .packet()
+                .is_some_and(|packet| matches!(Marker::read(packet), Reading::Marker(_)))
+    }
+}
+
+/// Returns a packet-in with its port and metadata, if applications see it. They see neither discovery frames, nor copies of
+/// what the switch has forwarded.
+fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
+    let is_batons =
+        network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
+    let in_port = packet.in_port().filter(|_| !is_batons)?;
+    Some((packet, in_port, packet.fields.get(key::METADATA).unwrap_or(0)))
+}
+
+fn port_of(entry: &PortEntry) -> Port {
+    Port {
+        number: entry.port.port_no,
+        name: entry.port.name.to_string(),
+        is_up: entry.up_since.is_some(),
+    }
+}

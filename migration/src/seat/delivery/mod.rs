@@ -1,0 +1,326 @@
+//! Checkpoints at a seat: the owner sends them, and every node follows them. See [`crate::delivery`].
+
+mod masks;
+mod replay;
+
+use super::cx::Cx;
+use super::exit::Exit;
+use super::packets::PACKET_OVERHEAD;
+use super::rest::TICK_EVERY;
+use super::{Body, Io, Right, SeatEvent, SwitchStatus};
+use crate::apps::replica::Piece;
+use crate::delivery::{
+    Checkpoint, Copies, Delivery, Gap, Limitation, Name, Position, Stamp, cursor,
+};
+use crate::gate::Limit;
+use crate::{MigrationId, NodeId};
+use openflow::{Message, PacketIn, Role, Version};
+use replay::Recovery;
+use std::time::Duration;
+
+/// What a seat keeps for delivery.
+#[derive(Clone, Debug)]
+pub(super) struct Checkpoints {
+    /// The mode that this session aims at.
+    mode: Delivery,
+    limitation: Option<Limitation>,
+    copies: Copies<PacketIn>,
+    /// The name of this node's next checkpoint.
+    next: Name,
+    /// Packet-ins that this node has answered since its last checkpoint.
+    unconfirmed: u32,
+    /// Until when ticks send no checkpoint for so few.
+    quiet_until: Duration,
+    /// Whether a standby wants a checkpoint, to get in step.
+    is_wanted: bool,
+    /// The checkpoint that was sent for it. The one that follows its return has a position that the standby knows.
+    first_of_two: Option<Name>,
+    /// The owner that this standby has asked for that.
+    asked: Option<NodeId>,
+    /// Whether a bundled checkpoint has come, from any node.
+    takes_bundles: bool,
+    /// Bundles that this node has tried without that proof.
+    trials: u8,
+    /// Whether the cursor is as new as the last checkpoint.
+    has_cursor: bool,
+    /// The cursor, as a take-over has read it.
+    cursor: Option<Position>,
+    recovery: Option<Recovery>,
+    /// The last migration that this node has ended with a replay.
+    replayed_in: Option<MigrationId>,
+    /// The last packet-in before each of the guest's last two echo requests, if it is news.
+    given: [Option<Position>; 2],
+}
+
+/// What must follow a checkpoint that has come in.
+#[derive(Default)]
+pub(super) struct Due {
+    /// The second checkpoint for a standby that wants to get in step.
+    pub(super) checkpoint: bool,
+    /// The release of a take-over, which now has all that its replay needs.
+    pub(super) release: bool,
+}
+
+/// Answers after which a checkpoint is due. A crash repeats at most so many.
+const MAX_UNCONFIRMED: u32 = 32;
+/// What each switch of the cluster adds to the pause between the checkpoints of ticks, and the longest such pause. Thousands of switches
+/// with few packet-ins would otherwise send as many checkpoints as packet-ins.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(8));
+/// Bundles after which a switch that carries out none is left alone.
+const MAX_TRIALS: u8 = 3;
+
+impl Checkpoints {
+    pub(super) fn new(limit: Limit, first: Name) -> Self {
+        Self {
+            mode: Delivery::BestEffort,
+            limitation: None,
+            copies: Copies::new(limit),
+            next: first,
+            unconfirmed: 0,
+            quiet_until: Duration::ZERO,
+            is_wanted: false,
+            first_of_two: None,
+            asked: None,
+            takes_bundles: false,
+            trials: 0,
+            has_cursor: false,
+            cursor: None,
+            recovery: None,
+            replayed_in: None,
+            given: [None; 2],
+        }
+    }
+
+    #[inline]
+    pub(super) fn is_on(&self) -> bool {
+        self.mode != Delivery::BestEffort
+    }
+
+    /// Returns whether answers go into bundles.
+    #[inline]
+    pub(super) fn bundles(&self) -> bool {
+        self.mode == Delivery::ExactlyOnce && self.takes_bundles
+    }
+
+    /// Returns whether a checkpoint should follow soon.
+    fn is_due(&self) -> bool {
+        self.is_on() && (self.unconfirmed > 0 || self.is_wanted || self.wants_trial())
+    }
+
+    /// The same for a tick at this time.
+    pub(super) fn is_due_at(&self, now: Duration) -> bool {
+        self.is_due() && (now >= self.quiet_until || self.is_wanted || self.wants_trial())
+    }
+
+    fn wants_trial(&self) -> bool {
+        self.mode == Delivery::ExactlyOnce && !self.takes_bundles && self.trials < MAX_TRIALS
+    }
+
+    /// Returns whether an owner sends a checkpoint now. The answers of a guest are confirmed by its echo replies instead.
+    pub(super) fn is_due_now(&self, has_guest: bool) -> bool {
+        self.is_due() && (!has_guest || self.is_wanted)
+    }
+
+    /// Takes in a tick in a cluster of so many switches; returns whether it is the turn of a checkpoint.
+    pub(super) fn tick(&mut self, now: Duration, switches: usize) -> bool {
+        let is_due = self.is_due_at(now);
+        if is_due {
+            let pause = (PAUSE.0 * switches as u32).min(PAUSE.1);
+            self.quiet_until = now + pause.saturating_sub(TICK_EVERY);
+        }
+        is_due
+    }
+
+    /// Returns which asynchronous messages this session wants.
+    pub(super) fn async_masks(&self, exit: &Exit) -> Message {
+        Message::SetAsync(masks::masks(exit.version, exit.has_guest || self.is_on()))
+    }
+
+    /// Writes the delivery that this session can give into `status`.
+    pub(super) fn describe(&self, status: &mut SwitchStatus) {
+        (status.delivery, status.limitation) = match self.mode {
+            Delivery::ExactlyOnce if !self.takes_bundles => {
+                (Delivery::AtLeastOnce, Some(Limitation::NoBundles))
+            }
+            mode => (mode, self.limitation),
+        };
+        status.is_in_step = self.copies.is_in_step();
+    }
+
+    /// Follows the settings, as far as the switch allows.
+    pub(super) fn follow_log(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let log = &cx.view.log;
+        let (most, limitation) = if cx.exit.version == Version::V1_0 {
+            (Delivery::BestEffort, Some(Limitation::OldVersion))
+        } else if !cx.view.status.guarantees.roles {
+            (Delivery::BestEffort, Some(Limitation::NoRoles))
+        } else if log.has_one_node {
+            (Delivery::BestEffort, Some(Limitation::OneNode))
+        } else if cx.exit.has_guest {
+            (Delivery::AtLeastOnce, Some(Limitation::Guest))
+        } else {
+            (Delivery::ExactlyOnce, None)
+        };
+        let (before, was_on) = (self.mode, self.is_on());
+        self.mode = log.delivery.min(most);
+        self.limitation = limitation.filter(|_| self.mode != log.delivery);
+        if was_on != self.is_on() {
+            self.copies.reset();
+            (self.asked, self.given) = (None, [None; 2]);
+            cx.out.send(&self.async_masks(cx.exit));
+        }
+        if before == Delivery::ExactlyOnce && self.mode != before && cx.gate.may_write(cx.out) {
+            cx.sending(Right::Owner).write(&cursor::delete());
+        }
+        if self.asked != log.owner {
+            self.ask_owner(cx);
+        }
+    }
+
+    /// Asks the owner for a checkpoint, if this node is not in step: an idle owner sends none.
+    pub(super) fn ask_owner(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let owner = cx.view.log.owner.filter(|owner| *owner != cx.out.me());
+        if let Some(owner) = owner.filter(|_| self.is_on() && !self.copies.is_in_step()) {
+            self.asked = Some(owner);
+            cx.tell(owner, MigrationId::default(), Body::WantCheckpoint);
+        }
+    }
+
+    /// Takes in a standby's request for a checkpoint.
+    pub(super) fn want(&mut self) {
+        self.is_wanted = true;
+    }
+
+    /// Takes in that the commands of a refused bundle were sent again, without their checkpoint.
+    pub(super) fn note_repeat(&mut self) {
+        self.unconfirmed += 1;
+    }
+
+    /// Takes in that the switch may have refused answers of this node.
+    pub(super) fn doubt_own(&mut self) {
+        self.copies.doubt_own();
+    }
+
+    /// Takes in that another node answers for the switch from now on.
+    pub(super) fn disown(&mut self) {
+        self.given = [None; 2];
+    }
+
+    pub(super) fn guest_was_asked(&mut self) {
+        if std::mem::take(&mut self.unconfirmed) > 0 {
+            self.given[1] = self.copies.own_position();
+        }
+    }
+
+    pub(super) fn guest_has_replied(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let [answered, next] = self.given;
+        self.given = [next, None];
+        if answered.is_some() && cx.gate.may_write(cx.out) {
+            let checkpoint = Checkpoint { answered, ..self.next_checkpoint(cx.out) };
+            cx.out.send(&checkpoint.packet_out());
+        }
+    }
+
+    /// Returns a checkpoint with the next name, which confirms nothing.
+    fn next_checkpoint(&mut self, out: &impl Io) -> Checkpoint {
+        let name = self.next;
+        self.next = name.next();
+        Checkpoint { by: out.me(), name, is_bundled: false, answered: None }
+    }
+
+    /// Sends a checkpoint with the applications' changes in `entry`, and commits the open bundle. The fence has let its answers
+    /// through at the same reading of the clock.
+    pub(super) fn send(&mut self, cx: &mut Cx<'_, impl Io>, mut entry: Vec<Piece>) {
+        let (out, bundles, is_bundled) = (&mut *cx.out, &mut cx.exit.bundles, self.bundles());
+        let last = entry.pop().map(|piece| piece.encode()).unwrap_or_default();
+        for piece in entry {
+            let message = self.next_checkpoint(out).carrying(&piece.encode());
+            out.send(&if is_bundled { bundles.add(message) } else { message });
+        }
+        // A guest may not have answered yet: a later checkpoint tells.
+        let answered = self.copies.own_position().filter(|_| !cx.exit.has_guest);
+        self.unconfirmed = cx.exit.has_guest.into();
+        let checkpoint = Checkpoint { is_bundled, answered, ..self.next_checkpoint(out) };
+        if std::mem::take(&mut self.is_wanted) {
+            self.first_of_two.get_or_insert(checkpoint.name);
+        }
+        if is_bundled {
+            let cursor = answered.map(|position| cursor::write(position, cx.exit.miss.table_id));
+            for message in cursor.into_iter().chain([checkpoint.carrying(&last)]) {
+                out.send(&bundles.add(message));
+            }
+            return bundles.commit(|commit| out.send(commit));
+        }
+        out.send(&checkpoint.carrying(&last));
+        if self.wants_trial() {
+            self.trials += 1;
+            let trial = Checkpoint { is_bundled: true, ..self.next_checkpoint(out) };
+            out.send(&bundles.add(trial.packet_out()));
+            bundles.commit(|commit| out.send(commit));
+        }
+    }
+
+    /// Records that the application has answered a packet-in; returns whether a checkpoint must follow at once.
+    #[inline]
+    pub(super) fn note_answer(&mut self, stamp: Option<Stamp>) -> bool {
+        if let Some(stamp) = stamp.filter(|_| self.is_on()) {
+            self.copies.answer(stamp);
+            self.unconfirmed = self.unconfirmed.saturating_add(1);
+        }
+        self.unconfirmed >= MAX_UNCONFIRMED
+    }
+
+    pub(super) fn is_answered(&self, stamp: Option<Stamp>) -> bool {
+        stamp.is_some_and(|stamp| self.copies.is_answered(stamp))
+    }
+
+    /// Gives a packet-in its position. Discovery frames have none: they may overtake others, and must not be replayed.
+    #[inline]
+    pub(super) fn stamp(&mut self, packet: &PacketIn) -> Option<Stamp> {
+        let counts = self.is_on() && !network::is_discovery(&packet.data);
+        counts.then(|| self.copies.stamp_packet(&packet.data)).flatten()
+    }
+
+    /// Keeps a copy of a packet-in that this node does not answer now.
+    pub(super) fn keep_copy(&mut self, packet: &PacketIn, stamp: Option<Stamp>) -> Result<(), Gap> {
+        let bytes = packet.data.len() + PACKET_OVERHEAD;
+        stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(packet.clone()), bytes))
+    }
+
+    /// Returns whether packet-ins come only as copies. Hand-overs count on a slave hearing nothing, so the gate must not see them.
+    #[inline]
+    pub(super) fn hears_copies(&self, status: &SwitchStatus) -> bool {
+        self.is_on() && status.role == Role::Slave
+    }
+
+    /// Takes in a checkpoint.
+    pub(super) fn handle(&mut self, cx: &mut Cx<'_, impl Io>, checkpoint: Checkpoint) -> Due {
+        if !self.is_on() {
+            return Due::default();
+        }
+        let is_own = checkpoint.by == cx.out.me();
+        let answers = cx.gate.is_open() && !self.hears_copies(&cx.view.status);
+        self.takes_bundles |= checkpoint.is_bundled;
+        let stamp = self.copies.stamp_checkpoint(checkpoint.name);
+        let mut result = Ok(());
+        if let Some(position) = checkpoint.answered {
+            self.has_cursor = checkpoint.is_bundled;
+            if !is_own && !answers {
+                result = self.copies.confirm(position);
+            }
+        }
+        if answers {
+            self.copies.answer(stamp);
+        } else {
+            result = result.and(self.copies.keep(stamp, None, PACKET_OVERHEAD));
+        }
+        if let Err(gap) = result {
+            cx.out.report(SeatEvent::Gap(gap));
+        }
+        let is_back = |first: &mut Name| is_own && checkpoint.name.is_from(*first);
+        Due {
+            checkpoint: self.first_of_two.take_if(is_back).is_some() && cx.gate.may_write(cx.out),
+            release: is_own && self.handle_own_checkpoint(checkpoint.name),
+        }
+    }
+}

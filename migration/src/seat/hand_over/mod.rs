@@ -1,0 +1,274 @@
+//! This node's part in the hand-overs of a switch: joins one, feeds its engine, carries out its steps, and leaves it.
+//!
+//! At a switch without roles, a request for a role counts as granted once all that was sent before it has taken effect.
+
+mod joining;
+mod markers;
+mod party;
+mod transfer;
+
+pub use party::Party;
+pub(super) use transfer::earlier_packets;
+
+use super::cx::Cx;
+use super::packets::check_lease;
+use super::requests::Request;
+use super::{HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
+use crate::engine::{self, Outcome, PeerMessage, Proposal, Side, Standing, SwitchEvent};
+use crate::gate::Order;
+use crate::ownership::{Level, Migration, Op};
+use crate::protocol::Fact;
+use crate::{MigrationId, NodeId, Token};
+use openflow::{ErrorCode, Message, PacketIn, Role};
+use party::PartyKey;
+use std::time::Duration;
+
+/// The hand-over that this node is a party of, and what it knows of those before and after.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HandOvers {
+    party: Option<Party>,
+    /// The migration that was running when this session began: an earlier session may have taken part in it.
+    began_in: Option<MigrationId>,
+    /// The last marker that came so long before the log told of its migration that this node has answered past it.
+    passed_marker: Option<Marker>,
+    /// Messages about migrations that this node is no party of yet.
+    early: Vec<HandOver>,
+    /// Steps that wait until the overdue packet-ins are answered, or until the lease is back.
+    postponed: Vec<engine::Action>,
+    /// Whether the switch tells controllers of each other: it has done so.
+    tells_controllers: bool,
+}
+
+/// What the further decisions of [`HandOvers`] depend on.
+pub(super) type HandOverKey<'a> =
+    (Option<PartyKey<'a>>, Option<MigrationId>, &'a [HandOver], &'a [engine::Action]);
+
+/// What the seat must do for a hand-over. It finishes each action, with all that follows from it, before the next.
+pub(super) enum Action {
+    /// Feeds the engine.
+    Drive(engine::Event),
+    /// Leaves the roles to the new party.
+    Joined,
+    /// Reads the log again.
+    FollowLog,
+    /// Changes what becomes of packet-ins.
+    Gate(Order),
+    /// Lets a marker wait in its place among the packet-ins.
+    Hold(Marker),
+    /// Takes in the packet-ins that another party could not finish.
+    TakeOver(Vec<PacketIn>),
+    /// Calls [`HandOvers::tell`] with what the other parts hand over.
+    Tell(NodeId, PeerMessage),
+    /// Records that answers of this node have not taken effect.
+    DoubtAnswers,
+    /// Goes on as the owner, in this role.
+    Won(Role),
+    /// Leaves the switch to another node.
+    Lost,
+}
+
+/// Time after which a winner looks whether the switch still agrees.
+const LOOK_SOON: Duration = Duration::from_millis(250);
+
+impl HandOvers {
+    pub(super) fn new(running: Option<MigrationId>) -> Self {
+        Self { began_in: running, ..Self::default() }
+    }
+
+    pub(super) fn state_key(&self) -> HandOverKey<'_> {
+        (self.party.as_ref().map(Party::state_key), self.began_in, &self.early, &self.postponed)
+    }
+
+    #[inline]
+    pub(super) fn party(&self) -> Option<&Party> {
+        self.party.as_ref()
+    }
+
+    pub(super) fn id(&self) -> Option<MigrationId> {
+        self.party().map(Party::id)
+    }
+
+    pub(super) fn is(&self, side: Side) -> bool {
+        self.party().is_some_and(|party| party.engine.side() == side)
+    }
+
+    /// Returns whether this session began in the midst of the hand-over.
+    pub(super) fn has_begun_anew(&self) -> bool {
+        self.party.is_some() && self.began_in == self.id()
+    }
+
+    /// Returns whether another party has handed over what it could not finish.
+    pub(super) fn has_rest(&self) -> bool {
+        self.party().is_some_and(Party::has_rest)
+    }
+
+    /// Keeps commands that the switch has refused, for whoever takes over.
+    pub(super) fn keep_refused(&mut self, commands: impl IntoIterator<Item = Message>) {
+        if let Some(party) = &mut self.party {
+            party.refused.extend(commands);
+        }
+    }
+
+    pub(super) fn take_refused(&mut self) -> impl Iterator<Item = Message> {
+        self.party.iter_mut().flat_map(|party| party.refused.drain(..))
+    }
+
+    /// Records for the report how many packet-ins the gate has released.
+    pub(super) fn note_release(&mut self, released: usize) {
+        if let Some(party) = self.party.as_mut().filter(|party| party.engine.side() != Side::Source)
+        {
+            party.report.buffered = released as u64;
+        }
+    }
+
+    /// Returns how far the log says that the migration has come.
+    pub(super) fn follow(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        migration: &Migration,
+    ) -> engine::Event {
+        let raced = migration.candidates.len() > 1;
+        let lost_a_party = migration.token != migration.reserved;
+        // With guests, every node receives every packet-in.
+        let uses = raced && lost_a_party && !cx.exit.has_guest && cx.view.log.level >= Level::THIRD;
+        if let Some(party) = &mut self.party {
+            party.engine.use_backups(uses && migration.winner != Some(migration.source));
+        }
+        engine::Event::Log(Standing::of(migration))
+    }
+
+    /// Returns whether the party of this moment has asked for a role.
+    pub(super) fn has_asked_role(&self) -> bool {
+        self.party().is_some_and(|party| party.has_asked_role)
+    }
+
+    /// Feeds the engine; each of the steps that it returns goes to [`Self::apply`].
+    pub(super) fn handle(
+        &mut self,
+        out: &mut impl Io,
+        event: engine::Event,
+    ) -> Vec<engine::Action> {
+        self.party.as_mut().map(|party| party.handle(out, event)).unwrap_or_default()
+    }
+
+    /// Returns the steps that were put off. Each goes to [`Self::apply`] again if [`Self::still_needs`] it.
+    pub(super) fn take_postponed(&mut self) -> Vec<engine::Action> {
+        std::mem::take(&mut self.postponed)
+    }
+
+    pub(super) fn still_needs(&self, step: &engine::Action) -> bool {
+        self.is(Side::Source) || self.cuts_after_commit(step)
+    }
+
+    /// Returns whether `step` is a marker that must not be lost to the fence, because the migration can no longer be aborted.
+    fn cuts_after_commit(&self, step: &engine::Action) -> bool {
+        matches!(step, engine::Action::SendMarker { .. })
+            && self.is(Side::Target)
+            && self.party().is_some_and(|party| party.engine.knows(Fact::Committed))
+    }
+
+    /// Carries out a step of the engine, or puts it off; returns what the other parts must do for it.
+    pub(super) fn apply(&mut self, cx: &mut Cx<'_, impl Io>, step: engine::Action) -> Vec<Action> {
+        // It would confirm that all before the cut is answered, and that is not so.
+        let is_early = step.confirms() && !cx.gate.overdue().is_empty() && self.is(Side::Source);
+        if is_early || (self.cuts_after_commit(&step) && !check_lease(cx.out)) {
+            self.postponed.push(step);
+            return vec![];
+        }
+        cx.out.report(SeatEvent::Step(&step));
+        match step {
+            engine::Action::AskRole { role, token } => self.ask_role(cx, role, token),
+            engine::Action::SendMarker { of } => self.write_marker(cx, of, Marker::packet_out),
+            engine::Action::PlantFlow => self.write_marker(cx, cx.out.me(), Marker::plant),
+            engine::Action::CutFlow => self.write_marker(cx, cx.out.me(), Marker::cut),
+            engine::Action::SendBarrier(barrier) => {
+                let xid = cx.sending(Right::Party).write(&Message::BarrierRequest);
+                if let Some(xid) = xid.filter(|_| self.party.is_some()) {
+                    cx.exit.requests.record(xid, Request::Barrier(barrier));
+                }
+            }
+            engine::Action::Tell { to, message } => return vec![Action::Tell(to, message)],
+            engine::Action::Propose(proposal) => self.propose(cx, proposal),
+            engine::Action::Gate(order) => return vec![Action::Gate(order)],
+            engine::Action::SetTimer(timer) => {
+                cx.out.set_timer(Timer::Engine(timer), timeout(timer))
+            }
+            engine::Action::ClearTimer(timer) => cx.out.clear_timer(Timer::Engine(timer)),
+            engine::Action::Over(outcome) => return self.leave(cx, outcome),
+        }
+        vec![]
+    }
+
+    fn ask_role(&mut self, cx: &mut Cx<'_, impl Io>, role: Role, token: Token) {
+        let request = cx.view.status.guarantees.roles.then(|| roles::request(role, token));
+        if role != Role::NoChange {
+            cx.request(Request::PartyRole(role), &request.unwrap_or(Message::BarrierRequest));
+            self.party.iter_mut().for_each(|party| party.has_asked_role = true);
+        } else if let Some(request) = request {
+            // The answer shows in the status, and so the log learns of a newer election.
+            cx.out.send(&request);
+        }
+    }
+
+    fn propose(&self, cx: &mut Cx<'_, impl Io>, proposal: Proposal) {
+        let Some(party) = &self.party else { return };
+        let (id, me) = (party.id(), cx.out.me());
+        cx.out.propose(match proposal {
+            Proposal::Commit { winner } => Op::Commit { id, token: party.engine.token(), winner },
+            // A lapsed lease or a replay has stopped the release: nothing is done yet.
+            Proposal::Finish if cx.gate.is_suspended() => return,
+            Proposal::Finish => Op::Finish { id, winner: me, report: party.report.clone() },
+            Proposal::Abort(reason) => Op::Abort { id, reason },
+        });
+    }
+
+    /// A hand-over is over for this node: back to what the log says.
+    fn leave(&mut self, cx: &mut Cx<'_, impl Io>, outcome: Outcome) -> Vec<Action> {
+        let was_source = self.is(Side::Source) || self.is(Side::Keeper);
+        let Some(party) = self.party.take() else { return vec![] };
+        self.postponed.clear();
+        cx.exit.requests.forget(|request| matches!(request, Request::Barrier(_)));
+        let (record, owner) = (cx.view.log.ours.as_ref(), cx.view.log.owner);
+        cx.out.report(SeatEvent::Left { party: &party, outcome, record, owner });
+        cx.out.give_place_back();
+        for timer in engine::Timer::ALL {
+            cx.out.clear_timer(Timer::Engine(timer));
+        }
+        let mut actions = Vec::new();
+        if !party.refused.is_empty() && !cx.gate.is_open() {
+            actions.push(Action::DoubtAnswers);
+        }
+        if outcome == Outcome::Done && !was_source {
+            actions.push(Action::Won(party.engine.role()));
+            // Not every switch tells when another controller has taken it meanwhile.
+            cx.out.set_timer(Timer::Look, LOOK_SOON);
+        } else if outcome != Outcome::Aborted {
+            actions.push(Action::Lost);
+        }
+        // The log may have the switch's next migration already: what it wants comes before any claim as an owner,
+        // which would be a cut of its own.
+        cx.out.nudge();
+        actions
+    }
+}
+
+/// Reports that the switch has refused a party's request for `role`; returns what that means to the engine.
+pub(super) fn role_refusal(out: &mut impl Io, role: Role, code: ErrorCode) -> SwitchEvent {
+    out.report(SeatEvent::Refused(Refused::PartyRole, code));
+    if code == ErrorCode::ROLE_STALE {
+        SwitchEvent::RoleRefused
+    } else {
+        SwitchEvent::RoleReply(role)
+    }
+}
+
+/// How long a hand-over waits.
+fn timeout(timer: engine::Timer) -> Duration {
+    match timer {
+        engine::Timer::Answer => Duration::from_secs(2),
+        engine::Timer::Poll => Duration::from_millis(20),
+        engine::Timer::Proposal => Duration::from_secs(1),
+        engine::Timer::Forward => Duration::from_secs(5),
+        engine::Timer::Claim => Duration::from_millis(500),
+    }
+}

@@ -1,0 +1,237 @@
+//! Routes the switch's messages through the queue of users' applications, and their changes to the other nodes.
+
+use crate::NodeId;
+use crate::apps::AppNote;
+use crate::apps::chain::{Job, Presence};
+use crate::apps::replica::{Piece, Replica};
+use crate::delivery::Checkpoint;
+use crate::engine::Side;
+use crate::gate::Mode;
+use crate::seat::apps::{Apps, Occasion, Waiting};
+use crate::seat::cx::cx;
+use crate::seat::packets::check_lease;
+use crate::seat::{Io, Obstacle, Right, Seat};
+use baton_app::Verdict;
+use baton_app::protocol::{Event, Reply};
+use network::App;
+use openflow::{Frame, Message, PacketIn};
+
+impl<A: App> Seat<A> {
+    /// Gives a new seat the node's applications, and the state that an earlier session has left. From then on,
+    /// [`Self::advance_apps`] must follow every call, or run of frames.
+    pub fn start_apps(&mut self, out: &mut impl Io, names: Vec<String>, replica: Replica) {
+        self.apps = Some(Box::new(Apps::new(out, names, replica)));
+    }
+
+    /// Returns whether applications may be added or removed now: no packet-in is on its way to them, or to another node.
+    pub fn may_change_apps(&self) -> bool {
+        self.party().is_none()
+            && !self.is_suspended()
+            && self.gate.held() == 0
+            && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
+    }
+
+    /// As [`Self::start_apps`], for services that all nodes turn on now. No node has state of theirs to wait for.
+    pub fn add_apps(&mut self, out: &mut impl Io, names: Vec<String>) {
+        let apps = Apps::new(out, names, Replica::default());
+        self.apps.insert(Box::new(apps)).admit(cx!(self, out));
+    }
+
+    /// Forgets the applications and their state.
+    pub fn remove_apps(&mut self, out: &mut impl Io) {
+        self.stop_leading(out);
+        self.apps = None;
+    }
+
+    /// Returns the applications' state at this node.
+    pub fn app_state(&self) -> Option<&Replica> {
+        self.apps.as_ref().map(|apps| apps.replica())
+    }
+
+    /// Returns the first application that keeps this node from serving the switch, and why.
+    pub fn app_obstacle(&self) -> Option<(usize, Obstacle)> {
+        self.apps.as_ref()?.obstacle()
+    }
+
+    /// Takes in how an application serves.
+    pub fn follow_app(&mut self, app: usize, presence: Presence) {
+        if let Some(apps) = &mut self.apps {
+            apps.set_presence(app, presence);
+        }
+    }
+
+    /// Takes in replies of an application.
+    pub fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
+        if let Some(apps) = &mut self.apps {
+            apps.take_replies(app, replies);
+        }
+    }
+
+    /// Tells one application, or all, of an event, if this node answers for the switch.
+    pub fn tell_apps(&mut self, event: Event, only: Option<usize>) {
+        if let Some(apps) = &mut self.apps {
+            apps.tell(event, only);
+        }
+    }
+
+    /// Returns the application and the number of the oldest open question.
+    pub fn awaited_reply(&self) -> Option<(usize, u64)> {
+        self.apps.as_ref()?.awaited_reply()
+    }
+
+    /// Returns whether the switch must not be read until applications have answered.
+    pub fn is_congested(&self) -> bool {
+        self.apps.as_ref().is_some_and(|apps| apps.is_congested())
+    }
+
+    /// Asks the applications about what waits, and handles the messages whose replies are there.
+    pub fn advance_apps(&mut self, out: &mut impl Io) {
+        if self.apps.is_none() {
+            return;
+        }
+        self.flush(out);
+        out.look_at_clock();
+        while let Some(apps) = &mut self.apps {
+            let followed = apps.follow_gate(cx!(self, out));
+            self.note_gap(out, followed);
+            self.ask_ahead(out);
+            if !self.step(out) {
+                break;
+            }
+            while self.step(out) {}
+        }
+        self.publish_state(out);
+    }
+
+    pub(super) fn enqueue(&mut self, out: &mut impl Io, frame: &Frame) {
+        let Some(apps) = &mut self.apps else { return };
+        // What the front of the queue waits for must not wait behind it.
+        if let Message::PacketIn(packet) = &frame.message
+            && Checkpoint::read(packet).is_some_and(|checkpoint| checkpoint.by != out.me())
+            && let Some(piece) = Piece::decode(Checkpoint::piece(packet))
+        {
+            apps.follow_entry(cx!(self, out), piece);
+        }
+        apps.enqueue(frame);
+    }
+
+    /// Returns whether this node answers what it has held back before its cut.
+    fn is_catching_up(&self) -> bool {
+        !self.gate.overdue().is_empty() && !self.hand_over.is(Side::Keeper)
+    }
+
+    fn ask_ahead(&mut self, out: &mut impl Io) {
+        let is_catching_up = self.is_catching_up();
+        let answers = self.gate.is_open() || is_catching_up;
+        let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && answers) else { return };
+        self.view.follow_directory(out);
+        let context = self.view.context(out.now(), self.declared.target());
+        apps.ask_ahead(cx!(self, out), is_catching_up, |packet| self.app.route(&context, packet));
+    }
+
+    /// Handles the next event or message, unless it must wait; returns whether it has.
+    fn step(&mut self, out: &mut impl Io) -> bool {
+        if self.gate.is_open() && !out.had_lease() {
+            self.suspend(out);
+        }
+        let (answers, is_catching_up) = (self.gate.is_open(), self.is_catching_up());
+        if (answers || is_catching_up) && out.had_lease() {
+            let right = if answers { Right::Owner } else { Right::Party };
+            if self.step_event(out, right) || (is_catching_up && self.step_overdue(out, right)) {
+                if is_catching_up && self.gate.overdue().is_empty() {
+                    self.publish_state(out);
+                    self.resume(out);
+                }
+                return true;
+            }
+        } else if is_catching_up {
+            check_lease(out);
+        }
+        match self.apps.as_mut().and_then(|apps| apps.pop_message(answers, is_catching_up)) {
+            Some(Waiting::Frame(frame)) => self.handle_now(out, &frame),
+            Some(Waiting::Released(held)) => self.pass_now(out, [held].into()),
+            None => return false,
+        }
+        self.apps.iter_mut().for_each(|apps| apps.end_turn());
+        true
+    }
+
+    fn step_event(&mut self, out: &mut impl Io, right: Right) -> bool {
+        let job = self.apps.as_mut().and_then(|apps| apps.pop_event());
+        job.map(|job| self.carry_out_job(out, job, None, right)).is_some()
+    }
+
+    fn step_overdue(&mut self, out: &mut impl Io, right: Right) -> bool {
+        let (Some(apps), Some(held)) = (&mut self.apps, self.gate.overdue().front()) else {
+            return false;
+        };
+        if !apps.take_turn(Some(held)) {
+            return false;
+        }
+        let has_passed = self.process_held(out, &held.clone(), right);
+        if has_passed {
+            self.gate.pop_overdue();
+        }
+        self.apps.iter_mut().for_each(|apps| apps.end_turn());
+        has_passed || check_lease(out)
+    }
+
+    /// Lets the replies to one event take effect; returns the last verdict on its packet. The caller has checked the lease.
+    pub(super) fn carry_out_job(
+        &mut self,
+        out: &mut impl Io,
+        job: Job,
+        packet: Option<&PacketIn>,
+        right: Right,
+    ) -> Verdict {
+        // The changes of this event must not be published before its packet counts as answered.
+        if self.apps.as_ref().is_some_and(|apps| apps.must_publish()) {
+            self.publish_state(out);
+        }
+        let Some(apps) = &mut self.apps else { return Verdict::Pass };
+        let rules = self.declared.target().setup.policy.rules_of(self.view.dpid).map(AsRef::as_ref);
+        self.exit.bundles.is_filling = self.delivery.bundles();
+        let verdict = apps.carry_out(cx!(self, out), job, Occasion { packet, rules, right });
+        self.exit.bundles.is_filling = false;
+        if apps.is_hurried() {
+            self.wake(out);
+        }
+        verdict
+    }
+
+    /// Sends the changes since the last time, and commits the open bundle.
+    fn publish_state(&mut self, out: &mut impl Io) {
+        let (Some(apps), mode) = (&mut self.apps, self.gate.mode()) else { return };
+        if !self.delivery.is_on() {
+            apps.broadcast_entry(cx!(self, out));
+        } else if apps.is_entry_due(mode) && out.had_lease() && mode != Mode::Discard {
+            self.send_checkpoint(out);
+        }
+        self.flush(out);
+    }
+
+    pub(super) fn tell_version(&mut self, out: &mut impl Io, to: NodeId) {
+        self.publish_state(out);
+        if let Some(apps) = &self.apps {
+            apps.tell_version(cx!(self, out), to);
+        }
+    }
+
+    pub(super) fn handle_app_note(&mut self, out: &mut impl Io, from: NodeId, note: AppNote) {
+        if self.apps.as_ref().is_some_and(|apps| apps.will_copy(&note)) {
+            self.publish_state(out);
+        }
+        let Some(apps) = &mut self.apps else {
+            return Apps::decline_note(cx!(self, out), from, &note);
+        };
+        if apps.handle_note(cx!(self, out), from, note) {
+            self.wake(out);
+        }
+    }
+
+    pub(super) fn stop_leading(&mut self, out: &mut impl Io) {
+        if let Some(apps) = &mut self.apps {
+            apps.stop_leading(cx!(self, out));
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Routes checkpoints. They carry the changes of the applications' state, and end the wait of a take-over.
+
+use crate::delivery::{Checkpoint, Gap};
+use crate::seat::cx::cx;
+use crate::seat::{Io, Seat, SeatEvent};
+use network::App;
+use openflow::FlowStats;
+
+impl<A: App> Seat<A> {
+    /// Ends a run of messages from the switch. The driver calls it before it looks at the clock again, and before any other call.
+    pub fn flush(&mut self, out: &mut impl Io) {
+        if self.exit.bundles.is_open() {
+            self.send_checkpoint(out);
+        }
+        if self.pace.rests(self.gate.mode()) && (self.pace.is_busy() || !self.is_calm(out)) {
+            self.wake(out);
+        }
+    }
+
+    /// Takes in that the guest was sent an echo request, behind all of its packet-ins.
+    pub fn guest_was_asked(&mut self) {
+        self.delivery.guest_was_asked();
+    }
+
+    /// Takes in the reply. It confirms the packet-ins before the echo request before, because some guests answer echoes out of turn.
+    pub fn guest_has_replied(&mut self, out: &mut impl Io) {
+        self.delivery.guest_has_replied(cx!(self, out));
+    }
+
+    pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
+        self.delivery.follow_log(cx!(self, out));
+        self.send_due_checkpoint(out);
+        self.show_delivery(out);
+    }
+
+    /// Sends a checkpoint if one is due and this node answers.
+    pub(super) fn send_due_checkpoint(&mut self, out: &mut impl Io) {
+        self.flush(out);
+        if self.delivery.is_due_now(self.exit.has_guest) {
+            out.look_at_clock();
+            if self.gate.may_write(out) {
+                self.send_checkpoint(out);
+            }
+        }
+    }
+
+    pub(super) fn send_checkpoint(&mut self, out: &mut impl Io) {
+        let cx = cx!(self, out);
+        let entry = self.apps.as_mut().map(|apps| apps.take_entry(cx)).unwrap_or_default();
+        self.delivery.send(cx, entry);
+    }
+
+    pub(super) fn handle_checkpoint(&mut self, out: &mut impl Io, checkpoint: Checkpoint) {
+        let due = self.delivery.handle(cx!(self, out), checkpoint);
+        self.show_delivery(out);
+        if due.checkpoint {
+            self.send_checkpoint(out);
+        }
+        if due.release {
+            self.resume(out);
+        }
+    }
+
+    pub(super) fn handle_cursor(&mut self, out: &mut impl Io, flows: &[FlowStats]) {
+        if self.delivery.handle_cursor(flows) {
+            self.resume(out);
+        }
+    }
+
+    pub(super) fn note_gap(&mut self, out: &mut impl Io, result: Result<(), Gap>) {
+        if let Err(gap) = result {
+            out.report(SeatEvent::Gap(gap));
+            self.show_delivery(out);
+        }
+    }
+
+    pub(super) fn show_delivery(&mut self, out: &mut impl Io) {
+        self.view.show(out, |status| self.delivery.describe(status));
+    }
+}

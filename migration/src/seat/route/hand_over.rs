@@ -1,0 +1,120 @@
+//! Routes the messages of other nodes, and the actions of a hand-over.
+
+use crate::engine::{self, PeerMessage, Side, SwitchEvent};
+use crate::gate::{Mode, Order};
+use crate::reconcile::{self, Wanted};
+use crate::seat::cx::cx;
+use crate::seat::hand_over::{Action, earlier_packets};
+use crate::seat::packets::Held;
+use crate::seat::{Body, HandOver, Io, Marker, Seat};
+use crate::{MigrationId, NodeId};
+use network::App;
+
+impl<A: App> Seat<A> {
+    /// Takes in what another party says.
+    pub fn handle_peer(&mut self, out: &mut impl Io, message: HandOver) {
+        let actions = match message.body {
+            Body::WantCheckpoint => {
+                self.delivery.want();
+                return self.send_due_checkpoint(out);
+            }
+            Body::App(note) => return self.handle_app_note(out, message.from, note),
+            Body::Earlier(frames) => return self.take_earlier(out, message.migration, frames),
+            Body::Start { .. } => {
+                let objection = self.apps.as_ref().and_then(|apps| apps.objection());
+                self.hand_over.handle_start(cx!(self, out), message, objection)
+            }
+            _ => self.hand_over.handle_peer(cx!(self, out), message, &mut self.app),
+        };
+        self.apply(out, actions);
+    }
+
+    /// Takes in a backup's packet-ins. The winner does not wait for them, so they may come after the hand-over.
+    fn take_earlier(&mut self, out: &mut impl Io, id: MigrationId, frames: Vec<Vec<u8>>) {
+        if self.delivery.has_replayed(id) {
+            return;
+        }
+        let packets = earlier_packets(out, id, frames);
+        self.pace.count(packets.len() as u64);
+        if self.gate.mode() == Mode::Buffer {
+            self.gate.take_over(packets);
+        } else {
+            self.pass_all(out, packets.into_iter().map(|it| Held::Packet(it, None)).collect());
+        }
+    }
+
+    /// Handles the messages that came too early, once their time has come.
+    pub(super) fn handle_early(&mut self, out: &mut impl Io) {
+        if let Some(start) = self.hand_over.take_early_start(&self.view.log) {
+            self.handle_peer(out, start);
+        }
+        for message in self.hand_over.take_early() {
+            self.handle_peer(out, message);
+        }
+    }
+
+    pub(super) fn join_running(&mut self, out: &mut impl Io) {
+        let actions = self.hand_over.join_running(cx!(self, out));
+        if actions.is_empty() {
+            return;
+        }
+        self.apply(out, actions);
+        self.handle_early(out);
+        if self.hand_over.is(Side::Source) && self.gate.marker_waits() {
+            // Up to the marker it is this node's as before; the engine hears of the marker in its place. A keeper hands all of
+            // it over instead.
+            self.order(out, Order::Release);
+        }
+    }
+
+    pub(super) fn handle_marker(&mut self, out: &mut impl Io, marker: Marker) {
+        let actions = self.hand_over.handle_marker(cx!(self, out), marker);
+        self.apply(out, actions);
+    }
+
+    /// Feeds the hand-over's engine and carries out what it wants.
+    pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
+        for step in self.hand_over.handle(out, event) {
+            self.take_step(out, step);
+        }
+    }
+
+    pub(super) fn drive_by_switch(&mut self, out: &mut impl Io, event: SwitchEvent) {
+        self.drive(out, engine::Event::Switch(event));
+    }
+
+    pub(super) fn take_step(&mut self, out: &mut impl Io, step: engine::Action) {
+        let actions = self.hand_over.apply(cx!(self, out), step);
+        self.apply(out, actions);
+    }
+
+    fn apply(&mut self, out: &mut impl Io, actions: Vec<Action>) {
+        for action in actions {
+            match action {
+                Action::Drive(event) => self.drive(out, event),
+                Action::Joined => self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff)),
+                Action::FollowLog => self.follow_log(out),
+                Action::Gate(order) => self.order(out, order),
+                Action::Hold(marker) => self.gate.hold(Held::Marker(marker)),
+                Action::TakeOver(packets) => {
+                    self.pace.count(packets.len() as u64);
+                    self.gate.take_over(packets);
+                }
+                Action::Tell(to, message) => self.tell_party(out, to, message),
+                Action::DoubtAnswers => self.delivery.doubt_own(),
+                Action::Won(role) => self.roles.assume(role, self.view.log.token),
+                Action::Lost => self.disown(out),
+            }
+        }
+    }
+
+    fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
+        let mut earlier = Vec::new();
+        match message {
+            PeerMessage::End | PeerMessage::Rest => self.tell_version(out, to),
+            PeerMessage::Earlier if self.party().is_some() => earlier = self.gate.show_before(to),
+            _ => {}
+        }
+        self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier);
+    }
+}

@@ -1,0 +1,111 @@
+//! Follows the log: who owns the switch, and which role this node claims there.
+
+use crate::gate::{Mode, Order};
+use crate::reconcile::{Event, Wanted};
+use crate::seat::cx::cx;
+use crate::seat::packets::check_lease;
+use crate::seat::roles::Change;
+use crate::seat::{Io, Seat, SeatEvent};
+use network::App;
+
+impl<A: App> Seat<A> {
+    /// Looks at what the log says now, and follows.
+    pub fn follow_log(&mut self, out: &mut impl Io) {
+        self.view.follow_log(out, self.hand_over.id());
+        let owns = self.view.log.owner == Some(out.me());
+        self.follow_delivery(out);
+        self.follow_declared(out);
+        out.report(SeatEvent::Owns(owns.then_some(self.view.log.token)));
+        if let Some(migration) = &self.view.log.ours {
+            let standing = self.hand_over.follow(cx!(self, out), migration);
+            self.drive(out, standing);
+        }
+        if self.party().is_none() {
+            self.join_running(out);
+        }
+        if self.party().is_none() {
+            self.follow_owner(out);
+        }
+        self.handle_early(out);
+        self.advance_app(out);
+        self.show_probed(out);
+        self.wake(out);
+    }
+
+    /// Brings the switch's view of this node in line with who owns it.
+    fn follow_owner(&mut self, out: &mut impl Io) {
+        let (me, token) = (out.me(), self.view.log.token);
+        let equal = self.view.log.equals.contains(&me).then_some(Wanted::Equal(token));
+        if self.view.log.owner != Some(me) {
+            self.roles.claim_since(None);
+            if self.gate.mode() != Mode::Discard {
+                self.disown(out);
+            }
+            self.gate.disown();
+            self.order(out, Order::Drop);
+            return self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Slave(token))));
+        }
+        // Until the switch agrees, it may send packet-ins that nobody else will answer.
+        if self.gate.mode() == Mode::Discard {
+            out.look_at_clock();
+            self.roles.claim_since(Some(out.now()));
+            self.order(out, Order::Buffer);
+        }
+        // A log that is behind may name an owner of long ago, and a switch that has restarted believes any
+        // token: the claim waits until this node knows what was decided without it.
+        if check_lease(out) && !self.hand_over.is_undecided(&self.view.log, me) {
+            self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Master(token))));
+        }
+    }
+
+    pub(super) fn reconcile(&mut self, out: &mut impl Io, event: Event) {
+        let steps = self.roles.handle(event);
+        self.show_guarantees(out);
+        for step in steps {
+            match self.roles.apply(cx!(self, out), step) {
+                Some(Change::Answers) => {
+                    self.order(out, Order::ReleaseAll);
+                    // A migration that opened meanwhile waits for this.
+                    self.join_running(out);
+                }
+                Some(Change::Restarted) => {
+                    out.send(&self.delivery.async_masks(&self.exit));
+                    self.forget_meter(out);
+                    if self.gate.is_open() {
+                        self.furnish(out);
+                    }
+                }
+                None => {}
+            }
+        }
+    }
+
+    /// Shows what the switch lacks.
+    pub(super) fn show_guarantees(&mut self, out: &mut impl Io) {
+        let (before, guarantees) = (self.view.status.guarantees, self.roles.guarantees());
+        self.view.show(out, |status| status.guarantees = guarantees);
+        if before.roles != guarantees.roles {
+            self.follow_delivery(out);
+        }
+    }
+
+    /// Shows whether the application has probed the ports: the log keeps it for the next owner.
+    pub(super) fn show_probed(&mut self, out: &mut impl Io) {
+        self.view.show(out, |status| status.probed = self.app.has_probed());
+    }
+
+    /// Another node answers for the switch from now on.
+    pub(super) fn disown(&mut self, out: &mut impl Io) {
+        self.app.disowned();
+        self.stop_leading(out);
+        self.delivery.disown();
+        out.report(SeatEvent::Disowned);
+    }
+
+    /// Ends the seat: nothing is known of the switch any more.
+    pub fn leave_switch(&mut self, out: &mut impl Io) {
+        self.forget_meter(out);
+        self.forget_flows(out);
+        self.stop_leading(out);
+    }
+}

@@ -1,0 +1,11 @@
+//! Routes each input of a seat to the part that it concerns, and each action of a part to the next.
+//!
+//! These files keep no state. They fix the order in which the parts act.
+
+mod apps;
+mod delivery;
+mod hand_over;
+mod log;
+mod packets;
+mod switch;
+mod timers;

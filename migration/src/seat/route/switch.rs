@@ -1,0 +1,205 @@
+//! Routes the messages of the switch. A reply or an error goes to the part that sent the request.
+
+use crate::delivery::Gap;
+use crate::engine::SwitchEvent;
+use crate::reconcile::Event;
+use crate::seat::cx::cx;
+use crate::seat::requests::Request;
+use crate::seat::{Io, Refused, Seat, SeatEvent, bundle, hand_over, refused, roles};
+use network::App;
+use openflow::{
+    Desc, ErrorCode, ErrorMessage, Frame, GenerationId, Message, MultipartReplyBody, RoleRequest,
+    Xid,
+};
+
+impl<A: App> Seat<A> {
+    /// Takes in one message from the switch. [`Self::flush`] must follow each run of them.
+    pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
+        if self.apps.is_none() { self.handle_now(out, frame) } else { self.enqueue(out, frame) }
+    }
+
+    #[inline]
+    pub(super) fn handle_now(&mut self, out: &mut impl Io, frame: &Frame) {
+        match &frame.message {
+            Message::PacketIn(packet) => self.handle_packet_in(out, packet),
+            Message::BundleControl(_) if self.exit.bundles.settle(frame.xid).is_some() => {}
+            message => self.handle_message(out, frame.xid, message),
+        }
+    }
+
+    fn handle_message(&mut self, out: &mut impl Io, xid: Xid, message: &Message) {
+        self.flush(out);
+        let is_awaited = |request: &Request| {
+            !matches!(request, Request::PartyRole(_)) || self.hand_over.has_asked_role()
+        };
+        match (message, self.exit.requests.get(xid).filter(is_awaited)) {
+            _ if self.app.reply(xid, message, out.now()) => self.advance_app(out),
+            (Message::RoleReply(reply), request) => self.handle_role(out, request, reply),
+            (Message::Error(error), request) => self.handle_error(out, xid, request, error),
+            // It stands for the answer to a role request where there are no roles.
+            (Message::BarrierReply, Some(Request::PartyRole(role))) => {
+                self.drive_by_switch(out, SwitchEvent::RoleReply(role));
+            }
+            (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
+                self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
+            }
+            (Message::BarrierReply, _) => self.handle_declared_barrier(out, xid),
+            (Message::MultipartReply(reply), request) => match (&reply.body, request) {
+                (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
+                    self.handle_cursor(out, flows)
+                }
+                (MultipartReplyBody::Desc(desc), _) => self.handle_description(out, desc),
+                _ => self.handle_multipart(out, xid, reply),
+            },
+            (Message::RoleStatus(status), _) => {
+                self.view.show(out, |shown| shown.role = status.role);
+                self.roles.learn_role_status();
+                self.show_guarantees(out);
+                if self.party().is_some() {
+                    self.drive_by_switch(out, SwitchEvent::RoleStatus);
+                } else {
+                    self.reconcile(out, Event::Changed);
+                }
+            }
+            (Message::ControllerStatus(status), _) => {
+                if let Some(marker) = self.hand_over.read_status(status) {
+                    self.handle_marker(out, marker);
+                }
+            }
+            (Message::FlowRemoved(removed), _) => {
+                self.handle_own_flow_removed(out, removed);
+                self.handle_declared_removed(out, removed);
+                if let Some(marker) = self.hand_over.read_removal(out.me(), removed) {
+                    self.handle_marker(out, marker);
+                }
+            }
+            (Message::PortStatus(status), _) => {
+                self.view.ports.update(status, out.now());
+                let n_ports = self.view.ports.len();
+                self.view.show(out, |status| status.n_ports = n_ports);
+                if self.gate.is_open() {
+                    self.with_app(out, |app, cx, commands| app.port_status(cx, status, commands));
+                    self.advance_app(out);
+                }
+            }
+            // Nothing here depends on the rest.
+            _ => {}
+        }
+        if let Some(apps) = &mut self.apps {
+            apps.report(message, &self.view.ports);
+        }
+        out.look_at_clock();
+        if !self.is_calm(out) {
+            self.wake(out);
+        }
+    }
+
+    fn handle_role(&mut self, out: &mut impl Io, request: Option<Request>, reply: &RoleRequest) {
+        let &RoleRequest { role, generation_id, .. } = reply;
+        match request {
+            // Some switches call everybody master, and none grants another role than the one that was asked for.
+            Some(Request::PartyRole(asked)) => {
+                self.drive_by_switch(out, SwitchEvent::RoleReply(asked))
+            }
+            Some(Request::Role) => self.end_role_request(out, Event::Seen(role, generation_id)),
+            _ => {}
+        }
+        let keeps = self.roles.keeps_generations();
+        let generation = if keeps { generation_id } else { GenerationId::UNDEFINED };
+        self.view.show(out, |status| (status.role, status.generation) = (role, generation));
+    }
+
+    fn end_role_request(&mut self, out: &mut impl Io, event: Event) {
+        self.exit.requests.forget(|request| request == Request::Role);
+        self.reconcile(out, event);
+    }
+
+    fn handle_description(&mut self, out: &mut impl Io, desc: &Desc) {
+        if desc.hw_desc.to_string().contains("Open vSwitch") {
+            // Imitations have its name, and not its extensions.
+            let is_genuine = desc.mfr_desc.to_string().contains("Nicira");
+            self.view.show(out, |status| status.is_open_vswitch = is_genuine);
+            // It tells only who loses a role, which may not happen before it matters.
+            self.roles.learn_role_status();
+            self.show_guarantees(out);
+            self.follow_declared(out);
+        }
+    }
+
+    fn handle_error(
+        &mut self,
+        out: &mut impl Io,
+        xid: Xid,
+        request: Option<Request>,
+        error: &ErrorMessage,
+    ) {
+        let code = error.code;
+        if code == ErrorCode::BAD_REQUEST_IS_SLAVE && self.party().is_none() {
+            self.delivery.doubt_own();
+        }
+        match request {
+            Some(Request::Role) => {
+                let event = roles::refusal(out, code);
+                self.end_role_request(out, event);
+            }
+            Some(Request::PartyRole(role)) => {
+                let event = hand_over::role_refusal(out, role, code);
+                self.drive_by_switch(out, event);
+            }
+            // A switch deals with messages in their order: even its refusal says that it has dealt with all before.
+            Some(Request::Barrier(barrier)) => {
+                out.report(SeatEvent::Refused(Refused::Barrier, code));
+                self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
+            }
+            Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
+            Some(Request::Cursor) => self.handle_cursor(out, &[]),
+            Some(Request::Tables) if self.exit.miss_flow.is_question(xid) => {}
+            None if self.is_declared_refused(out, xid, error) => {}
+            Some(Request::Tables) | None => self.handle_refused_command(out, xid, code),
+        }
+    }
+
+    /// Takes in an error that belongs to no request, but to a command or to the commit of a bundle.
+    fn handle_refused_command(&mut self, out: &mut impl Io, xid: Xid, code: ErrorCode) {
+        let is_deposed = code == ErrorCode::BAD_REQUEST_IS_SLAVE;
+        if let Some(commands) = self.exit.bundles.settle(xid) {
+            return self.handle_refused_bundle(out, commands, is_deposed);
+        }
+        // The commit of a slave fails too, and then all commands come back in their order.
+        if is_deposed && self.exit.bundles.awaits(xid) {
+            return;
+        }
+        let Some(command) = out.take_back(xid).map(bundle::unwrap) else {
+            return out.report(SeatEvent::Refused(Refused::Other, code));
+        };
+        if let Some(apps) = &mut self.apps {
+            apps.report_refused(out, &command, code);
+        }
+        if self.handle_flow_refused(out, &command, code) {
+            return;
+        }
+        out.report(SeatEvent::Refused(Refused::Command, code));
+        if self.party().is_some() {
+            self.hand_over.keep_refused([command]);
+        } else if let Some(answer) = refused::without_flow(command) {
+            // A full table is no reason to leave the packet where it is.
+            self.sending(out).write(&answer);
+        }
+    }
+
+    fn handle_refused_bundle(&mut self, out: &mut impl Io, commands: Vec<Xid>, is_deposed: bool) {
+        let commands = commands.into_iter().filter_map(|xid| out.take_back(xid));
+        let commands: Vec<Message> = commands.map(bundle::unwrap).collect();
+        if is_deposed || (self.party().is_some() && !self.gate.is_open()) {
+            self.hand_over.keep_refused(commands);
+        } else if !commands.is_empty() {
+            self.note_gap(out, Err(Gap::BundleRefused));
+            out.look_at_clock();
+            for command in &commands {
+                self.sending(out).command(command);
+            }
+            self.delivery.note_repeat();
+            self.send_due_checkpoint(out);
+        }
+    }
+}

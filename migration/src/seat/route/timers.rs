@@ -1,0 +1,92 @@
+//! Routes timers, and asks the parts whether the seat may rest.
+
+use crate::gate::Order;
+use crate::seat::cx::cx;
+use crate::seat::rest::REST;
+use crate::seat::roles::LOOK_EVERY;
+use crate::seat::{Io, Seat, SeatEvent, Timer};
+use crate::{engine, reconcile};
+use network::App;
+
+impl<A: App> Seat<A> {
+    /// Takes in that a timer has run out.
+    pub fn handle_timer(&mut self, out: &mut impl Io, timer: Timer) {
+        match timer {
+            Timer::Engine(timer) => self.drive(out, engine::Event::Timeout(timer)),
+            Timer::Lease => self.resume(out),
+            Timer::Early => {
+                if self.hand_over.has_stray_marker(cx!(self, out))
+                    && let Some(marker) = self.gate.remove_markers()
+                {
+                    out.report(SeatEvent::StrayMarker);
+                    self.hand_over.pass(marker);
+                    self.order(out, Order::Release);
+                }
+            }
+            Timer::Look => self.look(out),
+            Timer::Tick => self.tick(out),
+        }
+    }
+
+    fn look(&mut self, out: &mut impl Io) {
+        if self.roles.is_look_due(&self.view.log) {
+            self.reconcile(out, reconcile::Event::Tick);
+        }
+        self.delivery.ask_owner(cx!(self, out));
+        if let Some(apps) = &mut self.apps {
+            apps.look_at_state();
+        }
+        if self.party().is_none() {
+            out.forget_commands();
+            // What it told another node or the log of a migration may have been lost.
+            self.join_running(out);
+        }
+        out.set_timer(Timer::Look, LOOK_EVERY);
+    }
+
+    fn tick(&mut self, out: &mut impl Io) {
+        self.view.keys = out.keys();
+        let unplugged = out.unplugged();
+        if !self.gate.is_open() {
+            self.forget_meter(out);
+            self.forget_flows(out);
+        } else if out.has_lease() {
+            self.flush(out);
+            if self.delivery.tick(out.now(), self.view.log.switches) {
+                self.send_due_checkpoint(out);
+            }
+            for stations in unplugged {
+                self.with_app(out, |app, cx, commands| app.unplugged(cx, &stations, commands));
+            }
+            self.with_app(out, |app, cx, commands| app.tick(cx, commands));
+            self.show_probed(out);
+            self.look_at_meter(out);
+            self.look_after_flows(out);
+            self.look_after_declared(out);
+        } else {
+            self.suspend(out);
+        }
+        if let Some(apps) = &mut self.apps {
+            apps.tick(cx!(self, out));
+        }
+        self.pace.plan_tick(out, self.gate.mode(), self.is_calm(out));
+    }
+
+    /// Ends the rest of a node that answers for the switch.
+    pub(super) fn wake(&mut self, out: &mut impl Io) {
+        self.pace.wake(out, self.gate.mode());
+    }
+
+    /// Returns whether nothing needs a tick before a rest would end.
+    pub(super) fn is_calm(&self, out: &impl Io) -> bool {
+        self.gate.is_open()
+            && self.party().is_none()
+            && !self.delivery.is_due_at(out.now())
+            && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
+            && (self.exit.has_guest || self.app.is_calm())
+            && self.declared.is_owner()
+            && self.declared.is_idle_at(out.now() + REST)
+            && !self.exit.miss_flow.is_missing()
+            && self.meter.is_calm()
+    }
+}
