@@ -41,7 +41,7 @@ impl Switch {
         if packet_out.buffer_id != BufferId::NO_BUFFER {
             (_, packet_out.data) = self.buffers.take(packet_out.buffer_id)?;
         }
-        self.numbered.check(&packet_out.actions)?;
+        self.numbered.check(&packet_out.actions, self.has_extensions)?;
         let asks_for_packet_in =
             |action: &Action| matches!(action, Action::Output { port: PortNo::CONTROLLER, .. });
         if self.quirks.refuses_markers && packet_out.actions.iter().any(asks_for_packet_in) {
@@ -169,16 +169,21 @@ fn reason_in(version: Version, reason: PacketInReason) -> PacketInReason {
     }
 }
 
-/// Refuses what this switch cannot do.
-pub(super) fn check(instructions: &[Instruction], numbered: &Numbered) -> Result<(), ErrorCode> {
+/// Refuses what this switch cannot do, unless it `stores_all`.
+pub(super) fn check(
+    instructions: &[Instruction],
+    numbered: &Numbered,
+    stores_all: bool,
+) -> Result<(), ErrorCode> {
     for instruction in instructions {
         match instruction {
             Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
-                numbered.check(actions)?;
+                numbered.check(actions, stores_all)?;
             }
             Instruction::Meter(meter) if numbered.meters.contains_key(meter) => {}
             Instruction::Meter(_) => return Err(ErrorCode::METER_MOD_UNKNOWN_METER),
             Instruction::GotoTable(_) | Instruction::ClearActions => {}
+            Instruction::WriteMetadata { .. } if stores_all => {}
             Instruction::WriteMetadata { .. }
             | Instruction::StatTrigger { .. }
             | Instruction::Unknown { .. } => return Err(UNSUPPORTED_INSTRUCTION),

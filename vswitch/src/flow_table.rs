@@ -131,9 +131,6 @@ impl FlowTable {
     }
 
     fn add(&mut self, flow_mod: &FlowMod, now: Duration) -> Result<(), ErrorCode> {
-        if flow_mod.table_id.0 >= TABLES {
-            return Err(ErrorCode::FLOW_MOD_TABLE_ID);
-        }
         let fields = flow_mod.fields.clone().sorted();
         let (table_id, priority) = (flow_mod.table_id, flow_mod.priority);
         if flow_mod.flags.contains(FlowModFlags::CHECK_OVERLAP) {
@@ -240,9 +237,6 @@ fn is_chosen(flow: &Flow, flow_mod: &FlowMod) -> bool {
     };
     cookie && table && fields
 }
-
-/// Tables, numbered from 0.
-pub(super) const TABLES: u8 = 4;
 
 /// Flows in all tables together.
 const MAX_FLOWS: usize = 65_536;

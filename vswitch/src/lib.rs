@@ -13,8 +13,10 @@
 //!
 //! With [`Switch::with_quirks`] it does as other switches do: it has buffers, no roles, or no rules in table 0.
 //!
-//! Unlike there, a flow-removed is sent at once, so it is in order with barriers and packet-ins; and of all
-//! actions there are only `OUTPUT` and `GROUP`. With [`Switch::with_controller_status`] it tells controllers of each other,
+//! With [`Switch::with_extensions`] it can hold Baton's pipeline: it stores any action, and runs only those below.
+//!
+//! Unlike Open vSwitch, it sends a flow-removed at once, so that is in order with barriers and packet-ins; and of all
+//! actions it runs only `OUTPUT` and `GROUP`. With [`Switch::with_controller_status`] it tells controllers of each other,
 //! as OpenFlow 1.5 has it and Open vSwitch has not: whoever hears packet-ins is told of a change of role at its
 //! place among them.
 
@@ -74,6 +76,8 @@ pub struct Switch {
     config: SwitchConfig,
     /// Whether it tells controllers of each other.
     tells_controllers: bool,
+    /// Whether it has the name, the tables and the actions of Open vSwitch.
+    has_extensions: bool,
     quirks: Quirks,
 }
 
@@ -131,6 +135,7 @@ impl Switch {
             buffers: Buffers::default(),
             config: SwitchConfig { flags: 0, miss_send_len: DEFAULT_MISS_SEND_LEN },
             tells_controllers: false,
+            has_extensions: false,
             quirks: Quirks::default(),
         }
     }
@@ -157,6 +162,15 @@ impl Switch {
         Self { tells_controllers, ..self }
     }
 
+    /// Returns the same switch, which describes itself as Nicira's Open vSwitch.
+    ///
+    /// It has 254 tables, reports the features of its meters, and counts flows. It stores flows with any action or field. A packet
+    /// skips the actions that the switch cannot run, and matches no flow that asks for a register.
+    #[must_use]
+    pub fn with_extensions(self) -> Self {
+        Self { has_extensions: true, ..self }
+    }
+
     /// Returns the same switch with other quirks.
     #[must_use]
     pub fn with_quirks(self, quirks: Quirks) -> Self {
@@ -175,6 +189,9 @@ impl Switch {
 
     /// Changes flows as somebody does who uses `ovs-ofctl`; what the switch refuses is left out.
     pub fn change_flows(&mut self, change: &FlowMod, now: Duration, out: &mut Vec<Output>) {
+        if self.lacks_table(change) {
+            return;
+        }
         let removed = self.flows.apply(change, Version::V1_3, now).unwrap_or_default();
         self.report_removed(removed, now, out);
     }
@@ -318,7 +335,7 @@ impl Switch {
             }
             Message::GroupMod(change) => {
                 self.refuse_slave(from)?;
-                let gone = self.numbered.change_groups(&change)?;
+                let gone = self.numbered.change_groups(&change, self.has_extensions)?;
                 self.delete_users(&gone, &[], FlowRemovedReason::GROUP_DELETE, now, out);
                 return Ok(());
             }
@@ -465,10 +482,20 @@ impl Switch {
         if self.is_slave(id) { Err(ErrorCode::BAD_REQUEST_IS_SLAVE) } else { Ok(()) }
     }
 
+    /// Returns the number of its tables.
+    fn tables(&self) -> u8 {
+        if self.has_extensions { OPEN_VSWITCH_TABLES } else { TABLES }
+    }
+
+    /// Returns whether `flow_mod` adds a flow to a table that the switch does not have.
+    fn lacks_table(&self, flow_mod: &FlowMod) -> bool {
+        flow_mod.command == FlowModCommand::Add && flow_mod.table_id.0 >= self.tables()
+    }
+
     fn check_flow_mod(&self, flow_mod: &FlowMod) -> Result<(), ErrorCode> {
-        actions::check(&flow_mod.instructions, &self.numbered)?;
+        actions::check(&flow_mod.instructions, &self.numbered, self.has_extensions)?;
         if flow_mod.command == FlowModCommand::Add {
-            if flow_mod.table_id < self.quirks.first_table {
+            if flow_mod.table_id < self.quirks.first_table || self.lacks_table(flow_mod) {
                 return Err(ErrorCode::FLOW_MOD_TABLE_ID);
             }
             if self.quirks.is_full && !self.flows.replaces(flow_mod) {
@@ -592,6 +619,10 @@ fn port(dpid: Dpid, number: u32) -> Port {
 
 /// Sets the ports of two switches with one datapath id apart.
 pub const DEFAULT_SERIAL: u8 = 0x5c;
+
+/// Tables, numbered from 0.
+const TABLES: u8 = 4;
+const OPEN_VSWITCH_TABLES: u8 = 254;
 
 /// What OpenFlow says a switch starts with (1.3.5 §7.3.2).
 const DEFAULT_MISS_SEND_LEN: u16 = 128;

@@ -21,7 +21,11 @@ pub(super) struct Group {
 
 impl Numbered {
     /// Carries a group-mod out; returns the groups that are gone.
-    pub(super) fn change_groups(&mut self, change: &GroupMod) -> Result<Vec<GroupId>, ErrorCode> {
+    pub(super) fn change_groups(
+        &mut self,
+        change: &GroupMod,
+        stores_all: bool,
+    ) -> Result<Vec<GroupId>, ErrorCode> {
         let id = change.group_id;
         let is_known = self.groups.contains_key(&id);
         match change.command {
@@ -46,7 +50,7 @@ impl Numbered {
         if self.leads_to(&group, id) {
             return Err(ErrorCode::GROUP_MOD_LOOP);
         }
-        group.buckets.iter().try_for_each(|bucket| self.check(&bucket.actions))?;
+        group.buckets.iter().try_for_each(|bucket| self.check(&bucket.actions, stores_all))?;
         self.groups.insert(id, group);
         Ok(vec![])
     }
@@ -78,12 +82,13 @@ impl Numbered {
         group.next().any(|next| next == id || self.groups.get(&next).is_some_and(leads))
     }
 
-    /// Refuses actions that use a group that is not there, or are none of this switch's.
-    pub(super) fn check(&self, actions: &[Action]) -> Result<(), ErrorCode> {
+    /// Refuses actions that use a group that is not there. Refuses those that this switch cannot run too, unless it `stores_all`.
+    pub(super) fn check(&self, actions: &[Action], stores_all: bool) -> Result<(), ErrorCode> {
         actions.iter().try_for_each(|action| match action {
             Action::Output { .. } => Ok(()),
             Action::Group(group) if self.groups.contains_key(group) => Ok(()),
             Action::Group(_) => Err(ErrorCode::BAD_ACTION_OUT_GROUP),
+            _ if stores_all => Ok(()),
             _ => Err(ErrorCode::BAD_ACTION_TYPE),
         })
     }

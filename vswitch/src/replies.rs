@@ -1,12 +1,12 @@
 //! Answers to what a controller asks about the switch.
 
 use super::counters::port_stats;
-use super::flow_table::{Flow, TABLES};
+use super::flow_table::Flow;
 use super::{Quirks, Switch};
 use openflow::{
-    Capabilities, Desc, ErrorCode, Features, FlowStats, FlowStatsRequest, Message, MeterConfig,
-    MeterId, MultipartFlags, MultipartReply, MultipartReplyBody, MultipartRequest,
-    MultipartRequestBody, PortNo, TableId, TableStats,
+    AggregateStats, Capabilities, Desc, ErrorCode, Features, FlowStats, FlowStatsRequest, Message,
+    MeterConfig, MeterFeatures, MeterFlags, MeterId, MultipartFlags, MultipartReply,
+    MultipartReplyBody, MultipartRequest, MultipartRequestBody, PortNo, TableId, TableStats,
 };
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ pub(super) fn features(switch: &Switch) -> Message {
     Message::FeaturesReply(Features {
         dpid: switch.dpid,
         n_buffers: switch.quirks.buffers.into(),
-        n_tables: TABLES,
+        n_tables: switch.tables(),
         auxiliary_id: 0,
         capabilities: Capabilities::FLOW_STATS
             | Capabilities::TABLE_STATS
@@ -34,7 +34,7 @@ pub(super) fn multipart(
     Ok(match &request.body {
         MultipartRequestBody::Desc => {
             vec![MultipartReply::new(MultipartReplyBody::Desc(Box::new(Desc {
-                mfr_desc: "Baton".into(),
+                mfr_desc: if switch.has_extensions { "Nicira, Inc." } else { "Baton" }.into(),
                 hw_desc: hardware(switch).into(),
                 sw_desc: env!("CARGO_PKG_VERSION").into(),
                 ..Desc::default()
@@ -43,9 +43,16 @@ pub(super) fn multipart(
         MultipartRequestBody::Flow(request) => {
             parts(flow_stats(switch, request, now), MultipartReplyBody::Flow)
         }
-        MultipartRequestBody::Table => {
-            parts((0..TABLES).map(|n| table_stats(switch, n)).collect(), MultipartReplyBody::Table)
+        MultipartRequestBody::Aggregate(request) if switch.has_extensions => {
+            vec![MultipartReply::new(MultipartReplyBody::Aggregate(aggregate(switch, request)))]
         }
+        MultipartRequestBody::MeterFeatures if switch.has_extensions => {
+            vec![MultipartReply::new(MultipartReplyBody::MeterFeatures(METER_FEATURES))]
+        }
+        MultipartRequestBody::Table => parts(
+            (0..switch.tables()).map(|n| table_stats(switch, n)).collect(),
+            MultipartReplyBody::Table,
+        ),
         MultipartRequestBody::PortStats(asked) => {
             parts(port_stats(switch, *asked), MultipartReplyBody::PortStats)
         }
@@ -67,7 +74,8 @@ pub(super) fn multipart(
 
 /// Returns what the switch calls itself: who behaves as Open vSwitch does says so.
 fn hardware(switch: &Switch) -> &'static str {
-    if switch.quirks == Quirks::default() { "Open vSwitch, virtual" } else { "virtual switch" }
+    let is_alike = switch.has_extensions || switch.quirks == Quirks::default();
+    if is_alike { "Open vSwitch, virtual" } else { "virtual switch" }
 }
 
 /// Cuts a list into messages that fit into their length fields; an empty list is one empty part.
@@ -80,13 +88,26 @@ fn parts<T: Clone>(list: Vec<T>, body: fn(Vec<T>) -> MultipartReplyBody) -> Vec<
     more.chain([MultipartReply::new(body(last))]).collect()
 }
 
-fn flow_stats(switch: &Switch, request: &FlowStatsRequest, now: Duration) -> Vec<FlowStats> {
-    let asked = |flow: &&Flow| {
+/// Returns the flows that a request asks for.
+fn selected<'a>(switch: &'a Switch, request: &FlowStatsRequest) -> impl Iterator<Item = &'a Flow> {
+    switch.flows().iter().filter(|flow| {
         (request.table_id == TableId::ALL || request.table_id == flow.table_id)
             && (flow.cookie ^ request.cookie) & request.cookie_mask == 0
             && (request.out_port == PortNo::ANY || flow.sends_to(request.out_port))
             && request.fields.includes(&flow.fields)
-    };
+    })
+}
+
+fn aggregate(switch: &Switch, request: &FlowStatsRequest) -> AggregateStats {
+    AggregateStats {
+        packet_count: selected(switch, request).map(|flow| flow.packets).sum(),
+        byte_count: selected(switch, request).map(|flow| flow.bytes).sum(),
+        flow_count: selected(switch, request).count() as u32,
+        other_stats: vec![],
+    }
+}
+
+fn flow_stats(switch: &Switch, request: &FlowStatsRequest, now: Duration) -> Vec<FlowStats> {
     let stats = |flow: &Flow| FlowStats {
         table_id: flow.table_id,
         duration_sec: flow.age(now).as_secs() as u32,
@@ -103,7 +124,7 @@ fn flow_stats(switch: &Switch, request: &FlowStatsRequest, now: Duration) -> Vec
         fields: flow.fields.clone(),
         instructions: flow.instructions.clone(),
     };
-    switch.flows().iter().filter(asked).map(stats).collect()
+    selected(switch, request).map(stats).collect()
 }
 
 fn table_stats(switch: &Switch, number: u8) -> TableStats {
@@ -117,6 +138,16 @@ fn table_stats(switch: &Switch, number: u8) -> TableStats {
         abilities: None,
     }
 }
+
+/// Meters with one band that drops (`OFPMBT_DROP`), as Open vSwitch has them.
+const METER_FEATURES: MeterFeatures = MeterFeatures {
+    max_meter: 200_000,
+    band_types: 1 << 1,
+    capabilities: MeterFlags::all().bits() as u32,
+    max_bands: 1,
+    max_color: 0,
+    features: None,
+};
 
 /// A flow with a dozen fields and actions has less than 600 bytes: 100 of them fit into 65,535.
 const PER_PART: usize = 100;

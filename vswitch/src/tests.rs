@@ -1,5 +1,6 @@
 //! Each test is a sentence about the switch; `Lab` is a switch with controllers that speak to it.
 
+mod extensions;
 mod flows;
 mod packets;
 mod quirks;
