@@ -59,7 +59,7 @@ const DEPENDENCIES: [(&str, &str); 23] = [
         baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
         rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
         tracing"),
-    ("testbed/worlds", "openflow network migration vswitch bytes clap serde stateright"),
+    ("testbed/worlds", "openflow network migration baton-app guest vswitch bytes clap serde stateright"),
     ("testbed", "openflow migration consensus baton-lab baton-proto platform worlds vswitch bytes clap
         futures-util hdrhistogram rustix rustls serde serde_json tempfile thiserror tokio
         tokio-rustls tonic"),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use worlds::sim::{self, Boundary, Coverage, Fault, Mutant, Scenario, Tally};
+use worlds::sim::{self, Boundary, Coverage, Fault, Mutant, Scenario, Tally, Workload};
 
 /// Simulates whole clusters in virtual time, from a seed, and asserts that no hand-over goes wrong.
 ///
@@ -22,6 +22,9 @@ pub struct Options {
     /// Runs.
     #[arg(long, default_value_t = 1)]
     pub runs: u64,
+    /// What the nodes do at their switches.
+    #[arg(long, value_enum, default_value_t)]
+    pub workload: Workload,
     /// Migrations of each run.
     #[arg(long, default_value_t = sim::MIGRATIONS)]
     pub migrations: u32,
@@ -74,6 +77,7 @@ impl Default for Options {
         Self {
             seed,
             runs: 1,
+            workload: scenario.workload,
             migrations,
             faults,
             protocol,
@@ -159,6 +163,9 @@ pub fn run(options: &Options) -> Result<Outcome, Failure> {
         tally.reordered,
         Duration::from_millis(outcome.took_ms).as_secs_f32(),
     ));
+    for (activity, count) in &tally.activities {
+        form.say(format!("{activity:?}: {count}"));
+    }
     if options.faults > 0 {
         form.say(table(&outcome.coverage));
     }
@@ -225,6 +232,7 @@ impl Options {
         let &Self { protocol, mutant, trace, .. } = self;
         Scenario {
             seed,
+            workload: self.workload,
             migrations,
             faults,
             power_cuts,
@@ -245,6 +253,12 @@ impl Options {
             "testbed sim --seed {seed} --migrations {} --faults {} --trace",
             self.migrations, self.faults
         );
+        if self.workload != Workload::default() {
+            command += &format!(" --workload {}", output::name(&self.workload));
+        }
+        if self.delivery != Delivery::default() {
+            command += &format!(" --delivery {}", self.delivery);
+        }
         if let Some(protocol) = self.protocol {
             command += &format!(" --protocol {protocol}");
         }

@@ -61,8 +61,7 @@ impl Ledger {
             Disposition::Held
                 if self.lost_before.get(&by).is_some_and(|&before| number < before) => {}
             Disposition::Held => packet.held_by |= 1 << by.0,
-            Disposition::Overflowed => self.overflowed += 1,
-            Disposition::Discarded => {}
+            Disposition::Overflowed | Disposition::Discarded => {}
         }
     }
 

@@ -172,7 +172,7 @@ pub enum Fault {
     Pause,
     /// A node is cut off from the log: its lease lapses and its view grows old.
     CutOff,
-    /// A node's connection with the switch breaks.
+    /// A node's connection with the switch breaks, or it loses its guest or an application.
     ChannelLost,
     /// The streams between two nodes break; what is on the way is lost.
     PeerStreamLost,

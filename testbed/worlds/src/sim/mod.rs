@@ -22,23 +22,49 @@
 //! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open | the same |
 //! | P8 | each switch has in the end what is declared for it | the same |
 //! | P9 | as P2 | with copies, none is lost unless a gap is reported; with bundles, none is repeated or out of order either |
+//!
+//! Each [`Workload`] adds its own:
+//!
+//! | | property | with faults |
+//! |---|---|---|
+//! | R1 | after each flow-mod, a switch that forwards has a whole list of rules in force | the same |
+//! | R2 | in the end a switch has exactly the flows and meters of a new installation | the same |
+//! | A1 | each packet-in has changed the applications' state once | with copies, each one since the last gap; without, each one at rest |
+//! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles and without a gap |
+//! | A3 | an event's changes take effect together, in all applications | the same |
+//! | A4 | in the end every node has the owner's state | the same |
+//! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9, at least once |
+//! | G2 | a move changes no flow: no standby's choice, no deletion, no second configuration | not asserted |
+//! | G3 | flows in use stay | the same |
+//! | G4 | a guest's requests for flows are answered, it gets no error, and it neither sees nor deletes declared flows | the same |
+//! | G5 | | a node whose guest has died or hangs may not serve |
+//!
+//! Guests may answer twice and out of order, so P2 and P3 do not hold for them. The virtual switch does not run the pipeline, so
+//! that workload has no packet-ins. [`Scripted`] runs the same sessions without faults, for tests that look at single steps.
 
+mod apps;
 mod check;
 mod declared;
 mod event_queue;
 mod faults;
+mod guest;
 mod link;
 mod log;
 mod mutant;
 mod node;
+pub mod pipeline;
+mod scripted;
 mod session;
 mod switch;
 mod trace;
+mod workload;
 mod world;
 
 pub use faults::{Boundary, Coverage, Fault};
 pub use mutant::Mutant;
+pub use scripted::{Scripted, Write};
 pub use trace::Trace;
+pub use workload::{Activity, Workload};
 
 use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
@@ -50,6 +76,8 @@ use std::collections::BTreeMap;
 pub struct Scenario {
     /// Decides everything.
     pub seed: u64,
+    /// What the nodes do at their switches.
+    pub workload: Workload,
     /// Migrations of the run.
     pub migrations: u32,
     /// Most faults for each migration; with none, nothing may go wrong at all.
@@ -79,6 +107,7 @@ impl Default for Scenario {
     fn default() -> Self {
         Self {
             seed: 1,
+            workload: Workload::default(),
             migrations: MIGRATIONS,
             faults: 2,
             power_cuts: false,
@@ -139,6 +168,8 @@ pub struct Tally {
     pub longest_gap_us: u64,
     /// Longest migration that was done, in microseconds of virtual time.
     pub longest_us: u64,
+    /// How often the workload has exercised each thing.
+    pub activities: BTreeMap<Activity, u64>,
     /// Events that have happened.
     pub events: u64,
     /// Stands for all that happened, in order.
@@ -178,6 +209,9 @@ impl Tally {
         self.longest_us = self.longest_us.max(other.longest_us);
         // So that the order in which runs end does not matter.
         self.hash = self.hash.wrapping_add(other.hash);
+        for (&activity, count) in &other.activities {
+            *self.activities.entry(activity).or_default() += count;
+        }
         for (&protocol, ends) in &other.protocols {
             let sum = self.protocols.entry(protocol).or_default();
             (sum.done, sum.aborted) = (sum.done + ends.done, sum.aborted + ends.aborted);

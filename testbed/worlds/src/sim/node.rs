@@ -3,13 +3,20 @@
 //! Models `controller::rounds::presence`, which reports a node's sessions to the log, and
 //! `controller::rounds::failures`, which only the leader runs.
 
+use super::apps::Process;
+use super::declared;
 use super::event_queue::Micros;
 use super::log::Tenure;
-use super::session::{Places, Session};
+use super::mutant::Mutant;
+use super::session::{Effect, Io, Places, Readiness, Session};
+use migration::apps::replica::Replica;
 use migration::ownership::{AbortReason, NodeState, Op, Ownership, Sighting, State};
+use migration::seat::Excess;
 use migration::{MigrationId, NodeId, Token};
+use network::declared::Target;
 use openflow::{Dpid, GenerationId};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use vswitch::ConnectionId;
 
 /// A node, whether its process lives or not.
@@ -33,6 +40,15 @@ pub(super) struct Node {
     pub(super) lag: Micros,
     pub(super) sessions: BTreeMap<ConnectionId, Session>,
     pub(super) places: Places,
+    /// What users have declared for every switch.
+    pub(super) declared: Arc<Target>,
+    /// How far every switch exceeds its limit of packet-ins.
+    pub(super) excess: Excess,
+    pub(super) apps: Vec<Process>,
+    /// The applications' state that its sessions have left.
+    pub(super) replicas: BTreeMap<Dpid, Replica>,
+    /// Until then its guest takes no connection.
+    pub(super) guest_away_until: Micros,
     pub(super) presence: Presence,
     pub(super) watch: Watch,
     /// Switches whose sessions are to look at the log.
@@ -83,7 +99,31 @@ impl Node {
             started_at,
             lag,
             places: Places::new(places),
+            declared: Arc::clone(&declared::TARGET),
             ..Self::default()
+        }
+    }
+
+    /// Returns what a session of this node works with at this moment.
+    pub(super) fn io<'a>(
+        &'a self,
+        now: Micros,
+        mutant: Option<Mutant>,
+        out: &'a mut Vec<Effect>,
+    ) -> Io<'a> {
+        Io {
+            now,
+            me: self.id,
+            log: &self.view,
+            lease_until: self.lease_until,
+            places: &self.places,
+            declared: &self.declared,
+            excess: self.excess,
+            apps: &self.apps,
+            replicas: &self.replicas,
+            guest_away_until: self.guest_away_until,
+            mutant,
+            out,
         }
     }
 
@@ -109,6 +149,7 @@ impl Node {
         self.up = false;
         self.run += 1;
         self.sessions.clear();
+        self.replicas.clear();
         self.tenure = None;
         self.lease_until = 0;
         self.paused_until = 0;
@@ -122,6 +163,7 @@ impl Node {
         self.boot = u64::from(self.run) * FIRST_BOOT;
         self.started_at = now;
         self.places = self.places.anew();
+        self.apps.iter_mut().for_each(Process::start);
     }
 
     /// Returns the session that speaks for `dpid`.
@@ -141,12 +183,17 @@ impl Node {
             Some(_) | None => return Some(self.register()),
         }
         let told = |session: &Session| Some((session.dpid()?, session.generation()?));
+        let sessions =
+            |wanted| self.sessions.values().filter(move |session| session.readiness() == wanted);
         let present: BTreeMap<Dpid, GenerationId> =
-            self.sessions.values().filter_map(told).collect();
+            sessions(Readiness::Ready).filter_map(told).collect();
+        let failed: Vec<Dpid> = sessions(Readiness::Failed).filter_map(Session::dpid).collect();
         let (up, gone) = self.compare(&present);
         let absent_since = &mut self.presence.absent_since;
         absent_since.retain(|dpid, _| gone.contains(dpid));
-        let is_long = |dpid: &Dpid| now - *absent_since.entry(*dpid).or_insert(now) >= GRACE;
+        let is_long = |dpid: &Dpid| {
+            now - *absent_since.entry(*dpid).or_insert(now) >= GRACE || failed.contains(dpid)
+        };
         let down: Vec<Dpid> = gone.into_iter().filter(is_long).collect();
         let event = !up.is_empty() || !down.is_empty();
         event.then_some(Op::Connected { node: self.id, boot: self.boot, up, down })

@@ -3,10 +3,15 @@
 use super::check::Ledger;
 use super::declared::is_declared;
 use super::event_queue::Micros;
+use super::guest;
+use super::workload::Workload;
+use super::world::{GuestWatch, RulesWatch, StateWatch};
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use bytes::Bytes;
 use migration::delivery::cursor;
+use network::declared::cookie;
+use network::pipeline::Stage;
 use openflow::{Dpid, Message, PortNo, Version};
 use std::time::Duration;
 use vswitch::{self, ConnectionId, Output};
@@ -17,6 +22,9 @@ pub(super) struct Switch {
     pub(super) inner: vswitch::Switch,
     pub(super) version: Version,
     pub(super) ledger: Ledger,
+    pub(super) rules: RulesWatch,
+    pub(super) state: StateWatch,
+    pub(super) guests: GuestWatch,
     rng: Seeded,
     /// Mean time between packets while something is going on.
     busy_interval: Micros,
@@ -44,19 +52,24 @@ const BUSY_FOR: Micros = 15_000;
 const IDLE_INTERVAL: Micros = 30_000;
 
 impl Switch {
-    pub(super) fn new(dpid: Dpid, mut rng: Seeded) -> Self {
+    pub(super) fn new(dpid: Dpid, workload: Workload, mut rng: Seeded) -> Self {
         let version = if rng.one_in(2) { Version::V1_3 } else { Version::V1_4 };
         let busy_interval = rng.between(100, 1_500);
         let inner = vswitch::Switch::new(dpid, 2).with_versions(&[version]);
+        let has_pipeline = workload == Workload::Pipeline;
+        let inner = if has_pipeline { inner.with_extensions() } else { inner };
         let ledger = Ledger::default();
         Self {
             inner,
             version,
             ledger,
+            rules: RulesWatch::default(),
+            state: StateWatch::default(),
+            guests: GuestWatch::default(),
             rng,
             busy_interval,
             busy_until: 0,
-            raises: true,
+            raises: !has_pipeline,
             barrier: None,
             away_until: 0,
             foreign_master_at: None,
@@ -116,7 +129,13 @@ impl Switch {
     pub(super) fn stray_flow(&self) -> Option<&vswitch::Flow> {
         let mut flows = self.inner.flows().iter();
         flows.find(|flow| {
-            !flow.is_table_miss() && !is_declared(flow) && cursor::read(flow.cookie).is_none()
+            let is_workloads = Stage::of(flow.cookie).is_some()
+                || cookie::is_apps(flow.cookie)
+                || guest::is_guests(flow.cookie);
+            !flow.is_table_miss()
+                && !is_declared(flow)
+                && cursor::read(flow.cookie).is_none()
+                && !is_workloads
         })
     }
 }

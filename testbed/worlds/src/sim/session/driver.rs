@@ -1,21 +1,27 @@
 //! The driver of a seat at a simulated node.
 
 use super::io::{Effect, Io, Kind, Place, Stamp};
-use super::{Mutant, Timer};
+use super::target::Builder;
+use super::{Config, Mutant, Timer};
 use crate::keyless::keyring;
 use crate::numbered::Numbered;
-use crate::sim::declared;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
+use crate::sim::workload::Workload;
+use baton_app::protocol::Input;
 use bytes::Bytes;
+use migration::apps::chain::Presence;
 use migration::delivery::Gap;
 use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
 use migration::ownership::{AbortReason, Op, Ownership, State};
-use migration::seat::{self, Body, Excess, HandOver, Refused, SeatEvent, SwitchStatus};
+use migration::seat::{
+    self, Body, Disposition, Excess, HandOver, Refused, SeatEvent, SwitchStatus,
+};
 use migration::{NodeId, Token};
 use network::declared::{Target, cookie};
+use network::pipeline::Stage;
 use network::{AppEvent, Keyring, Signer, Station, Topology};
-use openflow::{Frame, GenerationId, Message, Role, Version, Xid};
+use openflow::{Frame, GenerationId, Message, Role, Xid};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +32,10 @@ pub(super) struct DriverState {
     pub(super) timers: BTreeMap<Timer, Micros>,
     /// Number of the packet-in that is being taken in.
     pub(super) heard: Option<u64>,
-    version: Version,
+    pub(super) config: Config,
+    /// How the applications serve, as the seat was last told.
+    pub(super) apps: Vec<Presence>,
+    target: Builder,
     last_xid: u32,
     /// Commands that the switch may yet refuse, the oldest first.
     written: VecDeque<(Xid, Message)>,
@@ -62,11 +71,13 @@ pub(super) struct Driver<'a, 'b> {
 }
 
 impl DriverState {
-    pub(super) fn new(version: Version, me: NodeId) -> Self {
+    pub(super) fn new(config: Config, me: NodeId) -> Self {
         Self {
             timers: BTreeMap::new(),
             heard: None,
-            version,
+            config,
+            apps: Vec::new(),
+            target: Builder::default(),
             last_xid: 0,
             written: VecDeque::new(),
             place: None,
@@ -82,9 +93,23 @@ impl DriverState {
 }
 
 impl Driver<'_, '_> {
+    pub(super) fn wake_at(&mut self, timer: Timer, at: Micros) {
+        self.kept.timers.insert(timer, at);
+        self.io.out.push(Effect::Wake(at));
+    }
+
+    /// Sends a guest's message that continues an earlier one, under the same transaction id.
+    pub(super) fn send_under(&mut self, xid: Xid, message: &Message) -> Xid {
+        self.write_as(xid, message, Kind::Answer)
+    }
+
     fn send_as(&mut self, message: &Message, kind: Kind) -> Xid {
         self.kept.last_xid = (self.kept.last_xid + 1) & 0x7fff_ffff;
-        let (xid, version) = (Xid(self.kept.last_xid), self.kept.version);
+        self.write_as(Xid(self.kept.last_xid), message, kind)
+    }
+
+    fn write_as(&mut self, xid: Xid, message: &Message, kind: Kind) -> Xid {
+        let version = self.kept.config.version;
         let kind = if message.changes_switch() { kind } else { Kind::Other };
         let token = self.kept.party_token.unwrap_or(self.kept.owner_token);
         let frame = Frame { version, xid, message: message.clone() };
@@ -146,7 +171,8 @@ impl seat::Io for Driver<'_, '_> {
     }
 
     fn declared(&mut self) -> Arc<Target> {
-        Arc::clone(&declared::TARGET)
+        let Config { version, workload, .. } = self.kept.config;
+        self.kept.target.build(self.io.declared, self.io.log, version, workload == Workload::Guest)
     }
 
     fn keys(&self) -> Arc<Keyring> {
@@ -162,7 +188,7 @@ impl seat::Io for Driver<'_, '_> {
     }
 
     fn excess(&self) -> Excess {
-        Excess::default()
+        self.io.excess
     }
 
     fn send(&mut self, message: &Message) -> Xid {
@@ -176,6 +202,10 @@ impl seat::Io for Driver<'_, '_> {
                 return Xid(0);
             }
             self.io.cross(Boundary::Claim);
+        }
+        if matches!(message, Message::FlowMod(flow) if Stage::of(flow.cookie).is_some()) {
+            self.io.cross(Boundary::Answer);
+            return self.send_as(message, Kind::Answer);
         }
         // Hand-overs send flows of their own.
         let is_declared =
@@ -208,9 +238,7 @@ impl seat::Io for Driver<'_, '_> {
     fn forget_commands(&mut self) {}
 
     fn set_timer(&mut self, timer: seat::Timer, after: Duration) {
-        let at = self.io.now + after.as_micros() as Micros;
-        self.kept.timers.insert(Timer::Seat(timer), at);
-        self.io.out.push(Effect::Wake(at));
+        self.wake_at(Timer::Seat(timer), self.io.now + after.as_micros() as Micros);
     }
 
     fn clear_timer(&mut self, timer: seat::Timer) {
@@ -244,9 +272,18 @@ impl seat::Io for Driver<'_, '_> {
         self.io.out.push(Effect::Nudge);
     }
 
-    fn tell_cluster(&mut self, _: AppEvent) {}
+    fn tell_cluster(&mut self, event: AppEvent) {
+        self.io.out.push(Effect::Reported(event));
+    }
+
+    fn ask_app(&mut self, app: usize, input: Input) {
+        if let Some(&Presence::Up { connection, .. }) = self.kept.apps.get(app) {
+            self.io.out.push(Effect::AskApp { app, connection, input });
+        }
+    }
 
     fn show(&mut self, status: &SwitchStatus) {
+        self.kept.target.is_open_vswitch = status.is_open_vswitch;
         let shown = Some((status.generation, status.probed));
         if std::mem::replace(&mut self.kept.shown, shown) != shown {
             self.io.out.push(Effect::Touch);
@@ -259,9 +296,17 @@ impl seat::Io for Driver<'_, '_> {
             SeatEvent::Heard(disposition) => {
                 let number = self.kept.heard.take();
                 self.io.out.extend(number.map(|number| Effect::Heard { number, disposition }));
+                self.io
+                    .out
+                    .extend((disposition == Disposition::Overflowed).then_some(Effect::Overflowed));
             }
             SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
             SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
+            SeatEvent::Gap(Gap::StaleState) => self.io.out.push(Effect::StaleState),
+            SeatEvent::AppFailed(app, why) => {
+                let what = format!("an event of application {app} has no effect: {why}");
+                self.io.out.push(Effect::Violation(what));
+            }
             SeatEvent::Owns(Some(token)) => self.kept.owner_token = token,
             SeatEvent::Joined(party) => {
                 self.note_token(party.engine());

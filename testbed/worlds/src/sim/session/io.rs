@@ -1,14 +1,24 @@
 //! What a session may use, and what it wants done.
 
+use crate::sim::apps::Process;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
 use crate::sim::mutant::Mutant;
+use crate::sim::workload::Activity;
+use baton_app::protocol::Input;
 use bytes::Bytes;
+use migration::apps::AppNote;
+use migration::apps::replica::Replica;
 use migration::ownership::{Op, Ownership};
-use migration::seat::{Body, Disposition, HandOver};
+use migration::seat::{Body, Disposition, Excess, HandOver};
 use migration::{NodeId, Token};
+use network::AppEvent;
+use network::declared::Target;
+use openflow::Dpid;
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// The node around a session.
 #[derive(Debug)]
@@ -19,6 +29,12 @@ pub(in crate::sim) struct Io<'a> {
     pub(in crate::sim) log: &'a Ownership,
     pub(in crate::sim) lease_until: Micros,
     pub(in crate::sim) places: &'a Places,
+    pub(in crate::sim) declared: &'a Arc<Target>,
+    pub(in crate::sim) excess: Excess,
+    pub(in crate::sim) apps: &'a [Process],
+    /// The applications' state that earlier sessions have left.
+    pub(in crate::sim) replicas: &'a BTreeMap<Dpid, Replica>,
+    pub(in crate::sim) guest_away_until: Micros,
     pub(in crate::sim) mutant: Option<Mutant>,
     pub(in crate::sim) out: &'a mut Vec<Effect>,
 }
@@ -67,10 +83,26 @@ pub(in crate::sim) enum Effect {
         number: u64,
         disposition: Disposition,
     },
+    /// A packet-in should have been held back, and there was no room.
+    Overflowed,
+    /// The guest gets this packet-in to answer.
+    Given(u64),
+    /// Sends an input to one run of an application.
+    AskApp {
+        app: usize,
+        connection: u64,
+        input: Input,
+    },
+    /// The built-in forwarding tells the cluster something.
+    Reported(AppEvent),
+    Count(Activity),
+    Violation(String),
     /// A take-over replays so many packet-ins.
     Replayed(usize),
     /// A take-over cannot replay.
     Gap,
+    /// A take-over lacks the last changes of the applications' state.
+    StaleState,
     /// The switch is another's now, and what this node held back is forgotten.
     Lost {
         /// Who owes what this node has handed over.
@@ -110,6 +142,9 @@ pub(in crate::sim) fn told(body: &Body) -> String {
         }
         Body::End(_) => "End".to_owned(),
         Body::Rest(_) => "Rest".to_owned(),
+        Body::Late(bytes) => format!("Late({} bytes)", bytes.len()),
+        Body::App(AppNote::Changes(_)) => "Changes".to_owned(),
+        Body::App(AppNote::Copy(_)) => "Copy".to_owned(),
         other => format!("{other:?}"),
     }
 }

@@ -4,17 +4,27 @@
 //! beside it at which a process may die.
 
 mod driver;
+mod guest;
 mod io;
+mod target;
 
 pub(super) use io::{Effect, Io, Kind, Places, Stamp, told};
 
+use self::guest::{GuestSession, GuestTimer};
+use super::apps;
 use super::event_queue::Micros;
 use super::mutant::Mutant;
+use super::workload::Workload;
 use crate::answering::Answering;
 use crate::numbered::Numbered;
+use ::guest::State;
+use baton_app::protocol::Reply;
 use driver::{Driver, DriverState};
+use migration::apps::replica::Replica;
 use migration::gate::{Limit, Mode};
-use migration::seat::{self, Body, HandOver, Marker, Party, Reading, Seat, Settings};
+use migration::seat::{self, Body, HandOver, Marker, Obstacle, Party, Reading, Seat, Settings};
+use network::Forwarding;
+use network::declared::Status;
 use openflow::channel::{self, Channel, SwitchInfo};
 use openflow::{Dpid, Frame, GenerationId, Message, TableId, Version};
 use std::collections::BTreeMap;
@@ -23,9 +33,49 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 pub(super) struct Session {
     channel: Channel,
-    limit: Limit,
     kept: DriverState,
-    seat: Option<Seat<Answering>>,
+    seat: Option<AnySeat>,
+    guest: Option<Box<GuestSession>>,
+    /// Whether the node could answer for the switch, as the presence round was last told.
+    readiness: Readiness,
+}
+
+/// What a session is opened with.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Config {
+    pub(super) version: Version,
+    pub(super) limit: Limit,
+    pub(super) workload: Workload,
+    pub(super) may_meter: bool,
+    /// Decides the delays of its guest.
+    pub(super) seed: u64,
+}
+
+/// Whether a node could answer for a switch.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Readiness {
+    Ready,
+    /// Its guest warms up.
+    Starting,
+    /// Its guest has failed, or something keeps an application from serving.
+    Failed,
+}
+
+/// A seat with the application of its workload.
+#[derive(Debug)]
+enum AnySeat {
+    Answering(Box<Seat<Answering>>),
+    Forwarding(Box<Seat<Forwarding>>),
+}
+
+/// Evaluates an expression for a seat with either application.
+macro_rules! on_seat {
+    ($any:expr, $seat:ident => $expression:expr) => {
+        match $any {
+            AnySeat::Answering($seat) => $expression,
+            AnySeat::Forwarding($seat) => $expression,
+        }
+    };
 }
 
 /// What a timer of a session waits for.
@@ -33,44 +83,64 @@ pub(super) struct Session {
 pub(super) enum Timer {
     Channel(channel::Timer),
     Seat(seat::Timer),
+    Guest(GuestTimer),
 }
 
 const CHANNEL_TIME: Micros = 5_000_000;
 
 impl Session {
     /// Returns the session of a connection that has just opened, and greets.
-    pub(super) fn open(io: &mut Io<'_>, version: Version, limit: Limit) -> Self {
-        let (channel, kept) = (Channel::new(&[version]), DriverState::new(version, io.me));
-        let mut session = Self { channel, limit, kept, seat: None };
+    pub(super) fn open(io: &mut Io<'_>, config: Config) -> Self {
+        let (channel, kept) = (Channel::new(&[config.version]), DriverState::new(config, io.me));
+        let mut session =
+            Self { channel, kept, seat: None, guest: None, readiness: Readiness::Ready };
         session.drive_channel(io, channel::Event::Opened, false);
         session
     }
 
     /// Returns the switch that it speaks for.
     pub(super) fn dpid(&self) -> Option<Dpid> {
-        self.seat.as_ref().map(Seat::dpid)
+        Some(on_seat!(self.seat.as_ref()?, seat => seat.dpid()))
     }
 
     /// Returns the generation id that the switch last told.
     pub(super) fn generation(&self) -> Option<GenerationId> {
-        self.seat.as_ref().map(|seat| seat.status().generation)
+        Some(on_seat!(self.seat.as_ref()?, seat => seat.status().generation))
+    }
+
+    pub(super) fn readiness(&self) -> Readiness {
+        self.readiness
+    }
+
+    /// Returns the state of the applications at this node.
+    pub(super) fn app_state(&self) -> Option<&Replica> {
+        on_seat!(self.seat.as_ref()?, seat => seat.app_state())
+    }
+
+    pub(super) fn declared_states(&self) -> Vec<Status> {
+        self.seat.iter().flat_map(|any| on_seat!(any, seat => seat.declared_states())).collect()
     }
 
     /// Returns what is not as it should be long after the last hand-over.
     pub(super) fn residue(&self) -> Option<String> {
-        let seat = self.seat.as_ref()?;
-        let mode = seat.mode();
+        let (mode, held, is_suspended, awaited) = on_seat!(self.seat.as_ref()?, seat => {
+            (seat.mode(), seat.held(), seat.is_suspended(), seat.app_obstacle())
+        });
         let idle = matches!(mode, Mode::Process | Mode::Discard);
-        let what = if let Some(party) = seat.party() {
+        let what = if let Some(party) = self.party() {
             format!("a party of migration {} as {:?}", party.id(), party.engine().side())
-        } else if seat.is_suspended() {
+        } else if is_suspended {
             "it waits for its lease".to_owned()
-        } else if !idle || seat.held() > 0 {
-            format!("its gate is in {mode:?} with {} packet-ins", seat.held())
+        } else if !idle || held > 0 {
+            format!("its gate is in {mode:?} with {held} packet-ins")
+        } else if let Some((app, obstacle)) = awaited {
+            format!("application {} {obstacle}", apps::NAMES[app])
+        } else if self.guest.as_ref().is_some_and(|guest| guest.lacks_reply()) {
+            "its guest's request for flows has no reply".to_owned()
         } else {
             return None;
         };
-        Some(format!("session with {}: {what}", seat.dpid()))
+        Some(format!("session with {}: {what}", self.dpid()?))
     }
 
     /// Takes in one message; `taken` says that another session of this node speaks for the switch.
@@ -90,21 +160,38 @@ impl Session {
                 Timer::Channel(timer) => {
                     self.drive_channel(io, channel::Event::Timeout(timer), false);
                 }
-                Timer::Seat(timer) => {
-                    self.with_seat(io, |seat, driver| seat.handle_timer(driver, timer))
+                Timer::Seat(timer) => self.with_seat(io, |any, driver| {
+                    on_seat!(any, seat => seat.handle_timer(driver, timer));
+                }),
+                Timer::Guest(timer) => {
+                    self.with_guest(io, |guest, seat, driver| {
+                        guest.handle_timer(seat, driver, timer)
+                    });
                 }
             }
         }
     }
 
-    /// The log has something new.
+    /// The log has something new, or an application has come or gone.
     pub(super) fn follow_log(&mut self, io: &mut Io<'_>) {
-        self.with_seat(io, |seat, driver| seat.follow_log(driver));
+        self.with_seat(io, |any, driver| {
+            driver.kept.apps = driver.io.apps.iter().map(apps::Process::presence).collect();
+            on_seat!(any, seat => {
+                for (app, presence) in driver.kept.apps.iter().enumerate() {
+                    seat.follow_app(app, *presence);
+                }
+                seat.follow_log(driver);
+            });
+        });
     }
 
-    /// Another party says something.
+    /// Another node says something.
     pub(super) fn hear(&mut self, io: &mut Io<'_>, message: HandOver) {
-        let ours = self.seat.as_ref().and_then(Seat::party).map(Party::id);
+        if let Body::Late(_) | Body::Guest(_) = message.body {
+            self.with_guest(io, |guest, seat, driver| guest.handle_peer(seat, driver, message));
+            return;
+        }
+        let ours = self.party().map(Party::id);
         let is_start = matches!(message.body, Body::Start { .. });
         let is_early = if is_start {
             ours.is_some_and(|ours| ours < message.migration)
@@ -114,16 +201,73 @@ impl Session {
         if io.is(Mutant::EarlyWordsIgnored) && is_early && message.body != Body::Collect {
             return;
         }
-        self.with_seat(io, |seat, driver| seat.handle_peer(driver, message));
+        self.with_seat(io, |any, driver| on_seat!(any, seat => seat.handle_peer(driver, message)));
     }
 
-    fn with_seat(
+    /// An application has replied.
+    pub(super) fn take_reply(&mut self, io: &mut Io<'_>, app: usize, reply: Reply) {
+        self.with_seat(io, |any, _| on_seat!(any, seat => seat.take_replies(app, vec![reply])));
+    }
+
+    /// The guest dies, or hangs until some time.
+    pub(super) fn fail_guest(&mut self, io: &mut Io<'_>, hangs_until: Option<Micros>) {
+        self.with_guest(io, |guest, _, driver| match hangs_until {
+            Some(until) => guest.hang(until),
+            None => guest.close(driver),
+        });
+    }
+
+    /// Ends the session; returns the state of the applications, which the node keeps for the next one.
+    pub(super) fn leave(mut self, io: &mut Io<'_>) -> Option<(Dpid, Replica)> {
+        let driver = &mut Driver { io, kept: &mut self.kept };
+        on_seat!(self.seat.as_mut()?, seat => seat.leave_switch(driver));
+        let state = self.app_state().filter(|state| state.version().is_some())?;
+        Some((self.dpid()?, state.clone()))
+    }
+
+    fn party(&self) -> Option<&Party> {
+        on_seat!(self.seat.as_ref()?, seat => seat.party())
+    }
+
+    /// Calls the seat, and then does what follows every call.
+    fn with_seat(&mut self, io: &mut Io<'_>, act: impl FnOnce(&mut AnySeat, &mut Driver<'_, '_>)) {
+        let Some(any) = &mut self.seat else { return };
+        let driver = &mut Driver { io, kept: &mut self.kept };
+        act(any, driver);
+        if let AnySeat::Forwarding(seat) = any {
+            if let Some(guest) = &mut self.guest {
+                guest.follow_seat(seat, driver);
+            }
+            seat.advance_apps(driver);
+        }
+        self.show_readiness(io);
+    }
+
+    fn with_guest<T>(
         &mut self,
         io: &mut Io<'_>,
-        f: impl FnOnce(&mut Seat<Answering>, &mut Driver<'_, '_>),
-    ) {
-        if let Some(seat) = &mut self.seat {
-            f(seat, &mut Driver { io, kept: &mut self.kept });
+        act: impl FnOnce(&mut GuestSession, &mut Seat<Forwarding>, &mut Driver<'_, '_>) -> T,
+    ) -> Option<T> {
+        let (Some(guest), Some(AnySeat::Forwarding(seat))) = (&mut self.guest, &mut self.seat)
+        else {
+            return None;
+        };
+        let result = act(guest, seat, &mut Driver { io, kept: &mut self.kept });
+        self.show_readiness(io);
+        Some(result)
+    }
+
+    fn show_readiness(&mut self, io: &mut Io<'_>) {
+        let obstacle: Option<(usize, Obstacle)> =
+            self.seat.as_ref().and_then(|any| on_seat!(any, seat => seat.app_obstacle()));
+        let readiness = match self.guest.as_ref().map(|guest| guest.state) {
+            _ if obstacle.is_some() => Readiness::Failed,
+            None | Some(State::Connected) => Readiness::Ready,
+            Some(State::Starting) => Readiness::Starting,
+            Some(State::Behind | State::Down) => Readiness::Failed,
+        };
+        if std::mem::replace(&mut self.readiness, readiness) != readiness {
+            io.out.push(Effect::Touch);
         }
     }
 
@@ -154,26 +298,50 @@ impl Session {
 
     fn deliver(&mut self, io: &mut Io<'_>, frame: Frame) {
         if let Message::PacketIn(packet) = &frame.message {
-            self.kept.heard = Numbered::decode(&packet.data).map(|numbered| numbered.number);
+            // Applications and guests answer later, so only a seat that answers at once owes what it hears.
+            let is_owed = self.kept.config.workload == Workload::Answers;
+            self.kept.heard =
+                Numbered::decode(&packet.data).filter(|_| is_owed).map(|numbered| numbered.number);
             if let Reading::Marker(marker) = Marker::read(packet)
                 && io.is(Mutant::EarlyMarkersIgnored)
-                && self.seat.as_ref().and_then(Seat::party).map(Party::id) != Some(marker.migration)
+                && self.party().map(Party::id) != Some(marker.migration)
             {
                 return;
             }
         }
-        self.with_seat(io, |seat, driver| {
-            seat.handle_frame(driver, &frame);
-            seat.flush(driver);
+        if self.with_guest(io, |guest, seat, driver| guest.handle_frame(seat, driver, &frame))
+            == Some(true)
+        {
+            return;
+        }
+        self.with_seat(io, |any, driver| {
+            on_seat!(any, seat => {
+                seat.handle_frame(driver, &frame);
+                seat.flush(driver);
+            });
         });
     }
 
     fn up(&mut self, io: &mut Io<'_>, info: SwitchInfo) {
-        let settings =
-            Settings { held: self.limit, table: TableId(0), may_meter: false, has_guest: false };
+        let Config { limit, workload, may_meter, seed, .. } = self.kept.config;
+        let has_guest = workload == Workload::Guest;
+        let settings = Settings { held: limit, table: TableId(0), may_meter, has_guest };
         io.out.push(Effect::Touch);
-        let mut driver = Driver { io, kept: &mut self.kept };
-        self.seat = Some(Seat::new(&mut driver, info, Answering, settings));
+        let (dpid, driver) = (info.dpid, &mut Driver { io, kept: &mut self.kept });
+        if workload == Workload::Answers {
+            self.seat =
+                Some(AnySeat::Answering(Box::new(Seat::new(driver, info, Answering, settings))));
+            return;
+        }
+        let mut seat = Seat::new(driver, info, Forwarding::new(seed), settings);
+        if workload == Workload::Apps {
+            let state = driver.io.replicas.get(&dpid).cloned().unwrap_or_default();
+            seat.start_apps(driver, apps::NAMES.map(str::to_owned).into(), state);
+        }
+        self.guest = has_guest.then(|| Box::new(GuestSession::new(driver, seed)));
+        self.seat = Some(AnySeat::Forwarding(Box::new(seat)));
+        io.out.push(Effect::Nudge);
+        self.show_readiness(io);
     }
 }
 

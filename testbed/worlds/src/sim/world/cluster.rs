@@ -135,6 +135,9 @@ impl World {
         for dpid in applied.changes.switches {
             self.nudge_soon(id, dpid);
         }
+        if applied.changes.policy {
+            self.nudge_all(id);
+        }
         self.cross(id, None, boundary, true);
     }
 
@@ -320,6 +323,7 @@ fn brief(op: &Op) -> String {
             format!("Open {{ {}: {candidates:?}, {protocol}, {rule} }}", Dpid(request.dpid.0))
         }
         Op::Finish { id, winner, .. } => format!("Finish {{ {id}, winner {winner} }}"),
+        Op::SetPolicy { expects, .. } => format!("SetPolicy {{ after revision {expects} }}"),
         other => format!("{other:?}"),
     }
 }

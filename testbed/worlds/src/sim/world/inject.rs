@@ -1,6 +1,6 @@
 //! Injects faults.
 
-use super::{Event, World};
+use super::{Activity, Event, Workload, World};
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault, Plan, Victim};
 use crate::sim::switch::BarrierFault;
@@ -10,6 +10,8 @@ use vswitch::ConnectionId;
 
 /// Time that a node has, after a fault, to be its old self again.
 const CONVALESCENCE: Micros = 3_000_000;
+/// How many times longer than a lost connection a guest or an application is away: up to 3 s.
+const PROGRAM_OUTAGE: u64 = 6;
 
 impl World {
     /// A node is at a boundary; returns whether its process is dead now.
@@ -70,6 +72,9 @@ impl World {
                 self.node_mut(victim).cut_off_until = until;
                 self.harm(victim, until);
             }
+            Fault::ChannelLost if self.hits_program(victim) => {
+                self.fail_program(victim, now + plan.lasts * PROGRAM_OUTAGE);
+            }
             Fault::ChannelLost => self.lose_channel(switch, victim),
             Fault::PeerStreamLost => self.lose_streams(here, other, until),
             Fault::SwitchRestart => self.restart_switch(switch),
@@ -89,6 +94,24 @@ impl World {
                 self.switches[switch].barrier = Some(BarrierFault::Late(plan.lasts));
             }
             Fault::BarrierRefused => self.switches[switch].barrier = Some(BarrierFault::Refused),
+        }
+    }
+
+    /// Returns whether a node loses its guest or an application, in place of its connection with the switch.
+    fn hits_program(&mut self, node: NodeId) -> bool {
+        matches!(self.scenario.workload, Workload::Apps | Workload::Guest)
+            && self.node(node).up
+            && self.rng.one_in(2)
+    }
+
+    fn fail_program(&mut self, node: NodeId, until: Micros) {
+        self.trace
+            .say(self.queue.now(), || format!("node {node} loses its guest or an application"));
+        self.count(Activity::ProgramFailed);
+        self.harm(node, until);
+        match self.scenario.workload {
+            Workload::Guest => self.fail_guest(node, until),
+            _ => self.kill_app(node, until),
         }
     }
 
@@ -208,7 +231,9 @@ impl World {
         for node in self.node_ids() {
             self.harm(node, until);
         }
-        self.switches[switch].inner.restart();
+        let restarted = &mut self.switches[switch];
+        restarted.inner.restart();
+        (restarted.rules, restarted.guests.flows) = Default::default();
         for by in self.connections_where(|c| c.switch == switch) {
             self.end_at_switch(by);
         }

@@ -7,15 +7,24 @@
 //! ```
 //!
 //! `wires` carries messages, `cluster` is the log and the leases, `distance` changes the timing, `inject` injects faults,
-//! `operator` is the administrator, `verdict` looks whether all is well in the end.
+//! `operator` is the administrator, `verdict` looks whether all is well in the end. `rules`, `apps` and `guests` drive and
+//! judge one workload each.
 
+mod apps;
 mod cluster;
 mod distance;
+mod guests;
 mod inject;
 mod operator;
+mod rules;
 mod verdict;
 mod wires;
 
+pub(super) use apps::StateWatch;
+pub(super) use guests::GuestWatch;
+pub(super) use rules::RulesWatch;
+
+use super::apps::{NAMES, Process};
 use super::event_queue::{EventQueue, Micros};
 use super::faults::{Choice, FaultPlan};
 use super::link::Link;
@@ -24,8 +33,10 @@ use super::node::Node;
 use super::session::Stamp;
 use super::switch::Switch;
 use super::trace::Trace;
-use super::{Scenario, Tally};
+use super::{Activity, Scenario, Tally, Workload};
 use crate::seeded::Seeded;
+use apps::AppRun;
+use baton_app::protocol::{Input, Reply};
 use bytes::Bytes;
 use migration::NodeId;
 use migration::delivery::Delivery;
@@ -148,6 +159,26 @@ enum Event {
     SwitchTick(usize),
     Operator(usize),
     Settle,
+    /// An operator gives all switches another list of rules.
+    ChangeRules,
+    ToApp {
+        to: AppRun,
+        input: Box<Input>,
+    },
+    FromApp {
+        from: AppRun,
+        dpid: Dpid,
+        reply: Box<Reply>,
+    },
+    /// An application starts again after this run.
+    StartApp(AppRun),
+    /// A node's guest dies, or hangs.
+    FailGuest {
+        node: NodeId,
+        hangs_until: Option<Micros>,
+    },
+    /// A node's guest has been away for long.
+    CheckGuestless(NodeId),
 }
 
 /// Virtual time at which a run begins: every node has been up for longer than a cold start takes.
@@ -169,8 +200,9 @@ impl World {
         };
         let nodes: Vec<Node> = node_ids.iter().map(|&id| node(id)).collect();
         let count = if rng.one_in(3) { 2 } else { 1 };
-        let switches: Vec<Switch> =
-            (1..=count).map(|dpid| Switch::new(Dpid(dpid), seed.fork(100 + dpid))).collect();
+        let switches: Vec<Switch> = (1..=count)
+            .map(|dpid| Switch::new(Dpid(dpid), scenario.workload, seed.fork(100 + dpid)))
+            .collect();
         let tight = scenario.faults > 0 && rng.one_in(10);
         let limit = Limit { packets: if tight { 12 } else { 100_000 }, ..Limit::default() };
         let mut world = Self {
@@ -232,7 +264,16 @@ impl World {
             let (op, actor) = (Op::Set { changes, reason: String::new() }, String::new());
             self.append(Command { actor, at_ms: 0, origin: None, op });
         }
+        if self.scenario.workload == Workload::Pipeline {
+            for op in self.draw_rules() {
+                self.append(Command { actor: String::new(), at_ms: 0, origin: None, op });
+            }
+        }
         for id in self.node_ids() {
+            if self.scenario.workload == Workload::Apps {
+                let apps = (0..NAMES.len()).map(|app| Process::new(app, &mut self.rng)).collect();
+                self.node_mut(id).apps = apps;
+            }
             self.start_rounds(id);
             for switch in 0..self.switches.len() {
                 let delay = self.rng.between(0, 20_000);
@@ -301,6 +342,12 @@ impl World {
             Event::SwitchTick(switch) => self.switch_tick(switch),
             Event::Operator(switch) => self.operator(switch),
             Event::Settle => self.settle(),
+            Event::ChangeRules => self.change_rules(),
+            Event::ToApp { to, input } => self.arrive_at_app(to, *input),
+            Event::FromApp { from, dpid, reply } => self.arrive_from_app(from, dpid, *reply),
+            Event::StartApp(after) => self.start_app(after),
+            Event::FailGuest { node, hangs_until } => self.end_guest(node, hangs_until),
+            Event::CheckGuestless(node) => self.check_guestless(node),
         }
     }
 
@@ -316,7 +363,9 @@ impl World {
             | Event::Apply { node, .. }
             | Event::Renew { node, .. }
             | Event::Presence { node, .. }
+            | Event::FailGuest { node, .. }
             | Event::Placement { node, .. } => Some(*node),
+            Event::FromApp { from, .. } => Some(from.node),
             Event::PeerMessage { to, .. } => Some(*to),
             _ => None,
         }
@@ -352,6 +401,10 @@ impl World {
         if self.violations.len() < MAX_VIOLATIONS {
             self.violations.push(format!("at {:.3} ms: {what}", now as f64 / 1_000.0));
         }
+    }
+
+    fn count(&mut self, activity: Activity) {
+        *self.tally.activities.entry(activity).or_default() += 1;
     }
 
     /// Returns whether nothing may fail in this run.

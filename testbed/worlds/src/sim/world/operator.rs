@@ -166,6 +166,7 @@ impl World {
             return;
         };
         self.faults.arm();
+        self.plan_rules();
         let operator = &mut self.operators[switch];
         let cancels = operator.rng.one_in(16);
         let cancel_at = cancels.then(|| now + operator.rng.between(0, 15_000));

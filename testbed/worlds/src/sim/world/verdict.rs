@@ -1,10 +1,11 @@
 //! Whether all is well in the end: once nothing fails any more, the world must come to rest, and answer.
 
-use super::{Event, World};
+use super::{Event, Workload, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
 use migration::delivery::Delivery;
 use migration::ownership::Op;
+use network::declared::cookie;
 use openflow::Role;
 use vswitch::ConnectionId;
 
@@ -69,6 +70,13 @@ impl World {
             let ledger = &self.switches[switch].ledger;
             let raised = ledger.next_number() - first;
             let amiss = ledger.first_amiss_from(first);
+            match self.scenario.workload {
+                // No packet gets through a pipeline that the switch does not run.
+                Workload::Pipeline => continue,
+                Workload::Apps => self.judge_state(switch, first),
+                Workload::Guest if self.is_faultless() => self.judge_guests(switch),
+                Workload::Guest | Workload::Answers => {}
+            }
             if raised != TRIAL as u64 {
                 self.violate(format!("P6: switch {} asks nobody", switch + 1));
             } else if let Some((number, answers)) = amiss {
@@ -155,8 +163,14 @@ impl World {
         if !inner.flows().iter().any(is_declared) {
             return Some(format!("P8: switch {number} has no declared flow"));
         }
+        let has_apps_flow = inner.flows().iter().any(|flow| cookie::is_apps(flow.cookie));
+        if self.scenario.workload == Workload::Apps && !has_apps_flow {
+            return Some(format!("switch {number} lacks the flow of an application"));
+        }
         let stray = self.switches[switch].stray_flow();
-        stray.map(|flow| format!("switch {number} has a flow with cookie {:#x}", flow.cookie))
+        let stray =
+            stray.map(|flow| format!("switch {number} has a flow with cookie {:#x}", flow.cookie));
+        stray.or_else(|| self.amiss_in_pipeline(switch))
     }
 
     /// Records a violation that only an exact protocol can be blamed for.
@@ -194,6 +208,7 @@ impl World {
         let wrong = match delivery {
             Delivery::BestEffort => 0,
             Delivery::AtLeastOnce => lost,
+            Delivery::ExactlyOnce if self.scenario.workload == Workload::Guest => lost,
             Delivery::ExactlyOnce => lost + twice + reordered,
         };
         if wrong > 0 {

@@ -1,12 +1,13 @@
 //! Connections between switches and nodes, streams between nodes, and what travels on them.
 
-use super::{Event, SWITCH_TICK_EVERY, World};
+use super::{Activity, AppRun, Event, SWITCH_TICK_EVERY, Workload, World};
 use crate::numbered::Numbered;
+use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault};
 use crate::sim::link::Link;
 use crate::sim::log::Proposer;
-use crate::sim::session::{Effect, Io, Kind, Session, Stamp, told};
+use crate::sim::session::{Config, Effect, Io, Kind, Session, Stamp, told};
 use crate::sim::switch::{BarrierFault, Switch};
 use bytes::Bytes;
 use migration::NodeId;
@@ -105,10 +106,16 @@ impl World {
             return;
         }
         self.connection_mut(by).open_at_node = true;
-        let (version, limit) = (self.switches[switch].version, self.limit);
+        let config = Config {
+            version: self.switches[switch].version,
+            limit: self.limit,
+            workload: self.scenario.workload,
+            may_meter: false,
+            seed: Seeded::of(self.scenario.seed, &[by.0]).bits(),
+        };
         let mut effects = Vec::new();
         let mut io = self.io(node, &mut effects);
-        let session = Session::open(&mut io, version, limit);
+        let session = Session::open(&mut io, config);
         self.node_mut(node).sessions.insert(by, session);
         self.perform(node, Some(by), effects);
     }
@@ -155,8 +162,18 @@ impl World {
         }
         if let Change::FlowMod(flow) = what {
             self.trace.say(now, || {
-                format!("switch {}: node {node}: {:?} a flow", switch + 1, flow.command)
+                format!(
+                    "switch {}: node {node}: {:?} a flow {:#x}",
+                    switch + 1,
+                    flow.command,
+                    flow.cookie
+                )
             });
+            match self.scenario.workload {
+                Workload::Pipeline => self.watch_rules(switch, node, flow.cookie),
+                Workload::Guest => self.watch_guests(switch, flow),
+                Workload::Answers | Workload::Apps => {}
+            }
         }
         if stamp.kind != Kind::Answer {
             return;
@@ -176,8 +193,12 @@ impl World {
             format!("switch {}: packet-in {number} answered by node {node}", switch + 1)
         });
         self.book_return(switch, number);
+        if self.scenario.workload == Workload::Apps {
+            self.watch_count(switch, number, data);
+        }
         let amiss = self.switches[switch].ledger.answered(number, now);
-        if let Some(amiss) = amiss.filter(|_| self.is_faultless()) {
+        let is_promised = self.is_faultless() && self.scenario.workload != Workload::Guest;
+        if let Some(amiss) = amiss.filter(|_| is_promised) {
             self.violate_if_exact(format!("P2/P3: switch {}: {amiss}, by node {node}", switch + 1));
         }
     }
@@ -283,7 +304,12 @@ impl World {
             return;
         }
         let node = connection.node;
-        self.node_mut(node).sessions.remove(&by);
+        if let Some(session) = self.node_mut(node).sessions.remove(&by) {
+            let mut effects = Vec::new();
+            let state = session.leave(&mut self.io(node, &mut effects));
+            self.node_mut(node).replicas.extend(state);
+            self.perform(node, None, effects);
+        }
         self.touch(node);
         let end =
             self.connections[by.0 as usize].to_switch.arrival(self.queue.now(), &mut self.rng);
@@ -357,9 +383,29 @@ impl World {
             }
             (Effect::Gap, Some(by)) => {
                 let switch = self.connection(by).switch;
-                self.switches[switch].ledger.gaps += 1;
+                let Switch { ledger, state, .. } = &mut self.switches[switch];
+                (ledger.gaps, state.after_gap) = (ledger.gaps + 1, ledger.next_number());
                 self.trace.say(self.queue.now(), || format!("node {node} reports a gap"));
             }
+            (Effect::StaleState, Some(by)) => {
+                let switch = self.connection(by).switch;
+                let Switch { ledger, state, .. } = &mut self.switches[switch];
+                state.after_gap = ledger.next_number();
+                self.count(Activity::StateStale);
+                self.trace.say(self.queue.now(), || format!("node {node} reports stale state"));
+            }
+            (Effect::Overflowed, Some(by)) => {
+                let switch = self.connection(by).switch;
+                self.switches[switch].ledger.overflowed += 1;
+            }
+            (Effect::Given(number), Some(by)) => {
+                self.book_given(self.connection(by).switch, node, number);
+            }
+            (Effect::AskApp { app, connection, input }, _) => {
+                self.send_to_app(AppRun { node, app, connection }, input);
+            }
+            (Effect::Count(activity), _) => self.count(activity),
+            (Effect::Violation(what), _) => self.violate(what),
             (Effect::Lost { heir, handed_over }, Some(by)) => {
                 let switch = self.connection(by).switch;
                 let sound_since = self.node(node).sound_since;
@@ -369,7 +415,7 @@ impl World {
             (Effect::Tell { to, message }, _) => self.send_to_peer(node, to, message),
             (Effect::Propose(op), _) => self.propose(node, op, Proposer::Nobody),
             (Effect::Touch, _) => self.touch(node),
-            (_, None) | (Effect::Cross(_), _) => {}
+            (_, None) | (Effect::Cross(_) | Effect::Reported(_), _) => {}
         }
     }
 
@@ -424,6 +470,12 @@ impl World {
         }
     }
 
+    pub(super) fn nudge_all(&mut self, node: NodeId) {
+        for switch in 0..self.switches.len() {
+            self.nudge_soon(node, self.switches[switch].dpid());
+        }
+    }
+
     pub(super) fn nudge(&mut self, node: NodeId, run: u32, dpid: Dpid) {
         if !self.is_run(node, run) {
             return;
@@ -436,15 +488,6 @@ impl World {
 
     /// Returns what a session of `node` works with at this moment.
     fn io<'a>(&'a self, node: NodeId, out: &'a mut Vec<Effect>) -> Io<'a> {
-        let node = &self.nodes[node.0 as usize - 1];
-        Io {
-            now: self.queue.now(),
-            me: node.id,
-            log: &node.view,
-            lease_until: node.lease_until,
-            places: &node.places,
-            mutant: self.scenario.mutant,
-            out,
-        }
+        self.node(node).io(self.now(), self.scenario.mutant, out)
     }
 }

@@ -1,0 +1,153 @@
+//! The workload of applications: their processes answer later, and their final state must show each packet-in once.
+
+use super::{Event, World};
+use crate::sim::apps::{self, NAMES};
+use crate::sim::event_queue::Micros;
+use crate::sim::workload::Activity;
+use baton_app::State;
+use baton_app::protocol::{Input, Reply};
+use migration::NodeId;
+use migration::delivery::Delivery;
+use openflow::Dpid;
+
+/// What is known of the applications' work at one switch.
+#[derive(Debug, Default)]
+pub(in crate::sim) struct StateWatch {
+    /// The first packet-in that was raised after the last gap.
+    pub(super) after_gap: u64,
+    /// The first packet that has left the switch with another count than its place, and that count.
+    miscounted: Option<(u64, u64)>,
+}
+
+/// One run of one application's process.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AppRun {
+    pub(super) node: NodeId,
+    pub(super) app: usize,
+    pub(super) connection: u64,
+}
+
+impl World {
+    pub(super) fn send_to_app(&mut self, to: AppRun, input: Input) {
+        let now = self.now();
+        let process = &mut self.nodes[to.node.0 as usize - 1].apps[to.app];
+        let at = process.inputs.arrival(now, &mut self.rng);
+        self.queue.at(at, Event::ToApp { to, input: Box::new(input) });
+    }
+
+    pub(super) fn arrive_at_app(&mut self, to: AppRun, input: Input) {
+        if !self.is_app_run(to) {
+            return;
+        }
+        if matches!(&input, Input::Load { state, .. } if !state.is_empty()) {
+            self.count(Activity::StateLoaded);
+        }
+        let now = self.now();
+        let process = &mut self.nodes[to.node.0 as usize - 1].apps[to.app];
+        if let Some((dpid, reply)) = process.runner.handle(input) {
+            let at = process.replies.arrival(now, &mut self.rng);
+            self.queue.at(at, Event::FromApp { from: to, dpid, reply: Box::new(reply) });
+        }
+    }
+
+    pub(super) fn arrive_from_app(&mut self, from: AppRun, dpid: Dpid, reply: Reply) {
+        if let Some(by) = self.node(from.node).session_with(dpid).filter(|_| self.is_app_run(from))
+        {
+            self.with_session(by, |session, io| session.take_reply(io, from.app, reply));
+        }
+    }
+
+    /// One application of a node dies, and starts again at `until`.
+    pub(super) fn kill_app(&mut self, node: NodeId, until: Micros) {
+        let app = self.rng.below(NAMES.len());
+        let process = &mut self.node_mut(node).apps[app];
+        process.is_up = false;
+        let run = AppRun { node, app, connection: process.connection };
+        self.queue.at(until, Event::StartApp(run));
+        self.nudge_all(node);
+    }
+
+    pub(super) fn start_app(&mut self, after: AppRun) {
+        let process = &mut self.node_mut(after.node).apps[after.app];
+        if process.connection == after.connection {
+            process.start();
+            self.nudge_all(after.node);
+        }
+    }
+
+    /// Looks at a packet that the recorder has sent on.
+    pub(super) fn watch_count(&mut self, switch: usize, number: u64, packet: &[u8]) {
+        let count = apps::count_behind(packet);
+        if count != number + 1 {
+            self.switches[switch].state.miscounted.get_or_insert((number, count));
+        }
+    }
+
+    /// Judges the state at rest. Packet-ins from `trial` on were raised after the last fault.
+    pub(super) fn judge_state(&mut self, switch: usize, trial: u64) {
+        let (ledger, watch) = (&self.switches[switch].ledger, &self.switches[switch].state);
+        // A foreign master answers packet-ins itself.
+        let has_copies = self.scenario.delivery != Delivery::BestEffort && !self.scenario.everyday;
+        let first = match has_copies && ledger.overflowed == 0 {
+            _ if self.is_faultless() => 0,
+            true => watch.after_gap,
+            false => trial,
+        };
+        let is_exact =
+            self.is_faultless() || (first == 0 && self.scenario.delivery == Delivery::ExactlyOnce);
+        let (raised, miscounted) = (ledger.raised(), watch.miscounted.filter(|_| is_exact));
+        let mut wrong = self.amiss_in_state(switch, first, raised);
+        wrong.extend(
+            miscounted.map(|(number, count)| {
+                format!("A2: packet {number} has left with the count {count}")
+            }),
+        );
+        for what in wrong {
+            self.violate_if_exact(format!("{what}, at switch {}", switch + 1));
+        }
+        *self.tally.activities.entry(Activity::StateChecked).or_default() += raised - first;
+    }
+
+    fn amiss_in_state(&self, switch: usize, first: u64, raised: u64) -> Vec<String> {
+        let dpid = self.switches[switch].dpid();
+        let Some(owner) = self.log.truth.switches().get(&dpid).and_then(|switch| switch.owner)
+        else {
+            return vec!["A1: no node has the state".to_owned()];
+        };
+        let states = self.states_at(owner, dpid);
+        let [counter, recorder] = &states;
+        let times = |number| apps::times_seen(recorder, number);
+        let mut wrong = Vec::new();
+        if let Some(number) = (first..raised).find(|number| times(*number) != 1) {
+            wrong.push(format!(
+                "A1: packet-in {number} has changed the state {} times",
+                times(number)
+            ));
+        }
+        let counts = [apps::count(counter), apps::count(recorder), (0..raised).map(times).sum()];
+        if counts.iter().any(|count| *count != counts[0]) {
+            wrong.push(format!(
+                "A3: parts of events have taken effect, and the counts are {counts:?}"
+            ));
+        }
+        let differs = |node: &NodeId| self.states_at(*node, dpid) != states;
+        let standby = self.node_ids().into_iter().find(differs);
+        wrong.extend(
+            standby.map(|node| format!("A4: node {node} has another state than the owner")),
+        );
+        wrong
+    }
+
+    fn states_at(&self, node: NodeId, dpid: Dpid) -> [State; 2] {
+        let node = self.node(node);
+        let replica = node.session_with(dpid).and_then(|by| node.sessions[&by].app_state());
+        NAMES.map(|name| {
+            replica.and_then(|replica| replica.state(name)).cloned().unwrap_or_default()
+        })
+    }
+
+    fn is_app_run(&self, run: AppRun) -> bool {
+        let (node, process) = (self.node(run.node), &self.node(run.node).apps[run.app]);
+        node.up && process.is_up && process.connection == run.connection
+    }
+}

@@ -1,0 +1,146 @@
+//! The workload of guests: what `docs/guests.md` promises, seen from the switch and from the log.
+
+use super::{Event, World};
+use crate::sim::declared::is_declared;
+use crate::sim::event_queue::Micros;
+use crate::sim::faults::Fault;
+use crate::sim::guest::{self, FLOW_EVERY, IN_USE};
+use crate::sim::switch::Switch;
+use crate::sim::workload::Activity;
+use migration::NodeId;
+use openflow::{FlowMod, FlowModCommand};
+use std::collections::{BTreeMap, BTreeSet};
+use vswitch::Flow;
+
+/// What is known of the guests' work at one switch.
+#[derive(Debug, Default)]
+pub(in crate::sim) struct GuestWatch {
+    /// The nodes whose guests were given each packet-in to answer.
+    given: BTreeMap<u64, Vec<NodeId>>,
+    /// The flows after the last flow-mod.
+    pub(super) flows: Summary,
+}
+
+/// What must not get lost at a switch.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Summary {
+    has_miss: bool,
+    has_declared: bool,
+    /// The cookie of the flow that takes the numbered packets.
+    in_use: Option<u64>,
+    /// Flows of guests.
+    count: usize,
+}
+
+/// Time in which a node must have left the switches of a guest that has failed: the guest's timeout, a tick, and the log.
+const LEAVES_WITHIN: Micros = 1_200_000;
+
+impl World {
+    /// A node's guest dies or hangs, and is back at `until`.
+    pub(super) fn fail_guest(&mut self, node: NodeId, until: Micros) {
+        let hangs_until = self.rng.one_in(2).then_some(until);
+        let record = self.node_mut(node);
+        record.guest_away_until = record.guest_away_until.max(until);
+        self.queue.after(0, Event::FailGuest { node, hangs_until });
+        // Any other fault may keep the log from hearing of it.
+        if self.scenario.only == Some(Fault::ChannelLost) && self.now() + LEAVES_WITHIN < until {
+            self.queue.after(LEAVES_WITHIN, Event::CheckGuestless(node));
+        }
+    }
+
+    pub(super) fn end_guest(&mut self, node: NodeId, hangs_until: Option<Micros>) {
+        for by in self.connections_where(|connection| connection.node == node) {
+            self.with_session(by, |session, io| session.fail_guest(io, hangs_until));
+        }
+    }
+
+    /// Checks that the log gives no switch to a node whose guest has been away for long.
+    pub(super) fn check_guestless(&mut self, node: NodeId) {
+        for switch in 0..self.switches.len() {
+            if self.log.truth.can_serve(node, self.switches[switch].dpid()) {
+                self.violate(format!(
+                    "G5: node {node} may serve switch {} without a guest",
+                    switch + 1
+                ));
+            } else {
+                self.count(Activity::GuestReplaced);
+            }
+        }
+    }
+
+    /// Records that the guest of `node` was given a packet-in to answer.
+    pub(super) fn book_given(&mut self, switch: usize, node: NodeId, number: u64) {
+        self.trace.say(self.queue.now(), || {
+            format!("node {node}: its guest gets packet-in {number} of switch {}", switch + 1)
+        });
+        self.switches[switch].guests.given.entry(number).or_default().push(node);
+    }
+
+    /// Looks at a switch that has just carried out a flow-mod.
+    pub(super) fn watch_guests(&mut self, switch: usize, change: &FlowMod) {
+        let is_faultless = self.is_faultless();
+        let Switch { inner, guests, .. } = &mut self.switches[switch];
+        let in_use = inner
+            .flows()
+            .iter()
+            .find(|flow| guest::is_guests(flow.cookie) && flow.priority == IN_USE);
+        let now = Summary {
+            has_miss: inner.flows().iter().any(Flow::is_table_miss),
+            has_declared: inner.flows().iter().any(is_declared),
+            in_use: in_use.map(|flow| flow.cookie),
+            count: inner.flows().iter().filter(|flow| guest::is_guests(flow.cookie)).count(),
+        };
+        let before = std::mem::replace(&mut guests.flows, now);
+        let was_given =
+            |(node, number)| guests.given.get(&number).is_some_and(|nodes| nodes.contains(&node));
+        let is_addition = change.command == FlowModCommand::Add && guest::is_guests(change.cookie);
+        let origin = guest::origin(change.cookie).filter(|_| is_addition);
+        let answers_copy = origin.is_some_and(|origin| !was_given(origin));
+        let displaces = before.in_use.is_some()
+            && before.in_use != now.in_use
+            && in_use.is_some_and(|flow| flow.packets > 0);
+        let what = if before.has_declared && !now.has_declared {
+            "G4: the declared flow is deleted"
+        } else if before.has_miss && !now.has_miss {
+            "G3: the table-miss flow is deleted"
+        } else if answers_copy && displaces {
+            "G3: a flow in use is replaced by a standby's choice"
+        } else if is_faultless && answers_copy {
+            "G2: a standby's choice arrives"
+        } else if is_faultless
+            && (now.count < before.count || (is_addition && origin.is_none() && before.has_miss))
+        {
+            "G2: a guest's flow is deleted, or its configuration is sent again"
+        } else {
+            return;
+        };
+        self.violate_if_exact(format!(
+            "{what} at switch {}, by a flow-mod with the cookie {:#x}",
+            switch + 1,
+            change.cookie
+        ));
+    }
+
+    /// Judges a run without faults: one guest has answered each packet-in, and its flow is at the switch.
+    pub(super) fn judge_guests(&mut self, switch: usize) {
+        let Switch { inner, guests, ledger, .. } = &self.switches[switch];
+        let unused = inner.flows().iter().filter(|flow| flow.priority != IN_USE);
+        let origins: BTreeSet<_> = unused.filter_map(|flow| guest::origin(flow.cookie)).collect();
+        let wrong = (0..ledger.raised()).find_map(|number| {
+            match guests.given.get(&number).map_or(&[][..], Vec::as_slice) {
+                [node]
+                    if !number.is_multiple_of(FLOW_EVERY) || origins.contains(&(*node, number)) =>
+                {
+                    None
+                }
+                [node] => {
+                    Some(format!("the flow of node {node} for packet-in {number} is missing"))
+                }
+                nodes => Some(format!("packet-in {number} was given to the guests of {nodes:?}")),
+            }
+        });
+        if let Some(what) = wrong {
+            self.violate_if_exact(format!("G1: switch {}: {what}", switch + 1));
+        }
+    }
+}
