@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use migration::ownership::Protocol;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs;
@@ -138,6 +139,9 @@ const CONFINED: [(&str, &str, &str); 4] = [
 /// What looks into tables, and breaks them, to see that a check notices.
 const CHECKERS: [&str; 2] = ["testbed/worlds/src/model", "testbed/worlds/tests/model.rs"];
 
+/// What may name the `Seat` in its folder.
+const ROUTERS: [&str; 5] = ["mod.rs", "route", "declared.rs", "flows.rs", "metering.rs"];
+
 const MAX_LINES: usize = 800;
 /// `mn --custom` takes the Mininet plugin as one file.
 const MAX_PLUGIN_LINES: usize = 1_000;
@@ -248,6 +252,44 @@ fn what_is_confined_stays_where_it_is() {
     }
 }
 
+/// What a protocol does stands in its table. Only the command line may tell protocols apart by name, for its advice.
+#[test]
+fn nothing_branches_on_the_name_of_a_protocol() {
+    let within = |path: &Path, homes: &[&str]| {
+        homes.iter().any(|home| path.to_string_lossy().starts_with(home))
+    };
+    let mut files = 0;
+    for (path, text) in sources() {
+        let is_test = path.iter().any(|part| part == "tests" || part == "tests.rs");
+        let is_node = within(&path, &["migration/src", "controller/node", "controller/server"]);
+        if is_node && !is_test && !within(&path, &["migration/src/protocol"]) {
+            let runs_tables = within(&path, &["migration/src/engine", "migration/src/seat"]);
+            assert_eq!(
+                protocol_branches(&text, runs_tables),
+                [0; 0],
+                "lines of {}",
+                path.display()
+            );
+            files += usize::from(runs_tables);
+        }
+    }
+    assert!(files > 20, "the engine and the seat were looked at: {files} files");
+}
+
+/// A child module sees the private fields of its parent, so the compiler would let a part reach the others through the seat.
+#[test]
+fn no_part_of_the_seat_names_the_seat() {
+    let mut files = 0;
+    for (path, text) in sources() {
+        let Ok(within) = path.strip_prefix("migration/src/seat") else { continue };
+        if !ROUTERS.iter().any(|router| within.starts_with(router)) {
+            assert_eq!(named(&text, &["Seat<"]), [""; 0], "{}", path.display());
+            files += 1;
+        }
+    }
+    assert!(files > 10, "the parts were looked at: {files} files");
+}
+
 #[test]
 fn files_are_short() {
     for (path, text) in sources() {
@@ -350,7 +392,27 @@ fn each_rule_finds_a_planted_error() {
         circle(&[module("api", "log"), module("log", "api"), module("cli", "api")].into())
             .is_some()
     );
+    let text = "if p != Protocol::Direct {}\nProtocol::Naive => 1,\ncheck(Protocol::Erc, |x| x);\n\
+        terms.protocol.is_exact()\nterms.protocol.table()\nimpl Protocol {\nself == Self::ErcPrecopy";
+    assert_eq!(protocol_branches(text, true), [1, 2, 4, 7]);
+    assert_eq!(protocol_branches(text, false), [1, 2, 7]);
     assert_eq!(code("a // b\n//! c\nd").collect::<Vec<_>>(), [(1, "a "), (2, ""), (3, "d")]);
+}
+
+/// Returns the lines that compare or match a protocol by name. Code that `runs_tables` may ask a protocol only for its table,
+/// because any other method could hide such a comparison.
+fn protocol_branches(text: &str, runs_tables: bool) -> Vec<usize> {
+    let types =
+        if text.contains("impl Protocol {") { &["Protocol", "Self"][..] } else { &["Protocol"] };
+    let names = |of| Protocol::ALL.map(|protocol| format!("{of}::{protocol:?}"));
+    let names: Vec<String> = types.iter().flat_map(names).collect();
+    let branches = |line: &str| {
+        let compares =
+            ["==", "!=", "=>", " | ", "matches!", "if let"].iter().any(|sign| line.contains(sign));
+        let asks = line.split("protocol.").skip(1).any(|rest| !rest.starts_with("table()"));
+        (compares && names.iter().any(|name| line.contains(name))) || (runs_tables && asks)
+    };
+    code(shipped(text)).filter(|(_, line)| branches(line)).map(|(number, _)| number).collect()
 }
 
 /// Returns a file without its inline tests.

@@ -265,3 +265,31 @@ fn a_target_that_the_switch_tells_of_is_marked_by_its_role_alone() {
         assert!(handle(&mut engine.clone(), OPEN).contains(&MARK), "{protocol}");
     }
 }
+
+#[test]
+fn with_pre_copy_a_demotion_is_the_cut_once_the_source_has_chosen_and_forbids_a_choice_before() {
+    let ready = from(T, PeerMessage::Ready { score: 0 });
+    let mut source = source_of(Protocol::ErcPrecopy, &[OPEN, ready.clone()]);
+    assert_eq!(chart(&mut source, &[ROLE_STATUS]), [gate(Order::Shadow), DRAIN]);
+    let mut source = source_of(Protocol::ErcPrecopy, &[OPEN, ROLE_STATUS]);
+    assert_eq!(chart(&mut source, &[ready]), []);
+}
+
+#[test]
+fn with_pre_copy_a_reminder_before_the_cut_gets_the_state_again() {
+    let ready = from(T, PeerMessage::Ready { score: 0 });
+    let mut source = source_of(Protocol::ErcPrecopy, &[OPEN, ready.clone()]);
+    assert_eq!(chart(&mut source, &[ready]), [tell(T, PeerMessage::LocalState)]);
+}
+
+#[test]
+fn the_tables_say_which_protocol_copies_early_and_which_needs_role_status() {
+    for protocol in Protocol::ALL {
+        assert_eq!(protocol.copies_early(), protocol == Protocol::ErcPrecopy, "{protocol}");
+        assert_eq!(
+            protocol.table().needs_role_status(),
+            protocol == Protocol::Direct,
+            "{protocol}"
+        );
+    }
+}
