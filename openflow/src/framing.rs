@@ -1,8 +1,9 @@
 //! Cuts a stream of bytes into messages.
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 
 use crate::frame::HEADER;
+use crate::overlong::{OVERFLOW, is_overlong};
 use crate::wire::{DecodeError, Structure};
 use crate::{Frame, Message, MessageType, Refusal, Xid};
 
@@ -17,8 +18,33 @@ pub fn take_frames(buffer: &mut BytesMut) -> Frames {
 /// Takes the bytes of all whole messages off the front of `buffer`, as [`take_frames`] does; all that is there if
 /// the framing is lost.
 pub fn take_whole(buffer: &mut BytesMut) -> Bytes {
+    take_while(buffer, |_| true)
+}
+
+/// As [`take_whole`], for what a switch sends: Open vSwitch also sends packet-ins of more than 65,535 bytes, whose header has a wrong
+/// length. Takes the messages before the first of these, and drops that one once all of it is there.
+///
+/// Returns the messages, and whether it has dropped one; more messages may then be in `buffer`.
+pub fn take_from_switch(buffer: &mut BytesMut) -> (Bytes, bool) {
+    let whole = take_while(buffer, |rest| is_overlong(rest) == Some(false));
+    let length = match buffer[..] {
+        [_, _, high, low, ..] => usize::from(u16::from_be_bytes([high, low])) + OVERFLOW,
+        _ => return (whole, false),
+    };
+    let drops = buffer.len() >= length && is_overlong(buffer) == Some(true);
+    if drops {
+        buffer.advance(length);
+    }
+    (whole, drops)
+}
+
+/// Takes whole messages for as long as `accepts` the bytes from their start on.
+fn take_while(buffer: &mut BytesMut, accepts: impl Fn(&[u8]) -> bool) -> Bytes {
     let mut whole = 0;
     let all = loop {
+        if !accepts(&buffer[whole..]) {
+            break whole;
+        }
         match first_length(&buffer[whole..]) {
             Ok(Some(length)) => whole += length,
             Ok(None) => break whole,

@@ -2,7 +2,7 @@
 //! machines.
 //!
 //! ```text
-//! socket bytes -> framing::take_frames -> channel::Channel::handle
+//! socket bytes -> framing::take_from_switch -> channel::Channel::handle
 //!                                                 |
 //! socket bytes <- Frame::encode <--- Send --------+----> Up, Deliver, Close
 //! ```
@@ -54,6 +54,7 @@ mod multipart;
 pub mod nicira;
 pub mod ofctl;
 mod optical;
+mod overlong;
 mod oxm;
 mod oxs;
 mod packet_in;

@@ -39,6 +39,18 @@ impl PacketIn {
     pub fn in_port(&self) -> Option<PortNo> {
         self.fields.in_port()
     }
+
+    /// Returns whether `data` is all of the packet.
+    #[inline]
+    pub fn is_whole(&self) -> bool {
+        self.data.len() >= usize::from(self.total_len)
+    }
+
+    /// Returns whether the end of the packet is lost: it is neither in `data`, nor in a buffer of the switch.
+    #[inline]
+    pub fn is_truncated(&self) -> bool {
+        self.buffer_id == BufferId::NO_BUFFER && !self.is_whole()
+    }
 }
 
 impl PacketIn {

@@ -475,8 +475,7 @@ impl Forwarding {
         if header.src.is_multicast() {
             return Err(DropReason::Malformed);
         }
-        let is_whole = packet.data.len() >= usize::from(packet.total_len);
-        if packet.buffer_id == BufferId::NO_BUFFER && !is_whole {
+        if packet.is_truncated() {
             return Err(DropReason::Truncated);
         }
         if !self.is_settled(up_since) {

@@ -19,7 +19,9 @@ impl Forwarding {
         arp: Option<ArpMessage>,
         out: &mut dyn Out,
     ) -> bool {
-        let Some(request) = arp.and_then(|arp| arp.request) else { return false };
+        // The request is sent on from its bytes, not from the switch's buffer.
+        let request = arp.and_then(|arp| arp.request).filter(|_| packet.is_whole());
+        let Some(request) = request else { return false };
         // A rule at another switch may deny the request as a broadcast.
         let may_pass =
             header.dst.is_multicast() && self.is_edge(in_port) && !cx.setup.policy.has_rules();

@@ -105,6 +105,17 @@ fn a_frame_to_a_host_at_another_switch_goes_there_and_one_to_an_unknown_host_eve
 }
 
 #[test]
+fn a_request_whose_end_is_in_a_buffer_is_flooded_from_there() {
+    let mut bench = bench();
+    bench.ask(2, 2, ip(9));
+    let mut packet = packet_in(1, request(host(1), ip(1), ip(2)).into());
+    (packet.buffer_id, packet.total_len) = (BufferId(7), 1_500);
+    let commands = bench.receive(&packet);
+    let [flood] = packet_outs(&commands)[..] else { panic!("{commands:?}") };
+    assert_eq!((flood.buffer_id, output_ports(&flood.actions)), (BufferId(7), vec![2, 3, 4]));
+}
+
+#[test]
 fn a_request_for_a_known_address_goes_to_its_host_and_others_reach_everybody() {
     let mut bench = bench();
     bench.ask(2, 2, ip(9));

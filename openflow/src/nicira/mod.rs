@@ -38,6 +38,7 @@ pub use hash::{Bundle, Multipath};
 pub use ipfix::IpfixStats;
 pub use learn::{Learn, LearnFlags, LearnLimit, LearnSource, LearnSpec, LearnTarget};
 pub use message::{FlowFormat, NiciraMessage, NiciraRole, PacketInFormat};
+pub(crate) use message::{PACKET_IN, PACKET_IN2};
 pub use packet_in::{PacketIn2, PacketIn2Property};
 pub use port::ShortPort;
 pub use register::{OutputReg, RegLoad, RegMove};

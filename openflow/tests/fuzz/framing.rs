@@ -1,5 +1,5 @@
 use bytes::{Bytes, BytesMut};
-use openflow::framing::{next_frame, take_frames};
+use openflow::framing::{next_frame, take_frames, take_from_switch};
 use openflow::{Frame, Refusal};
 
 /// A stream gives the same messages in pieces of any sizes as in one, and loses no byte.
@@ -23,6 +23,13 @@ pub(crate) fn framing(input: &[u8]) {
     assert_eq!(frames.next(), None);
     compare(&whole, &cut(pieces(sizes, stream)));
     compare(&whole, &cut(stream.chunks(1)));
+    // Inputs are too short for an overlong packet-in, so the stream is repeated.
+    let long = stream.repeat(70_000_usize.checked_div(stream.len()).unwrap_or(0) + 1);
+    let mut left = BytesMut::from(&long[..]);
+    let (taken, has_dropped) = take_from_switch(&mut left);
+    assert!(long.starts_with(&taken) && long.ends_with(&left));
+    let dropped = long.len() - taken.len() - left.len();
+    assert!(if has_dropped { dropped > usize::from(u16::MAX) } else { dropped == 0 }, "{dropped}");
 }
 
 /// What became of a stream.

@@ -44,6 +44,25 @@ async fn garbage_ends_its_own_session_and_no_other() {
     lab.cluster.healthy().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_packet_in_beyond_16_bits_is_dropped_and_the_session_goes_on() {
+    let cluster = start_cluster(long_leases()).await;
+    // As Open vSwitch sends it: 42 + 65,500 bytes, and the length 6.
+    let mut overlong = vec![4, 10, 0, 6, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xdc];
+    overlong.extend([0; 10].into_iter().chain([0, 1, 0, 12, 0x80, 0, 0, 4, 0, 0, 0, 1]));
+    overlong.resize(42 + 65_500, 0);
+    let hello = encoded(Message::Hello(Hello::offering(&[Version::V1_3]).unwrap()));
+    let echo = encoded(Message::EchoRequest("after".into()));
+    let mut stream = TcpStream::connect(cluster.openflow(1)).await.unwrap();
+    stream.write_all(&[hello, overlong.repeat(2), echo].concat()).await.unwrap();
+    let (reply, mut received) = (encoded(Message::EchoReply("after".into())), Vec::new());
+    while !received.ends_with(&reply) {
+        let read = timeout(LONG, stream.read_buf(&mut received)).await.unwrap().unwrap();
+        assert!(read > 0, "the node closed the session after {received:02x?}");
+    }
+    until_metric(&cluster, 1, "baton_packet_ins_too_long_total", 2).await;
+}
+
 /// Sends bytes, half-closes, and waits for the node to close: it must, and must not wait for ever.
 async fn send_and_close(node: SocketAddr, bytes: &[u8]) {
     let mut stream = TcpStream::connect(node).await.unwrap();

@@ -145,6 +145,11 @@ impl Metrics {
         self.0.switches.floods_refused.inc_by(n);
     }
 
+    /// Counts packets that did not fit into their packet-in.
+    pub(crate) fn packet_ins_too_long(&self, n: u64) {
+        self.0.switches.too_long.inc_by(n);
+    }
+
     /// Counts rejected discovery frames that look like Baton's.
     pub fn discovery_refused(&self, reason: DropReason, n: u64) {
         let reason = Reason { reason: reason.name() };
@@ -454,6 +459,7 @@ struct Switches {
     replayed: Counter,
     gaps: Family<Reason, Counter>,
     floods_refused: Counter,
+    too_long: Counter,
     discovery_refused: Family<Reason, Counter>,
     markers_forged: Family<Forger, Counter>,
     shed: Family<Reason, Counter>,
@@ -490,6 +496,8 @@ impl Switches {
         }
         let help = "Floods beyond a switch's budget";
         registry.register("floods_refused", help, metrics.floods_refused.clone());
+        let help = "Packets dropped because they did not fit into a packet-in";
+        registry.register("packet_ins_too_long", help, metrics.too_long.clone());
         let help = "Discovery frames that look like Baton's and were rejected";
         registry.register("discovery_refused", help, metrics.discovery_refused.clone());
         let help = "Packets that claimed to be hand-over markers and were not";

@@ -75,6 +75,7 @@ fn used() -> Metrics {
     assert_eq!(tally.flush(&metrics, arrived + 2 * took, false), Duration::ZERO, "already flushed");
     metrics.fenced("OFPT_FLOW_MOD");
     metrics.floods_refused(3);
+    metrics.packet_ins_too_long(2);
     metrics.markers_forged("host", 4);
     metrics.discovery_refused(DropReason::Forged, 2);
     metrics.packet_ins_shed("share", 6);

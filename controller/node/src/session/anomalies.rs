@@ -68,6 +68,7 @@ impl Anomalies {
             tracing::warn!(target: log_target::SUSPICIONS, %dpid, floods, "dropped floods above the rate limit");
             metrics.floods_refused(floods);
         }
+        metrics.packet_ins_too_long(added(DropReason::Truncated));
         for reason in DropReason::FALSE_DISCOVERY {
             let frames = added(reason);
             if frames > 0 {

@@ -299,11 +299,11 @@ impl Waiting {
 }
 
 /// Returns a packet-in with its port and metadata, if applications see it. They see neither discovery frames, nor copies of
-/// what the switch has forwarded.
+/// what the switch has forwarded, nor truncated packets, which forwarding drops and counts.
 fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
     let is_batons =
         network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
-    let in_port = packet.in_port().filter(|_| !is_batons)?;
+    let in_port = packet.in_port().filter(|_| !is_batons && !packet.is_truncated())?;
     Some((packet, in_port, packet.fields.get(key::METADATA).unwrap_or(0)))
 }
 
@@ -312,5 +312,30 @@ fn port_of(entry: &PortEntry) -> Port {
         number: entry.port.port_no,
         name: entry.port.name.to_string(),
         is_up: entry.up_since.is_some(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openflow::{BufferId, Match, PacketInReason, TableId};
+
+    #[test]
+    fn applications_get_no_packet_whose_end_is_lost() {
+        let is_given = |total_len, buffer_id| {
+            let packet = PacketIn {
+                buffer_id,
+                total_len,
+                reason: PacketInReason::APPLY_ACTION,
+                table_id: TableId(0),
+                cookie: 0,
+                fields: Match::any().with(key::IN_PORT, PortNo(1)),
+                data: vec![0; 128].into(),
+            };
+            for_apps(&packet).is_some()
+        };
+        assert!(is_given(128, BufferId::NO_BUFFER));
+        assert!(is_given(1_500, BufferId(7)), "the switch forwards it from its buffer");
+        assert!(!is_given(129, BufferId::NO_BUFFER));
     }
 }

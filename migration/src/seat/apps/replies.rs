@@ -142,8 +142,7 @@ fn effect(
         }
         Command::Send { actions, data: None } => {
             let packet = packet.ok_or("this event has no packet to forward")?;
-            let is_whole = packet.data.len() >= usize::from(packet.total_len);
-            let (buffer_id, data) = if is_whole {
+            let (buffer_id, data) = if packet.is_whole() {
                 (BufferId::NO_BUFFER, packet.data.clone())
             } else {
                 (packet.buffer_id, Default::default())

@@ -16,10 +16,20 @@ use std::time::{Duration, Instant};
 impl Session {
     /// Handles or queues all whole messages of `inbox`.
     pub(super) fn read(&mut self, inbox: &mut BytesMut) -> Result<(), End> {
-        if !self.sorts() {
-            return self.read_frames(framing::take_frames(inbox));
+        loop {
+            let (whole, has_dropped) = framing::take_from_switch(inbox);
+            self.read_whole(whole)?;
+            if !has_dropped {
+                return Ok(());
+            }
+            self.io.node.metrics.packet_ins_too_long(1);
         }
-        let all = framing::take_whole(inbox);
+    }
+
+    fn read_whole(&mut self, all: Bytes) -> Result<(), End> {
+        if !self.sorts() {
+            return self.read_frames(Frames::of(all));
+        }
         self.sort(&all)?;
         self.process_queue()?;
         self.queue.record_read(all.len(), all.len() >= FAIR_SHARE, self.now());
