@@ -6,7 +6,7 @@ use crate::{
     Directory, ImportError, Keyring, Link, Loop, MacFlap, PortTable, Sighting, Station, Stats,
     Topology, Vlans,
 };
-use openflow::{Answer, Dpid, ErrorCode, Message, PacketIn, PortNo, PortStatus, Xid};
+use openflow::{Answer, Dpid, ErrorCode, FlowStats, Message, PacketIn, PortNo, PortStatus, Xid};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -179,7 +179,13 @@ pub trait App: Send {
         false
     }
 
-    /// The log, the hosts or the switch have changed: does what need not wait for a tick.
+    /// Gives the reconciler the pipeline that the switch should have, if it can run one. [`Self::advance`] follows.
+    fn plan(&mut self, _cx: &Context<'_>, _installed: &mut tables::Pipeline, _out: &mut dyn Out) {}
+
+    /// The switch has answered the reconciler, and has reported these flows.
+    fn observe(&mut self, _installed: &tables::Pipeline, _flows: &[FlowStats]) {}
+
+    /// The log, the hosts or the switch have changed, or a tick has passed: does what need not wait.
     fn advance(&mut self, _cx: &Context<'_>, _out: &mut dyn Out) {}
 
     /// Returns whether declared objects must wait, because the switch may not have the rules of this setup yet.

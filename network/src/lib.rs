@@ -25,7 +25,6 @@ pub use discovery::link::Link;
 pub use discovery::loops::{Loop, LoopCause};
 pub use discovery::ports::{PortEntry, PortTable};
 pub use discovery::topology::Topology;
-pub use forwarding::flows::miss;
 pub use forwarding::{Forwarding, trace};
 pub use hosts::directory::{
     Claim, Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS, Merged, Names, NoHost,
@@ -43,3 +42,4 @@ pub use policy::token_bucket::TokenBucket;
 pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans};
 pub use policy::{connection, reach, rules};
 pub use stats::{DropReason, Stats};
+pub use tables::miss;

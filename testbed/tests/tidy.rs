@@ -13,15 +13,16 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 23] = [
+const DEPENDENCIES: [(&str, &str); 24] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
     ("platform", "rustix tokio uzers"),
     ("vswitch", "openflow bytes"),
-    // The hashes are pure: the caller supplies their seeds.
-    ("network", "openflow bytes foldhash ipnet postcard serde siphasher thiserror"),
-    ("apps/interface", "openflow network bytes serde serde_json serde_path_to_error thiserror"),
+    // The hashes are pure: they have no seed, or the caller supplies it.
+    ("tables", "openflow bytes serde siphasher"),
+    ("network", "openflow tables bytes foldhash ipnet postcard serde siphasher thiserror"),
+    ("apps/interface", "openflow tables network bytes serde serde_json serde_path_to_error thiserror"),
     // Services use only the public interface.
     ("apps/addresses", "baton-app etherparse serde"),
     ("apps/chains", "baton-app serde"),
@@ -31,7 +32,7 @@ const DEPENDENCIES: [(&str, &str); 23] = [
     ("apps/examples", "baton-app controller"),
     ("balance", "openflow good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
-    ("migration", "openflow network balance baton-app bytes postcard serde sha2 thiserror"),
+    ("migration", "openflow tables network balance baton-app bytes postcard serde sha2 thiserror"),
     ("guest", "openflow network migration bytes siphasher thiserror"),
     ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
         tokio tokio-stream tonic tonic-prost tracing"),
@@ -41,12 +42,12 @@ const DEPENDENCIES: [(&str, &str); 23] = [
     ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
-    ("controller/node", "openflow network migration guest balance consensus platform baton-app baton-pki
+    ("controller/node", "openflow tables network migration guest balance consensus platform baton-app baton-pki
         baton-proto aws-lc-rs bytes getrandom procfs-core prometheus-client prost rustls serde
         serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
-    ("controller/server", "openflow network migration balance consensus baton-app baton-pki baton-proto
+    ("controller/server", "openflow tables network migration balance consensus baton-app baton-pki baton-proto
         baton-node axum base64 bytes form_urlencoded getrandom hyper-util postcard prost rustix
         rustls serde serde_json serde_norway strsim thiserror tokio-stream tokio tonic-health
         tonic-reflection tonic tracing tracing-appender"),
@@ -67,7 +68,7 @@ const DEPENDENCIES: [(&str, &str); 23] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 29] = [
+const PURE: [&str; 30] = [
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
@@ -78,6 +79,7 @@ const PURE: [&str; 29] = [
     "balance/src",
     "openflow/src",
     "vswitch/src",
+    "tables/src",
     "network/src",
     "migration/src",
     "testbed/worlds/src",
@@ -356,6 +358,7 @@ fn who_sets_controllers_sets_the_fail_mode() {
 fn every_library_file_says_what_it_is_for() {
     let homes = [
         "openflow/src",
+        "tables/src",
         "network/src",
         "migration/src",
         "guest/src",

@@ -27,7 +27,7 @@ struct Due<'a> {
 /// The port that checks come from. It lies above those that Linux gives to clients.
 pub(crate) const PORT: u16 = 61_999;
 /// What marks their replies.
-pub(crate) const METADATA: u64 = 0xba5e_0001 << 32;
+pub(crate) const METADATA: u64 = baton_app::service::layout::metadata::ADDRESSES;
 /// Checks without a reply after which a backend is down.
 const MAX_MISSED: u8 = 3;
 /// Backends that one tick checks; the next ones follow a tenth of a second later. Each may take three commands.

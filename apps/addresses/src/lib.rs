@@ -12,6 +12,7 @@ mod health;
 mod section;
 
 use baton_app::openflow::{Dpid, MacAddr};
+use baton_app::service::layout::{groups, priorities, registers, tables, zones};
 use baton_app::service::{JUDGE_AGAIN, Network, Plan, Service, digest};
 use baton_app::{Application, Outcome};
 use section::{Address, Section};
@@ -24,11 +25,10 @@ pub struct Addresses;
 
 /// The Ethernet address of all virtual addresses.
 const MAC: MacAddr = MacAddr([2, 0xba, 0x5e, 0, 0, 1]);
-const TABLE: u8 = 190;
-/// A bit of `reg12` marks the packets that this service has seen.
-const UNSEEN: &str = "reg12=0/1";
-const SEEN: &str = "load:1->NXM_NX_REG12[0]";
-const FIRST_GROUP: u32 = 0xa000_0000;
+const TABLE: u8 = tables::ADDRESSES;
+const UNSEEN: &str = registers::ADDRESSES.unseen;
+const SEEN: &str = registers::ADDRESSES.set;
+const FIRST_GROUP: u32 = groups::ADDRESSES.first;
 
 /// A backend that gets new connections.
 struct Target {
@@ -132,23 +132,21 @@ fn add_entry(plan: &mut Plan, dpid: Dpid, address: &Address) -> Outcome {
          set_field:{MAC}->arp_sha,set_field:{ip}->arp_spa,in_port"
     );
     let (port, mark) = (health::PORT, health::METADATA);
-    for flow in [
-        format!("priority=39004,arp,arp_op=1,arp_tpa={ip},actions={arp_reply}"),
-        format!(
-            "priority=39003,tcp,nw_dst={ip},tp_dst={port},actions=set_field:{mark:#x}->metadata,controller"
-        ),
-        format!("priority=39002,{UNSEEN},{},{track}", address.requests()),
-        format!("priority=39001,{UNSEEN},{protocol},tp_src={},{track}", address.backend_port()),
-        format!("priority=39000,dl_dst={MAC},actions=drop"),
-    ] {
-        plan.flow(dpid, &flow)?;
+    let flows = [
+        format!("arp,arp_op=1,arp_tpa={ip},actions={arp_reply}"),
+        format!("tcp,nw_dst={ip},tp_dst={port},actions=set_field:{mark:#x}->metadata,controller"),
+        format!("{UNSEEN},{},{track}", address.requests()),
+        format!("{UNSEEN},{protocol},tp_src={},{track}", address.backend_port()),
+        format!("dl_dst={MAC},actions=drop"),
+    ];
+    for (flow, priority) in flows.iter().rev().zip(priorities::ADDRESSES.first..) {
+        plan.flow(dpid, &format!("priority={priority},{flow}"))?;
     }
     Ok(())
 }
 
-/// The bridges of one Open vSwitch share a tracker. Access rules take the zones from 4,096 on.
-fn zone(dpid: Dpid) -> u64 {
-    1 + dpid.0 % 4_093
+fn zone(dpid: Dpid) -> u16 {
+    zones::ADDRESSES.pick(dpid.0)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ mod tags;
 
 use baton_app::Outcome;
 use baton_app::openflow::Dpid;
+use baton_app::service::layout::{priorities, registers, tables};
 use baton_app::service::{AS_OWN, JUDGE_AGAIN, Network, Place, Plan, PortVlans, Service, digest};
 use section::{Chain, Direction, Function, Section};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,13 +23,21 @@ use tags::Tags;
 pub struct Chains;
 
 /// The tables that find a frame's VLAN and its class, give it a tag if it has none, and send it by its tag.
-const VLAN: u8 = 191;
-const CLASS: u8 = 192;
-const PUSH: u8 = 193;
-const SEND: u8 = 194;
-/// A bit of `reg12` marks the frames that this service has seen.
-const UNSEEN: &str = "reg12=0/2";
-const SEEN: &str = "load:1->NXM_NX_REG12[1]";
+const VLAN: u8 = tables::CHAINS.first;
+const CLASS: u8 = VLAN + 1;
+const PUSH: u8 = VLAN + 2;
+const SEND: u8 = VLAN + 3;
+const UNSEEN: &str = registers::CHAINS.unseen;
+const SEEN: &str = registers::CHAINS.set;
+const VLAN_REGISTER: &str = registers::VLAN;
+const CLASSES: &str = registers::CLASSES;
+/// The priorities of table 0.
+const TO_CLASSIFY: u16 = priorities::CHAINS.first;
+const CLASSIFIED: u16 = TO_CLASSIFY + 1;
+const FORGED: u16 = priorities::IN_CHAINS.first;
+const IN_TRANSIT: u16 = FORGED + 1;
+const ISOLATED: u16 = FORGED + 2;
+const RETURNED: u16 = FORGED + 3;
 /// The key of the state that has the VLAN settings which the ports of middleboxes had before.
 const PORTS: &str = "ports";
 
@@ -118,7 +127,7 @@ fn add_steps(
                 next.map_or_else(|| leave(vlan, direction), |next| send(*next, direction));
             plan.flow(
                 function.dpid,
-                &format!("priority=39503,in_port={exit},dl_vlan={tag},actions={actions}"),
+                &format!("priority={RETURNED},in_port={exit},dl_vlan={tag},actions={actions}"),
             )?;
         }
         if tree.len() + 1 < network.switches.len() {
@@ -139,7 +148,7 @@ fn classes_of(chain: &Chain, priority: usize, steps: &[u16], vlan: u16) -> Vec<S
             format!("resubmit(,{PUSH}),{}", send(*tag, *direction))
         });
         format!(
-            "priority={},reg10={vlan}/0xfff,{frames},actions={actions}",
+            "priority={},{VLAN_REGISTER}={vlan}/0xfff,{frames},actions={actions}",
             3 * priority + 2 - *direction as usize
         )
     };
@@ -154,37 +163,37 @@ fn add_classifier(
 ) -> Outcome {
     let (generation, tagged) = (digest(&classes.join("\n")) as u32, tags::TAGGED);
     for (dpid, port) in ports {
-        plan.flow(*dpid, &format!("priority=39502,in_port={port},actions=drop"))?;
+        plan.flow(*dpid, &format!("priority={ISOLATED},in_port={port},actions=drop"))?;
     }
     for (&dpid, view) in &network.switches {
         let mut flows = view.vlan_table(VLAN);
         flows.extend(
-            classes.iter().map(|class| format!("table={CLASS},reg11={generation},{class}")),
+            classes.iter().map(|class| format!("table={CLASS},{CLASSES}={generation},{class}")),
         );
-        flows.push(format!("table={CLASS},reg11={generation},priority=1,actions=resubmit(,0)"));
+        flows.push(format!("table={CLASS},{CLASSES}={generation},priority=1,actions=resubmit(,0)"));
         flows.push(format!("table={PUSH},priority=1,vlan_tci=0/0x1000,actions=push_vlan:0x8100"));
         for link in network.links_of(dpid) {
             flows.push(format!(
-                "priority=39501,in_port={},{tagged},actions=resubmit(,{SEND})",
+                "priority={IN_TRANSIT},in_port={},{tagged},actions=resubmit(,{SEND})",
                 link.from.1
             ));
             flows.push(format!(
-                "priority=37001,{UNSEEN},in_port={},actions={SEEN},resubmit(,0)",
+                "priority={CLASSIFIED},{UNSEEN},in_port={},actions={SEEN},resubmit(,0)",
                 link.from.1
             ));
         }
         flows.push(format!(
-            "priority=37001,{UNSEEN},in_port=controller,actions={SEEN},resubmit(,0)"
+            "priority={CLASSIFIED},{UNSEEN},in_port=controller,actions={SEEN},resubmit(,0)"
         ));
         // A host must not choose its own tag.
-        flows.push(format!("priority=39500,{tagged},actions=drop"));
+        flows.push(format!("priority={FORGED},{tagged},actions=drop"));
         flows.iter().try_for_each(|flow| plan.flow(dpid, flow))?;
     }
     plan.then();
     let classify =
-        format!("{SEEN},set_field:{generation}->reg11,resubmit(,{VLAN}),resubmit(,{CLASS})");
+        format!("{SEEN},set_field:{generation}->{CLASSES},resubmit(,{VLAN}),resubmit(,{CLASS})");
     network.switches.keys().try_for_each(|&dpid| {
-        plan.flow(dpid, &format!("priority=37000,{UNSEEN},actions={classify}"))
+        plan.flow(dpid, &format!("priority={TO_CLASSIFY},{UNSEEN},actions={classify}"))
     })
 }
 

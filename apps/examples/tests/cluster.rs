@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use baton_app::openflow::{MacAddr, key};
+use baton_app::openflow::{FlowMod, MacAddr, Match, PortNo, key};
 use baton_lab::harness::cluster::Options;
 use baton_lab::harness::{LONG, LONG_LEASES, Lab, ensure, wait_until};
 
@@ -109,4 +109,25 @@ async fn an_application_forwards_as_baton_does_but_for_the_host_that_it_cuts_off
     send(4, 1);
     wait_until("the later frame's flow", LONG, async || ensure(has_flow(4), "none")).await.unwrap();
     assert!(!has_flow(3));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_flows_of_an_application_that_has_left_the_chain_are_foreign() {
+    let lab = start_troubled().await;
+    let switch = &lab.switches[0];
+    for (port, app) in [(1, "troubled"), (2, "gone")] {
+        let from = Match::any().with(key::IN_PORT, PortNo(port));
+        let cookie = tables::cookie::of_app(app);
+        switch.change_flows(&FlowMod::add().with_priority(5).with_match(from).with_cookie(cookie));
+    }
+    let diff = lab.cluster.call(&["flow", "diff", "s1"]).await.unwrap();
+    assert_eq!(diff["foreign"].as_array().unwrap().len(), 1, "{diff}");
+    let removed = lab.cluster.call(&["flow", "remove", "s1", "--all"]).await.unwrap();
+    assert_eq!(removed["names"].to_string(), r#"["priority=5,in_port=2"]"#);
+    let dump = lab.cluster.call(&["switch", "dump", "s1"]).await.unwrap();
+    let mut rows = dump["rows"].as_array().unwrap().iter();
+    let kept = rows.find(|row| row["name"] == "priority=5,in_port=1").unwrap();
+    assert_eq!([&kept["whose"], &kept["application"]], ["application", "troubled"]);
+    let refusal = lab.cluster.call(&["flow", "remove", "s1", "in_port=1,priority=5"]).await;
+    assert!(refusal.unwrap_err().to_string().contains("belongs to the application troubled"));
 }

@@ -21,9 +21,9 @@ pub const MAX_SECTION: usize = 1 << 20;
 /// Bytes of the cluster's state of all applications.
 pub const MAX_CLUSTER_STATE: usize = 4 << 20;
 /// The highest priority of a flow. Access rules lie above it.
-pub const MAX_PRIORITY: u16 = 39_999;
+pub const MAX_PRIORITY: u16 = tables::layout::priorities::RULES.first - 1;
 /// The highest table of a flow. Baton's pipeline lies above it.
-pub const MAX_TABLE: u8 = 199;
+pub const MAX_TABLE: u8 = tables::layout::tables::MULTICAST.last;
 
 /// A limit that an event would exceed.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! Holds frames in the state of their switch, so they follow it to another node, and asks the new port for its host.
 
-use crate::{Mover, PASS_ON, Phase, id_in, key_of};
+use crate::{Mover, Phase, SEEN, id_in, key_of};
 use baton_app::service::{AS_OWN, arp_probe};
 use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ struct Queue {
 }
 
 /// What marks a frame to hold. The low half has its host's number.
-pub(crate) const METADATA: u64 = 0xba5e_0002 << 32;
+pub(crate) const METADATA: u64 = baton_app::service::layout::metadata::MOVES.first;
 /// How the keys begin that count a switch's dropped frames.
 pub(crate) const DROPPED: &str = "dropped/";
 /// Bytes that one switch holds: 8,000 full frames.
@@ -112,7 +112,10 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
                 held.bytes -= size_of::<u16>() + frame.len() + KEY_BYTES;
                 let senders = senders.get_or_insert_with(|| movers(switch));
                 switch.send(
-                    &format!("{},{PASS_ON}", entry((switch.dpid.0, port.into()), &frame, senders)),
+                    &format!(
+                        "{},{SEEN},resubmit(,0)",
+                        entry((switch.dpid.0, port.into()), &frame, senders)
+                    ),
                     frame,
                 )?;
             }

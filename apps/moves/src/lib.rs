@@ -12,6 +12,7 @@ mod hold;
 mod start;
 
 use baton_app::openflow::{Dpid, MacAddr, PortNo};
+use baton_app::service::layout::{priorities, registers};
 use baton_app::service::{GATEWAY_MAC, Network, Place, Plan, Service, digest};
 use baton_app::{Application, Outcome};
 use serde::{Deserialize, Serialize};
@@ -68,9 +69,12 @@ const SETTLE_MS: u64 = 200;
 const RELEASE_MS: u64 = 5_000;
 /// Time for which new frames still queue behind the released ones, and so keep their order.
 const DRAIN_MS: u64 = 1_000;
-/// A bit of `reg12` marks the frames that are not to be held.
-const UNSEEN: &str = "reg12=0/4";
-const PASS_ON: &str = "load:1->NXM_NX_REG12[2],resubmit(,0)";
+/// The service holds only frames that it has not seen.
+const UNSEEN: &str = registers::MOVES.unseen;
+const SEEN: &str = registers::MOVES.set;
+/// The priorities of table 0.
+const HELD: u16 = priorities::MOVES.first;
+const IN_TRANSIT: u16 = HELD + 1;
 
 impl Service for Moves {
     fn plan(&self, network: &Network, plan: &mut Plan) -> Outcome {
@@ -212,7 +216,10 @@ fn add_flows(movers: &Movers, network: &Network, plan: &mut Plan) -> Outcome {
     for link in &network.links {
         plan.flow(
             link.from.0,
-            &format!("priority=38001,{UNSEEN},in_port={},actions={PASS_ON}", link.from.1),
+            &format!(
+                "priority={IN_TRANSIT},{UNSEEN},in_port={},actions={SEEN},resubmit(,0)",
+                link.from.1
+            ),
         )?;
     }
     for (id, mover) in queued {
@@ -224,7 +231,7 @@ fn add_flows(movers: &Movers, network: &Network, plan: &mut Plan) -> Outcome {
         let mark = hold::METADATA | u64::from(*id);
         for frames in routed.chain([format!("dl_dst={}", MacAddr(mover.mac))]) {
             let flow = format!(
-                "priority=38000,{UNSEEN},{frames},actions=set_field:{mark:#x}->metadata,controller"
+                "priority={HELD},{UNSEEN},{frames},actions=set_field:{mark:#x}->metadata,controller"
             );
             network.switches.keys().try_for_each(|&dpid| plan.flow(dpid, &flow))?;
         }

@@ -16,6 +16,7 @@ pub(crate) const COUNT: u8 = 40;
 const PREFIX: u64 = 0x07 << COUNT;
 /// The match of all such addresses.
 pub(crate) const MARKED: &str = "dl_dst=07:00:00:00:00:00/ff:00:00:00:00:00";
+const PORT: &str = baton_app::service::layout::registers::NEXT_HOP;
 const KEY: &str = "bits";
 
 impl Bits {
@@ -60,7 +61,7 @@ impl Bits {
             }
             // One flow of a next hop matches, however many of its bits are set. Port 0 stands for this switch.
             let mut add = |port, bit: u8, actions: &str| {
-                let packets = format!("reg9={port},ip,dl_dst={0}/{0}", mac(1 << bit));
+                let packets = format!("{PORT}={port},ip,dl_dst={0}/{0}", mac(1 << bit));
                 plan.flow(
                     dpid,
                     &format!("table={NEXT_HOP},priority={},{packets},actions={actions}", bit + 1),
@@ -80,7 +81,7 @@ impl Bits {
                 .keys()
                 .map(|port| port.0)
                 .chain([0])
-                .map(|port| format!("set_field:{port}->reg9,resubmit(,{NEXT_HOP})"));
+                .map(|port| format!("set_field:{port}->{PORT},resubmit(,{NEXT_HOP})"));
             plan.flow(
                 dpid,
                 &format!(

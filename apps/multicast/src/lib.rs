@@ -12,6 +12,7 @@ mod section;
 
 use baton_app::Outcome;
 use baton_app::openflow::{Dpid, PortNo};
+use baton_app::service::layout::{priorities, registers, tables};
 use baton_app::service::{Network, Plan, Service, Tree};
 use bits::Bits;
 use section::Group;
@@ -22,15 +23,21 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Multicast;
 
 /// The tables that find a packet's VLAN and its group, copy it by its bits, and deliver it.
-const VLAN: u8 = 195;
-const GROUP: u8 = 196;
-const COPY: u8 = 197;
-const NEXT_HOP: u8 = 198;
-const MEMBERS: u8 = 199;
-/// A bit of `reg12` marks the packets that this service has seen.
-const UNSEEN: &str = "reg12=0/8";
-const SEEN: &str = "load:1->NXM_NX_REG12[3]";
-/// What `reg10` has in place of a VLAN, for a packet from another switch.
+const VLAN: u8 = tables::MULTICAST.first;
+const GROUP: u8 = VLAN + 1;
+const COPY: u8 = VLAN + 2;
+const NEXT_HOP: u8 = VLAN + 3;
+const MEMBERS: u8 = VLAN + 4;
+const UNSEEN: &str = registers::MULTICAST.unseen;
+const SEEN: &str = registers::MULTICAST.set;
+const SOURCE: &str = registers::VLAN;
+/// The priorities of table 0.
+const OF_HOSTS: u16 = priorities::MULTICAST.first;
+const OF_CABLES: u16 = OF_HOSTS + 1;
+const REPORTS: u16 = OF_HOSTS + 2;
+const FORGED: u16 = OF_HOSTS + 3;
+const IN_TRANSIT: u16 = OF_HOSTS + 4;
+/// What [`SOURCE`] has in place of a VLAN, for a packet from another switch.
 const FROM_CABLE: u16 = 0x1000;
 
 impl Service for Multicast {
@@ -105,16 +112,16 @@ fn add_group(
     plan.flow(
         dpid,
         &format!(
-            "{packets},priority=2,reg10={FROM_CABLE},{},actions={from_cables}",
+            "{packets},priority=2,{SOURCE}={FROM_CABLE},{},actions={from_cables}",
             group.on_cables()
         ),
     )?;
     if vlan == 0 {
-        return plan.flow(dpid, &format!("{packets},priority=2,reg10=0,actions={from_hosts}"));
+        return plan.flow(dpid, &format!("{packets},priority=2,{SOURCE}=0,actions={from_hosts}"));
     }
     let set = format!("load:{vlan}->NXM_OF_VLAN_TCI[0..11]");
-    plan.flow(dpid, &format!("{packets},priority=3,reg10={vlan},vlan_tci=0/0x1000,actions=push_vlan:0x8100,{set},{from_hosts}"))?;
-    plan.flow(dpid, &format!("{packets},priority=2,reg10={vlan},actions={set},{from_hosts}"))
+    plan.flow(dpid, &format!("{packets},priority=3,{SOURCE}={vlan},vlan_tci=0/0x1000,actions=push_vlan:0x8100,{set},{from_hosts}"))?;
+    plan.flow(dpid, &format!("{packets},priority=2,{SOURCE}={vlan},actions={set},{from_hosts}"))
 }
 
 /// Adds ordinary entries for a group: each switch sends its packets to the branches of one tree that have members.
@@ -151,14 +158,15 @@ fn add_entry(network: &Network, plan: &mut Plan) -> Outcome {
         flows.push(format!("table={GROUP},priority=1,actions=resubmit(,0)"));
         for port in network.links_of(dpid).map(|link| link.from.1) {
             flows.push(format!(
-                "priority=36004,in_port={port},{marked},{multicast},actions=resubmit(,{COPY})"
+                "priority={IN_TRANSIT},in_port={port},{marked},{multicast},actions=resubmit(,{COPY})"
             ));
-            flows.push(format!("priority=36001,in_port={port},{UNSEEN},{multicast},actions={SEEN},set_field:{FROM_CABLE}->reg10,resubmit(,{GROUP})"));
+            flows.push(format!("priority={OF_CABLES},in_port={port},{UNSEEN},{multicast},actions={SEEN},set_field:{FROM_CABLE}->{SOURCE},resubmit(,{GROUP})"));
         }
         // A host must not choose its own bits. Its IGMP reports are for Baton.
-        flows.push(format!("priority=36003,{marked},{multicast},actions=drop"));
-        flows.push(format!("priority=36002,{UNSEEN},ip,nw_proto=2,actions={SEEN},resubmit(,0)"));
-        flows.push(format!("priority=36000,{UNSEEN},{multicast},actions={SEEN},set_field:0->reg10,resubmit(,{VLAN}),resubmit(,{GROUP})"));
+        flows.push(format!("priority={FORGED},{marked},{multicast},actions=drop"));
+        flows
+            .push(format!("priority={REPORTS},{UNSEEN},ip,nw_proto=2,actions={SEEN},resubmit(,0)"));
+        flows.push(format!("priority={OF_HOSTS},{UNSEEN},{multicast},actions={SEEN},set_field:0->{SOURCE},resubmit(,{VLAN}),resubmit(,{GROUP})"));
         flows.iter().try_for_each(|flow| plan.flow(dpid, flow))?;
     }
     Ok(())

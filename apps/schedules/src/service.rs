@@ -2,6 +2,7 @@
 
 use crate::{Job, Mode, Problem, Schedule, Timetable};
 use baton_app::openflow::{Dpid, PortNo};
+use baton_app::service::layout::priorities::SCHEDULES;
 use baton_app::service::{Network, Plan, Service, digest};
 use baton_app::{Host, Outcome};
 use serde::{Deserialize, Serialize};
@@ -193,7 +194,7 @@ fn flow(
         ),
     };
     format!(
-        "priority=35000,in_port={},dl_dst={},{tag},{packets},actions={push}output:{uplink}",
+        "priority={SCHEDULES},in_port={},dl_dst={},{tag},{packets},actions={push}output:{uplink}",
         sender.at.1, receiver.mac
     )
 }

@@ -70,7 +70,7 @@ async fn diff(mut client: Client, common: &Common, switch: Switch) -> Result<(),
     let declared = list(&mut client, common, kind, Some(dpid.clone()), View::default(), true);
     let mut missing: Vec<_> = declared.await?.into_iter().flat_map(|it| it.objects).collect();
     missing.retain(|flow| !matches!(flow.state.as_str(), "installed" | "rewritten"));
-    let foreign = foreign(&mut client, common, switch).await?;
+    let (foreign, _) = flows(&mut client, common, switch).await?;
     let difference = Difference { dpid, missing, foreign };
     out::show(common.output, &difference, describe)
 }
@@ -100,19 +100,18 @@ fn describe(difference: &Difference) -> String {
     text
 }
 
-/// Returns the flows of other programs that a switch has.
-async fn foreign(
+/// Returns the flows of other programs that a switch has, and its other flows.
+async fn flows(
     client: &mut Client,
     common: &Common,
     switch: Switch,
-) -> Result<Vec<Counted>, Failure> {
+) -> Result<(Vec<Counted>, Vec<Counted>), Failure> {
     let asked = DumpSwitchRequest { dpid: switch.dpid.to_string(), what: "flows".to_owned() };
     let failed =
         |status| Failure::from_status(format!("switch {switch} could not be queried"), &status);
-    let mut flows =
+    let flows =
         client.dump_switch(table_request(common, asked)).await.map_err(failed)?.into_inner().rows;
-    flows.retain(|flow| flow.whose == "foreign");
-    Ok(flows)
+    Ok(flows.into_iter().partition(|flow| flow.whose == "foreign"))
 }
 
 /// Returns the flows of other programs that the arguments name.
@@ -121,7 +120,7 @@ async fn chosen(
     common: &Common,
     args: &ForeignFlows,
 ) -> Result<Vec<Counted>, Failure> {
-    let foreign = foreign(client, common, args.dpid).await?;
+    let (foreign, others) = flows(client, common, args.dpid).await?;
     if args.all {
         return Ok(foreign);
     }
@@ -130,12 +129,15 @@ async fn chosen(
         let flow = by_name.get(name).or_else(|| by_name.get(&canonical(name)?));
         flow.copied().cloned().ok_or_else(|| {
             let what = format!("nothing has changed at switch {}", args.dpid);
-            Failure::new(
-                Exit::NotFound,
-                what,
-                format!("it has no flow {name:?} of another program"),
-            )
-            .hint(format!("next: baton flow diff {}", args.dpid.dpid))
+            let wanted = canonical(name).unwrap_or_else(|| name.clone());
+            let why = match others.iter().find(|flow| flow.name == wanted) {
+                Some(Counted { application, .. }) if !application.is_empty() => {
+                    format!("the flow {name:?} belongs to the application {application}")
+                }
+                _ => format!("it has no flow {name:?} of another program"),
+            };
+            Failure::new(Exit::NotFound, what, why)
+                .hint(format!("next: baton flow diff {}", args.dpid.dpid))
         })
     };
     args.names.iter().map(find).collect()

@@ -284,7 +284,8 @@ async fn dump(
         let row = |row: &Counted| {
             let counters = row.counters.iter().map(|(name, count)| format!("{name}={count}"));
             let whose = if row.whose.is_empty() { "-" } else { &row.whose };
-            [row.what.clone(), whose.to_owned(), counters.collect::<Vec<_>>().join(" ")]
+            let whose = format!("{whose} {}", row.application).trim_end().to_owned();
+            [row.what.clone(), whose, counters.collect::<Vec<_>>().join(" ")]
         };
         out::table(["WHAT", "WHOSE", "COUNTERS"], rows.iter().map(row))
     })

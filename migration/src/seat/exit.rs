@@ -1,24 +1,22 @@
 //! The way out to the switch, for all that may change it: fence, the table of Baton's flows, what a version can say.
 
 use super::bundle::Bundles;
-use super::miss_flow::{self, MissFlow};
 use super::requests::Requests;
 use super::{Io, Right, SeatEvent, fence};
 use crate::gate::Mode;
 use network::{AppEvent, Out};
 use openflow::{Answer, FlowMod, FlowModCommand, Message, PortNo, TableId, Version, Xid};
+use tables::Owner;
+use tables::layout::priorities;
 
 /// What all that is sent depends on.
 #[derive(Clone, Debug)]
 pub(super) struct Exit {
     pub(super) version: Version,
-    /// The flow that asks this node about packets, in the table that is configured for it.
-    pub(super) miss: FlowMod,
-    /// Whether a declared flow has its place, or the entry of the pipeline.
-    pub(super) yields_miss: bool,
+    /// The table that is configured for Baton's flows.
+    pub(super) table: TableId,
     /// Whether a guest decides about flows and their tables.
     pub(super) has_guest: bool,
-    pub(super) miss_flow: MissFlow,
     /// Messages that the fence has stopped.
     fenced: u64,
     pub(super) bundles: Bundles,
@@ -36,29 +34,14 @@ pub(super) struct Sending<'a, O> {
 impl Exit {
     /// Returns the exit to a switch that has just greeted.
     pub(super) fn new(version: Version, table: TableId, has_guest: bool) -> Self {
-        let miss = network::miss().with_table(table);
-        Self {
-            version,
-            miss,
-            yields_miss: false,
-            has_guest,
-            miss_flow: MissFlow::default(),
-            fenced: 0,
-            bundles: Bundles::default(),
-            requests: Requests::default(),
-        }
+        let (bundles, requests) = (Bundles::default(), Requests::default());
+        Self { version, table, has_guest, fenced: 0, bundles, requests }
     }
 
     /// Returns how many messages the fence has stopped.
     #[inline]
     pub(super) fn fenced(&self) -> u64 {
         self.fenced
-    }
-
-    /// Returns whether `message` would put Baton's own flow into the place of a declared one.
-    fn yields(&self, message: &Message) -> bool {
-        let puts_miss = |flow| miss_flow::puts_miss(&self.miss, flow);
-        self.yields_miss && matches!(message, Message::FlowMod(flow) if puts_miss(flow))
     }
 }
 
@@ -77,14 +60,14 @@ impl<O: Io> Sending<'_, O> {
     /// Sends `message`, if the fence lets it through at this moment.
     pub(super) fn write(&mut self, message: &Message) -> Option<Xid> {
         self.out.look_at_clock();
-        let passes = self.lets(message) && !self.exit.yields(message);
+        let passes = self.lets(message);
         passes.then(|| self.out.send(self.in_its_table(message).as_ref().unwrap_or(message)))
     }
 
     /// Sends a command, which can be taken back, if the fence lets it through; returns whether it does.
     pub(super) fn command(&mut self, command: &Message) -> bool {
         let passes = self.lets(command);
-        if passes && !self.exit.yields(command) {
+        if passes {
             let changed = match command {
                 Message::FlowMod(flow) if self.exit.version == Version::V1_0 => by_match(flow),
                 command => self.in_its_table(command),
@@ -95,24 +78,19 @@ impl<O: Io> Sending<'_, O> {
             } else {
                 self.out.send_command(changed.as_ref().unwrap_or(command));
             }
-            if let Message::FlowMod(flow) = command
-                && miss_flow::puts_miss(&self.exit.miss, flow)
-            {
-                self.exit.miss_flow.put(self.out.now());
-            }
         }
         passes
     }
 
     /// Returns `message` with the table that is configured for Baton's flows at this switch, if it adds one elsewhere.
     fn in_its_table(&self, message: &Message) -> Option<Message> {
-        let table_id = self.exit.miss.table_id;
+        let table_id = self.exit.table;
         match message {
             Message::FlowMod(flow)
                 if flow.command == FlowModCommand::Add
                     && flow.table_id != table_id
                     && !self.exit.has_guest
-                    && !network::declared::cookie::is_apps(flow.cookie)
+                    && Owner::of(flow.cookie) != Owner::Application
                     && self.exit.version > Version::V1_0 =>
             {
                 Some(Message::FlowMod(FlowMod { table_id, ..flow.clone() }))
@@ -124,12 +102,14 @@ impl<O: Io> Sending<'_, O> {
 
 impl<O: Io> Out for Sending<'_, O> {
     fn send(&mut self, message: &Message) {
-        self.command(message);
+        // An application asks for the table-miss flow by sending it. Here only the reconciler writes it.
+        if !matches!(message, Message::FlowMod(flow) if adds_miss(flow)) {
+            self.command(message);
+        }
     }
 
     fn answer(&mut self, answer: Answer<'_>) {
-        let is_elsewhere =
-            matches!(answer, Answer::Flow(pair) if pair.table_id != self.exit.miss.table_id);
+        let is_elsewhere = matches!(answer, Answer::Flow(pair) if pair.table_id != self.exit.table);
         let is_plain = !self.exit.bundles.is_filling && !is_elsewhere;
         if is_plain && fence::permits_change(self.right, self.gate, self.out.had_lease()) {
             self.out.answer(answer);
@@ -145,6 +125,12 @@ impl<O: Io> Out for Sending<'_, O> {
     fn tell(&mut self, event: AppEvent) {
         self.out.tell_cluster(event);
     }
+}
+
+fn adds_miss(flow: &FlowMod) -> bool {
+    (flow.command, flow.priority) == (FlowModCommand::Add, priorities::MISS)
+        && Owner::of(flow.cookie) == Owner::Forwarding
+        && flow.fields.fields().is_empty()
 }
 
 /// Returns a change of flows told by cookie and match in the form of OpenFlow 1.0, which tells them by match alone; a change of

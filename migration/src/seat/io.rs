@@ -1,6 +1,5 @@
 //! The interface between a seat and its node.
 
-use super::meter::MeterChange;
 use super::{Guarantees, HandOver, Party};
 use crate::delivery::{Delivery, Gap, Limitation};
 use crate::engine::{self, Engine, Outcome};
@@ -12,6 +11,7 @@ use network::{AppEvent, Directory, Keyring, Station, Topology};
 use openflow::{Answer, ErrorCode, GenerationId, Message, Role, TableId, Xid};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
+use tables::MeterChange;
 
 /// The node around a seat.
 ///

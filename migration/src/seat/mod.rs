@@ -10,6 +10,7 @@
 //!     hand_over  joins a migration, and carries out the steps of its engine
 //!     delivery   sends checkpoints, and replays what a crashed owner has not answered
 //!     apps       asks users' applications, and replicates their state
+//!     tables     keeps flows, groups and meters at the switch
 //!     guest      collects packet-ins for another controller
 //!     rest       decides when the next tick comes
 //!                                     │
@@ -28,29 +29,27 @@
 mod apps;
 mod bundle;
 mod cx;
-mod declared;
 mod delivery;
 mod exit;
 mod fence;
-mod flows;
 mod guarantees;
 mod guest;
 mod hand_over;
 mod io;
 mod marker;
-mod meter;
-mod metering;
-mod miss_flow;
+mod overload;
 mod packets;
 mod refused;
 mod requests;
 mod rest;
 mod roles;
 mod route;
+mod tables;
 mod view;
 mod wire;
 
 pub use crate::compat::seat::*;
+pub use ::tables::MeterChange;
 pub use apps::Obstacle;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
@@ -58,10 +57,8 @@ pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
 pub use hand_over::Party;
 pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};
-pub use meter::MeterChange;
 pub use wire::{Account, Body, HandOver, WireError};
 
-use crate::Token;
 use crate::delivery::Name;
 use crate::gate::{Limit, Mode};
 use crate::reconcile::Reconciler;
@@ -70,14 +67,14 @@ use delivery::Checkpoints;
 use exit::{Exit, Sending};
 use guest::Guest;
 use hand_over::{HandOverKey, HandOvers};
-use meter::Meter;
 use network::{App, Context, Out};
 use openflow::channel::SwitchInfo;
-use openflow::{Dpid, Message, MultipartRequest, MultipartRequestBody, TableId, Version};
+use openflow::{Dpid, Message, MultipartRequest, MultipartRequestBody, TableId};
 use packets::PacketGate;
 use requests::Requests;
 use rest::{Pace, TICK_EVERY};
 use roles::{LOOK_EVERY, Roles};
+use tables::Tables;
 use view::View;
 
 /// One node's place at one switch, for as long as a session lasts.
@@ -93,14 +90,7 @@ pub struct Seat<A> {
     apps: Option<Box<Apps>>,
     guest: Guest,
     pace: Pace,
-    /// Whether a meter may be set at the switch.
-    may_meter: bool,
-    /// Whether this node has deleted the pipeline at a switch that may not run it, since it began to answer.
-    has_removed_pipeline: bool,
-    declared: network::declared::Reconciler,
-    /// The meter of a flood, and since which token what is known of it holds.
-    meter: Meter,
-    metered_since: Option<Token>,
+    tables: Tables,
 }
 
 /// What differs from node to node, or from switch to switch.
@@ -155,11 +145,7 @@ impl<A: App> Seat<A> {
             apps: None,
             guest: Guest::default(),
             pace: Pace::default(),
-            may_meter: settings.may_meter && !settings.has_guest && info.version >= Version::V1_3,
-            has_removed_pipeline: false,
-            declared: network::declared::Reconciler::new(info.version),
-            meter: Meter::default(),
-            metered_since: None,
+            tables: Tables::new(info.version, &settings),
             view: View::new(out, info),
         };
         // A standby hears what a later owner must know: ports, and flows that are gone.
@@ -264,7 +250,7 @@ impl<A: App> Seat<A> {
         see: impl FnOnce(&mut A, &Context<'_>, &mut dyn Out),
     ) {
         self.view.follow_directory(out);
-        let cx = self.view.context(out.now(), self.declared.target());
+        let cx = self.view.context(out.now(), self.tables.target());
         let (exit, gate) = (&mut self.exit, self.gate.mode());
         see(&mut self.app, &cx, &mut Sending { exit, out, right, gate });
     }

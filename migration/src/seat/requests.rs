@@ -1,6 +1,7 @@
 //! Records who sent a request under its transaction id, so that a reply or an error goes straight to that part.
 //!
 //! Commands are not recorded, because most answer packet-ins. If the switch refuses one, `Io::take_back` finds it.
+//! The reconciler of the tables records its own messages.
 
 use crate::engine::Barrier;
 use openflow::{Role, Xid};
@@ -26,8 +27,6 @@ pub(super) enum Request {
     Marker,
     /// A take-over reads the cursor.
     Cursor,
-    /// The owner reads the switch's tables.
-    Tables,
 }
 
 impl Requests {
@@ -58,7 +57,7 @@ impl Request {
         match self {
             // One marker may take two messages: a flow is added, and then deleted.
             Self::Marker => 2,
-            Self::Role | Self::PartyRole(_) | Self::Barrier(_) | Self::Cursor | Self::Tables => 1,
+            Self::Role | Self::PartyRole(_) | Self::Barrier(_) | Self::Cursor => 1,
         }
     }
 }

@@ -46,7 +46,7 @@ pub struct UserFlows {
 }
 
 /// The priority in table 0 at which rules begin. Flows above it decide before the rules.
-pub const RULES_PRIORITY: u16 = 59_999;
+pub const RULES_PRIORITY: u16 = tables::layout::priorities::RULES.last;
 
 impl Setup {
     /// Returns the setup of a switch about which nothing is said or known.

@@ -1,9 +1,10 @@
 //! What is declared for one switch.
 
-use super::{Expiry, Setup, Status};
+use super::{Declared, Kind, Setup, State, Status};
 use crate::Vlans;
 use openflow::{FlowMod, GroupMod, MeterMod};
 use std::sync::Arc;
+use tables::Declarations;
 
 /// Everything that is declared for one switch.
 ///
@@ -28,44 +29,6 @@ pub struct Target {
     pub setup: Arc<Setup>,
 }
 
-/// An object that is declared under a name.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Declared<T> {
-    /// Its name, unique among the objects of its kind at this switch.
-    pub name: Arc<str>,
-    /// What it is.
-    pub spec: Arc<T>,
-    /// What happens if the switch has something else in its place.
-    pub claim: Claim,
-    /// When a flow ends. Without this, one with a timeout is installed again whenever the switch removes it.
-    pub expiry: Option<Expiry>,
-}
-
-/// How to treat an existing flow with the same match and priority, or a group or meter with the same number.
-#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub enum Claim {
-    /// It is foreign and stays, unless this node installed it.
-    #[default]
-    Vacant,
-    /// It is replaced: an earlier owner of the switch has installed the object, or a user has said so.
-    Held,
-    /// The object is no longer declared: a group or meter of this number is deleted. Flows are found by their cookies instead.
-    Retired,
-}
-
-impl<T> Declared<T> {
-    /// Returns the declaration of an object that no owner has installed yet.
-    pub fn new(name: &str, spec: T) -> Self {
-        Self { name: name.into(), spec: Arc::new(spec), claim: Claim::Vacant, expiry: None }
-    }
-
-    /// Returns the same declaration with another claim.
-    #[must_use]
-    pub fn with_claim(self, claim: Claim) -> Self {
-        Self { claim, ..self }
-    }
-}
-
 impl Target {
     /// Returns the target with these objects, put in order.
     pub fn new(
@@ -74,7 +37,8 @@ impl Target {
         groups: impl IntoIterator<Item = Declared<GroupMod>>,
         meters: impl IntoIterator<Item = Declared<MeterMod>>,
     ) -> Self {
-        let (flows, groups, meters) = (sorted(flows), sorted(groups), sorted(meters));
+        let Declarations { flows, groups, meters, .. } =
+            Declarations::new(revision, flows, groups, meters);
         Self { revision, flows, groups, meters, ..Self::default() }
     }
 
@@ -85,8 +49,14 @@ impl Target {
     }
 }
 
-fn sorted<T>(objects: impl IntoIterator<Item = Declared<T>>) -> Arc<[Declared<T>]> {
-    let mut objects: Vec<_> = objects.into_iter().collect();
-    objects.sort_by(|one, other| one.name.cmp(&other.name));
-    objects.into()
+impl tables::Target for Target {
+    fn declarations(&self) -> Declarations {
+        let Self { revision, ports_revision, flows, groups, meters, unresolved, .. } = self.clone();
+        Declarations { revision, ports_revision, flows, groups, meters, unresolved }
+    }
+
+    fn enforced(&self) -> Vec<Status> {
+        let status = |name| Status { kind: Kind::Port, name, state: State::Installed };
+        self.vlans.ports().map(|port| status(port.to_string().into())).collect()
+    }
 }

@@ -4,16 +4,9 @@ use crate::packet::ethernet::Header;
 use crate::{Out, Station};
 use bytes::Bytes;
 use openflow::{
-    Action, BufferId, FlowMod, FlowModFlags, Match, Message, PacketIn, PacketOut, PairFlow, PortNo,
-    TableId, key,
+    Action, BufferId, FlowMod, Match, Message, PacketIn, PacketOut, PairFlow, PortNo, TableId, key,
 };
-
-/// Returns the table-miss flow, which sends packets to the controller. The switch reports its removal.
-pub fn miss() -> FlowMod {
-    let to_controller = [Action::output(PortNo::CONTROLLER)];
-    let flow = FlowMod::add().with_cookie(COOKIE).with_actions(to_controller);
-    flow.with_flags(FlowModFlags::SEND_FLOW_REM)
-}
+use tables::layout::{cookies, priorities};
 
 /// Returns the flow from `in_port` to `out_port` for these addresses, which also releases `buffer_id`.
 #[inline]
@@ -31,8 +24,8 @@ pub(super) fn pair(
         out_port,
         buffer_id,
         table_id: TableId(0),
-        priority: PRIORITY,
-        cookie: COOKIE,
+        priority: priorities::FORWARDING,
+        cookie: cookies::FORWARDING,
         idle_timeout: IDLE_TIMEOUT_S,
         hard_timeout: HARD_TIMEOUT_S,
     }
@@ -62,14 +55,11 @@ pub(super) fn delete_flows_to(station: Station, out: &mut dyn Out) {
 
 /// Deletes our flows that match `fields` and lead to `out_port`.
 pub(super) fn delete_flows(fields: Match, out_port: PortNo, out: &mut dyn Out) {
-    let delete = FlowMod::delete().with_cookie_filter(COOKIE, u64::MAX).with_match(fields);
+    let delete =
+        FlowMod::delete().with_cookie_filter(cookies::FORWARDING, u64::MAX).with_match(fields);
     out.send(&Message::FlowMod(FlowMod { out_port, ..delete }));
 }
 
-/// Cookie of every flow of this application: "baton", then its number.
-const COOKIE: u64 = 0x6261_746f_6e00_0001;
-/// Above the table-miss flow, below what an operator would add.
-const PRIORITY: u16 = 10;
 /// Lifetime of an unused flow.
 const IDLE_TIMEOUT_S: u16 = 60;
 /// Lifetime of any flow. It limits how long a wrong flow lasts, and refreshes a busy host before its address ages out.

@@ -55,7 +55,7 @@ mod addresses;
 mod answered;
 mod changes;
 mod discovery;
-pub(crate) mod flows;
+mod flows;
 mod gateway;
 mod learning;
 mod loop_guard;
@@ -88,11 +88,11 @@ use crate::{
 };
 use addresses::AddressChecks;
 use answered::Answered;
-use flows::{HARD_TIMEOUT_S, delete_flows_of, miss, packet_out, pair};
+use flows::{HARD_TIMEOUT_S, delete_flows_of, packet_out, pair};
 use gateway::Unresolved;
 use loop_guard::LoopGuard;
 use openflow::{
-    Action, Answer, BufferId, Dpid, FlowMod, Message, PacketIn, PortNo, PortStatus, Xid,
+    Action, Answer, BufferId, Dpid, FlowMod, FlowStats, Message, PacketIn, PortNo, PortStatus,
 };
 use paths::Paths;
 use plan::Pipeline;
@@ -100,6 +100,7 @@ use probes::{HOLD_DOWN, Probes};
 use sent::SentFlows;
 use snooping::Snooping;
 use std::time::Duration;
+use tables::miss;
 use tags::with_own_tag;
 use view::View;
 
@@ -192,7 +193,6 @@ impl App for Forwarding {
     fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.pipeline.forget_switch();
         self.refresh(cx, out);
-        self.keep_pipeline(cx, out);
         if !self.pipeline.is_switched() {
             out.send(&Message::FlowMod(miss()));
         }
@@ -214,9 +214,6 @@ impl App for Forwarding {
         self.is_replay = by.is_replay;
         if let Err(reason) = self.handle_frame(cx, packet, by.egress, out) {
             self.stats.drop(reason);
-        }
-        if self.pipeline.is_switched() {
-            self.keep_pipeline(cx, out);
         }
     }
 
@@ -292,16 +289,19 @@ impl App for Forwarding {
         if self.now >= self.aged_at + AGE_EVERY {
             self.age(cx, out);
         }
-        self.advance(cx, out);
     }
 
-    fn reply(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
-        self.pipeline.handle(xid, message, now)
+    fn plan(&mut self, cx: &Context<'_>, installed: &mut tables::Pipeline, out: &mut dyn Out) {
+        self.refresh(cx, out);
+        self.plan_pipeline(cx, installed, out);
+    }
+
+    fn observe(&mut self, installed: &tables::Pipeline, flows: &[FlowStats]) {
+        self.pipeline.observe(installed, flows);
     }
 
     fn advance(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.refresh(cx, out);
-        self.keep_pipeline(cx, out);
         if !self.unresolved.is_empty() {
             self.resolve(cx, out);
         }

@@ -1,31 +1,36 @@
-//! Keeps the [pipeline](crate::pipeline) of a switch in step with its policy, its ports, its hosts and the topology.
+//! Plans the [pipeline](crate::pipeline) of a switch from its policy, its ports, its hosts and the topology. The reconciler installs it.
 //!
 //! Each section is compiled again when one of its inputs has changed. A new owner first reads the pipeline that is there, and takes the
 //! open ports, the hosts and the members of groups from it: the switch may have forwarded for hours without a controller.
 
 use super::Forwarding;
-use super::flows::{delete_flows, miss};
+use super::flows::delete_flows;
 use super::probes::HOLD_DOWN;
 use super::view::View;
-use crate::declared::{Sender, Setup};
+use crate::declared::Setup;
 use crate::hosts::table::{Host, RENEW_EVERY_S};
 use crate::pipeline::found::Found;
 use crate::pipeline::hosts::Local;
-use crate::pipeline::installer::Installer;
 use crate::pipeline::ports::Role;
 use crate::pipeline::registers::is_checked;
-use crate::pipeline::{Layout, Section, Stage, floods, hosts, ports, routes, rules};
+use crate::pipeline::{Layout, METERS, Stage, floods, hosts, ports, routes, rules};
 use crate::policy::rules::digest;
-use crate::{AppEvent, Context, Out, PortEntry, Station, declared};
-use openflow::{Dpid, ErrorCode, Match, Message, PacketIn, PortNo, SwitchConfig, Xid};
+use crate::{AppEvent, Context, Out, PortEntry, Station};
+use openflow::{Dpid, ErrorCode, FlowStats, Match, Message, PacketIn, PortNo, SwitchConfig};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tables::{Owner, Section};
 
 /// The pipeline of one switch, during one term of its owner.
 #[derive(Debug, Default)]
 pub(super) struct Pipeline {
-    installer: Installer,
+    /// What the switch's flows imply, until it has been adopted.
+    found: Found,
+    has_adopted: bool,
+    has_meters: bool,
+    /// Whether the switch has confirmed the last plan, as far as it took it.
+    is_done: bool,
     /// The revision of the setup that it follows, and of the last one that was planned.
     setup: Option<u64>,
     planned: Option<u64>,
@@ -70,14 +75,6 @@ const FEW_FLOWS: usize = 500;
 /// `OFPC_FRAG_NX_MATCH`: the first fragment of a datagram shows its ports.
 const FRAGMENTS_SHOW_PORTS: u16 = 3;
 
-struct Requests<'a>(&'a mut dyn Out);
-
-impl Sender for Requests<'_> {
-    fn send(&mut self, message: &Message) -> Option<Xid> {
-        self.0.request(message)
-    }
-}
-
 impl Pipeline {
     #[inline]
     pub(super) fn is_switched(&self) -> bool {
@@ -90,19 +87,22 @@ impl Pipeline {
     }
 
     pub(super) fn layout(&self, cx: &Context<'_>) -> Layout {
-        Layout::new(cx.setup, self.installer.has_meters())
+        Layout::new(cx.setup, self.has_meters)
     }
 
     /// Forgets what the switch has: it may have restarted.
     pub(super) fn forget_switch(&mut self) {
-        self.installer.forget();
+        self.is_done = false;
         (self.setup, self.confirmed, self.judges_fragments) = (None, None, false);
     }
 
-    pub(super) fn handle(&mut self, xid: Xid, message: &Message, now: Duration) -> bool {
-        let is_ours = self.installer.handle(xid, message, now);
-        self.confirmed.take_if(|_| self.installer.is_in_doubt());
-        is_ours
+    /// Follows what the switch has; `flows` are some that it has just reported.
+    pub(super) fn observe(&mut self, installed: &tables::Pipeline, flows: &[FlowStats]) {
+        if !self.has_adopted {
+            flows.iter().for_each(|flow| self.found.learn(flow));
+        }
+        (self.is_done, self.has_meters) = (installed.is_done(), installed.has_meters());
+        self.confirmed.take_if(|_| installed.is_in_doubt());
     }
 
     /// Returns whether the switch has confirmed the rules of this setup.
@@ -115,7 +115,7 @@ impl Pipeline {
     pub(super) fn is_unchecked(&self, packet: &PacketIn, now: Duration) -> bool {
         self.has_rules
             && self.confirmed.is_none_or(|(_, since)| now < since + IN_FLIGHT)
-            && declared::cookie::is_batons(packet.cookie)
+            && Owner::of(packet.cookie).is_baton()
             && !is_checked(&packet.fields)
     }
 
@@ -174,7 +174,6 @@ impl Forwarding {
         if std::mem::replace(&mut pipeline.is_switched, setup.is_switched()) && !setup.is_switched()
         {
             pipeline.has_flushed = false;
-            out.send(&Message::FlowMod(miss()));
         }
         let has_rules = setup.policy.list_of(cx.dpid).is_some_and(|it| !it.list.is_empty());
         if !std::mem::replace(&mut pipeline.has_rules, has_rules && setup.has_pipeline) {
@@ -187,56 +186,57 @@ impl Forwarding {
         }
     }
 
-    /// Sends the switch what it lacks, unless it is busy with an earlier change.
-    pub(super) fn keep_pipeline(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
-        if !cx.setup.has_pipeline {
-            return;
-        }
-        self.pipeline.installer.advance(self.now, &mut Requests(out));
-        if let Some(found) =
-            self.pipeline.installer.take_found().filter(|_| self.pipeline.is_switched)
-        {
-            self.adopt(cx, found, out);
-        }
-        self.pipeline.is_due =
-            !self.pipeline.installer.is_idle() || self.now < self.pipeline.not_before;
+    /// Gives the reconciler a new plan, unless it is busy with an earlier one.
+    pub(super) fn plan_pipeline(
+        &mut self,
+        cx: &Context<'_>,
+        installed: &mut tables::Pipeline,
+        out: &mut dyn Out,
+    ) {
+        self.pipeline.is_due = !installed.is_idle(self.now) || self.now < self.pipeline.not_before;
         if self.pipeline.is_due {
             return;
         }
-        self.confirm_plan(out);
+        if !std::mem::replace(&mut self.pipeline.has_adopted, true) {
+            let found = std::mem::take(&mut self.pipeline.found);
+            if self.pipeline.is_switched {
+                self.adopt(cx, found, out);
+            }
+        }
+        self.confirm_plan(installed, out);
         let before = self.pipeline.sections.each_ref().map(|(inputs, _)| *inputs);
-        let sections = self.plan(cx);
+        let sections = self.sections(cx);
         let pipeline = &mut self.pipeline;
         let changed =
             pipeline.sections.iter().zip(before).filter(|((inputs, _), before)| inputs != before);
         let compiled: usize = changed.map(|((_, flows), _)| flows.len()).sum();
         pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
         pipeline.planned = Some(cx.setup.revision);
-        pipeline.installer.install(sections, self.now, &mut Requests(out));
-        self.confirm_plan(out);
+        installed.install(sections, &METERS);
+        self.confirm_plan(installed, out);
     }
 
     /// Reports whether the switch forwards by itself, once that is certain.
     pub(super) fn report_switching(&self, out: &mut dyn Out) {
-        if self.pipeline.installer.is_done() && self.pipeline.planned == self.pipeline.setup {
+        if self.pipeline.is_done && self.pipeline.planned == self.pipeline.setup {
             out.tell(AppEvent::Switching(self.pipeline.is_switched));
         }
     }
 
     /// Does what follows once the switch has taken the last plan.
-    fn confirm_plan(&mut self, out: &mut dyn Out) {
+    fn confirm_plan(&mut self, installed: &tables::Pipeline, out: &mut dyn Out) {
         let pipeline = &mut self.pipeline;
-        let Some(revision) = pipeline
-            .planned
-            .filter(|it| pipeline.installer.is_done() && Some(*it) == pipeline.setup)
+        pipeline.is_done = installed.is_done();
+        let Some(revision) =
+            pipeline.planned.filter(|it| pipeline.is_done && Some(*it) == pipeline.setup)
         else {
             return;
         };
-        if !pipeline.installer.lacks_rules() {
+        if !installed.lacks_rules() {
             pipeline.confirmed =
                 Some((revision, pipeline.confirmed.map_or(self.now, |(_, since)| since)));
         }
-        let refusal = pipeline.installer.refusal();
+        let refusal = installed.refusal();
         if std::mem::replace(&mut pipeline.reported, refusal) != refusal {
             out.tell(AppEvent::Refused(refusal));
         }
@@ -284,7 +284,7 @@ impl Forwarding {
     }
 
     /// Returns all sections that the switch should have.
-    fn plan(&mut self, cx: &Context<'_>) -> Vec<Section> {
+    fn sections(&mut self, cx: &Context<'_>) -> Vec<Section> {
         let (now, at, setup, dpid) = (self.now, self.pipeline.layout(cx), cx.setup, cx.dpid);
         for times in [&mut self.pipeline.new_hosts, &mut self.pipeline.moved] {
             times.retain(|_, until| now < *until);

@@ -12,6 +12,8 @@ use crate::policy::rules::{MAX_RULE_FLOWS, ParsedList, ParsedRule};
 use crate::{Policy, Vlans};
 use openflow::{Action, Dpid, FlowMod, Instruction, PortNo, TableId, Version, key};
 use std::collections::BTreeMap;
+pub use tables::layout::RULE_FLOWS;
+use tables::layout::priorities::RULES;
 
 /// What a switch would need for a list.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
@@ -24,10 +26,8 @@ pub enum Lacks {
     Tables,
 }
 
-/// How the names of these flows begin.
-pub const RULE_FLOWS: &str = "rule/";
 const BANDS: u64 = 4;
-const BAND: u16 = 5_000;
+const BAND: u16 = (RULES.last - RULES.first + 1) / BANDS as u16;
 
 /// A switch, as far as its flat rules depend on it.
 #[derive(Clone, Copy, Debug)]

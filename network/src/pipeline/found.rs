@@ -29,7 +29,7 @@ pub(crate) struct Found {
 
 impl Found {
     /// Takes in one flow.
-    pub(super) fn learn(&mut self, flow: &FlowStats) {
+    pub(crate) fn learn(&mut self, flow: &FlowStats) {
         let (port, vlan) = (flow.fields.in_port(), vlan_in(&flow.fields));
         let actions = || actions_of(&flow.instructions);
         match (Stage::of(flow.cookie), flow.priority.saturating_sub(PRIORITY_SHIFT)) {

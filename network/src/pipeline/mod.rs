@@ -13,11 +13,7 @@
 //! and the controller see it as it came; its VLAN is in a register. `Copy` and `Tag` are called just before a frame leaves.
 //!
 //! The stages take the highest 15 tables in a row that no declared flow uses. A flow's cookie is a digest of all of it, so the
-//! installer compares cookies only:
-//!
-//! ```text
-//! | 0xba02 16 | stage 4 | digest 44 |
-//! ```
+//! reconciler compares cookies only.
 //!
 //! Other switches get their rules as flows of table 0 ([`flat`]).
 
@@ -25,59 +21,21 @@ pub mod flat;
 pub(crate) mod floods;
 pub(crate) mod found;
 pub(crate) mod hosts;
-pub(crate) mod installer;
 pub(crate) mod ports;
 pub(crate) mod registers;
-mod removal;
 pub(crate) mod routes;
 pub(crate) mod rules;
 
-pub use removal::removal;
 pub use rules::rule_at;
+pub use tables::{Stage, removal};
 
-use crate::declared::{Setup, cookie, standard};
+use crate::declared::Setup;
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use openflow::nicira::{ControllerProperty, ShortPort};
 use openflow::{Action, FlowMod, FlowModFlags, MeterId, NiciraAction, PortNo, TableId};
-use std::sync::Arc;
-
-/// What a flow of the pipeline does. Each stage but the first has a table of its own.
-#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Stage {
-    /// Leads from table 0, or from the table of Baton's forwarding, into the pipeline.
-    Entry,
-    /// Finds a frame's VLAN for the rules.
-    Vlan,
-    /// Marks control packets, and frames that the same rules have passed at a neighbour.
-    Mark,
-    /// Looks up a packet's connection.
-    Track,
-    /// Chooses the list of rules that is in force.
-    Select,
-    /// The rules.
-    Rules,
-    /// Admits a frame by its port and VLAN.
-    Port,
-    /// Decides whether the controller gets a copy.
-    Source,
-    /// Finds the receiver.
-    Destination,
-    /// Routes between VLANs.
-    Route,
-    /// Chooses the next hop to another switch.
-    Path,
-    /// Decides who gets a frame without one known receiver.
-    Flood,
-    /// Sends a frame by many ports.
-    Outputs,
-    /// Sends the copy to the controller.
-    Copy,
-    /// Gives a frame the tag of its VLAN.
-    Tag,
-    /// Sends a frame by one port, if that is in its VLAN.
-    Egress,
-}
+use tables::layout::{self, meters};
+use tables::{Section, standard};
 
 /// Where the pipeline is at one switch.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
@@ -90,62 +48,24 @@ pub(crate) struct Layout {
     has_standard_copy: bool,
 }
 
-/// Flows that are computed together.
-pub(crate) type Section = Arc<[FlowMod]>;
-
 /// A section while it is written.
 #[derive(Debug, Default)]
 pub(crate) struct Flows(Vec<FlowMod>);
 
 /// The meter of what the pipeline sends to the controller, and its packets a second.
-pub(crate) const COPY_METER: (MeterId, u32) = (MeterId(0xba71), 5_000);
+pub(crate) const COPY_METER: (MeterId, u32) = (meters::COPIES, 5_000);
 /// The meter of floods, which limits a storm until the controller has found its loop.
-pub(crate) const FLOOD_METER: (MeterId, u32) = (MeterId(0xba72), 20_000);
-/// The highest table that Open vSwitch gives to controllers.
-const LAST_TABLE: u8 = 253;
+pub(crate) const FLOOD_METER: (MeterId, u32) = (meters::FLOODS, 20_000);
+pub(crate) const METERS: [(MeterId, u32); 2] = [COPY_METER, FLOOD_METER];
 /// Moves the priorities of stages away from round numbers, by which scripts find their own flows in a dump.
 const PRIORITY_SHIFT: u16 = 7_123;
-const DIGEST_BITS: u32 = 44;
-
-impl Stage {
-    const ALL: [Self; 16] = [
-        Self::Entry,
-        Self::Vlan,
-        Self::Mark,
-        Self::Track,
-        Self::Select,
-        Self::Rules,
-        Self::Port,
-        Self::Source,
-        Self::Destination,
-        Self::Route,
-        Self::Path,
-        Self::Flood,
-        Self::Outputs,
-        Self::Copy,
-        Self::Tag,
-        Self::Egress,
-    ];
-
-    /// Returns the stage of the flow with this cookie, if it belongs to the pipeline.
-    #[inline]
-    pub fn of(cookie: u64) -> Option<Self> {
-        (cookie & cookie::MASK == cookie::PIPELINE)
-            .then(|| Self::ALL[(cookie >> DIGEST_BITS) as usize & 0xf])
-    }
-
-    /// Returns its name, for people.
-    pub fn name(self) -> String {
-        format!("{self:?}").to_lowercase()
-    }
-}
 
 impl Layout {
     pub(crate) fn new(setup: &Setup, has_meters: bool) -> Self {
-        let span = Stage::ALL.len() as u8 - 2;
+        let highest = layout::tables::PIPELINE.first;
+        let span = layout::tables::PIPELINE.last - highest;
         let is_taken =
             |table| table == setup.table.0 || setup.flows.tables.contains(&TableId(table));
-        let highest = LAST_TABLE - span;
         let free = (1..=highest).rev().find(|first| !(*first..=first + span).any(is_taken));
         Self {
             first: free.unwrap_or(highest),
@@ -168,9 +88,8 @@ impl Layout {
         let flow = FlowMod::add().with_table(self.table(stage)).with_priority(priority);
         let actions: Vec<Action> = actions.into_iter().map(|it| self.in_version(it)).collect();
         let flow = if actions.is_empty() { flow } else { flow.with_actions(actions) };
-        let cookie = cookie::PIPELINE | (stage as u64) << DIGEST_BITS;
         flow.with_match(fields.to_match())
-            .with_cookie(cookie)
+            .with_cookie(stage.cookie(0))
             .with_flags(FlowModFlags::SEND_FLOW_REM)
     }
 
@@ -207,7 +126,9 @@ impl Layout {
 
 impl Flows {
     fn add(&mut self, mut flow: FlowMod) {
-        flow.cookie |= digest(&flow) >> (64 - DIGEST_BITS);
+        if let Some(stage) = Stage::of(flow.cookie) {
+            flow.cookie = stage.cookie(digest(&flow));
+        }
         self.0.push(flow);
     }
 

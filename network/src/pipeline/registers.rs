@@ -1,16 +1,11 @@
-//! The registers of the pipeline.
-//!
-//! | register | holds |
-//! |---|---|
-//! | `reg13` | a connection's zone, a port, or which of the [`Outputs`](super::Stage::Outputs) |
-//! | `reg14` | the list of rules that is in force |
-//! | `reg15` | bits 0 to 11: the VLAN; bit 12, for rules: whether it is not 0; the rest: [`Flag`]s |
-//! | `metadata` | the switch that the receiver is at |
+//! Reads and writes the [registers](tables::layout::registers) of the pipeline.
 
 use super::{nicira, short};
 use crate::policy::cube::Cube;
 use openflow::nicira::{FieldOffset, RegLoad, RegMove, Subfield};
 use openflow::{Action, Key, Match, NiciraAction, PortNo, nxm};
+use tables::layout::registers::STATE;
+pub(super) use tables::layout::registers::{ARGUMENT, LIST};
 
 /// A bit of `reg15`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -33,9 +28,6 @@ pub(crate) enum Flag {
     Routed,
 }
 
-const STATE: Key<u32> = nxm::REG15;
-pub(super) const LIST: Key<u32> = nxm::REG14;
-pub(super) const ARGUMENT: Key<u32> = nxm::REG13;
 const VLAN_BITS: u16 = 12;
 
 impl Cube {

@@ -23,6 +23,7 @@ use crate::{GATEWAY_MAC, Vlans};
 use openflow::nicira::{Conntrack, CtFlags, CtZone, Subfield};
 use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key, nxm};
 use std::collections::BTreeSet;
+use tables::layout::{Span, zones};
 
 /// The priority of the first rule. Each rule has two: packets that are tracked take the higher.
 const FIRST: u16 = 60_000;
@@ -325,13 +326,14 @@ fn add_tracking(at: Layout, setup: &Setup, tracker: Option<Dpid>, flows: &mut Fl
     flows.add(at.flow(Stage::Track, 0, &Cube::any(), [at.run(Stage::Select)]));
     let Some(Dpid(dpid)) = tracker else { return };
     // The bridges of one Open vSwitch share their connections, so a zone stands for a switch and a VLAN. Routed VLANs share one.
-    let zone = |high: u32| vec![Action::set_field(ARGUMENT, high << 12 | (dpid % 4_093) as u32)];
+    let zone = |span: Span<u16>| vec![Action::set_field(ARGUMENT, span.pick(dpid).into())];
+    let high = Span { first: zones::VLANS.first >> 12, last: zones::VLANS.last >> 12 }.pick(dpid);
     let routed: BTreeSet<u16> = setup.policy.routing.gateways.iter().map(|it| it.vlan).collect();
     let by_vlan =
-        vec![registers::argument_from_vlan(), load(Subfield::of(ARGUMENT, 12, 4), 1 + dpid % 13)];
-    let zones = routed.into_iter().map(|vlan| (3, Cube::any().in_vlan(vlan), zone(0xe)));
-    let others = [(2, Cube::any().in_vlan(0), zone(0xf)), (1, Cube::any(), by_vlan)];
-    for (priority, frames, mut actions) in zones.chain(others) {
+        vec![registers::argument_from_vlan(), load(Subfield::of(ARGUMENT, 12, 4), high.into())];
+    let routed = routed.into_iter().map(|vlan| (3, Cube::any().in_vlan(vlan), zone(zones::ROUTED)));
+    let others = [(2, Cube::any().in_vlan(0), zone(zones::UNTAGGED)), (1, Cube::any(), by_vlan)];
+    for (priority, frames, mut actions) in routed.chain(others) {
         actions.push(track(CtFlags::empty(), Some(at.table(Stage::Select)), Vec::new()));
         for family in [IPV4, IPV6] {
             let fields = of(family).and(&frames).with_flag(Flag::Control, false);

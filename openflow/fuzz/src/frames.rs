@@ -76,6 +76,7 @@ pub fn frames(input: &[u8]) {
     for in_port in [1, 2] {
         cx.now += Duration::from_secs(1);
         app.tick(&cx, &mut Switch);
+        app.advance(&cx, &mut Switch);
         app.packet_in(&cx, &packet_in(in_port, input), &mut Switch);
     }
 }

@@ -39,6 +39,7 @@ pub use self::network::{Network, Place, Tree, View};
 pub use ::network::declared::Kind;
 pub use ::network::{GATEWAY_MAC, MAX_VLAN, PortVlans, Vlans};
 pub use plan::{Object, Plan};
+pub use tables::layout;
 
 use crate::{Application, Outcome};
 

@@ -11,6 +11,7 @@ use network::{Directory, Names, Topology, Vlans};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tables::layout::groups;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -138,8 +139,8 @@ fn concerns_routes(change: &StateChange) -> bool {
 }
 
 /// The groups of protected connections have ids from here on, which differ in these bits.
-const FIRST_GROUP: u32 = 0xb000_0000;
-const GROUP_BITS: u32 = 0x07ff_ffff;
+const FIRST_GROUP: u32 = groups::CONNECTIONS.first;
+const GROUP_BITS: u32 = groups::CONNECTIONS.last - FIRST_GROUP;
 /// Least time between two plans.
 const PAUSE: Duration = Duration::from_millis(20);
 /// Ratio of pause to planning time, so that flapping hosts cannot keep a processor busy.

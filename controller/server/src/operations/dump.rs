@@ -1,5 +1,6 @@
 //! Reads the tables and counters of a switch.
 
+use super::owners::Owners;
 use super::{Operations, offload, parse};
 use baton_node::cluster::query::{connect, peer_of};
 use baton_node::registry::{QUERY_TIMEOUT, decode_reply, encode_query, query_switch};
@@ -7,7 +8,7 @@ use baton_proto::admin as proto;
 use baton_proto::peer::{SessionRequest, SwitchQuestion};
 use migration::NodeId;
 use migration::ownership::Refusal;
-use network::declared::{Spec, cookie};
+use network::declared::Spec;
 use openflow::{
     Dpid, FlowStats, FlowStatsRequest, GroupId, MeterId, MultipartReplyBody, MultipartRequestBody,
     PortNo, QueueId, QueueRequest, Version,
@@ -24,7 +25,9 @@ impl Operations {
     ) -> Result<proto::DumpSwitchReply, Status> {
         let dpid: Dpid = parse(&request.dpid)?;
         let answer = self.ask_switch(dpid, body_of(&request.what)?).await?;
-        let rows = offload(move || answer.iter().flat_map(rows).collect()).await?;
+        let owners = self.owners();
+        let rows =
+            offload(move || answer.iter().flat_map(|it| rows(it, &owners)).collect()).await?;
         Ok(proto::DumpSwitchReply { answered_by: self.node.id.0, dpid: dpid.to_string(), rows })
     }
 
@@ -122,24 +125,14 @@ fn body_of(what: &str) -> Result<MultipartRequestBody, Status> {
     })
 }
 
-/// Returns who installed a flow.
-pub(super) fn whose(flow: &FlowStats) -> &'static str {
-    match flow.cookie {
-        it if cookie::is_declared(it) => "declared",
-        it if cookie::is_batons(it) => "baton",
-        _ => FOREIGN,
-    }
-}
-
-pub(super) const FOREIGN: &str = "foreign";
-
-fn rows(part: &MultipartReplyBody) -> Vec<proto::Counted> {
+fn rows(part: &MultipartReplyBody, owners: &Owners) -> Vec<proto::Counted> {
     match part {
         MultipartReplyBody::Flow(flows) => each(flows, |it| {
             let spec = Spec::reported(it);
             let counts = [it.packet_count, it.byte_count, it.duration_sec.into()];
             proto::Counted {
-                whose: whose(it).to_owned(),
+                whose: owners.whose(it).to_owned(),
+                application: owners.application(it).unwrap_or_default().to_owned(),
                 name: spec.usual_name(),
                 cookie: format!("{:#x}", it.cookie),
                 ..row(spec.text(), ["packets", "bytes", "seconds"], counts)

@@ -1,6 +1,7 @@
 //! Removes flows that other programs installed.
 
-use super::dump::{FOREIGN, PEER_TIMEOUT, whose};
+use super::dump::PEER_TIMEOUT;
+use super::owners::FOREIGN;
 use super::request::Attributed;
 use super::{Operations, batches, offload, parse};
 use baton_node::cluster::query::{connect, peer_of};
@@ -68,9 +69,10 @@ impl Operations {
 
     /// Returns the flows of other programs, by the names that they would have if they were declared.
     async fn foreign_flows(&self, dpid: Dpid) -> Result<BTreeMap<String, FlowStats>, Status> {
-        let flows = self.flows(dpid).await?.into_iter();
+        let (flows, owners) = (self.flows(dpid).await?.into_iter(), self.owners());
         let named = |flow: FlowStats| (Spec::reported(&flow).usual_name(), flow);
-        offload(move || flows.filter(|flow| whose(flow) == FOREIGN).map(named).collect()).await
+        offload(move || flows.filter(|flow| owners.whose(flow) == FOREIGN).map(named).collect())
+            .await
     }
 
     /// Deletes flows through the owner of a switch.

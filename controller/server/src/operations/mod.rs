@@ -32,6 +32,7 @@ mod hosts;
 mod loads;
 mod migrations;
 mod nodes;
+mod owners;
 mod placement;
 mod policy;
 mod quota;

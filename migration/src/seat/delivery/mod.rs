@@ -245,7 +245,7 @@ impl Checkpoints {
             self.first_of_two.get_or_insert(checkpoint.name);
         }
         if is_bundled {
-            let cursor = answered.map(|position| cursor::write(position, cx.exit.miss.table_id));
+            let cursor = answered.map(|position| cursor::write(position, cx.exit.table));
             for message in cursor.into_iter().chain([checkpoint.carrying(&last)]) {
                 out.send(&bundles.add(message));
             }

@@ -125,7 +125,7 @@ impl<A: App> Seat<A> {
         let answers = self.gate.is_open() || is_catching_up;
         let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && answers) else { return };
         self.view.follow_directory(out);
-        let context = self.view.context(out.now(), self.declared.target());
+        let context = self.view.context(out.now(), self.tables.target());
         apps.ask_ahead(cx!(self, out), is_catching_up, |packet| self.app.route(&context, packet));
     }
 
@@ -189,7 +189,7 @@ impl<A: App> Seat<A> {
             self.publish_state(out);
         }
         let Some(apps) = &mut self.apps else { return Verdict::Pass };
-        let rules = self.declared.target().setup.policy.rules_of(self.view.dpid).map(AsRef::as_ref);
+        let rules = self.tables.setup().policy.rules_of(self.view.dpid).map(AsRef::as_ref);
         self.exit.bundles.is_filling = self.delivery.bundles();
         let verdict = apps.carry_out(cx!(self, out), job, Occasion { packet, rules, right });
         self.exit.bundles.is_filling = false;

@@ -12,6 +12,9 @@ impl<A: App> Seat<A> {
         if self.exit.bundles.is_open() {
             self.send_checkpoint(out);
         }
+        if self.tables.take_news() {
+            self.keep_tables(out);
+        }
         if self.pace.rests(self.gate.mode()) && (self.pace.is_busy() || !self.is_calm(out)) {
             self.wake(out);
         }

@@ -14,7 +14,7 @@ impl<A: App> Seat<A> {
         self.view.follow_log(out, self.hand_over.id());
         let owns = self.view.log.owner == Some(out.me());
         self.follow_delivery(out);
-        self.follow_declared(out);
+        self.tables.follow_log(cx!(self, out));
         out.report(SeatEvent::Owns(owns.then_some(self.view.log.token)));
         if let Some(migration) = &self.view.log.ours {
             let standing = self.hand_over.follow(cx!(self, out), migration);
@@ -27,7 +27,7 @@ impl<A: App> Seat<A> {
             self.follow_owner(out);
         }
         self.handle_early(out);
-        self.advance_app(out);
+        self.keep_pipeline(out);
         self.show_probed(out);
         self.wake(out);
     }
@@ -70,9 +70,9 @@ impl<A: App> Seat<A> {
                 }
                 Some(Change::Restarted) => {
                     out.send(&self.delivery.async_masks(&self.exit));
-                    self.forget_meter(out);
+                    self.forget_tables(out);
                     if self.gate.is_open() {
-                        self.furnish(out);
+                        self.refill_tables(out);
                     }
                 }
                 None => {}
@@ -97,6 +97,7 @@ impl<A: App> Seat<A> {
     /// Another node answers for the switch from now on.
     pub(super) fn disown(&mut self, out: &mut impl Io) {
         self.app.disowned();
+        self.tables.forget(out);
         self.stop_leading(out);
         self.delivery.disown();
         out.report(SeatEvent::Disowned);
@@ -104,8 +105,7 @@ impl<A: App> Seat<A> {
 
     /// Ends the seat: nothing is known of the switch any more.
     pub fn leave_switch(&mut self, out: &mut impl Io) {
-        self.forget_meter(out);
-        self.forget_flows(out);
+        self.tables.forget(out);
         self.stop_leading(out);
     }
 }

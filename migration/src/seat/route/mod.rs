@@ -8,4 +8,5 @@ mod hand_over;
 mod log;
 mod packets;
 mod switch;
+mod tables;
 mod timers;

@@ -119,6 +119,7 @@ impl<A: App> Seat<A> {
             app.answer(cx, packet, Choice { is_replay, egress }, commands)
         });
         self.exit.bundles.is_filling = false;
+        self.tables.note_answer();
     }
 
     /// As [`Self::process`], for what was held back.
@@ -240,8 +241,7 @@ impl<A: App> Seat<A> {
         }
         // A session that began in the midst of it may be that of a switch that has restarted.
         if order == Order::ReleaseAll || self.hand_over.has_begun_anew() {
-            self.forget_meter(out);
-            self.furnish(out);
+            self.refill_tables(out);
         }
         self.pass_all(out, unanswered);
         self.send_due_checkpoint(out);

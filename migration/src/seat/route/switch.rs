@@ -33,8 +33,11 @@ impl<A: App> Seat<A> {
             !matches!(request, Request::PartyRole(_)) || self.hand_over.has_asked_role()
         };
         match (message, self.exit.requests.get(xid).filter(is_awaited)) {
-            _ if self.app.reply(xid, message, out.now()) => self.advance_app(out),
+            _ if self.app.reply(xid, message, out.now()) => self.keep_pipeline(out),
             (Message::RoleReply(reply), request) => self.handle_role(out, request, reply),
+            (Message::Error(error), None) if self.handle_tables(out, xid, message) => {
+                self.note_refusal(error.code);
+            }
             (Message::Error(error), request) => self.handle_error(out, xid, request, error),
             // It stands for the answer to a role request where there are no roles.
             (Message::BarrierReply, Some(Request::PartyRole(role))) => {
@@ -43,13 +46,13 @@ impl<A: App> Seat<A> {
             (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
-            (Message::BarrierReply, _) => self.handle_declared_barrier(out, xid),
+            (Message::BarrierReply, _) => _ = self.handle_tables(out, xid, message),
             (Message::MultipartReply(reply), request) => match (&reply.body, request) {
                 (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
                     self.handle_cursor(out, flows)
                 }
                 (MultipartReplyBody::Desc(desc), _) => self.handle_description(out, desc),
-                _ => self.handle_multipart(out, xid, reply),
+                _ => _ = self.handle_tables(out, xid, message),
             },
             (Message::RoleStatus(status), _) => {
                 self.view.show(out, |shown| shown.role = status.role);
@@ -67,8 +70,7 @@ impl<A: App> Seat<A> {
                 }
             }
             (Message::FlowRemoved(removed), _) => {
-                self.handle_own_flow_removed(out, removed);
-                self.handle_declared_removed(out, removed);
+                self.handle_tables(out, xid, message);
                 if let Some(marker) = self.hand_over.read_removal(out.me(), removed) {
                     self.handle_marker(out, marker);
                 }
@@ -79,7 +81,7 @@ impl<A: App> Seat<A> {
                 self.view.show(out, |status| status.n_ports = n_ports);
                 if self.gate.is_open() {
                     self.with_app(out, |app, cx, commands| app.port_status(cx, status, commands));
-                    self.advance_app(out);
+                    self.keep_pipeline(out);
                 }
             }
             // Nothing here depends on the rest.
@@ -122,7 +124,14 @@ impl<A: App> Seat<A> {
             // It tells only who loses a role, which may not happen before it matters.
             self.roles.learn_role_status();
             self.show_guarantees(out);
-            self.follow_declared(out);
+            self.tables.follow_log(cx!(self, out));
+        }
+    }
+
+    /// Outside of hand-overs, a switch that takes this node for a slave may have dropped its answers.
+    fn note_refusal(&mut self, code: ErrorCode) {
+        if code == ErrorCode::BAD_REQUEST_IS_SLAVE && self.party().is_none() {
+            self.delivery.doubt_own();
         }
     }
 
@@ -134,9 +143,7 @@ impl<A: App> Seat<A> {
         error: &ErrorMessage,
     ) {
         let code = error.code;
-        if code == ErrorCode::BAD_REQUEST_IS_SLAVE && self.party().is_none() {
-            self.delivery.doubt_own();
-        }
+        self.note_refusal(code);
         match request {
             Some(Request::Role) => {
                 let event = roles::refusal(out, code);
@@ -153,9 +160,7 @@ impl<A: App> Seat<A> {
             }
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
-            Some(Request::Tables) if self.exit.miss_flow.is_question(xid) => {}
-            None if self.is_declared_refused(out, xid, error) => {}
-            Some(Request::Tables) | None => self.handle_refused_command(out, xid, code),
+            None => self.handle_refused_command(out, xid, code),
         }
     }
 
@@ -174,9 +179,6 @@ impl<A: App> Seat<A> {
         };
         if let Some(apps) = &mut self.apps {
             apps.report_refused(out, &command, code);
-        }
-        if self.handle_flow_refused(out, &command, code) {
-            return;
         }
         out.report(SeatEvent::Refused(Refused::Command, code));
         if self.party().is_some() {

@@ -2,7 +2,6 @@
 
 use crate::gate::Order;
 use crate::seat::cx::cx;
-use crate::seat::rest::REST;
 use crate::seat::roles::LOOK_EVERY;
 use crate::seat::{Io, Seat, SeatEvent, Timer};
 use crate::{engine, reconcile};
@@ -48,8 +47,7 @@ impl<A: App> Seat<A> {
         self.view.keys = out.keys();
         let unplugged = out.unplugged();
         if !self.gate.is_open() {
-            self.forget_meter(out);
-            self.forget_flows(out);
+            self.tables.pause(out);
         } else if out.has_lease() {
             self.flush(out);
             if self.delivery.tick(out.now(), self.view.log.switches) {
@@ -60,9 +58,10 @@ impl<A: App> Seat<A> {
             }
             self.with_app(out, |app, cx, commands| app.tick(cx, commands));
             self.show_probed(out);
-            self.look_at_meter(out);
-            self.look_after_flows(out);
-            self.look_after_declared(out);
+            if self.party().is_none() {
+                self.tables.watch_load(out);
+            }
+            self.keep_tables(out);
         } else {
             self.suspend(out);
         }
@@ -84,9 +83,6 @@ impl<A: App> Seat<A> {
             && !self.delivery.is_due_at(out.now())
             && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
             && (self.exit.has_guest || self.app.is_calm())
-            && self.declared.is_owner()
-            && self.declared.is_idle_at(out.now() + REST)
-            && !self.exit.miss_flow.is_missing()
-            && self.meter.is_calm()
+            && self.tables.is_calm(out.now())
     }
 }

@@ -178,13 +178,15 @@ class Counted(Answer):
     what: str
     """A flow as `ovs-ofctl` writes it, or a number."""
     whose: str
-    """Of a flow: declared, baton, or foreign (of another program)."""
+    """Of a flow: declared, baton, application, or foreign (of another program)."""
     counters: dict[str, int]
     """By name, like packets or rx_dropped; what the switch does not count is absent."""
     name: str
     """Of a flow: its table, priority and match."""
     cookie: str
     """Of a flow, in hexadecimal."""
+    application: str
+    """Of an application's flow: the name of the application."""
 
 
 class Load(Answer):

@@ -205,8 +205,10 @@ impl Io for Driver<'_> {
                 }
                 None => return Xid(0),
             },
-            Message::FlowMod(flow) if flow.command == FlowModCommand::Add => Request::Plant,
-            Message::FlowMod(_) => Request::Cut,
+            Message::FlowMod(flow) if Marker::is_flow(&flow.fields, flow.hard_timeout) => {
+                Request::Plant
+            }
+            Message::FlowMod(flow) if flow.command == FlowModCommand::Delete => Request::Cut,
             // The rest changes nothing here.
             _ => return Xid(0),
         };

@@ -3,7 +3,6 @@
 mod controller;
 mod sender;
 
-use super::dump::whose;
 use super::{Operations, parse};
 use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
@@ -134,7 +133,7 @@ impl Operations {
         let (policy, _) = self.policy();
         let rules: Vec<_> =
             policy.list_of(dpid).iter().flat_map(|assigned| assigned.list.with_default()).collect();
-        let rule_of = self.rule_finder(dpid, &policy);
+        let (rule_of, owners) = (self.rule_finder(dpid, &policy), self.owners());
         let declared = self
             .node
             .consensus
@@ -158,13 +157,11 @@ impl Operations {
                 Stage::of(flow.cookie).map(Stage::name).unwrap_or_default(),
                 rule.unwrap_or_default(),
             );
-            let app =
-                self.node.registry.apps.names().find(|app| cookie::of_app(app) == flow.cookie);
-            let name = app.map_or(name, str::to_owned);
+            let name = owners.application(flow).map_or(name, str::to_owned);
             proto::Decision {
                 table,
                 flow: Spec::reported(flow).text(),
-                whose: app.map_or(whose(flow), |_| "application").to_owned(),
+                whose: owners.whose(flow).to_owned(),
                 name,
                 actor,
                 stage,

@@ -197,7 +197,7 @@ fn hash_actions(actions: &[Action], state: &mut SipHasher13) {
     }
 }
 
-fn digest(hash: impl FnOnce(&mut SipHasher13)) -> u64 {
+pub(crate) fn digest(hash: impl FnOnce(&mut SipHasher13)) -> u64 {
     let mut state = SipHasher13::new();
     hash(&mut state);
     state.finish()

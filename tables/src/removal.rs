@@ -1,6 +1,6 @@
 //! Takes the pipeline from an Open vSwitch that may not run it any more: it has got a guest, or speaks only OpenFlow 1.0.
 
-use crate::declared::cookie;
+use crate::cookie;
 use openflow::{Experimenter, FlowMod, Message, Version};
 
 const NXT_FLOW_MOD: u32 = 13;

@@ -3,7 +3,8 @@
 use super::entry::{Entry, Stage};
 use super::removals::Removals;
 use super::spec::{Key, Spec, flow_deletion, used_by_group};
-use super::{Claim, Declared, Kind, State, Status, Target, cookie};
+use super::{Claim, Declarations, Declared, Kind, State, Status, normal};
+use crate::cookie;
 use openflow::{FlowMod, FlowStats, GroupMod, Match, Message, MeterMod, TableId, Version};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,8 +12,8 @@ use std::time::Duration;
 
 /// The objects of one switch.
 #[derive(Clone, Debug)]
-pub(super) struct Objects {
-    version: Version,
+pub(crate) struct Objects {
+    pub(super) version: Version,
     pub(super) entries: BTreeMap<Key, Entry>,
     /// The declared flow for each place.
     places: BTreeMap<u64, Key>,
@@ -78,13 +79,13 @@ impl Objects {
     }
 
     /// Forgets what was to be deleted.
-    pub(super) fn drop_deletions(&mut self) {
+    pub(crate) fn drop_deletions(&mut self) {
         self.removals = Removals::default();
         self.strays.clear();
     }
 
     /// Adopts `new`; `query` is the last one sent. Returns whether flows may remain that only a comparison can find.
-    pub(super) fn declare(&mut self, old: &Target, new: &Target, query: u32) -> bool {
+    pub(super) fn declare(&mut self, old: &Declarations, new: &Declarations, query: u32) -> bool {
         self.removals.recheck();
         if !Arc::ptr_eq(&old.meters, &new.meters) {
             let key = |meter: &MeterMod| Key::Meter(meter.meter_id);
@@ -278,6 +279,15 @@ impl Objects {
     /// Returns the flow that is declared for a place.
     pub(super) fn at(&self, place: u64) -> Option<Key> {
         self.places.get(&place).copied()
+    }
+
+    /// Returns whether a flow is declared for the place of `flow`, and has not failed.
+    pub(crate) fn has_place_of(&self, flow: &FlowMod) -> bool {
+        if self.entries.is_empty() {
+            return false;
+        }
+        let key = self.at(normal::place(flow.table_id, flow.priority, &flow.fields));
+        key.and_then(|key| self.entries.get(&key)).is_some_and(|entry| !entry.has_failed())
     }
 
     /// Handles a flow that has a declared flow's cookie, and may be a stray.

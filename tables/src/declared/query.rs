@@ -1,13 +1,14 @@
 //! A multipart request to the switch, and the evaluation of its reply.
 
-use super::cookie;
 use super::entry::{Observed, Vacancy};
 use super::objects::Objects;
 use super::spec::{Key, Spec, reported_form, used_by_flow, used_by_group};
 use super::{Kind, normal};
+use crate::cookie;
+use crate::owner::Owner;
 use openflow::{
-    FlowStats, FlowStatsRequest, GroupDesc, GroupId, Message, MeterConfig, MeterId,
-    MultipartReplyBody, MultipartRequest, MultipartRequestBody, Version, Xid,
+    FlowStats, FlowStatsRequest, GroupDesc, GroupId, MeterConfig, MeterId, MultipartReplyBody,
+    MultipartRequestBody, Version,
 };
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -15,14 +16,11 @@ use std::time::Duration;
 
 /// A query that is in flight.
 #[derive(Clone, Debug)]
-pub(super) struct Query {
-    pub(super) xid: Xid,
+pub(crate) struct Query {
     /// Queries are numbered from 1 on.
     pub(super) number: u32,
     pub(super) scope: Scope,
     pub(super) asked_at: Duration,
-    /// When the last part of the reply arrived.
-    pub(super) replied_at: Duration,
     /// Number of objects in the reply.
     pub(super) objects: usize,
     /// Declared flows whose place a foreign flow occupies.
@@ -65,9 +63,9 @@ impl Scope {
         }
     }
 
-    pub(super) fn request(self, objects: &Objects) -> Message {
+    pub(super) fn request(self, objects: &Objects) -> MultipartRequestBody {
         let all = FlowStatsRequest::all();
-        let body = match self {
+        match self {
             Scope::Meters => MultipartRequestBody::MeterConfig(MeterId::ALL),
             Scope::Groups => MultipartRequestBody::GroupDesc(GroupId::ALL),
             Scope::Flows => MultipartRequestBody::Flow(all),
@@ -89,8 +87,7 @@ impl Scope {
                 }),
                 _ => MultipartRequestBody::Flow(all),
             },
-        };
-        Message::MultipartRequest(MultipartRequest::new(body))
+        }
     }
 
     /// Returns the keys that the reply covers.
@@ -105,18 +102,14 @@ impl Scope {
 }
 
 impl Query {
-    pub(super) fn new(xid: Xid, number: u32, scope: Scope, now: Duration) -> Self {
+    pub(super) fn new(number: u32, scope: Scope, now: Duration) -> Self {
         let (objects, taken) = (0, BTreeSet::new());
-        Self { xid, number, scope, asked_at: now, replied_at: now, objects, taken }
+        Self { number, scope, asked_at: now, objects, taken }
     }
 
     /// Handles one part of the reply; returns whether it has the expected type.
-    pub(super) fn learn(
-        &mut self,
-        objects: &mut Objects,
-        part: &MultipartReplyBody,
-        version: Version,
-    ) -> bool {
+    pub(super) fn learn(&mut self, objects: &mut Objects, part: &MultipartReplyBody) -> bool {
+        let version = objects.version;
         match (self.scope.kind(), part) {
             (Kind::Meter, MultipartReplyBody::MeterConfig(meters)) => {
                 meters.iter().for_each(|meter| self.learn_meter(objects, meter));
@@ -149,7 +142,8 @@ impl Query {
 
     fn learn_flow(&mut self, objects: &mut Objects, flow: &FlowStats, version: Version) {
         objects.removals.see_used(used_by_flow(&flow.instructions), self.number);
-        if cookie::is_declared(flow.cookie) {
+        let owner = Owner::of(flow.cookie);
+        if owner == Owner::Declared {
             let form = reported_form(flow, version);
             let key = Key::Flow(flow.cookie);
             self.see(objects, key, Observed { form, age: (flow.duration_sec, flow.duration_nsec) });
@@ -160,7 +154,7 @@ impl Query {
             if !is_in_place(key) {
                 objects.find_stray(flow, form.place);
             }
-        } else if !cookie::is_batons(flow.cookie) {
+        } else if !owner.is_baton() {
             let place = normal::place(flow.table_id, flow.priority, &flow.fields);
             self.taken.extend(objects.at(place));
         }

@@ -14,6 +14,7 @@
 use super::normal::Form;
 use super::spec::{Key, Spec};
 use super::{Expiry, State};
+use crate::exchange::backoff;
 use openflow::{ErrorCode, ErrorMessage, Message, Version};
 use std::sync::Arc;
 use std::time::Duration;
@@ -430,5 +431,5 @@ impl Entry {
 }
 
 fn pause(failures: u32) -> Duration {
-    Duration::from_secs(1 << failures.saturating_sub(1).min(MAX_DOUBLINGS))
+    backoff(failures.saturating_sub(1), MAX_DOUBLINGS)
 }

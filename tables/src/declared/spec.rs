@@ -1,7 +1,8 @@
 //! A declared object, and the messages that install and delete it.
 
+use super::Kind;
 use super::normal::{self, Form};
-use super::{Kind, cookie, standard};
+use crate::{cookie, standard};
 use bytes::Bytes;
 use openflow::{
     Action, BufferId, FlowMod, FlowModCommand, FlowModFlags, FlowStats, Frame, GroupId, GroupMod,
@@ -12,7 +13,7 @@ use std::sync::Arc;
 
 /// Identifies an object at the switch. Sorts in dependency order: meters, groups, flows.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum Key {
+pub(crate) enum Key {
     Meter(MeterId),
     Group(GroupId),
     /// Its cookie.

@@ -4,7 +4,7 @@ use openflow::nicira::{RegLoad, RegMove, Subfield};
 use openflow::{Action, CopyField, Field, Instruction, NiciraAction};
 
 /// Rewrites the actions of a flow.
-pub(super) fn rewrite_instructions(instructions: &mut [Instruction]) {
+pub(crate) fn rewrite_instructions(instructions: &mut [Instruction]) {
     for instruction in instructions {
         if let Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) = instruction
         {
@@ -14,7 +14,7 @@ pub(super) fn rewrite_instructions(instructions: &mut [Instruction]) {
 }
 
 /// Rewrites an action, and those inside it.
-pub(crate) fn rewrite(action: &mut Action) {
+pub fn rewrite(action: &mut Action) {
     let Action::Nicira(nicira) = action else { return };
     match &mut **nicira {
         &mut NiciraAction::RegMove(RegMove { bits, source, target }) => {

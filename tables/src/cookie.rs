@@ -1,4 +1,4 @@
-//! The cookies of declared flows.
+//! The cookies that stand for names: those of declared flows and of applications.
 //!
 //! ```text
 //! | magic 8 = 0xba | kind 8 = 1 | hash of the name 48 |
@@ -6,41 +6,39 @@
 //!
 //! On a hash collision, the later name takes the next free number, so every node computes the same cookies.
 
+use crate::layout::cookies;
+use crate::owner::Owner;
 use siphasher::sip::SipHasher13;
 use std::collections::BTreeSet;
 
 /// Returns whether a flow with this cookie was declared.
 pub fn is_declared(cookie: u64) -> bool {
-    cookie & MASK == FLOW
+    Owner::of(cookie) == Owner::Declared
 }
 
 /// Returns whether a flow with this cookie is one of Baton's own, such as those of the learning bridge.
 pub fn is_batons(cookie: u64) -> bool {
-    cookie >> 24 == BATON || [PIPELINE, CURSOR].contains(&(cookie & MASK))
+    Owner::of(cookie).is_baton()
 }
 
 /// Returns whether a flow with this cookie is a user's application's.
 pub fn is_apps(cookie: u64) -> bool {
-    cookie & MASK == APP
+    Owner::of(cookie) == Owner::Application
 }
 
 /// Returns the cookie of all flows of an application.
 pub fn of_app(name: &str) -> u64 {
-    APP | SipHasher13::new().hash(name.as_bytes()) & !MASK
+    cookies::APPLICATIONS.first | SipHasher13::new().hash(name.as_bytes()) & !MASK
 }
 
-/// The prefix of all cookies of applications.
-const APP: u64 = 0xba04 << 48;
 /// The prefix of all cookies of declared flows.
-pub const FLOW: u64 = 0xba01 << 48;
-/// The prefix of all cookies of the [pipeline](crate::pipeline).
-pub const PIPELINE: u64 = 0xba02 << 48;
+pub const FLOW: u64 = cookies::DECLARED.first;
+/// The prefix of all cookies of the pipeline.
+pub const PIPELINE: u64 = cookies::PIPELINE.first;
 /// The prefix of the cookie of the flow that records the last answered packet-in.
-pub const CURSOR: u64 = 0xba03 << 48;
+pub const CURSOR: u64 = cookies::CURSOR.first;
 /// The mask of these prefixes.
 pub const MASK: u64 = 0xffff << 48;
-/// "baton", which Baton's own cookies start with.
-const BATON: u64 = 0x62_6174_6f6e;
 
 /// Returns the name of the declared flow with this cookie; `names` must be sorted.
 pub fn find<'a>(cookie: u64, names: impl Iterator<Item = &'a str> + Clone) -> Option<&'a str> {

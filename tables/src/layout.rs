@@ -1,0 +1,185 @@
+//! Every cookie, table, priority, register, meter, group and zone that Baton takes at a switch.
+//!
+//! Switches keep these numbers across upgrades, so none may change. A test writes `docs/layout.md` from this file.
+
+use openflow::{Key, MeterId, nxm};
+
+/// The numbers from `first` to `last`.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Span<T> {
+    /// The lowest.
+    pub first: T,
+    /// The highest.
+    pub last: T,
+}
+
+/// The bit of a register by which a service knows the packets that it has seen, in the notation of `ovs-ofctl`.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Mark {
+    /// The match of packets without it.
+    pub unseen: &'static str,
+    /// The action that sets it.
+    pub set: &'static str,
+}
+
+/// Defines a module of constants for each kind of number, and lists them for the page.
+macro_rules! layout {
+    ($($(#[doc = $about:literal])+ $kind:ident { $(#[doc = $owner:literal] $name:ident: $type:ty = $value:expr;)+ })+) => {
+        $($(#[doc = $about])+ pub mod $kind {
+            use super::*;
+            $(#[doc = $owner] pub const $name: $type = $value;)+
+        })+
+
+        #[cfg(test)]
+        pub(crate) const KINDS: &[crate::tests::layout::Kind] =
+            &[$((stringify!($kind), &[$($about),+], &[$((&$kind::$name, $owner)),+])),+];
+    };
+}
+
+layout! {
+    /// A flow's cookie tells who wrote it. Flows with other cookies are foreign, and Baton leaves them alone.
+    cookies {
+        /// Reactive forwarding, and the table-miss flow.
+        FORWARDING: u64 = 0x6261_746f_6e00_0001;
+        /// The flows that let discovery frames pass the overload meter.
+        METER: u64 = 0x6261_746f_6e00_0002;
+        /// Declared flows: those of users, services and connections, and rules as plain flows. The low bits are a hash of the name.
+        DECLARED: Span<u64> = prefix(0xba01);
+        /// The pipeline. Four bits name the stage, and the rest is a hash of the flow.
+        PIPELINE: Span<u64> = prefix(0xba02);
+        /// The cursor of `exactly-once`. The low bits are the position of the last answered packet-in.
+        CURSOR: Span<u64> = prefix(0xba03);
+        /// Applications. The low bits are a hash of the application's name.
+        APPLICATIONS: Span<u64> = prefix(0xba04);
+    }
+
+    /// Every packet begins in table 0. Declared flows may use any table.
+    tables {
+        /// Free for applications. Baton accepts their flows up to table 199, where they can collide with a service.
+        APPLICATIONS: Span<u8> = span(0, 189);
+        /// The service `addresses`.
+        ADDRESSES: u8 = 190;
+        /// The service `chains`.
+        CHAINS: Span<u8> = span(191, 194);
+        /// The service `multicast`.
+        MULTICAST: Span<u8> = span(195, 199);
+        /// The pipeline. If a declared flow uses one of them, it takes the highest 15 in a row that are free.
+        PIPELINE: Span<u8> = span(239, 253);
+    }
+
+    /// These are the priorities of table 0; the highest decides first. Applications may use 1 to 39,999, and declared flows any.
+    /// If `openflow.table` names another table, the first three rows are in that table.
+    priorities {
+        /// The table-miss flow, or the entry of switched forwarding. A declared flow in this place replaces both.
+        MISS: u16 = 0;
+        /// The flows that let discovery frames pass the overload meter.
+        METER: u16 = 1;
+        /// Reactive forwarding.
+        FORWARDING: u16 = 10;
+        /// Connections.
+        CONNECTIONS: u16 = 20;
+        /// The service `schedules`.
+        SCHEDULES: u16 = 35_000;
+        /// The service `multicast`.
+        MULTICAST: Span<u16> = span(36_000, 36_004);
+        /// The service `chains`, for frames that enter a chain.
+        CHAINS: Span<u16> = span(37_000, 37_001);
+        /// The service `moves`.
+        MOVES: Span<u16> = span(38_000, 38_001);
+        /// The service `addresses`.
+        ADDRESSES: Span<u16> = span(39_000, 39_004);
+        /// The service `chains`, for frames on their way through a chain.
+        IN_CHAINS: Span<u16> = span(39_500, 39_503);
+        /// Access rules. With the pipeline, one flow of the highest priority leads to them.
+        RULES: Span<u16> = span(40_000, 59_999);
+    }
+
+    /// Only Open vSwitch has registers. `reg0` to `reg8` are free.
+    registers {
+        /// The service `multicast`: the port of the next hop.
+        NEXT_HOP: &str = "reg9";
+        /// Services: the frame's VLAN.
+        VLAN: &str = "reg10";
+        /// The service `chains`: the list of classes that is in force.
+        CLASSES: &str = "reg11";
+        /// The service `addresses` has not seen the packet.
+        ADDRESSES: Mark = Mark { unseen: "reg12=0/1", set: "load:1->NXM_NX_REG12[0]" };
+        /// The service `chains` has not seen the packet.
+        CHAINS: Mark = Mark { unseen: "reg12=0/2", set: "load:1->NXM_NX_REG12[1]" };
+        /// The service `moves` has not seen the packet.
+        MOVES: Mark = Mark { unseen: "reg12=0/4", set: "load:1->NXM_NX_REG12[2]" };
+        /// The service `multicast` has not seen the packet.
+        MULTICAST: Mark = Mark { unseen: "reg12=0/8", set: "load:1->NXM_NX_REG12[3]" };
+        /// The pipeline: a connection's zone, a port, or a set of ports.
+        ARGUMENT: Key<u32> = nxm::REG13;
+        /// The pipeline: the list of rules that is in force.
+        LIST: Key<u32> = nxm::REG14;
+        /// The pipeline: the VLAN in bits 0 to 11, whether that is not 0 in bit 12, and flags above.
+        STATE: Key<u32> = nxm::REG15;
+    }
+
+    /// The pipeline writes the datapath id of the receiver's switch into `metadata`. Services mark their packet-ins with these values.
+    metadata {
+        /// The service `addresses`: the answer to a health check.
+        ADDRESSES: u64 = 0xba5e_0001 << 32;
+        /// The service `moves`: a held frame. The low bits are the number of the move.
+        MOVES: Span<u64> = span(0xba5e_0002 << 32, (0xba5e_0003 << 32) - 1);
+    }
+
+    /// Groups have no cookie. Baton leaves a group alone that it has not installed.
+    groups {
+        /// The service `addresses`.
+        ADDRESSES: Span<u32> = span(0xa000_0000, 0xa7ff_ffff);
+        /// Protected connections.
+        CONNECTIONS: Span<u32> = span(0xb000_0000, 0xb7ff_ffff);
+    }
+
+    /// Meters have no cookie either. Do not use these numbers.
+    meters {
+        /// The overload meter, on the table-miss flow.
+        OVERLOAD: MeterId = MeterId(0xba70);
+        /// The pipeline: what it sends to the controller.
+        COPIES: MeterId = MeterId(0xba71);
+        /// The pipeline: floods.
+        FLOODS: MeterId = MeterId(0xba72);
+    }
+
+    /// All bridges of one machine share the zones of connection tracking.
+    zones {
+        /// The service `addresses`: one for each switch.
+        ADDRESSES: Span<u16> = span(1, 4_093);
+        /// Stateful rules: the low 12 bits are the VLAN, and the high four depend on the switch.
+        VLANS: Span<u16> = span(0x1000, 0xdfff);
+        /// Stateful rules: one for each switch, which all VLANs with a gateway share.
+        ROUTED: Span<u16> = span(0xe000, 0xeffc);
+        /// Stateful rules: one for each switch, for frames without a VLAN.
+        UNTAGGED: Span<u16> = span(0xf000, 0xfffc);
+    }
+}
+
+/// How the names of the declared flows begin that hold the rules of a switch without the pipeline.
+pub const RULE_FLOWS: &str = "rule/";
+
+impl Span<u16> {
+    /// Returns the number of this span that stands for `value`. Values that differ by its length share one.
+    pub const fn pick(self, value: u64) -> u16 {
+        self.first + (value % (self.last - self.first + 1) as u64) as u16
+    }
+}
+
+impl Span<u64> {
+    /// Returns whether `value` lies in it.
+    #[inline]
+    pub const fn contains(self, value: u64) -> bool {
+        self.first <= value && value <= self.last
+    }
+}
+
+const fn span<T>(first: T, last: T) -> Span<T> {
+    Span { first, last }
+}
+
+/// Returns the cookies that begin with these 16 bits.
+const fn prefix(high: u64) -> Span<u64> {
+    span(high << 48, high << 48 | u64::MAX >> 16)
+}

@@ -1,0 +1,410 @@
+//! Tracks the pipeline. A cookie is a digest of its whole flow, so two pipelines are compared by their cookies.
+//!
+//! ```text
+//!   Unknown ──> Reading ──> Idle ⇄ Sending, Counting
+//!      ^                     │ a flow was removed, the count differs, or time has passed
+//!      └─────────────────────┘
+//! ```
+//!
+//! A change adds the new flows, waits for a barrier, adds the flows that lead to them, and then deletes the old ones. If the switch
+//! refuses a rule, the old list stays in force; without one, no packet passes.
+
+use crate::cookie;
+use crate::declared::digest;
+use crate::exchange::{Requests, Tracker, backoff};
+use crate::layout::meters;
+use crate::meter::packet_flags;
+use crate::removal::removal;
+use crate::stage::Stage;
+use openflow::{
+    BandEffect, ErrorCode, ErrorMessage, FlowMod, FlowRemoved, FlowRemovedReason, FlowStatsRequest,
+    Message, MeterBand, MeterFlags, MeterId, MeterMod, MultipartReplyBody, MultipartRequestBody,
+    Version, ofctl,
+};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Flows of the pipeline that are computed together.
+pub type Section = Arc<[FlowMod]>;
+
+/// What becomes of the pipeline at a switch.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum PipelineUse {
+    /// The switch cannot have one.
+    #[default]
+    Absent,
+    /// It is kept as its producer wants it.
+    Keep,
+    /// The switch may have one from a time when it could run it.
+    Remove,
+}
+
+/// What one switch has of the pipeline, and what it is to get.
+#[derive(Clone, Debug)]
+pub struct Pipeline {
+    version: Version,
+    usage: PipelineUse,
+    state: State,
+    /// The flows that the switch has or was sent, by cookie, with a digest of their instructions.
+    installed: BTreeMap<u64, u64>,
+    /// The sections that `installed` consists of; none right after a reading.
+    sections: Option<Vec<Section>>,
+    queue: VecDeque<Step>,
+    /// The meters that the flows use, with their packets a second.
+    meters: &'static [(MeterId, u32)],
+    has_meters: bool,
+    has_sent_meters: bool,
+    /// Whether the flows are to be read again, once the switch has answered.
+    is_in_doubt: bool,
+    count_at: Duration,
+    read_at: Duration,
+    refusal: Option<(Stage, ErrorCode)>,
+    /// Readings in a row that followed a refusal or a loss.
+    failures: u32,
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum State {
+    /// The flows are read at this time.
+    Unknown(Duration),
+    Reading,
+    Counting,
+    Idle,
+    Sending,
+    Removed,
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    Add(Section, usize),
+    /// What follows waits until the switch has taken what came before.
+    Wait,
+    Delete(u64),
+}
+
+/// A query of the pipeline's tracker.
+#[derive(Clone, Debug)]
+pub(crate) enum Query {
+    Meters,
+    /// The digests of the flows that the reply has shown so far, by cookie.
+    Flows(BTreeMap<u64, u64>),
+    Count,
+}
+
+/// Messages that are sent before a barrier.
+const BATCH: usize = 1_000;
+/// Time between counts, which show that a flow was replaced, and between readings, which show that one was modified.
+const COUNT_EVERY: Duration = Duration::from_secs(4);
+const READ_EVERY: Duration = Duration::from_secs(60);
+const READ_EVERY_PER_FLOW: Duration = Duration::from_millis(10);
+/// The pause after a reading that the switch has refused or left unanswered.
+const READ_AGAIN_AFTER: Duration = Duration::from_secs(3);
+/// How often flows that keep disappearing are installed without a pause, and the longest pause as a power of two seconds.
+const LOSSES_AT_ONCE: u32 = 16;
+const MAX_DOUBLINGS: u32 = 4;
+/// The digest of a flow that the switch has not reported yet. A switch may describe a flow in other words than it was given.
+const UNKNOWN: u64 = 0;
+
+impl Pipeline {
+    pub(crate) fn new(version: Version) -> Self {
+        Self {
+            version,
+            usage: PipelineUse::Absent,
+            state: State::Unknown(Duration::ZERO),
+            installed: BTreeMap::new(),
+            sections: None,
+            queue: VecDeque::new(),
+            meters: &[],
+            has_meters: false,
+            has_sent_meters: false,
+            is_in_doubt: false,
+            count_at: Duration::ZERO,
+            read_at: Duration::ZERO,
+            refusal: None,
+            failures: 0,
+        }
+    }
+
+    /// Returns whether it can take a new plan: it knows what the switch has, and nothing else is due.
+    pub fn is_idle(&self, now: Duration) -> bool {
+        let is_due = self.is_watched() && now >= self.read_at.min(self.count_at);
+        self.state == State::Idle && self.queue.is_empty() && !self.is_in_doubt && !is_due
+    }
+
+    /// Returns whether the switch has confirmed the last plan, as far as it took it.
+    pub fn is_done(&self) -> bool {
+        matches!(self.state, State::Idle | State::Counting)
+            && self.queue.is_empty()
+            && self.sections.is_some()
+            && !self.is_in_doubt
+    }
+
+    /// Returns whether the switch may have lost flows since it confirmed a plan.
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt || matches!(self.state, State::Unknown(_))
+    }
+
+    /// Returns whether the switch can have the pipeline's meters.
+    pub fn has_meters(&self) -> bool {
+        self.has_meters
+    }
+
+    /// Returns the stage of a flow that the switch refuses, and its error.
+    pub fn refusal(&self) -> Option<(Stage, ErrorCode)> {
+        self.refusal
+    }
+
+    /// Returns whether the switch refuses a part of its rules.
+    pub fn lacks_rules(&self) -> bool {
+        self.refusal.is_some_and(|(stage, _)| stage <= Stage::Rules)
+    }
+
+    /// Makes the switch have these sections, and the meters that they use, with their packets a second.
+    ///
+    /// It must be [idle](Self::is_idle). Every plan has the same number of sections; one that is the same allocation is not compared.
+    pub fn install(&mut self, sections: Vec<Section>, meters: &'static [(MeterId, u32)]) {
+        let before = self.sections.take();
+        let is_new = |place: &usize| {
+            before.as_ref().is_none_or(|before| !Arc::ptr_eq(&before[*place], &sections[*place]))
+        };
+        let changed = || (0..sections.len()).filter(is_new);
+        let mut old: BTreeSet<u64> = match &before {
+            Some(before) => {
+                changed().flat_map(|place| before[place].iter()).map(|flow| flow.cookie).collect()
+            }
+            None => {
+                self.refusal = None;
+                self.installed.keys().copied().collect()
+            }
+        };
+        let mut entries = Vec::new();
+        for section in changed().map(|place| &sections[place]) {
+            for (index, flow) in section.iter().enumerate() {
+                old.remove(&flow.cookie);
+                let step = || Step::Add(Arc::clone(section), index);
+                match Stage::of(flow.cookie) {
+                    _ if self.installed.contains_key(&flow.cookie) => {}
+                    Some(Stage::Entry | Stage::Select) => entries.push((flow, step())),
+                    _ => self.queue.push_back(step()),
+                }
+            }
+        }
+        // The list is chosen before packets are sent to it, and the rules are in force before anything is forwarded.
+        entries.sort_by_key(|(flow, _)| std::cmp::Reverse((Stage::of(flow.cookie), flow.priority)));
+        self.queue.extend((!entries.is_empty()).then_some(Step::Wait));
+        self.queue.extend(entries.into_iter().map(|(_, step)| step));
+        // Cookies sort by stage, so entries go first.
+        self.queue.extend(old.into_iter().map(Step::Delete));
+        (self.sections, self.meters) = (Some(sections), meters);
+    }
+
+    pub(crate) fn follow(&mut self, usage: PipelineUse) {
+        self.usage = usage;
+    }
+
+    pub(crate) fn forget(&mut self) {
+        *self = Self::new(self.version);
+    }
+
+    pub(crate) fn is_removed(&self) -> bool {
+        self.state == State::Removed
+    }
+
+    /// Handles `OFPT_FLOW_REMOVED`; returns whether the flow is still wanted.
+    pub(crate) fn flow_removed(&mut self, removed: &FlowRemoved) -> bool {
+        let is_wanted = self.installed.contains_key(&removed.cookie);
+        if is_wanted && removed.reason == FlowRemovedReason::HARD_TIMEOUT {
+            self.installed.remove(&removed.cookie);
+            self.sections = None;
+        } else if is_wanted {
+            self.is_in_doubt = true;
+        }
+        is_wanted
+    }
+
+    fn is_watched(&self) -> bool {
+        !self.installed.is_empty() || self.refusal.is_some()
+    }
+
+    fn read(&mut self, out: &mut Requests<'_, Self>) {
+        if out.ask(Query::Meters, MultipartRequestBody::MeterFeatures)
+            && out.ask(Query::Flows(BTreeMap::new()), MultipartRequestBody::Flow(ours()))
+        {
+            self.queue.clear();
+            self.has_sent_meters &= !self.is_in_doubt() && self.refusal.is_none();
+            (self.state, self.is_in_doubt) = (State::Reading, false);
+        }
+    }
+
+    fn send_batch(&mut self, now: Duration, out: &mut Requests<'_, Self>) {
+        while out.changes() < BATCH
+            && let Some(step) = self.queue.pop_front()
+        {
+            let is_rule = |cookie| matches!(Stage::of(cookie), Some(Stage::Select | Stage::Rules));
+            let is_sent = match &step {
+                Step::Wait if out.changes() > 0 => break,
+                Step::Wait => true,
+                Step::Add(section, index) => self.add(&section[*index], now, out),
+                Step::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
+                Step::Delete(cookie) => self.delete(*cookie, out),
+            };
+            if !is_sent {
+                self.queue.push_front(step);
+                break;
+            }
+        }
+        if out.changes() > 0 {
+            self.state = State::Sending;
+        }
+    }
+
+    /// Returns `false` if a message may not be sent now.
+    fn add(&mut self, flow: &FlowMod, now: Duration, out: &mut Requests<'_, Self>) -> bool {
+        let stage = Stage::of(flow.cookie);
+        if stage == Some(Stage::Select) && self.lacks_rules() {
+            return true;
+        }
+        if stage >= Some(Stage::Port) && self.has_meters && !self.has_sent_meters {
+            self.has_sent_meters = self.meters.iter().all(|it| out.send(None, &add_meter(*it)));
+        }
+        let message = Message::FlowMod(flow.clone());
+        // Only a flood to a thousand ports is too long for a message.
+        let fits = |version| ofctl::can_say(version, &message).is_ok();
+        if stage >= Some(Stage::Flood) && !fits(Version::V1_3) && !fits(Version::V1_5) {
+            self.reject(flow.cookie, ErrorCode::BAD_ACTION_TOO_MANY, now);
+            return true;
+        }
+        let is_sent = out.send(Some(flow.cookie), &message);
+        self.installed.extend(is_sent.then_some((flow.cookie, UNKNOWN)));
+        is_sent
+    }
+
+    fn delete(&mut self, cookie: u64, out: &mut Requests<'_, Self>) -> bool {
+        let deletion = FlowMod::delete().with_cookie_filter(cookie, u64::MAX);
+        let is_sent = out.send(None, &Message::FlowMod(deletion));
+        if is_sent {
+            self.installed.remove(&cookie);
+        }
+        is_sent
+    }
+
+    fn reject(&mut self, cookie: u64, code: ErrorCode, now: Duration) {
+        self.installed.remove(&cookie);
+        if self.refusal.is_none() {
+            self.failures += 1;
+            self.read_at = now + pause(self.failures);
+        }
+        let refusal = Stage::of(cookie).map(|stage| (stage, code));
+        self.refusal = self.refusal.into_iter().chain(refusal).min_by_key(|(stage, _)| *stage);
+    }
+}
+
+impl Tracker for Pipeline {
+    /// The cookie of a flow that is added.
+    type Change = Option<u64>;
+    type Query = Query;
+
+    fn advance(&mut self, now: Duration, out: &mut Requests<'_, Self>) {
+        match self.state {
+            _ if self.usage == PipelineUse::Remove => {
+                if out.send(None, &removal(self.version)) {
+                    *self = Self { state: State::Removed, ..Self::new(self.version) };
+                }
+            }
+            State::Reading | State::Counting | State::Sending => {}
+            State::Unknown(at) if now < at => {}
+            State::Unknown(_) | State::Removed => self.read(out),
+            State::Idle if self.is_in_doubt => {
+                self.failures += 1;
+                let pause = pause(self.failures.saturating_sub(LOSSES_AT_ONCE));
+                self.state = State::Unknown(now + pause);
+                self.advance(now, out);
+            }
+            State::Idle if !self.queue.is_empty() => self.send_batch(now, out),
+            State::Idle if self.is_idle(now) => {}
+            State::Idle if now >= self.read_at => self.read(out),
+            State::Idle => {
+                if out.ask(Query::Count, MultipartRequestBody::Aggregate(ours())) {
+                    (self.state, self.count_at) = (State::Counting, now + COUNT_EVERY);
+                }
+            }
+        }
+    }
+
+    fn confirm(&mut self, _batch: &[Option<u64>], _now: Duration) {
+        if self.state == State::Sending {
+            self.state = State::Idle;
+        }
+    }
+
+    fn time_out(&mut self, _batch: &[Option<u64>], now: Duration) {
+        self.state = State::Unknown(now);
+    }
+
+    fn refuse(&mut self, cookie: Option<u64>, error: &ErrorMessage, now: Duration) {
+        match cookie {
+            _ if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE => self.is_in_doubt = true,
+            Some(cookie) => self.reject(cookie, error.code, now),
+            // A meter that exists is as good as a new one.
+            None => {}
+        }
+    }
+
+    fn learn(&mut self, query: &mut Query, part: &MultipartReplyBody) -> bool {
+        match (query, part) {
+            (Query::Meters, MultipartReplyBody::MeterFeatures(features)) => {
+                self.has_meters = packet_flags(features, meters::FLOODS).is_some();
+            }
+            (Query::Count, MultipartReplyBody::Aggregate(stats)) => {
+                self.is_in_doubt |= stats.flow_count as usize != self.installed.len();
+            }
+            (Query::Flows(flows), MultipartReplyBody::Flow(part)) => flows.extend(
+                part.iter()
+                    .map(|flow| (flow.cookie, digest(|state| flow.instructions.hash(state)))),
+            ),
+            _ => return false,
+        }
+        true
+    }
+
+    fn conclude(&mut self, query: Query, now: Duration) {
+        match query {
+            Query::Meters => return,
+            Query::Count => self.failures = self.failures.saturating_sub(1),
+            Query::Flows(mut flows) => {
+                // A modified flow keeps its cookie. It counts as missing, so it is replaced.
+                flows.retain(|cookie, has| {
+                    self.installed.get(cookie).is_none_or(|had| had == has || *had == UNKNOWN)
+                });
+                self.read_at = now + READ_EVERY + READ_EVERY_PER_FLOW * flows.len() as u32;
+                self.count_at = now + COUNT_EVERY;
+                (self.installed, self.sections) = (flows, None);
+            }
+        }
+        self.state = State::Idle;
+    }
+
+    fn abandon(&mut self, query: Query, now: Duration) {
+        match query {
+            Query::Meters => {}
+            Query::Count => self.state = State::Idle,
+            Query::Flows(_) => self.state = State::Unknown(now + READ_AGAIN_AFTER),
+        }
+    }
+}
+
+fn ours() -> FlowStatsRequest {
+    let (cookie, cookie_mask) = (cookie::PIPELINE, cookie::MASK);
+    FlowStatsRequest { cookie, cookie_mask, ..FlowStatsRequest::all() }
+}
+
+fn add_meter((id, rate): (MeterId, u32)) -> Message {
+    let band = MeterBand { rate, burst_size: rate / 2, effect: BandEffect::Drop };
+    Message::MeterMod(MeterMod::add(id, MeterFlags::PKTPS | MeterFlags::BURST, vec![band]))
+}
+
+fn pause(failures: u32) -> Duration {
+    failures.checked_sub(1).map_or(Duration::ZERO, |doublings| backoff(doublings, MAX_DOUBLINGS))
+}
