@@ -1,16 +1,24 @@
 # `make demo` and `make test` need only Rust and a C compiler. The other suites install their tools with testbed/setup.sh.
 
-CARGO ?= cargo
+export CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-.PHONY: help demo build image test test-all test-rest tools computing waiting slow models instructions slow-tests lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps services package deb docker fuzz bench
+# Makes each of the targets $1, also after one has failed, and reports their times.
+stages = testbed/stages.sh $(foreach target,$1,'make $(target)')
+MAKEFLAGS += --no-print-directory
+
+.PHONY: help demo build image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
+.PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
+.PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps services
+.PHONY: package deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
 # With --examples, cargo chooses the same features of dependencies as for the tests, so both share one build.
+# With IS_BUILT, a suite does not wait for cargo's lock, which another suite may hold.
 build: ## Build both binaries: target/debug/baton and target/debug/testbed
-	$(CARGO) build --locked --workspace --bins --examples
+	$(if $(IS_BUILT),,$(CARGO) build --locked --workspace --bins --examples)
 
 demo: build ## Three controllers, virtual switches, live migrations under traffic (no root needed)
 	target/debug/testbed demo
@@ -20,44 +28,75 @@ image: ## Container image `baton`, fully optimised (needs Docker)
 	docker/build.sh
 
 test: ## Unit tests, the simulator, a small model, old data and real clusters (no root needed)
-	CARGO=$(CARGO) testbed/test.sh
+	testbed/test.sh
 
-test-all: test ## Everything, real Open vSwitch and Mininet included (installs them; needs root)
-	$(MAKE) test-rest
+test-all: ## What CI runs: also lints, slow tests and the short form of each scenario (installs tools; needs root)
+	$(call stages,test test-rest)
 
-# Suites that compute use the time that those which wait leave idle. Suites that judge timing follow, by themselves.
-test-rest: build ## What `test` leaves out
-	$(MAKE) --jobs=2 --output-sync computing waiting
-	$(MAKE) instructions slow-tests
-	MININET_PART=timed testbed/mininet/run.sh
-	$(MAKE) --assume-old=build apps
+# Tests that judge timing come after all heavy work.
+test-rest: ## What `test-all` adds to `test`
+	$(call stages,tools releases side-by-side timed-tests alone)
+
+side-by-side: build
+	IS_BUILT=1 $(MAKE) --jobs=3 --keep-going --output-sync=target waiting linting computing
+
+# With the `+`, make shows this output at once. The cluster tests come first, before clippy takes cargo's lock.
+waiting:
+	+$(call stages,shared-tests waits-and-kernel busy)
+
+waits-and-kernel: build
+	IS_BUILT=1 $(MAKE) --jobs=2 --keep-going --output-sync=target stage-waits stage-kernel
+
+stage-%:
+	$(call stages,$*)
+
+# These two use the time that `waiting` leaves idle.
+linting:
+	testbed/idle.sh $(call stages,pure-tests lint-rust lint-python doc-tests)
 
 computing:
-	chrt --idle 0 $(MAKE) --jobs=1 lint-rust deny models
+	testbed/idle.sh $(call stages,models instructions)
 
-# None of these calls cargo, which would wait for the lock that `computing` holds.
-waiting: tools
-	$(MAKE) --jobs=2 --assume-old=build lint-python python page dashboards openapi
-	MININET_PART=waiting testbed/mininet/run.sh
-	$(MAKE) --jobs=1 --assume-old=build guests
+# The scenarios of one load, which testbed/pytest.ini explains.
+waits busy alone: build tools releases
+	testbed/scenarios.sh short $@
+
+long: ## What `test-all` leaves out: full-length scenarios, campaigns, packages, the container, fuzzing (hours; needs root)
+	$(call stages,long-tests long-models long-scenarios long-kernel package docker fuzz)
+
+long-tests: setup releases
+	testbed/test.sh long
+
+long-models:
+	testbed/test.sh long-models
+
+long-scenarios: build tools
+	testbed/scenarios.sh long all
+
+long-kernel:
+	$(MAKE) kernel KERNEL_TESTS=testbed/kernel
 
 tools:
 	testbed/setup.sh --all
 
+releases:
+	testbed/released.sh --all
+
 slow: models instructions slow-tests ## The Rust tests that are slow, or need root or other programs
 
+slow-tests: doc-tests pure-tests shared-tests timed-tests
+
+doc-tests:
+	$(CARGO) test --locked --workspace --doc
+
+pure-tests shared-tests timed-tests: setup releases
+	testbed/test.sh $(@:-tests=)
+
 models:
-	$(CARGO) test --locked --profile model -p worlds --test model --test sim -- --ignored
+	testbed/test.sh models
 
 instructions: setup ## Count the instructions of a packet-in, and compare them with the recorded counts (installs Valgrind)
 	$(CARGO) test --locked --profile model -p worlds --test instructions -- --ignored --nocapture
-
-slow-tests: setup
-	testbed/released.sh 1bd40ad
-	testbed/released.sh 8a06a6d
-	$(CARGO) test --locked --workspace --doc
-	$(CARGO) test --locked --workspace --exclude worlds --tests --no-fail-fast \
-		--config 'target."cfg(unix)".runner = "testbed/runner.sh"' -- --ignored --skip manual::
 
 lint: lint-rust lint-python ## Formatting, clippy, rustdoc and Python files, warnings denied
 
@@ -70,7 +109,7 @@ lint-rust:
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib --features openflow/criterion
 
 deny: ## Vulnerabilities, licences and sources of dependencies, where cargo-deny is installed
-	testbed/deny.sh
+	testbed/deny.sh || [ $$? = 77 ]
 
 setup: ## Install Open vSwitch, Mininet, Wireshark and os-ken where they are missing
 	testbed/setup.sh
@@ -85,20 +124,17 @@ interop: ## Wireshark and os-ken judge the codec (installs them); a part of `che
 tests:
 	$(CARGO) test --locked --workspace --no-run
 
-mininet: setup build ## Real Open vSwitch and Mininet, three controller processes
-	testbed/mininet/run.sh
+mininet: setup build releases ## Real Open vSwitch and Mininet, three controller processes
+	testbed/setup.sh python
+	testbed/scenarios.sh short all mininet
 
 guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch (installs them)
 	testbed/guests/setup.sh
-	testbed/guests/recipes.sh
-	testbed/guests/moves.py faucet --moves 6 --timeout-ms 5000
-	testbed/guests/choices.py random ryu-firewall --moves 4 --timeout-ms 5000 --lease-ms 2000
-	testbed/guests/kills.py os-ken --times 1 --timeout-ms 5000
+	testbed/scenarios.sh short all guests
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	testbed/tutorial.sh python
-	PATH=/usr/bin:$$PATH MININET_TLS=1 testbed/sandbox.sh testbed/mininet/apps.py
+	testbed/scenarios.sh short all tutorial.sh mininet/apps.py
 
 services: setup build ## The five services on real Open vSwitch, at full length
 	PATH=/usr/bin:$$PATH testbed/mininet/services.py

@@ -8,6 +8,8 @@ and an owner is killed. Every query of every dashboard must return data, and the
 may appear at 1, where `increase()` does not see it.
 """
 
+# scenario(short, waits)
+
 import json
 import math
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Runs the commands of the README and of the operator's pages as they are written, except for `make` targets.
+#
+# scenario(short, waits)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/common.sh"

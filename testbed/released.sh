@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
-# Prints the path of the `baton` that was released at COMMIT, for tests of mixed clusters.
+# Prints the path of the `baton` that was released at COMMIT, for tests of mixed clusters. `--all` names every release.
 #
 # Unpacks it from beside the repository if it is kept there. Otherwise builds it once from the git history.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+if [ "${1-}" = --all ]; then
+    grep -oE '"[0-9a-f]{7,}"' testbed/src/harness/released.rs | xargs --max-args=1 testbed/released.sh
+    exit
+fi
 commit=${1:?name the commit}
 folder=$PWD/target/releases/$commit
 baton=$folder/baton

@@ -7,22 +7,27 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-ALL=(lint mininet interop guests page openapi python)
+ALL=(pytest lint mininet interop guests page openapi python)
 suites=("${@:-mininet}")
 [ "${1-}" != --all ] || suites=("${ALL[@]}")
+
+# Several callers may want the same tools.
+mkdir -p target
+exec 9>target/setup.lock
+flock 9
 
 missing=()
 # Adds the package $2, or else $1, to the missing ones unless the program $1 exists.
 need() { command -v "$1" >/dev/null || missing+=("${2:-$1}"); }
 
-# Installs the requirements on standard input into the virtual environment target/$1.
+# Installs the requirements on standard input into the virtual environment target/$1. Further arguments are pip's.
 venv() {
     local place=target/$1 wanted
     wanted=$(cat)
     [ "$(cat "$place/installed" 2>/dev/null)" != "$wanted" ] || return 0
     echo "installing Python packages into $place" >&2
     python3 -m venv --clear "$place"
-    "$place/bin/pip" install --quiet --disable-pip-version-check --requirement /dev/stdin <<<"$wanted"
+    "$place/bin/pip" install --quiet --disable-pip-version-check "${@:2}" --requirement /dev/stdin <<<"$wanted"
     echo "$wanted" >"$place/installed"
 }
 
@@ -39,21 +44,24 @@ for suite in "${suites[@]}"; do
             ;;
         page) need /usr/bin/chromium chromium; need /usr/bin/chromedriver chromium-driver ;;
         openapi) need curl ;;
-        lint | python | os-ken) ;;
+        pytest | lint | python | os-ken) ;;
         *) echo "error: unknown suite $suite; nothing was installed. Next: name --all, or one of ${ALL[*]}" >&2; exit 2 ;;
     esac
     [ "$suite" = mininet ] || python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 done
-testbed/install.sh "${missing[@]}"
+# A service that a package starts must not inherit the lock.
+testbed/install.sh "${missing[@]}" 9>&-
 
 for suite in "${suites[@]}"; do
     case $suite in
         mininet) testbed/promtool.sh ;;
         interop | os-ken) venv rivals/os-ken <<<os-ken==4.2.2 ;;
-        guests) testbed/guests/setup.sh ;;
-        page) venv page <<<$'pandas==2.3.3\nselenium==4.51.0' ;;
-        openapi) venv openapi <<<$'openapi-python-client==0.29.1\nschemathesis==4.32.5' ;;
-        lint) venv lint <<<$'mypy==2.4.1\nruff==0.17.7' ;;
+        guests) testbed/guests/setup.sh 9>&- ;;
+        # These import a small part of what they install.
+        page) venv page --no-compile <<<$'pandas==2.3.3\nselenium==4.51.0' ;;
+        openapi) venv openapi --no-compile <<<$'openapi-python-client==0.29.1\nschemathesis==4.32.5' ;;
+        pytest) venv pytest <<<$'pytest==9.2.0\npytest-xdist==3.8.0' ;;
+        lint) venv lint --no-compile <<<$'mypy==2.4.1\nruff==0.17.7' ;;
         python) venv python <python/requirements.txt ;;
     esac
 done

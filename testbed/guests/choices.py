@@ -10,6 +10,10 @@ the switch must be the same after the failover, and after the move back. The ran
 configuration. Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, waits): random --moves 4 --timeout-ms 5000 --lease-ms 2000
+# scenario(short, waits): ryu-firewall --moves 4 --timeout-ms 5000 --lease-ms 2000
+# scenario(long, alone): random ryu-firewall
+
 import argparse
 import os
 import subprocess

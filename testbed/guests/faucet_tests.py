@@ -10,6 +10,8 @@ for fixed times. Prints a line for each test, and keeps the logs in target/guest
 0 if no test fails with Baton only.
 """
 
+# scenario(none): it runs the tests of another project, with servers that `setup.sh --faucet-tests` installs
+
 import argparse
 import json
 import re

@@ -10,6 +10,9 @@ the guest's policy must still hold. Then all guests are killed, and the pings th
 JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, busy): faucet --moves 6 --timeout-ms 5000
+# scenario(long, alone): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
+
 import argparse
 import itertools
 import random

@@ -2,6 +2,8 @@
 # Runs the recipes of docs/guests.md as they stand there, and the mistakes that the plugin must explain.
 #
 #     sudo testbed/guests/recipes.sh [POX_FOLDER FLOODLIGHT_FOLDER]
+#
+# scenario(short, waits)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"

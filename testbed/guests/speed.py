@@ -7,6 +7,8 @@
 and the medians are compared. Ends with one JSON object; exits 0 if every run was answered.
 """
 
+# scenario(none): it only measures
+
 import argparse
 import json
 import subprocess

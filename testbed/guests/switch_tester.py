@@ -9,6 +9,8 @@ after a fixed time, so files with a difference run once more, and both rounds ar
 target/guests/logs. Ends with one JSON object; exits 0 if no difference remains.
 """
 
+# scenario(long, alone)
+
 import argparse
 import re
 import sys

@@ -12,6 +12,13 @@ three views must agree: the role that Open vSwitch tells, the owner in the log, 
 pingall must lose nothing before, during and after. Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, waits, tls): --rounds 13 --frames 1000
+# scenario(short, waits, tls): --protocols OpenFlow10 --rounds 5 --frames 1000
+# scenario(short, waits, tls): --protocols OpenFlow15 --rounds 5 --frames 1000
+# scenario(long, busy, tls): --full
+# scenario(long, busy, tls): --protocols OpenFlow10
+# scenario(long, busy, tls): --protocols OpenFlow15
+
 import argparse
 import itertools
 import json

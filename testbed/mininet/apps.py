@@ -6,6 +6,14 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, busy, tls): python
+# scenario(short, busy, tls): rust
+# scenario(short, busy, tls): mistakes
+# scenario(short, busy, tls): versions
+# scenario(short, busy, tls): examples
+# scenario(short, busy, tls): started
+# scenario(long, alone, tls): python rust --migrations 1000 --kills 50
+
 import argparse
 import json
 import os

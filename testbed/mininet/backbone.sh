@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The example `backbone` with virtual switches and with Open vSwitch: the median migration times agree within 20 %, with each other
 # and with the sum of hops and commits, and no packet-in is lost. An unoptimised build adds about 25 ms to that sum, and gets 35 %.
+#
+# scenario(short, alone, tls)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # The examples `erc` and `meta`, at half their length, give the ratios of docs/experiments.md, and lose no packet-in.
+#
+# scenario(short, alone, tls)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"

@@ -12,6 +12,9 @@ nobody run meanwhile, which no controller can be faster than. Ends with one JSON
 answered each time, and none but the killed one lost a switch.
 """
 
+# scenario(short, busy, tls): --times 3
+# scenario(long, alone, tls): --times 100
+
 import argparse
 import collections
 import json

@@ -9,6 +9,8 @@ takes over must take it away once the flood is over, and leave nothing behind. E
 all is well.
 """
 
+# scenario(short, busy, tls)
+
 import json
 import re
 import socket

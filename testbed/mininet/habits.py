@@ -15,7 +15,7 @@ from pathlib import Path
 
 import sandbox
 from baton import BatonCluster, Failure, find_baton, start_open_vswitch, wait_until
-from harness import LONG_LEASES, Net, lost, run_scenarios
+from harness import LONG_LEASES, Net, lost
 from mininet import examples
 from mininet.net import Mininet
 from mininet.topo import LinearTopo, Topo
@@ -46,6 +46,7 @@ net.stop()
 TIMING = f"BatonCluster.__init__.__defaults__ = (None, {LONG_LEASES!r}, None)\n"
 
 
+# scenario(short, waits, tls)
 def try_names():
     """Switches move by the names of their bridges, whatever their datapath ids; equal ids are named at once."""
     with Net(line({"s0": None, "s1": "00000000000000AB", "leaf": "1"}), LONG_LEASES) as net:
@@ -64,6 +65,7 @@ def try_names():
         net.stop()
 
 
+# scenario(short, waits, tls)
 def try_stock():
     """`mn` without `--switch`, on a topology with delays: every switch has every node, and moves as slowly as its hops."""
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
@@ -75,6 +77,7 @@ def try_stock():
     assert " 0% dropped (6/6" in said and "actions=" in said and migration["phases"]["total_us"] >= 8 * 20_000, said
 
 
+# scenario(short, waits)
 def try_examples():
     """Mininet's examples with several controllers, and an export of MiniEdit, run with only the controller class changed."""
     folder = Path(examples.__file__).parent
@@ -87,6 +90,7 @@ def try_examples():
         assert [(it["owner"], len(it["connected"])) for it in switches[:2]] == [(1, 3), (2, 3)], said
 
 
+# scenario(short, waits)
 def try_in_band():
     """Three nodes on hosts of their own switches find no leader; `doctor` points to the recipe, which ends that."""
     start_open_vswitch()
@@ -132,4 +136,4 @@ def typed(command, *lines):
 
 if __name__ == "__main__":
     sandbox.enter()
-    run_scenarios(globals())
+    sandbox.call(globals())

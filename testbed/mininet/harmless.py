@@ -8,6 +8,8 @@ is started without what it needs, with mistakes in its options, and is ended at 
 is wrong, and leave the machine as it was. Then the test that needs checksums, iperf, must measure.
 """
 
+# scenario(short, waits)
+
 import os
 import signal
 import subprocess

@@ -170,18 +170,6 @@ class Datagrams:
         return self.wait()
 
 
-def run_scenarios(names):
-    """Runs the functions `try_…` among `names` that the command line asks for, or all, and prints their results."""
-    scenarios = {name.removeprefix("try_"): what for name, what in names.items() if name.startswith("try_")}
-    result = {}
-    for name in sys.argv[1:] or scenarios:
-        started = time.monotonic()
-        print(f"== {scenarios[name].__doc__}", flush=True)
-        result[name] = scenarios[name]() or "ok"
-        print(f"   {time.monotonic() - started:.0f} s", flush=True)
-    print(json.dumps(result), flush=True)
-
-
 @contextmanager
 def running_cluster(size, extra="", tls=False):
     """Runs Open vSwitch and a cluster without Mininet."""

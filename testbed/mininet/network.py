@@ -10,11 +10,12 @@ import time
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, run_scenarios, sh
+from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, sh
 
 BRIDGE = "plain"
 
 
+# scenario(short, waits, tls)
 def try_plain_bridge():
     """A plain bridge closes a loop: one port serves it, the other is blocked, and an alarm says so."""
     with Net(Line(), LONG_LEASES) as net:
@@ -32,6 +33,7 @@ def try_plain_bridge():
         sh(f"ip link del {BRIDGE}")
 
 
+# scenario(short, waits, tls)
 def try_filtered():
     """Switches of a ring drop LLDP frames after its links are known: no frame goes round."""
     with Net(Line(switches=4, ring=True), LONG_LEASES) as net:
@@ -44,6 +46,7 @@ def try_filtered():
         net.assert_quiet()
 
 
+# scenario(short, waits, tls)
 def try_vlans():
     """Two routers share an address in two VLANs (VRRP), and the bridge's own port has an address."""
     with Net(Line(), LONG_LEASES) as net:
@@ -61,6 +64,7 @@ def try_vlans():
                 assert not lost(host, address, 5), f"{host.name} to {address}"
 
 
+# scenario(short, alone, tls)
 def try_silent_move():
     """A silent host's cable moves to another switch: it is reached there at once."""
     with Net(Line(), LONG_LEASES) as net:
@@ -76,6 +80,7 @@ def try_silent_move():
         return {"unreachable_ms": gone * 10}
 
 
+# scenario(short, alone, tls)
 def try_mends():
     """Links on the path are cut and mended in a Clos of 8 switches: a mend costs no more pings than a cut."""
     with Net(Clos(), LONG_LEASES) as net:
@@ -105,4 +110,4 @@ def plug_into_vlan(switch, host, vlan):
 
 if __name__ == "__main__":
     sandbox.enter()
-    run_scenarios(globals())
+    sandbox.call(globals())

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # A new user has only the program: Mininet finds a node without a configuration, and runs the plugin that Baton prints.
+#
+# scenario(short, waits)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"

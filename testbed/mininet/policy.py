@@ -25,7 +25,6 @@ from harness import (
     lost,
     ofctl,
     reconnect_quickly,
-    run_scenarios,
     running_cluster,
 )
 from mininet.topo import LinearTopo
@@ -39,15 +38,26 @@ LISTS = [
 RELEASE = "8a06a6d"
 
 
+# scenario(short, waits, tls)
 def try_edits():
     """Lists are replaced under traffic, also during moves and without the pipeline: nothing passes that both deny."""
+    return edit_lists(8)
+
+
+# scenario(long, waits, tls)
+def try_many_edits():
+    """The same, with more edits."""
+    return edit_lists(20)
+
+
+def edit_lists(edits: int) -> dict:
     result = {}
     for version in ("OpenFlow13", "OpenFlow10"):
         with Net(Line(), LONG_LEASES, protocols=version) as net:
             h1, _, h3 = net.hosts
             apply(net.cluster, {"switches": SWITCHES, "rules": LISTS[1]})
             denied, allowed = (Datagrams(h1, h3.IP(), [h3], every_s=0.002, port=port) for port in (69, 70))
-            for number in range(20):
+            for number in range(edits):
                 declare(net.cluster, {"switches": SWITCHES, "rules": LISTS[number % 2]})
                 if number % 3 == 0:
                     move(net, net.switches[number % 2])
@@ -65,6 +75,7 @@ def try_edits():
     return result
 
 
+# scenario(short, waits, tls)
 def try_stateful():
     """One host may open connections to another, also with large pings; a denied host is not even resolved."""
     with Net(Line(), LONG_LEASES) as net:
@@ -80,6 +91,7 @@ def try_stateful():
         assert said == ["dropped: rule 3 (deny all) denies it"], said
 
 
+# scenario(short, waits, tls)
 def try_expectations():
     """`apply` refuses what breaks an expectation, lists who gains or loses access, and warns of rules that do nothing."""
     with Net(Line(), LONG_LEASES) as net:
@@ -107,6 +119,7 @@ def try_expectations():
         wait_until("the ports' states", lambda: [it["state"] for it in net.cluster.ask("port", "list")["switches"][0]["objects"]] == ["on-link", "no-port"])
 
 
+# scenario(short, waits, tls)
 def try_routing():
     """Hosts of two VLANs reach each other, their gateway, and a network behind a router; known ones also without a node."""
     with Net(LinearTopo(2, 2), LONG_LEASES) as net:
@@ -133,6 +146,7 @@ def try_routing():
         assert not [it for it in routed if lost(first, it, 2)]
 
 
+# scenario(short, alone, tls)
 def try_protection():
     """Each link of a protected connection is cut while no node runs, and the switches take a detour."""
     with Net(Line(switches=5, ring=True), LONG_LEASES) as net:
@@ -153,6 +167,7 @@ def try_protection():
         return {"lost": costs}
 
 
+# scenario(short, waits, tls)
 def try_addresses():
     """Addresses that are reused, given up, shared or made by SLAAC; `host forget`; and a flow that mirrors to the controller."""
     with Net(Line(), LONG_LEASES) as net:
@@ -192,6 +207,7 @@ def try_addresses():
         assert holders("10.0.0.3") == [] and not lost(h1, "10.0.0.3", 2) and holders("10.0.0.3") == [h3.MAC()]
 
 
+# scenario(short, waits, tls)
 def try_downgrade():
     """Switches that ran the pipeline are limited to OpenFlow 1.0: the pipeline goes, and the rules hold and can be edited."""
     with Net(Line(), LONG_LEASES) as net:
@@ -210,6 +226,7 @@ def try_downgrade():
         wait_until("port 69", lambda: Datagrams(h1, h3.IP(), [h3], count=1, port=69).wait() == (1, [1]))
 
 
+# scenario(short, waits, tls)
 def try_upgrade():
     """A cluster of the last release with rules and VLANs upgrades under traffic, and nothing denied passes."""
     newest, named = find_baton(), os.environ.get("BATON")
@@ -248,6 +265,7 @@ def try_upgrade():
         return {"denied": [sent for sent, _ in results]}
 
 
+# scenario(short, busy)
 def try_speed():
     """Many flows and many rules, timed beside `ovs-ofctl add-flows`; and the flows that hosts cost."""
     with running_cluster(3, LONG_LEASES) as cluster:
@@ -266,6 +284,7 @@ def try_speed():
         return {"add_flows_s": plain, "declared_s": declared, "ratio": round(declared / plain, 2), "rules_s": ruled}
 
 
+# scenario(short, waits, tls)
 def try_growth():
     """Ten times the hosts cost at most ten times the flows."""
     with Net(Line(), LONG_LEASES) as net:
@@ -329,4 +348,4 @@ def move(net, switch):
 
 if __name__ == "__main__":
     sandbox.enter()
-    run_scenarios(globals())
+    sandbox.call(globals())

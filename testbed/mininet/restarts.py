@@ -6,6 +6,8 @@
 The first node stays away until the switches dial it only every 8 s. Ends with one JSON object; exits 0 only if no frame is lost.
 """
 
+# scenario(short, waits, tls)
+
 import json
 import re
 import sys

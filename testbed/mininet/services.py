@@ -6,6 +6,13 @@
 Each begins with the commands of its page, and ends by taking its section back. Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, busy, tls): --short addresses
+# scenario(short, busy, tls): --short moves
+# scenario(short, busy, tls): --short chains
+# scenario(short, busy, tls): --short multicast
+# scenario(short, busy, tls): --short schedules
+# scenario(long, alone)
+
 import argparse
 import json
 

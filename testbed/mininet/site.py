@@ -6,6 +6,8 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, waits, tls)
+
 import json
 import re
 import subprocess

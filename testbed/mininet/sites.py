@@ -7,6 +7,9 @@ A seed chooses a topology, VLANs, rules and gateways. In each round the file is 
 and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, waits): --sites 3
+# scenario(long, waits)
+
 import argparse
 import http.client
 import itertools

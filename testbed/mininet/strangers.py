@@ -9,6 +9,8 @@ Each must be refused for its reason, which the node counts, and its own must let
 it. Ends with one JSON object; exits 0 only if all is well.
 """
 
+# scenario(short, waits, tls)
+
 import json
 
 import sandbox

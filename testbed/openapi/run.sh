@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Checks the REST API against its OpenAPI description, on a cluster of its own: a generated client moves a switch, and
 # every route answers random requests as described. BATON names the program.
+#
+# scenario(short, waits, host)
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$root"

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Tests the web page and the report of an experiment with Chromium, each on a cluster of its own. BATON names the program.
+#
+# scenario(short, busy, host)
 set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$root"

@@ -17,7 +17,7 @@ macro_rules! short_and_full {
             fn short() { super::$test(1) }
 
             #[test]
-            #[ignore = "test-all: slow"]
+            #[ignore = "long: ten times the runs"]
             fn full() { super::$test(10) }
         }
     )*};

@@ -118,7 +118,7 @@ async fn a_lease_comes_back_only_with_what_was_decided_meanwhile() {
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 fn heavy_writing_interrupts_no_lease() {
     // A busy runtime normally polls its sockets after every 61 tasks, and a renewal would wait for that at each proxy.
     let runtime =

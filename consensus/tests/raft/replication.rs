@@ -64,7 +64,7 @@ async fn an_isolated_leader_takes_nothing_and_the_others_elect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn an_isolated_node_is_dialled_with_backoff_and_catches_up_later() {
     let mut cluster = Cluster::start(3).await;
     for round in 0..4 {

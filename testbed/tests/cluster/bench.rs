@@ -25,7 +25,7 @@ fn request() -> Request {
 const DELAYS: Delays = Delays { source_us: 3_000, target_us: 5_000, switch_us: 2_000 };
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
     admit_alone().await;
     let outcome: Outcome = run(&request(), |_| ()).await.unwrap();

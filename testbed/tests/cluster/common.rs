@@ -4,7 +4,9 @@ use migration::ownership::Protocol;
 use serde_json::Value;
 use std::cell::RefCell;
 use std::fs;
+use std::io::Write;
 use std::sync::LazyLock;
+use std::time::Instant;
 pub(super) use testbed::harness::cluster::Options;
 pub(super) use testbed::harness::*;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
@@ -26,17 +28,40 @@ static CAPACITY: LazyLock<usize> =
 /// Waits until the machine has room for this many nodes. The room is the test's until its thread ends.
 pub(super) async fn admit(nodes: usize) {
     static ROOM: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*CAPACITY));
-    thread_local!(static HELD: RefCell<Option<SemaphorePermit<'static>>> = const { RefCell::new(None) });
+    thread_local!(static HELD: RefCell<Option<Turn>> = const { RefCell::new(None) });
     let nodes = nodes.min(*CAPACITY);
-    let permit = match HELD.take().filter(|held| held.num_permits() >= nodes) {
+    let turn = match HELD.take().filter(|held| held.permit.num_permits() >= nodes) {
         Some(held) => held,
-        None => ROOM.acquire_many(nodes as u32).await.unwrap(),
+        None => Turn {
+            permit: ROOM.acquire_many(nodes as u32).await.unwrap(),
+            test: std::thread::current().name().unwrap_or_default().to_owned(),
+            began: Instant::now(),
+        },
     };
-    HELD.set(Some(permit));
+    HELD.set(Some(turn));
+}
+
+/// A test's room on the machine. Its duration goes to the file that `testbed/test.sh` names in `TEST_TIMES`.
+struct Turn {
+    permit: SemaphorePermit<'static>,
+    test: String,
+    began: Instant,
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        let Some(path) = std::env::var_os("TEST_TIMES") else { return };
+        let (seconds, nodes) = (self.began.elapsed().as_secs_f64(), self.permit.num_permits());
+        let line = format!("{seconds:.1} s  testbed cluster {} (room for {nodes})\n", self.test);
+        let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
+        file.write_all(line.as_bytes()).unwrap();
+    }
 }
 
 /// Waits for the whole machine. A test calls it first if it saturates the processors or judges timing.
 pub(super) async fn admit_alone() {
+    let is_beside_compilers = std::env::var("TEST_PART").is_ok_and(|part| part == "shared");
+    assert!(!is_beside_compilers, r#"this test needs #[ignore = "test-all: judges timing"]"#);
     // The semaphore is fair, so each of these tests in its queue would hold up all tests behind it.
     static QUEUE: Mutex<()> = Mutex::const_new(());
     let _first = QUEUE.lock().await;

@@ -43,7 +43,7 @@ fn chosen(fault: Fault) -> Vec<Case> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
     let mut cases = chosen(Fault::Kill);
     cases.push(case(Protocol::Erc, Victim::Source, Fault::Kill, "drain"));
@@ -53,7 +53,7 @@ async fn if_any_party_is_killed_the_migration_ends_and_nothing_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn if_any_party_is_frozen_the_migration_ends_and_nothing_is_lost() {
     let mut cases = chosen(Fault::Stop);
     // The migration finishes without a source that wakes long after the commit.
@@ -63,7 +63,7 @@ async fn if_any_party_is_frozen_the_migration_ends_and_nothing_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_network_fault_costs_no_more_than_what_only_the_victim_was_sent() {
     run_cases(&[
         case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),
@@ -78,7 +78,7 @@ async fn a_network_fault_costs_no_more_than_what_only_the_victim_was_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_blinks_costs_nothing()
  {
     let trials = run_cases(&[
@@ -93,7 +93,7 @@ async fn an_operator_cancels_before_the_commit_and_not_after_it_and_a_node_that_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn too_much_to_hold_back_aborts_and_the_source_goes_on() {
     admit_alone().await;
     // ElastiCon's target receives about thirty packet-ins between its `EQUAL` and the commit.

@@ -4,7 +4,7 @@ use super::common::*;
 use testbed::bench::fleet::{Common, drain, idle, policy, ranking};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs released programs"]
+#[ignore = "test-all: judges timing"]
 async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
     admit_alone().await;
     let options = idle::Options { switches: 0, seconds: 3, common: Common::default() };
@@ -13,7 +13,7 @@ async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_releas
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
     admit_alone().await;
     let options =
@@ -23,7 +23,7 @@ async fn a_drain_shares_entries_of_the_log_and_overruns_no_target() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn ranked_candidates_avoid_a_node_with_bursts() {
     admit_alone().await;
     let options = ranking::Options {

@@ -30,7 +30,7 @@ async fn adds_up(lab: &Lab, flooder: &VirtualSwitch) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn one_that_floods_is_shed_to_the_packet_in_and_others_are_answered() {
     admit_alone().await;
     let lab = start_with(2, configured(BOUNDED)).await;
@@ -47,7 +47,7 @@ async fn one_that_floods_is_shed_to_the_packet_in_and_others_are_answered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn one_that_floods_is_handed_over_and_nothing_is_lost_uncounted() {
     admit_alone().await;
     let lab = start_with(1, configured(BOUNDED)).await;

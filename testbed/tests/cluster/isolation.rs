@@ -8,7 +8,7 @@ const LEASE: Duration = Duration::from_millis(320);
 const SLACK: Duration = Duration::from_millis(400);
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn an_isolated_owner_falls_silent_within_its_lease_and_takes_nothing_back() {
     admit_alone().await;
     let lab = start_with(1, Options { proxied: true, ..Options::default() }).await;

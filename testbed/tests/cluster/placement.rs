@@ -90,7 +90,7 @@ async fn the_next_leader_takes_a_group_back_whose_target_takes_no_more() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_node_that_stalls_is_no_candidate() {
     admit_alone().await;
     let lab = start(1).await;

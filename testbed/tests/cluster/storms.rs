@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_connection_storm_costs_sessions_nothing_and_keeps_no_switch_out() {
     let outcome = storm(false, Ipv4Addr::LOCALHOST).await;
     assert!(counted(&outcome, "crowded") > 0, "the half-open were too many: {outcome:?}");
@@ -18,7 +18,7 @@ async fn a_connection_storm_costs_sessions_nothing_and_keeps_no_switch_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
+#[ignore = "test-all: judges timing"]
 async fn a_storm_of_tls_handshakes_does_neither() {
     let outcome = storm(true, Ipv4Addr::new(127, 0, 0, 66)).await;
     assert!(counted(&outcome, "handshake") > 0, "they were never finished: {outcome:?}");

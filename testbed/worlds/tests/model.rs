@@ -17,11 +17,17 @@ fn broken(found: &Found) -> Option<(&'static str, usize)> {
 }
 
 fn assert_good(scenario: &Scenario, states: usize) {
+    let name = format!("{}, {} candidates", scenario.protocol, scenario.candidates);
+    assert_eq!(assert_holds(scenario), states, "{name}: states");
+}
+
+/// Checks every property, and returns the number of states.
+fn assert_holds(scenario: &Scenario) -> usize {
     let found = check(scenario, 1);
     let trace = found.broken.first().map(|broken| broken.trace.join("\n")).unwrap_or_default();
     let name = format!("{}, {} candidates", scenario.protocol, scenario.candidates);
     assert!(found.is_good(), "{name}: {:?} {:?}\n{trace}", broken(&found), found.missing);
-    assert_eq!(found.states, states, "{name}: states");
+    found.states
 }
 
 /// Protocols that promise something, with the states of two packet-ins and no fault, and of one and one.
@@ -56,6 +62,18 @@ fn erc_and_a_small_race_are_exact_and_a_planted_flaw_is_found() {
     assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
 }
 
+/// The short form of the tests below: it leaves out the kinds of faults that have the most states.
+#[test]
+#[ignore = "test-all: slow"]
+fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
+    let kinds =
+        [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
+    for (protocol, exact, _) in STATES {
+        let states = assert_holds(&Scenario::new(protocol, 1, 1).with(1, &kinds));
+        assert!(states > exact, "{protocol}: {states} states");
+    }
+}
+
 fn assert_one_fault(protocols: &[Protocol]) {
     for (protocol, _, states) in STATES.into_iter().filter(|(p, ..)| protocols.contains(p)) {
         assert_good(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL), states);
@@ -69,25 +87,25 @@ fn one_fault_of_any_kind_loses_nothing_under_erc() {
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn one_fault_of_any_kind_loses_nothing_where_the_source_stays() {
     assert_one_fault(&[Protocol::ErcM2eS2m, Protocol::ErcM2eE2m]);
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn one_fault_of_any_kind_loses_nothing_where_the_target_starts() {
     assert_one_fault(&[Protocol::ErcE2sS2e, Protocol::ErcM2sE2m]);
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn one_fault_of_any_kind_loses_nothing_under_elasticon() {
     assert_one_fault(&[Protocol::Elasticon]);
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn one_fault_of_any_kind_loses_nothing_under_direct() {
     assert_one_fault(&[Protocol::Direct]);
 }
@@ -131,8 +149,18 @@ fn every_loser_of_a_race_of_three_ends_a_slave() {
     assert_good(&Scenario::new(Protocol::Erc, 3, 0), 177_464);
 }
 
+/// The short form of the next test.
 #[test]
 #[ignore = "test-all: slow"]
+fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
+    let kinds = [FaultKind::Killed, FaultKind::WordsLost, FaultKind::Cancelled];
+    for protocol in [Protocol::Erc, Protocol::Elasticon] {
+        assert_holds(&Scenario::new(protocol, 2, 0).with(1, &kinds));
+    }
+}
+
+#[test]
+#[ignore = "long: many states"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
     assert_good(&killed(Protocol::Erc), 1_237_519);
