@@ -1,5 +1,6 @@
 //! A node's configuration, validated before anything is opened.
 
+use crate::tasks::Tasks;
 use migration::NodeId;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -36,6 +37,8 @@ pub struct Config {
     pub dial: Dial,
     /// Authenticates the sender of each message.
     pub vouch: Authenticator,
+    /// Supervises the tasks of the log, and those that the caller adds.
+    pub tasks: Tasks,
 }
 
 impl Config {
@@ -53,6 +56,7 @@ impl Config {
             snapshot_every: 5_000,
             dial: Dial::default(),
             vouch: Authenticator::default(),
+            tasks: Tasks::default(),
         }
     }
 

@@ -17,13 +17,14 @@ use crate::store::{
     StoreError, WriterThread,
 };
 use crate::support::Support;
+use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
 use crate::{election, pace, renewal, timing};
 use migration::NodeId;
 use migration::ownership::{Command, Ownership, Reply};
 use openraft::BasicNode;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::errors::{InitializeError, RaftError};
+use openraft::errors::{Fatal, InitializeError, RaftError};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -37,11 +38,12 @@ pub struct Consensus {
     pub(crate) core: Arc<Core>,
     running: Arc<Mutex<Option<Running>>>,
     space: Space,
+    tasks: Tasks,
 }
 
 /// Resources that are released at shutdown.
 struct Running {
-    tasks: [JoinHandle<()>; 4],
+    handles: [JoinHandle<()>; 4],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -65,14 +67,14 @@ impl Consensus {
         let lock = DirLock::take(&config.data_dir)?;
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
-        let (dir, counted) = (config.data_dir.clone(), metrics.clone());
+        let (dir, counted, tasks) = (config.data_dir.clone(), metrics.clone(), config.tasks.clone());
         let inputs = Arc::new(Mutex::new(Inputs::default()));
         let copy = inputs.clone();
         let observer: Observer = Box::new(move |state, change, revision| {
             copy.lock().unwrap_or_else(PoisonError::into_inner).agreed = state.timing();
             observer(state, change, revision);
         });
-        let opened = tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted));
+        let opened = tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted, tasks));
         let Store { log, replica, writer, space, data_level } =
             opened.await.map_err(StartError::openraft)??;
 
@@ -116,15 +118,16 @@ impl Consensus {
         if !core.identity.may_found() {
             core.form().await?;
         }
-        let tasks = [
-            tokio::spawn(renewal::run(core.clone())),
-            tokio::spawn(pace::run(core.clone())),
-            tokio::spawn(election::run(core.clone(), resumed)),
-            tokio::spawn(timing::run(core.clone())),
+        let tasks = config.tasks;
+        let handles = [
+            tasks.spawn("lease renewal", renewal::run(core.clone())),
+            tasks.spawn("heartbeats", pace::run(core.clone())),
+            tasks.spawn("elections", election::run(core.clone(), resumed)),
+            tasks.spawn("lease timing", timing::run(core.clone())),
         ];
-        let running = Arc::new(Mutex::new(Some(Running { tasks, writer, lock })));
+        let running = Arc::new(Mutex::new(Some(Running { handles, writer, lock })));
         let service = Service::server(core.clone(), config.vouch);
-        Ok((Self { core, running, space }, service))
+        Ok((Self { core, running, space, tasks }, service))
     }
 
     /// Puts `command` into the log, from any node, and returns its result once the leader has applied it.
@@ -315,6 +318,11 @@ impl Consensus {
         self.space.is_exhausted()
     }
 
+    /// Returns the supervisor of this node's background tasks.
+    pub fn tasks(&self) -> &Tasks {
+        &self.tasks
+    }
+
     /// Waits until this node cannot continue, and returns the reason.
     ///
     /// Ending the process then loses nothing that was acknowledged. Only a restart recovers the node.
@@ -327,10 +335,10 @@ impl Consensus {
             }
         };
         let failed = tokio::select! {
-            why = self.raft_failed() => match self.space.is_exhausted() {
-                true => Failed::DiskFull(why),
-                false => Failed::Other(why),
-            },
+            // A panic may be the cause of the other failures.
+            biased;
+            why = self.tasks.panicked() => Failed::Panicked(why),
+            failed = self.raft_failed() => failed,
             why = too_old => Failed::TooOld(why),
             why = self.core.peers.duplicate() => Failed::Double(why),
         };
@@ -339,22 +347,27 @@ impl Consensus {
         failed
     }
 
-    async fn raft_failed(&self) -> String {
+    async fn raft_failed(&self) -> Failed {
         // Server metrics change rarely and close when openraft stops. The full metrics change at every tick.
         let mut changes = self.core.raft.server_metrics();
         while changes.changed().await.is_ok() {}
-        match &self.core.raft.metrics().borrow_watched().running_state {
+        // The metrics do not show a panic, but the answer to any request does.
+        if matches!(self.core.raft.is_initialized().await, Err(Fatal::Panicked)) {
+            return Failed::Panicked(self.tasks.report("Raft", "see standard error"));
+        }
+        let why = match &self.core.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => "the node was shut down".to_owned(),
-        }
+        };
+        if self.space.is_exhausted() { Failed::DiskFull(why) } else { Failed::Other(why) }
     }
 
     /// Hands leadership over if this node has it, stops, and releases the data directory.
     pub async fn shutdown(&self) {
         let running = self.running.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let Some(Running { tasks, writer, lock }) = running else { return };
+        let Some(Running { handles, writer, lock }) = running else { return };
         self.core.resign().await;
-        tasks.iter().for_each(JoinHandle::abort);
+        handles.iter().for_each(JoinHandle::abort);
         self.core.lease.renounce();
         if let Err(error) = self.core.raft.shutdown().await {
             tracing::warn!(%error, "openraft did not end in order");
@@ -384,11 +397,13 @@ pub enum Failed {
     Double(String),
     /// Something else.
     Other(String),
+    /// A supervised task has panicked.
+    Panicked(String),
 }
 
 impl fmt::Display for Failed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::DiskFull(why) | Self::TooOld(why) | Self::Double(why) | Self::Other(why)) = self;
+        let (Self::DiskFull(why) | Self::TooOld(why) | Self::Double(why) | Self::Other(why) | Self::Panicked(why)) = self;
         f.write_str(why)
     }
 }

@@ -37,6 +37,7 @@ mod runs;
 mod status;
 mod store;
 mod support;
+mod tasks;
 mod tenure;
 mod timing;
 mod types;
@@ -71,4 +72,5 @@ pub use store::{
     RestoreError, Revision, StateChange, StoreError, check_members, check_restore, free_bytes,
     restore,
 };
+pub use tasks::Tasks;
 pub use wire::Newcomer;

@@ -289,10 +289,7 @@ fn engine_damage(path: &Path, what: String) -> StoreError {
 
 /// Runs `f`; a panic becomes its message.
 fn guarded<T>(f: impl FnOnce() -> T) -> Result<T, String> {
-    catch_unwind(AssertUnwindSafe(f)).map_err(|payload| {
-        let text = payload.downcast_ref::<String>().map(String::as_str);
-        text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("panic").to_owned()
-    })
+    catch_unwind(AssertUnwindSafe(f)).map_err(|panic| crate::tasks::panic_text(&*panic).to_owned())
 }
 
 fn unpanicked<T>(guarded: Result<T, String>) -> io::Result<T> {

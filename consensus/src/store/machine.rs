@@ -2,6 +2,7 @@
 
 use super::record::Flaw;
 use super::{DataLevel, SnapshotFile, StoreError};
+use crate::tasks::Tasks;
 use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 use migration::ownership::{Changes, Level, Ownership, Reply};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -56,7 +57,7 @@ pub(crate) struct Applied {
 
 impl SharedState {
     pub(crate) fn read(&self) -> RwLockReadGuard<'_, Applied> {
-        // `Ownership::apply` never panics; should it ever, openraft stops this node.
+        // `Ownership::apply` never panics; should it ever, the supervisor stops this node.
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -72,7 +73,11 @@ pub(crate) struct Replica {
     file: SnapshotFile,
     data_level: DataLevel,
     observer: Observer,
+    tasks: Tasks,
 }
+
+/// The name of the task in which openraft drives the replica.
+const TASK: &str = "state machine";
 
 impl Replica {
     /// Starts from the snapshot, if there is one; openraft applies what the log holds after it.
@@ -80,9 +85,10 @@ impl Replica {
         file: SnapshotFile,
         data_level: DataLevel,
         observer: Observer,
+        tasks: Tasks,
     ) -> Result<Self, StoreError> {
         let (state, membership) = (SharedState::default(), StoredMembership::default());
-        let mut replica = Self { state, membership, file, data_level, observer };
+        let mut replica = Self { state, membership, file, data_level, observer, tasks };
         if let Some(Snapshot { meta, snapshot }) = replica.file.load()? {
             let state = read(&snapshot).map_err(|flaw| replica.file.damaged(flaw))?;
             replica.replace(&meta, state);
@@ -92,6 +98,41 @@ impl Replica {
 
     pub(crate) fn state(&self) -> SharedState {
         self.state.clone()
+    }
+
+    async fn apply_entries<S>(&mut self, mut entries: S) -> io::Result<()>
+    where
+        S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin,
+    {
+        while let Some((entry, responder)) = entries.next().await.transpose()? {
+            let mut revision = Revision { index: entry.log_id.index, at_ms: 0 };
+            let (applied, level) = {
+                let mut replica = self.state.write();
+                replica.upto = Some(entry.log_id);
+                let applied = match entry.payload {
+                    EntryPayload::Blank => None,
+                    EntryPayload::Membership(members) => {
+                        self.membership = StoredMembership::new(Some(entry.log_id), members);
+                        None
+                    }
+                    EntryPayload::Normal(proposal) => {
+                        revision.at_ms = proposal.0.at_ms;
+                        Some(replica.state.apply(proposal.0))
+                    }
+                };
+                (applied, replica.state.level())
+            };
+            self.reach(level).await?;
+            let reply = applied.as_ref().map(Reply::from);
+            if let Some(applied) = applied {
+                let change = StateChange::Applied(applied.changes);
+                (self.observer)(&self.state.read().state, change, revision);
+            }
+            if let Some(responder) = responder {
+                responder.send(reply);
+            }
+        }
+        Ok(())
     }
 
     fn replace(&mut self, meta: &SnapshotMeta, state: Ownership) {
@@ -125,39 +166,11 @@ impl RaftStateMachine<TypeConfig> for Replica {
         Ok((self.state.read().upto, self.membership.clone()))
     }
 
-    async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        while let Some((entry, responder)) = entries.next().await.transpose()? {
-            let mut revision = Revision { index: entry.log_id.index, at_ms: 0 };
-            let (applied, level) = {
-                let mut replica = self.state.write();
-                replica.upto = Some(entry.log_id);
-                let applied = match entry.payload {
-                    EntryPayload::Blank => None,
-                    EntryPayload::Membership(members) => {
-                        self.membership = StoredMembership::new(Some(entry.log_id), members);
-                        None
-                    }
-                    EntryPayload::Normal(proposal) => {
-                        revision.at_ms = proposal.0.at_ms;
-                        Some(replica.state.apply(proposal.0))
-                    }
-                };
-                (applied, replica.state.level())
-            };
-            self.reach(level).await?;
-            let reply = applied.as_ref().map(Reply::from);
-            if let Some(applied) = applied {
-                let change = StateChange::Applied(applied.changes);
-                (self.observer)(&self.state.read().state, change, revision);
-            }
-            if let Some(responder) = responder {
-                responder.send(reply);
-            }
-        }
-        Ok(())
+        self.tasks.clone().named(TASK, self.apply_entries(entries)).await
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
@@ -175,7 +188,7 @@ impl RaftStateMachine<TypeConfig> for Replica {
         let level = replacement.level();
         self.reach(level).await?;
         blocking(move || file.save(level, &saved, &state)).await?;
-        self.replace(meta, replacement);
+        self.tasks.clone().run(TASK, || self.replace(meta, replacement));
         Ok(())
     }
 

@@ -45,6 +45,7 @@ pub use space::{RESERVE_BYTES, free_bytes};
 pub(crate) use writer::WriterThread;
 
 use crate::metrics::Metrics;
+use crate::tasks::Tasks;
 use migration::ownership::Level;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -65,14 +66,15 @@ impl Store {
         dir: &Path,
         observer: Observer,
         metrics: Arc<Metrics>,
+        tasks: Tasks,
     ) -> Result<Self, StoreError> {
         let (space, data_level) = (Space::of(dir), DataLevel::open(dir)?);
         let snapshot = SnapshotFile::open(dir, space.clone())?;
         let (disk, recovered) = Disk::open(dir, data_level.clone())?;
         check_fit(dir, &snapshot, &recovered)?;
-        let writer = WriterThread::start(disk, space.clone(), metrics)?;
+        let writer = WriterThread::start(disk, space.clone(), metrics, tasks.clone())?;
         let log = Log::new(recovered, writer.queue());
-        let replica = Replica::open(snapshot, data_level.clone(), observer)?;
+        let replica = Replica::open(snapshot, data_level.clone(), observer, tasks)?;
         Ok(Self { log, replica, writer, space, data_level })
     }
 }

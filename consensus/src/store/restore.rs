@@ -145,7 +145,7 @@ mod tests {
     }
 
     fn opened(dir: &Path) -> Result<Store, StoreError> {
-        Store::open(dir, Box::new(|_, _, _| {}), Arc::default())
+        Store::open(dir, Box::new(|_, _, _| {}), Arc::default(), Default::default())
     }
 
     #[test]

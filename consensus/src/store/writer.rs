@@ -7,6 +7,7 @@
 use super::disk::{Disk, Op};
 use super::{Space, StoreError};
 use crate::metrics::Metrics;
+use crate::tasks::Tasks;
 use crate::types::TypeConfig;
 use openraft::storage::IOFlushed;
 use std::io;
@@ -27,12 +28,13 @@ impl WriterThread {
         disk: Disk,
         space: Space,
         metrics: Arc<Metrics>,
+        tasks: Tasks,
     ) -> Result<Self, StoreError> {
         let (sender, receiver) = mpsc::channel(QUEUE);
         let writer = Writer { disk, space, receiver, metrics };
         let thread = std::thread::Builder::new()
             .name("log-writer".to_owned())
-            .spawn(move || writer.run())
+            .spawn(move || tasks.run("log writer", || writer.run()))
             .map_err(StoreError::io(Path::new("log-writer")))?;
         Ok(Self { queue: Queue(sender), thread })
     }

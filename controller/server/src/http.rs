@@ -38,8 +38,8 @@ use tokio::net::{TcpListener, TcpStream};
 pub async fn serve(listener: TcpListener, node: Node, metrics: Metrics) -> io::Result<()> {
     let runtime = node.doors.clone();
     let router = node.host_names.clone().protect(router(node, metrics.clone()));
-    let served = runtime.spawn(accept(listener, router, metrics, BOUNDS));
-    served.await.map_err(io::Error::other)
+    consensus::Tasks::join(runtime.spawn(accept(listener, router, metrics, BOUNDS))).await;
+    Ok(())
 }
 
 /// Serves `listener` forever, for a node that waits for disk space under `dir`.

@@ -89,11 +89,8 @@ impl Api for Server {
                 let files = history::Files::open(&dir, keep, node.id);
                 let files =
                     files.map_err(|error| format!("history.dir {}: {error}", dir.display()))?;
-                tokio::spawn(history::run(
-                    files,
-                    Arc::clone(&node.chronicle),
-                    node.consensus.clone(),
-                ));
+                let run = history::run(files, Arc::clone(&node.chronicle), node.consensus.clone());
+                node.consensus.tasks().spawn("history", run);
             }
             Ok(port::serve(listener, node, async { stop.await.unwrap_or(()) }).await?)
         })

@@ -37,6 +37,7 @@ mod migrations;
 mod odd_switches;
 mod ofctl;
 mod pages;
+mod panics;
 mod placement;
 mod private;
 mod protocols;

@@ -62,9 +62,10 @@ const MAX_NOTES: (usize, usize) = (20, 500);
 
 /// Starts a task for each service. It sleeps until the service has a section.
 pub(crate) fn start(member: &Member, registry: &Arc<Registry>, tables: &FlowTables) {
+    let tasks = member.log.consensus.tasks();
     for (name, service) in registry.apps.extensions.services.clone() {
         let (member, registry, tables) = (member.clone(), Arc::clone(registry), tables.clone());
-        tokio::spawn(Planner { name, service, member, registry, tables }.run());
+        tasks.spawn(&format!("service {name}"), Planner { name, service, member, registry, tables }.run());
     }
 }
 

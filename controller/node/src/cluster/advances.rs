@@ -16,10 +16,10 @@ const MAX_DELAY: Duration = Duration::from_millis(10);
 const MAX_BYTES: usize = MAX_COMMAND_BYTES - 1_024;
 
 impl Advances {
-    /// Starts the task.
+    /// Starts the task on the log's runtime.
     pub(crate) fn start(log: Log) -> Self {
         let (sender, mut receiver) = unbounded_channel();
-        tokio::spawn(async move {
+        log.clone().spawn("steps of migrations", async move {
             let mut steps = Vec::new();
             while receiver.recv_many(&mut steps, usize::MAX).await > 0 {
                 let ops = entries(std::mem::take(&mut steps), log.consensus.read(Ownership::level));

@@ -94,6 +94,11 @@ impl Log {
         self.measured(self.consensus.propose_as_leader(command)).await
     }
 
+    /// Spawns a supervised task on the log's runtime, where a busy API cannot delay it.
+    pub(crate) fn spawn(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) {
+        self.runtime.spawn(self.consensus.tasks().named(name, task));
+    }
+
     /// Proposes `op` without waiting for the result.
     pub(crate) fn propose_in_background(&self, op: Op) -> JoinHandle<()> {
         let log = self.clone();

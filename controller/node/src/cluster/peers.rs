@@ -175,7 +175,8 @@ impl Peers {
         let link = links.entry(to).or_insert_with(|| {
             let (sender, receiver) = mpsc::channel(MAX_WAITING);
             if let Some(peers) = self.itself.upgrade() {
-                self.runtime.spawn(outbound(peers, to, receiver));
+                let name = format!("messages to node {to}");
+                self.runtime.spawn(self.consensus.tasks().named(&name, outbound(peers, to, receiver)));
             }
             sender
         });

@@ -41,7 +41,7 @@ use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
-use consensus::{Consensus, Failed, Observer, Revision, StateChange};
+use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
 use migration::ownership::Ownership;
 use network::Mode;
 pub use reload::Source;
@@ -110,6 +110,9 @@ pub enum RunError {
         /// The cause.
         error: String,
     },
+    /// A background task has panicked.
+    #[error("{0}; nothing that the node acknowledged is lost: start it again, and report this bug with its log")]
+    Panicked(String),
 }
 
 /// Runs a node until it is stopped. With `join`, it first joins a running cluster.
@@ -135,7 +138,8 @@ async fn serve(
 ) -> Result<(), RunError> {
     let mut signals = StopSignals::new();
     let security = Security::load(&config)?;
-    tokio::spawn(reload::on_hangup(security.clone(), source));
+    let tasks = Tasks::default();
+    tasks.spawn("reloads", reload::on_hangup(security.clone(), source));
     if !disk_wait::wait_for_space(&config, &*api, signals.next()).await? {
         return Ok(());
     }
@@ -159,6 +163,7 @@ async fn serve(
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
         vouch: grpc::authenticator(metrics.clone(), audit.clone()),
+        tasks: tasks.clone(),
         ..consensus_config(&config)
     };
     let starting = threads.log.spawn(Consensus::start(raft_config, observer));
@@ -206,7 +211,7 @@ async fn serve(
         releases: releases.clone(),
         monitor: monitor.clone(),
     };
-    tokio::spawn(balancing::run(
+    tasks.spawn("balancer", balancing::run(
         member.clone(),
         Arc::clone(&registry),
         alarms.clone(),
@@ -221,26 +226,26 @@ async fn serve(
         .add_service(raft)
         .add_service(handover)
         .serve_with_incoming(others);
-    servers.spawn_on(named("the peer server", peer_server), &threads.log);
+    servers.spawn_on(named(&tasks, "the peer server", peer_server), &threads.log);
     let admin_server = api.serve_admin(admin_listener, handles.clone(), stopping);
-    servers.spawn(named("the admin server", admin_server));
-    servers.spawn(named("the HTTP server", api.serve_http(http_listener, handles)));
+    servers.spawn(named(&tasks, "the admin server", admin_server));
+    servers.spawn(named(&tasks, "the HTTP server", api.serve_http(http_listener, handles)));
     let (topology_sender, topology) = watch::channel(Arc::default());
-    tokio::spawn(topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
+    tasks.spawn("topology", topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
     let tables = config.flow_tables.clone();
-    tokio::spawn(routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables));
-    tokio::spawn(timeouts::run(log.clone()));
+    tasks.spawn("routes of connections", routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables));
+    tasks.spawn("flow timeouts", timeouts::run(log.clone()));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
-    let mut presence = tokio::spawn(presence::run(Reporter {
+    let mut presence = tasks.spawn("presence", presence::run(Reporter {
         member: member.clone(),
         registry: Arc::clone(&registry),
         peers: Arc::clone(&peers),
         addresses: config.advertised.clone(),
         grace: config.timing.grace,
     }));
-    tokio::spawn(links::run(log.clone(), Arc::clone(&links)));
-    tokio::spawn(hosts::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), clock));
-    tokio::spawn(hosts::wake_sessions(Arc::clone(&registry)));
+    tasks.spawn("link reports", links::run(log.clone(), Arc::clone(&links)));
+    tasks.spawn("hosts", hosts::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), clock));
+    tasks.spawn("host changes", hosts::wake_sessions(Arc::clone(&registry)));
     let (timing, tenant_rate) = (config.timing, config.admission.tenant_rate);
     let leader = Leader {
         log: log.clone(),
@@ -249,24 +254,24 @@ async fn serve(
         clock,
         registry: Arc::clone(&registry),
     };
-    threads.log.spawn(failures::run(leader));
-    tokio::spawn(drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations));
-    tokio::spawn(groups::run(log.clone()));
-    tokio::spawn(balancing::enforce_rules(log.clone()));
-    tokio::spawn(load::run(Arc::clone(&load), Arc::clone(&peers)));
+    log.spawn("failure detector", failures::run(leader));
+    tasks.spawn("drains", drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations));
+    tasks.spawn("group migrations", groups::run(log.clone()));
+    tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
+    tasks.spawn("load reports", load::run(Arc::clone(&load), Arc::clone(&peers)));
     let regulator = admission::Dependencies {
         consensus: consensus.clone(),
         registry: Arc::clone(&registry),
         metrics: metrics.clone(),
         tenant_rate,
     };
-    tokio::spawn(admission::run(regulator, threads.sessions.clone()));
-    tokio::spawn(alarms::run(log.clone(), alarms.clone()));
+    tasks.spawn("admission", admission::run(regulator, threads.sessions.clone()));
+    tasks.spawn("alarms", alarms::run(log.clone(), alarms.clone()));
     if let Some(address) = config.guest.address {
         let registry = Arc::clone(&registry);
-        tokio::spawn(guest::run(id, address, registry, metrics.clone(), alarms.clone()));
+        tasks.spawn("guest alarm", guest::run(id, address, registry, metrics.clone(), alarms.clone()));
     }
-    tokio::spawn(crate::apps::run(crate::apps::Supervisor {
+    tasks.spawn("applications", crate::apps::run(crate::apps::Supervisor {
         config: config.clone(),
         consensus: consensus.clone(),
         feed: log.feed.clone(),
@@ -276,15 +281,15 @@ async fn serve(
     }));
     crate::apps::services::start(&member, &registry, &config.flow_tables);
     if let Some(settings) = config.backup.clone() {
-        tokio::spawn(backup::run(id, settings, consensus.clone(), alarms.clone()));
+        tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
     }
-    tokio::spawn(expiry::run(security.clone(), alarms.clone()));
-    tokio::spawn(releases::run(log.clone(), releases.clone()));
-    tokio::spawn(crate::tasks::timing::run(log.clone(), alarms.clone()));
-    tokio::spawn(reach::run(log.clone(), alarms.clone()));
-    tokio::spawn(monitor.clone().run(consensus.clone()));
-    tokio::spawn(audit::run(audit.clone(), consensus.clone()));
-    tokio::spawn(audit::restored::report(
+    tasks.spawn("certificate expiry", expiry::run(security.clone(), alarms.clone()));
+    tasks.spawn("cluster level", releases::run(log.clone(), releases.clone()));
+    tasks.spawn("timing alarm", crate::tasks::timing::run(log.clone(), alarms.clone()));
+    tasks.spawn("reach alarm", reach::run(log.clone(), alarms.clone()));
+    tasks.spawn("health", monitor.clone().run(consensus.clone()));
+    tasks.spawn("audit", audit::run(audit.clone(), consensus.clone()));
+    tasks.spawn("audit of a restore", audit::restored::report(
         config.data_dir.clone(),
         audit.clone(),
         consensus.clone(),
@@ -310,41 +315,46 @@ async fn serve(
         topology,
     };
     let sessions = session::listen(openflow, Arc::new(dependencies), threads.sessions.clone());
-    threads.doors.spawn(async {
+    threads.doors.spawn(tasks.named("switch listener", async {
         if serves.await.is_ok() {
             sessions.await;
         }
-    });
-    let mut address_change = tokio::spawn(address_change::run(member.clone()));
+    }));
+    let mut address_change = tasks.spawn("address change", address_change::run(member.clone()));
     tracing::info!(target: log_target::NODE, node = %id, openflow = %config.listen.openflow, admin = %config.listen.admin, "serving");
     service::notify(State::Ready);
 
     let data_dir = config.data_dir.clone();
-    let runs_low = tokio::spawn(async move { disk::runs_low(&data_dir).await });
+    let runs_low = tasks.spawn("disk space", async move { disk::runs_low(&data_dir).await });
     let mut joining = Box::pin(enter_cluster(member, join, may_serve, releases, config.forwarding));
     let end = tokio::select! {
         () = signals.next() => {
             tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
             service::notify(State::Stopping);
+            let mut end = Ok(());
             tokio::select! {
                 () = async {
                     shutdown::run(&log, &monitor, config.timing.drain).await;
                     audit::close(&audit, &consensus).await;
                 } => {}
                 () = signals.next() => tracing::warn!(target: log_target::NODE, "stopping at once"),
-                reason = consensus.failed() => tracing::error!(target: log_target::NODE, %reason, "the log has failed"),
+                reason = consensus.failed() => match reason {
+                    Failed::Panicked(why) => end = Err(RunError::Panicked(why)),
+                    _ => tracing::error!(target: log_target::NODE, %reason, "the log has failed"),
+                },
             }
-            Ok(())
+            end
         }
         rejection = &mut joining => Err(RunError::Unwanted(rejection)),
         Ok(rejection) = &mut presence => Err(RunError::Unwanted(rejection)),
         Ok(rejection) = &mut address_change => Err(RunError::Unwanted(rejection)),
-        Some(Ok((what, Err(error)))) = servers.join_next() => Err(RunError::Server { what, error }),
+        Some(Ok(Err(error))) = servers.join_next() => Err(error),
         Ok(()) = runs_low => Err(disk_full(&config)),
         reason = consensus.failed() => Err(match reason {
             Failed::DiskFull(_) => disk_full(&config),
             Failed::TooOld(reason) => RunError::TooOld(reason),
             Failed::Double(why) => RunError::Unwanted(why),
+            Failed::Panicked(why) => RunError::Panicked(why),
             Failed::Other(reason) => RunError::Fatal(reason),
         }),
     };
@@ -364,12 +374,14 @@ fn disk_full(config: &Config) -> RunError {
     RunError::DiskFull(shortage)
 }
 
-/// Labels a server's result with its name.
-async fn named<E: fmt::Display>(
+/// Supervises a server, and labels its error with its name.
+fn named<E: fmt::Display, F: Future<Output = Result<(), E>>>(
+    tasks: &Tasks,
     what: &'static str,
-    server: impl Future<Output = Result<(), E>>,
-) -> (&'static str, Result<(), String>) {
-    (what, server.await.map_err(|error| error.to_string()))
+    server: F,
+) -> impl Future<Output = Result<(), RunError>> + use<E, F> {
+    let failed = move |error: E| RunError::Server { what, error: error.to_string() };
+    tasks.named(what, async move { server.await.map_err(failed) })
 }
 
 /// Returns the settings of the node's log.

@@ -6,7 +6,7 @@ use super::EventBuffer;
 use crate::convert::{Marks, record_of};
 use crate::log_target;
 use baton_proto::admin::Migration;
-use consensus::Consensus;
+use consensus::{Consensus, Tasks};
 use migration::NodeId;
 use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File};
@@ -103,10 +103,8 @@ pub(crate) async fn run(mut files: Files, events: Arc<EventBuffer>, consensus: C
         };
         let mut outcome = Ok(());
         if !finished.is_empty() {
-            let Ok(done) = spawn_blocking(move || (files.add(&finished), files)).await else {
-                return;
-            };
-            (outcome, files) = done;
+            let writing = spawn_blocking(move || (files.add(&finished), files));
+            (outcome, files) = Tasks::join(writing).await;
         }
         if let Err(error) = &outcome {
             let text = format!(

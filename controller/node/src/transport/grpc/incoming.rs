@@ -4,6 +4,7 @@ use super::accepted::Accepted;
 use crate::log_target;
 use crate::transport::listener::{Connection, Eviction, Listener, Transport};
 use baton_pki::tls::ServerSettings;
+use consensus::Tasks;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,7 @@ where
     F: Fn() -> Option<ServerSettings> + Send + Sync + 'static,
 {
     let (server, connections) = mpsc::channel(1);
-    runtime.spawn(async move {
+    let accepting = runtime.spawn(async move {
         let handle = {
             let server = server.clone();
             move |stream, connection, eviction| {
@@ -39,7 +40,9 @@ where
             () = server.closed() => {}
         }
     });
-    ReceiverStream::new(connections).filter_map(reregister)
+    // A panic of the listener continues in the server, which is supervised.
+    let end = tokio_stream::once(accepting).then(|task| Box::pin(Tasks::join(task)));
+    ReceiverStream::new(connections).filter_map(reregister).chain(end.filter_map(|()| None))
 }
 
 /// A connection after its handshake.
