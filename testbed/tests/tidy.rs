@@ -13,11 +13,12 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 24] = [
+const DEPENDENCIES: [(&str, &str); 25] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
     ("platform", "rustix tokio uzers"),
+    ("names", "serde"),
     ("vswitch", "openflow bytes"),
     // The hashes are pure: they have no seed, or the caller supplies it.
     ("tables", "openflow bytes serde siphasher"),
@@ -30,14 +31,14 @@ const DEPENDENCIES: [(&str, &str); 24] = [
     ("apps/multicast", "baton-app serde"),
     ("apps/schedules", "baton-app plotters serde serde_json"),
     ("apps/examples", "baton-app controller"),
-    ("balance", "openflow good_lp microlp serde thiserror"),
+    ("balance", "openflow names good_lp microlp serde thiserror"),
     // Failover is decided in the log, and obeys the rules of `balance`. `sha2` chains the audit trail.
-    ("migration", "openflow tables network balance baton-app bytes postcard serde sha2 thiserror"),
+    ("migration", "openflow names tables network balance baton-app bytes postcard serde sha2 thiserror"),
     ("guest", "openflow network migration bytes siphasher thiserror"),
     ("consensus", "migration platform crc32c openraft postcard prost rustix serde sled thiserror
         tokio tokio-stream tonic tonic-prost tracing"),
     // `tempfile` is optional, for the fixtures of tests. `clap` names the authorities.
-    ("controller/pki", "openflow migration aws-lc-rs clap platform rcgen rustix rustls serde
+    ("controller/pki", "openflow names aws-lc-rs clap platform rcgen rustix rustls serde
         thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
     ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
@@ -68,7 +69,7 @@ const DEPENDENCIES: [(&str, &str); 24] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 30] = [
+const PURE: [&str; 31] = [
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
@@ -77,6 +78,7 @@ const PURE: [&str; 30] = [
     "apps/interface/src",
     "guest/src",
     "balance/src",
+    "names/src",
     "openflow/src",
     "vswitch/src",
     "tables/src",
@@ -156,12 +158,20 @@ fn crates_import_only_what_the_design_allows() {
     }
 }
 
+/// A program that only calls the API must not have to build the state machine and the forwarding.
+#[test]
+fn the_client_imports_neither_migration_nor_network() {
+    let used = libraries(&["--package=baton-proto", "--package=baton-pki"]);
+    assert!(used.contains("names"), "{used:?}");
+    assert!(!used.contains("migration") && !used.contains("network"), "{used:?}");
+}
+
 /// This covers the folders and files directly under each crate's `src`.
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    // OpenFlow messages contain each other, for example in bundles. Examples and services are a few files each.
+    // OpenFlow messages contain each other, for example in bundles. `names`, examples and services are a few files each.
     let has_layers =
-        |name: &str| name == "apps/interface" || (name != "openflow" && !name.starts_with("apps/"));
+        |name: &str| name == "apps/interface" || (!["openflow", "names"].contains(&name) && !name.starts_with("apps/"));
     for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| has_layers(name)) {
         let home = Path::new(name).join("src");
         let lib = read(&root().join(&home).join("lib.rs"));
@@ -202,20 +212,9 @@ fn every_log_line_of_the_controller_names_its_target() {
 /// is chosen is the one that is tested.
 #[test]
 fn there_is_one_provider_of_cryptography() {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args([
-        "tree",
-        "--locked",
-        "--workspace",
-        "--edges=normal,build,dev",
-        "--prefix=none",
-        "--format={lib}",
-    ]);
-    let output = cargo.current_dir(root()).output().unwrap();
-    let used = String::from_utf8(output.stdout).unwrap();
-    let uses = |library: &str| used.lines().any(|line| line.trim() == library);
-    assert!(uses("aws_lc_rs"), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(!uses("ring"), "next: cargo tree --workspace -i ring");
+    let used = libraries(&["--workspace"]);
+    assert!(used.contains("aws_lc_rs"), "{used:?}");
+    assert!(!used.contains("ring"), "next: cargo tree --workspace -i ring");
 }
 
 #[test]
@@ -416,6 +415,15 @@ fn protocol_branches(text: &str, runs_tables: bool) -> Vec<usize> {
         (compares && names.iter().any(|name| line.contains(name))) || (runs_tables && asks)
     };
     code(shipped(text)).filter(|(_, line)| branches(line)).map(|(number, _)| number).collect()
+}
+
+/// Returns every library that these packages and their tests need, also through other libraries.
+fn libraries(packages: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--locked", "--edges=normal,build,dev", "--prefix=none", "--format={lib}"]);
+    let output = cargo.args(packages).current_dir(root()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().split_whitespace().map(str::to_owned).collect()
 }
 
 /// Returns a file without its inline tests.

@@ -5,13 +5,13 @@
 mod rule;
 mod settings;
 
+pub use names::NodeId;
 pub use rule::{Constraints, Rule};
 pub use settings::{Quiet, Settings};
 
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 /// The cluster at one moment, and how it is to be balanced.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -29,19 +29,6 @@ pub struct Input {
     pub settings: Settings,
     /// [`Plan::unfinished`](crate::Plan::unfinished) of the last plan: this one goes on where that one stopped.
     pub unfinished: bool,
-}
-
-/// Number of a controller node, unique for the life of the cluster.
-#[derive(
-    Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize,
-)]
-#[serde(transparent)]
-pub struct NodeId(pub u64);
-
-impl fmt::Display for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
 }
 
 /// A controller node.

@@ -79,7 +79,8 @@ pub use restore::RESTORE_JUMP;
 pub use settings::{ClusterSettings, Setting};
 pub use sighting::{Identity, Sighting};
 pub use switch::{Cause, Change, Switch, Token};
-pub use tenancy::{MAX_CERTIFICATE, MAX_TENANT, is_tenant};
+pub use names::{MAX_TENANT, is_tenant};
+pub use tenancy::MAX_CERTIFICATE;
 pub use timeouts::Timeouts;
 pub use timing::{LeaseTiming, LeaseTuner};
 

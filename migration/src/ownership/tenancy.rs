@@ -2,10 +2,9 @@
 
 use super::apply::{Entry, Outcome};
 use super::{Done, MAX_SWITCHES, Ownership, Refusal};
+use names::{MAX_TENANT, is_tenant};
 use openflow::Dpid;
 
-/// Bytes of a tenant's name.
-pub const MAX_TENANT: usize = 63;
 /// Bytes of a certificate's name.
 pub const MAX_CERTIFICATE: usize = 256;
 
@@ -49,15 +48,4 @@ impl Entry<'_> {
         self.changes.switches.insert(dpid);
         Ok(Done::Applied)
     }
-}
-
-/// Returns whether a name could be a tenant's: as the values of Kubernetes' labels are, in lower case.
-pub fn is_tenant(name: &str) -> bool {
-    let plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    let fits = |byte: u8| plain(byte) || matches!(byte, b'.' | b'_' | b'-');
-    let bytes = name.as_bytes();
-    let ends = [bytes.first(), bytes.last()];
-    name.len() <= MAX_TENANT
-        && name.bytes().all(fits)
-        && ends.into_iter().all(|end| end.is_some_and(|&byte| plain(byte)))
 }

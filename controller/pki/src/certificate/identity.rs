@@ -11,8 +11,7 @@
 //! Each port trusts one CA. The switch CA could sign `baton://node/1`, but no node would accept that certificate.
 
 use super::info::CertificateInfo;
-use migration::NodeId;
-use migration::ownership::is_tenant;
+use names::{NodeId, is_tenant};
 use openflow::Dpid;
 use std::fmt;
 use std::str::FromStr;

@@ -4,7 +4,7 @@
 
 use super::{Pki, Subject, Validity};
 use crate::certificate::{Identity, Role};
-use migration::NodeId;
+use names::NodeId;
 use openflow::Dpid;
 use tempfile::TempDir;
 

@@ -10,7 +10,7 @@ use crate::certificate::files::{ADMIN_CA, CERTIFICATE, KEY, NODE_CA, SWITCH_CA};
 use crate::certificate::secret::{SecretError, read_secret};
 use crate::certificate::{CertificateInfo, Identity};
 use crate::utc::unix_ms;
-use migration::NodeId;
+use names::NodeId;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::pem::PemObject;

@@ -40,7 +40,7 @@ use crate::certificate::files::CERTIFICATE;
 use crate::log_target;
 use crate::port::Port;
 use crate::utc::moment;
-use migration::NodeId;
+use names::NodeId;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{ClientConfig, ServerConfig};

@@ -4,7 +4,7 @@
 //! nothing, and would break forwarded ports.
 
 use crate::certificate::{CertificateInfo, Identity};
-use migration::NodeId;
+use names::NodeId;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
