@@ -30,10 +30,15 @@ if [ ! -x "$baton" ]; then
         rm -rf "$folder/source"
         mkdir "$folder/source"
         git archive "$commit" | tar -x --touch -C "$folder/source"
-        # The package's name differs between releases, its folder does not. `demo` is their quickest profile.
-        cargo build --locked --profile demo --bin baton --target-dir target/releases/build \
+        # The quickest profile is `demo` up to release 0.2, and `dev` since.
+        profile=dev built=debug
+        if grep -q '^\[profile\.demo\]' "$folder/source/Cargo.toml"; then
+            profile=demo built=demo
+        fi
+        # The package's name differs between releases, its folder does not.
+        cargo build --locked --profile "$profile" --bin baton --target-dir target/releases/build \
             --manifest-path "$folder/source/controller/Cargo.toml" >&2
-        cp target/releases/build/demo/baton "$baton.part"
+        cp "target/releases/build/$built/baton" "$baton.part"
         rm -rf "$folder/source"
     fi
     chmod +x "$baton.part"

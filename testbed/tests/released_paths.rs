@@ -1,4 +1,4 @@
-//! Every public path of release 0.2 outside `openflow`. This file stops compiling if one disappears: re-export it in `compat.rs`.
+//! Every public path of the releases outside `openflow`. This file stops compiling if one disappears: re-export it in `compat.rs`.
 
 #![allow(unused_imports)]
 
@@ -6,6 +6,7 @@ macro_rules! exist {
     ($($import:item)*) => { $(const _: () = { $import };)* };
 }
 
+// Release 0.2.
 exist! {
     use network::{Context, Out, Finding, App, Budget, Directory, HostName, HostRecord, MAX_ADDRESSES, MAX_RECORDS,
         Merged, Names, NoHost, NoHostName, Sighting, miss, Forwarding, Station, Key, Keyring, Secret, Signer, Tag, Link,
@@ -145,4 +146,166 @@ exist! {
     use testbed::verbs::sim::{Options, Outcome, RunFailure, run, campaign};
     use testbed::verbs::switches::{Options, Outcome, run};
     use testbed::wait::{Failure, wait_until};
+}
+
+// What release 0.3 has added.
+exist! {
+    use network::{AppEvent, Choice, Duplicate, Egress, Route, LoopCause, PortEntry, trace, Claim, MacFlap, is_discovery,
+        GATEWAY_MAC, Gateway, MAX_GATEWAYS, MAX_ROUTES, NoRouting, Routing, StaticRoute, Assigned, MAX_POLICY_BYTES,
+        Mode, NoMode, NoPolicy, Policy, PolicyChange, TokenBucket, VlanMode, connection, reach, rules};
+    use network::declared::{Sender, Expiry, PortNames, Reconciler, RULES_PRIORITY, Setup, UserFlows, Written};
+    use network::declared::cookie::{is_apps, of_app, PIPELINE, CURSOR, of_names};
+    use network::pipeline::{Stage, removal, rule_at};
+    use network::pipeline::flat::{Lacks, RULE_FLOWS, Switch, state_name};
+    use migration::apps::{AppNote};
+    use migration::apps::chain::{Presence, Chain, Job, Question, WINDOW};
+    use migration::apps::replica::{Version, Piece, Replica};
+    use migration::delivery::{Delivery, Limitation, Gap, Checkpoint, Name, Position, Copies, Stamp};
+    use migration::delivery::cursor::{write, delete, request, read};
+    use migration::engine::{Cost, Hops};
+    use migration::ownership::{Advance, AppWrite, AuditRecord, MAX_AUDIT_RECORDS, MoveRequest, Protection,
+        SERVICE_OBJECTS, is_managed, service_actor, Piece, ClusterSettings, Setting, Timeouts, LeaseTiming, LeaseTuner};
+    use migration::protocol::{Side, Barrier, Protocol, UnknownName};
+    use migration::seat::{Obstacle, GuestConfiguration, GuestNote, GuestPacket, Writer, Disposition, Io, SeatEvent,
+        SwitchStatus, MeterChange, StateKey};
+    use guest::{standard_packet_in, Timeouts, Disagreement, Memory, Violation, Answered};
+    use consensus::{Authenticator, Fixed, Delays, StateChange, check_members};
+    use platform::{user_name, uptime, own_program, exchange, socket_address, Timer, affinity, set_affinity, thread_id};
+    use vswitch::{FOREIGN_MASTER, Quirks};
+    use vswitch::seeded::{Seeded};
+    use vswitch::traffic::{Numbered, ETHERTYPE};
+    use baton_app::{SECTION, Error, Outcome, Verdict, Manifest, Application, Forwarding, Egress, Route, openflow,
+        Runner, Change, State, Switch, Host, Item, Link, Packet, Port, Shared};
+    use baton_app::kit::{Network, Answer};
+    use baton_app::limits::{MAX_NAME, MAX_KEY, MAX_CHANGES, MAX_STATE, MAX_COMMANDS, MAX_CLUSTER_VALUE, MAX_SECTION,
+        MAX_CLUSTER_STATE, MAX_PRIORITY, MAX_TABLE, Exceeded, is_name, check, check_cluster_item, check_stored_item};
+    use baton_app::protocol::{Input, Event, OwnedPacket, Reply, Command};
+    use baton_app::service::{Service, JUDGE_AGAIN, AS_OWN, STATUS, Status, digest, arp_probe, Network, Place, Tree,
+        View, Kind, GATEWAY_MAC, MAX_VLAN, PortVlans, Vlans, Object, Plan};
+    use baton_addresses::{Addresses};
+    use baton_chains::{Chains};
+    use baton_moves::{Moves};
+    use baton_multicast::{Multicast};
+    use baton_schedules::{Mode, Schedule, draw, Job, Problem, Schedules, Run, Timetable};
+    use baton_pki::certificate::{Identity, IdentityError, Role, RoleError, identity_of, name, CertificateInfo, Serial,
+        SerialError};
+    use baton_pki::certificate::files::{CERTIFICATE, CA, SWITCH_FILES};
+    use baton_pki::issuer::{Validity, Pki, show, Authority, Change, PkiError, Lock, Subject};
+    use baton_pki::port::{Port};
+    use baton_pki::tls::{Tls, Identity, IdentityError, Role, identity_of, Refused, accept, ClientMaterial, H2,
+        MaterialError, Problem, explain, handshake, Material, ClientSettings, Secured, ServerSettings, WrongServer};
+    use baton_pki::utc::{unix_ms, millis, moment, DAY_MS};
+    use baton_proto::{ADMIN_SCHEMAS, ADMIN_DESCRIPTORS, MAX_REQUEST, MAX_BULK_REQUEST, MAX_REPLY, admin, app, peer};
+    use baton_proto::batch::{split};
+    use baton_proto::client::{Client, Unreachable, ConnectError, connect, reach, reach_with_status, client,
+        PROBE_TIMEOUT};
+    use baton_proto::connector::{connect, connect_lazy, why, Wire, reach};
+    use baton_proto::http::{get, send, Request, Response, StatusCode};
+    use baton_node::alarms::{Alarms};
+    use baton_node::apps::services::{list, plan};
+    use baton_node::apps::view::{network, add_hosts};
+    use baton_node::audit::{Audit, Principal, run, close};
+    use baton_node::audit::restored::{Restored};
+    use baton_node::backup::{write};
+    use baton_node::balancing::{count, with_loads};
+    use baton_node::cluster::feed::{Feed, start};
+    use baton_node::cluster::joining::{Join};
+    use baton_node::cluster::membership::{Membership, check_address, add, remove};
+    use baton_node::cluster::proposal::{Requester, propose, done, is_audited, refused, unavailable};
+    use baton_node::cluster::query::{Peer, peer_of, ask_each, connect, loads, declared_states};
+    use baton_node::cluster::releases::{Release, Releases};
+    use baton_node::config::{Config, Listen, Tls, Timing, Limits, Admission, Log, is_host_port, App, Apps, Backup, Port,
+        ConfigError, File, LogFormat, Guest, History, expand, folder, directives, Named, bridge, in_decimal, switch,
+        FlowTables};
+    use baton_node::config::text::{decode, tidy};
+    use baton_node::disk::{Shortage, start_anew};
+    use baton_node::health::{Health, Verdict, Problem, judge, unconnected, Monitor};
+    use baton_node::logging::{set, start};
+    use baton_node::metrics::{Metrics, Format, Counts};
+    use baton_node::node::{Threads, RunError, run, consensus_config, Api, Handles, Serving, Source};
+    use baton_node::registry::{Registry, SessionView, SharedState, Registration, Apps, Attachment, Extensions,
+        GuestView, QUERY_TIMEOUT, decode_reply, encode_deletions, encode_query, is_refused_with, query_switch, remove,
+        run_query, describe_state, own_loads, own_session, own_states, Usage};
+    use baton_node::tasks::expiry::{left, WARN_DAYS};
+    use baton_node::tasks::routes::{Routed, plan};
+    use baton_node::transport::grpc::{server, Accepted, Caller, incoming};
+    use baton_node::transport::listener::{Listener, Bounds, Connection, Eviction, Refused};
+    use baton_node::transport::security::{Security};
+    use baton_node::visible::{Place, visible, LogLines};
+    use baton_server::{Node, Factory, marks_from, place_from, trail_from, EventBuffer, log_observer, HostNames,
+        read_connection, serve, is_same_origin, problem, Server};
+    use baton_server::http::{serve, serve_waiting};
+    use baton_server::page::{Permissions, files};
+    use baton_lab::experiment::{Experiment, Run, EXAMPLES, Case, Policy, Folder, zipf, Program, CaseSummary, Ending,
+        Kind, read_trace};
+    use baton_lab::figure::{Figure, Plot, Spec, save, Bars, Heat, Interval, Intervals, Lines, Series, exceedance};
+    use baton_lab::harness::{Call, Cluster, LONG_LEASES, Migrated, SmallDisk, SwitchState, Tls, beside_this_executable,
+        credentials, Diallers, Distances, Lab, Ledger, Percentiles, Recipients, Report, PortBlock, Process, Proxy,
+        VirtualSwitch, Context, Failure, LONG, ensure, wait_until};
+    use baton_lab::harness::cluster::{Cluster, Options, Tls, beside_this_executable, LONG_LEASES, Call, Network, Mark,
+        Migrated, Phases, Raced, SwitchState, Pki, credentials, SmallDisk};
+    use baton_lab::harness::cluster::http::{sum};
+    use baton_lab::harness::open_vswitch::{OpenVswitch, vsctl, connect, append};
+    use baton_lab::harness::oracle::{Ledger, Answer, Recipients, Tally, Report, Percentiles, histogram};
+    use baton_lab::harness::ports::{PortBlock};
+    use baton_lab::harness::process::{Process, run, stdout, pin, pinned};
+    use baton_lab::harness::proxy::{Proxy, Mode, ConnectionId, Class, Classify, Capacity, Distribution, Delay, Receiver,
+        Ends, Route, Routes, Special, Way};
+    use baton_lab::harness::switches::{VirtualSwitch, Options, Barriers, Counters, Moment, What, Act, WriteRecord};
+    use baton_lab::harness::wait::{Failure, Context, ensure, wait_until, LONG};
+    use baton_lab::preparation::{Roles, Preparation};
+    use baton_lab::spreadsheet::{Table};
+    use baton_lab::stats::{Summary, quantile_of, median_interval, mean};
+    use baton_lab::topology::{Topology, Switch, MAX_SWITCHES, GENERATED, Position, MAX_DELAY, MAX_NODES, Network, Node,
+        Place};
+    use baton_lab::virtual_time::{Medium, run, Place};
+    use controller::{Builder};
+    use worlds::{seeded, numbered};
+    use worlds::crashes::{Scenario, Seen, World, Move};
+    use worlds::flood::{HOSTS, answer};
+    use worlds::model::{Fault, FaultKind};
+    use testbed::bench::{stats};
+    use testbed::bench::fleet::{Common};
+    use testbed::bench::fleet::drain::{Options, Drained, run};
+    use testbed::bench::fleet::idle::{Options, Outcome, Cost, run};
+    use testbed::bench::fleet::policy::{Options, Tried, run};
+    use testbed::bench::fleet::ranking::{Options, Outcome, run, bursts};
+    use testbed::bench::handover::{preparation, Cell, Choice, Conditions, Delays, Glitch, Stall, Measured, Outcome,
+        Request, run, Sample, Study, Wanted};
+    use testbed::bench::handover::cell::{Cell, Conditions, Delays, Choice, Glitch, Stall, grid, milliseconds};
+    use testbed::bench::handover::draw::{Draw, Drawn};
+    use testbed::bench::handover::figure::{figures, Figure, save};
+    use testbed::bench::handover::floor::{Floor, Floors};
+    use testbed::bench::handover::outcome::{Outcome, Measured, Cost, PhaseMeans, InTls, Beyond, compare, BASELINE};
+    use testbed::bench::handover::plan::{Batch, Turn, batches};
+    use testbed::bench::handover::run::{Request, run};
+    use testbed::bench::handover::sample::{Sample, Anomalies};
+    use testbed::bench::handover::study::{Study, Wanted, is_sound, UNSOUND, product, with_rest};
+    use testbed::bench::handover::table::{text, markdown, legend, floors, price_of_tls, verdict};
+    use testbed::bench::load::{Mode, Version, Plan, Outcome, run, Shape};
+    use testbed::bench::load::paced::{PacedSwitches, Pace, FULL, Measurement};
+    use testbed::bench::rivals::{Request, Outcome, Row, Sample, rows, run, Contestant, Subject, baton, baton_in_tls,
+        contestants, os_ken, ovs};
+    use testbed::bench::rivals::table::{text, markdown};
+    use testbed::faults::chaos::{Outcome, Plan, run, run_under, Changes, Kind, TimingChanges, Delivery, NetworkFault,
+        delivery, Operator, PlannedFault, Schedule, Conditions, Sites, Span};
+    use testbed::faults::chaos::check::leases::{Report, Deaths};
+    use testbed::faults::chaos::check::linear::{Model, Operation, Misfit, check};
+    use testbed::faults::chaos::check::ownership::{Op, check, operations};
+    use testbed::faults::chaos::check::packets::{Batch, Verdict, check};
+    use testbed::faults::chaos::check::replicas::{View, are_level, check};
+    use testbed::faults::chaos::check::trail::{Change, Trail};
+    use testbed::faults::chaos::check::writers::{check};
+    use testbed::faults::chaos::failover::{Plan, Outcome, run};
+    use testbed::faults::chaos::history::{Entry, Event, Read, Owned, Migrate, Outcome, History};
+    use testbed::faults::chaos::idle::{Plan, Outcome, run};
+    use testbed::faults::chaos::leader::{Plan, Outcome, run};
+    use testbed::faults::handover::{Campaign, Case, Fault, Phase, Victim, Table, Ended, Trial};
+    use testbed::faults::restart::{Restarted, rolling};
+    use testbed::faults::storage::{Original, Case, Ending, Kind};
+    use testbed::faults::storage::power::{Disk, Round, round, missing, write};
+    use testbed::faults::storm::{Plan, Outcome, Phase, run, greeted};
+    use testbed::harness::{Form};
+    use testbed::harness::output::{Form, save, save_json, aligned};
+    use testbed::harness::released::{FIRST, SECOND, baton};
 }

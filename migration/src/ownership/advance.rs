@@ -43,3 +43,35 @@ impl Op {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::{Mark, Message, What};
+
+    /// As release 0.3 writes it.
+    #[rustfmt::skip]
+    const TWO_STEPS: [u8; 21] = [
+        42, 2,                // AdvanceEach, two steps
+        0, 0xac, 0x02, 7, 2,  // Commit: id = 300, token, winner
+        1, 5, 3,              // Finish: id, winner
+        1,                    // one mark
+        9, 3, 1, 2, 1, 4,     // at_us, node, Got(Ready), peer = Some(4)
+        10, 11, 0x80, 0x01,   // buffered, shadowed, state_bytes = 128
+    ];
+
+    #[test]
+    fn steps_in_one_entry_keep_their_bytes() {
+        let mark = Mark { at_us: 9, node: NodeId(3), what: What::Got(Message::Ready), peer: Some(NodeId(4)) };
+        let report = Report { marks: vec![mark], buffered: 10, shadowed: 11, state_bytes: 128 };
+        let op = Op::AdvanceEach(vec![
+            Advance::Commit { id: MigrationId(300), token: Token(7), winner: NodeId(2) },
+            Advance::Finish { id: MigrationId(5), winner: NodeId(3), report },
+        ]);
+        assert_eq!(postcard::to_stdvec(&op).unwrap(), TWO_STEPS);
+        assert_eq!(postcard::from_bytes::<Op>(&TWO_STEPS).unwrap(), op);
+        for len in 0..TWO_STEPS.len() {
+            assert!(postcard::from_bytes::<Op>(&TWO_STEPS[..len]).is_err(), "{len}");
+        }
+    }
+}

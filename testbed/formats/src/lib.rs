@@ -5,8 +5,8 @@
 //!
 //! - `formats/level-N.json` of a released level never changes. Every later build must read what it describes: structures stay as
 //!   they are, and enumerations only gain variants at their end.
-//! - The file of the newest level says what the code is now. `BLESS=1 cargo test formats` writes it anew, so that a change of
-//!   a type that is stored or sent shows in the commit that makes it.
+//! - The file of the newest level says what the code is now. Until that level is released, `BLESS=1 cargo test formats` writes it
+//!   anew, so that a change of a type that is stored or sent shows in the commit that makes it.
 
 #![allow(clippy::panic, reason = "it tells a test why it fails")]
 
@@ -16,6 +16,9 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::path::Path;
 use tracer::Shapes;
+
+/// The highest level that a release has.
+const RELEASED: u32 = 3;
 
 /// Types that are stored or sent, each with all that it is made of.
 #[derive(Debug, Default)]
@@ -40,6 +43,10 @@ impl Formats {
     ///
     /// If something that a release wrote could not be read any more, or if a type was changed without its file.
     pub fn check(&self, folder: &Path, newest: u32) {
+        self.check_or_write(folder, newest, std::env::var_os("BLESS").is_some());
+    }
+
+    fn check_or_write(&self, folder: &Path, newest: u32, bless: bool) {
         let file = |level: u32| folder.join(format!("level-{level}.json"));
         for level in 1..newest {
             let unread = unreadable(&read(&file(level)), &self.0);
@@ -52,13 +59,13 @@ impl Formats {
         }
         let text =
             serde_json::to_string_pretty(&self.0).expect("names and formats are text") + "\n";
-        if std::env::var_os("BLESS").is_some() {
+        if bless && newest > RELEASED {
             std::fs::write(file(newest), text).expect("the folder can be written");
         } else {
             assert!(
                 std::fs::read_to_string(file(newest)).is_ok_and(|known| known == text),
                 "a type that is stored or sent differs from {}.\n\
-                 next: if no release has that level yet, BLESS=1 cargo test formats; else the change needs a new level (docs/upgrades.md)",
+                 next: above level {RELEASED}, BLESS=1 cargo test formats; up to it, the change needs a new level (docs/upgrades.md)",
                 file(newest).display()
             );
         }
@@ -136,5 +143,18 @@ mod tests {
         assert!(!reads(Formats::default().with::<moved::Pair>("pair")));
         assert!(!reads(Formats::default().with::<longer::Pair>("pair")));
         assert!(!reads(Formats::default()), "the type is gone");
+    }
+
+    #[test]
+    fn only_the_file_of_an_unreleased_level_is_written() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = |level| folder.path().join(format!("level-{level}.json"));
+        let released = serde_json::to_string(&Formats::default().with::<old::Pair>("pair").0).unwrap();
+        (1..=RELEASED).for_each(|level| std::fs::write(file(level), &released).unwrap());
+        let grown = Formats::default().with::<grown::Pair>("pair");
+        assert!(std::panic::catch_unwind(|| grown.check_or_write(folder.path(), RELEASED, true)).is_err());
+        grown.check_or_write(folder.path(), RELEASED + 1, true);
+        assert_eq!(std::fs::read_to_string(file(RELEASED)).unwrap(), released);
+        assert_eq!(read(&file(RELEASED + 1)), grown.0);
     }
 }

@@ -8,6 +8,8 @@ use tokio::process::Command;
 pub const FIRST: &str = "1bd40ad";
 /// The commit of release 0.2.
 pub const SECOND: &str = "8a06a6d";
+/// The commit of release 0.3.
+pub const THIRD: &str = "018b657e";
 
 /// Returns the `baton` that was released at `commit`; building it takes minutes, once.
 pub async fn baton(commit: &str) -> Result<PathBuf, Failure> {

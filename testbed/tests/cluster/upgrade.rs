@@ -19,6 +19,7 @@ struct Release {
 
 const V0_1: Release = Release { version: "0.1", commit: released::FIRST, level: 1, switches: 12 };
 const V0_2: Release = Release { version: "0.2", commit: released::SECOND, level: 2, switches: 8 };
+const V0_3: Release = Release { version: "0.3", commit: released::THIRD, level: 3, switches: 8 };
 
 /// Makes one test for each release from each of these functions.
 macro_rules! for_each_release {
@@ -31,6 +32,10 @@ macro_rules! for_each_release {
             #[tokio::test(flavor = "multi_thread")]
             $(#[$tier])*
             async fn from_0_2() { super::$test(super::V0_2).await }
+
+            #[tokio::test(flavor = "multi_thread")]
+            $(#[$tier])*
+            async fn from_0_3() { super::$test(super::V0_3).await }
         }
     )*};
 }
@@ -121,6 +126,10 @@ async fn nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost(release: R
     same_digest(&lab.cluster).await;
     assert!(nothing_lost(&lab).await.answered > 1_000);
 
+    if release.level == u64::from(Level::NEWEST.0) {
+        // The level has not risen, so a node can go back.
+        return replace(&mut lab, 3, &old).await;
+    }
     // An older release refuses data of a later level, and changes nothing.
     lab.cluster.stop(3).await.unwrap();
     lab.cluster.install(3, &old).unwrap();
@@ -238,7 +247,9 @@ async fn data_opens_whole(release: Release) {
         ("ports", "port list"),
         ("connections", "connection list"),
     ];
-    for (part, line) in first.into_iter().chain(second.into_iter().filter(|_| release.level > 1)) {
+    let third = [("settings", "cluster show"), ("export", "export")];
+    let levels = [&first[..], &second, &third];
+    for (part, line) in levels[..release.level as usize].concat() {
         assert!(printed[part].is_object(), "{part}");
         let what = format!("{part} as before: {}", printed[part]);
         until_json(&cluster, &format!("{line} --stale"), &what, |it| holds(it, &printed[part]))
@@ -276,6 +287,10 @@ async fn a_snapshot_founds_a_cluster(release: Release) {
     until_json(&cluster, "switch list", "a quorum", is_whole).await;
     if release.level > 1 {
         until_json(&cluster, "placement", "its rules", |it| items(&it["rules"]).count() == 4).await;
+    }
+    if release.level > 2 {
+        let is_kept = |it: &Value| items(&it["items"]).any(|item| item["value"] == "\"grüß\"");
+        until_json(&cluster, "app state scans", "an application's state", is_kept).await;
     }
     cluster.call(&["audit", "verify"]).await.unwrap();
 }
