@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use spdx::{Expression, LicenseReq, ParseMode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
@@ -81,59 +82,17 @@ fn an_expression_is_allowed_if_a_choice_of_it_is() {
     ] {
         assert!(is_allowed(good, &allowed), "{good}");
     }
-    for bad in ["", "GPL-3.0", "MIT AND GPL-3.0", "ISC AND (GPL-3.0 OR LGPL-2.1)", "MIT WITH x"] {
+    for bad in ["", "GPL-3.0", "MIT AND GPL-3.0", "ISC AND (GPL-3.0 OR LGPL-2.1)", "MIT WITH x", "MIT WITH LLVM-exception"] {
         assert!(!is_allowed(bad, &allowed), "{bad}");
     }
 }
 
 /// Returns whether an SPDX expression can be met with these licences; an old-fashioned `/` is a choice.
 fn is_allowed(expression: &str, allowed: &[String]) -> bool {
-    let spaced = expression.replace('/', " OR ").replace('(', " ( ").replace(')', " ) ");
-    let words: Vec<&str> = spaced.split_whitespace().collect();
-    let mut rest = &words[..];
-    choice(&mut rest, allowed) && rest.is_empty()
-}
-
-/// Reads terms that `OR` connects.
-fn choice(rest: &mut &[&str], allowed: &[String]) -> bool {
-    let mut met = all(rest, allowed);
-    while let ["OR", after @ ..] = *rest {
-        *rest = after;
-        met |= all(rest, allowed);
-    }
-    met
-}
-
-/// Reads terms that `AND` connects.
-fn all(rest: &mut &[&str], allowed: &[String]) -> bool {
-    let mut met = term(rest, allowed);
-    while let ["AND", after @ ..] = *rest {
-        *rest = after;
-        met &= term(rest, allowed);
-    }
-    met
-}
-
-fn term(rest: &mut &[&str], allowed: &[String]) -> bool {
-    match *rest {
-        ["(", after @ ..] => {
-            *rest = after;
-            let met = choice(rest, allowed);
-            let [")", after @ ..] = *rest else { return false };
-            *rest = after;
-            met
-        }
-        // An exception is not looked at: only whole licences are allowed by name.
-        [_, "WITH", _, after @ ..] => {
-            *rest = after;
-            false
-        }
-        [licence, after @ ..] => {
-            *rest = after;
-            allowed.iter().any(|it| it == licence)
-        }
-        [] => false,
-    }
+    let mode = ParseMode { allow_slash_as_or_operator: true, allow_deprecated: true, ..ParseMode::STRICT };
+    // A licence with an exception has another text, and is not allowed by its name.
+    let is_listed = |licence: &LicenseReq| allowed.contains(&licence.to_string());
+    Expression::parse_mode(expression, mode).is_ok_and(|parsed| parsed.evaluate(is_listed))
 }
 
 /// Returns what is built on the way to all binaries and tests of the workspace, each once.

@@ -42,9 +42,9 @@ const DEPENDENCIES: [(&str, &str); 25] = [
         thiserror time tokio-rustls tokio-stream tokio tracing x509-parser tempfile"),
     ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
-    // With `tracing-appender`, no heartbeat waits for a slow reader of the log.
+    // With `tracing-appender`, no heartbeat waits for a slow reader of the log. `mediatype` reads `Accept`.
     ("controller/node", "openflow tables network migration guest balance consensus platform baton-app baton-pki
-        baton-proto aws-lc-rs bytes getrandom procfs-core prometheus-client prost rustls serde
+        baton-proto aws-lc-rs bytes getrandom mediatype procfs-core prometheus-client prost rustls serde
         serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.

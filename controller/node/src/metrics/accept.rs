@@ -1,37 +1,25 @@
 //! Which format a scraper prefers, by the `Accept` header of its request (RFC 9110 §12.5.1).
 
 use super::Format;
+use mediatype::{MediaType, MediaTypeList, Name, ReadParams};
 use std::cmp::Reverse;
 
 impl Format {
     /// Returns the format that `Accept` prefers, or the classic one if none matches.
     pub fn preferred<'a>(accept: impl IntoIterator<Item = &'a str>) -> Self {
-        let ranges = accept.into_iter().flat_map(|value| split(value, ','));
-        let ranges: Vec<Range> =
-            ranges.enumerate().map(|(at, text)| Range::new(at, text)).collect();
+        // A range that is malformed is ignored.
+        let ranges: Vec<_> = accept.into_iter().flat_map(MediaTypeList::new).flatten().collect();
         let wanted = Self::ALL.into_iter().filter_map(|format| {
             // The most specific range decides a format's quality.
-            let covering =
-                ranges.iter().filter_map(|range| Some((range.precision(format)?, range)));
-            let (precision, range) = covering.max_by_key(|(precision, _)| *precision)?;
-            let is_named = precision > Precision::Kind;
+            let ranges = ranges.iter().zip(0..);
+            let covering = ranges.filter_map(|(it, at)| Some((precision(it, format)?, at, quality(it))));
+            let (precision, position, quality) = covering.max()?;
             // At equal quality, a named type beats a wildcard, and then the earlier one wins.
-            let rank = Reverse((range.quality, is_named, Reverse(range.position)));
-            (range.quality > 0).then_some((rank, format))
+            let rank = Reverse((quality, precision > Precision::Kind, Reverse(position)));
+            (quality > 0).then_some((rank, format))
         });
         wanted.min_by_key(|(rank, _)| *rank).map_or(Self::Classic, |(_, format)| format)
     }
-}
-
-/// One of the media ranges that a header lists, such as `text/plain;version=0.0.4;q=0.5`.
-#[derive(Debug)]
-struct Range {
-    media_type: String,
-    version: Option<String>,
-    /// In thousandths.
-    quality: u16,
-    /// Position in the list.
-    position: usize,
 }
 
 /// How closely a range describes a format.
@@ -47,50 +35,22 @@ enum Precision {
     Version,
 }
 
-impl Range {
-    /// Reads a range. Parameters other than `version` and `q` say nothing that distinguishes our formats.
-    fn new(position: usize, text: &str) -> Self {
-        let mut parts = split(text, ';').map(str::trim);
-        let media_type = parts.next().unwrap_or_default().to_ascii_lowercase();
-        let mut range = Self { media_type, version: None, quality: 1000, position };
-        for (name, value) in parts.filter_map(|part| part.split_once('=')) {
-            let value = value.trim().trim_matches('"');
-            match name.trim().to_ascii_lowercase().as_str() {
-                "version" => range.version = Some(value.to_owned()),
-                // An invalid number is ignored.
-                "q" => {
-                    let quality = value.parse::<f32>().map_or(1.0, |q| q.clamp(0.0, 1.0));
-                    range.quality = (quality * 1000.0).round() as u16;
-                }
-                _ => {}
-            }
-        }
-        range
-    }
-
-    /// Returns how closely the range describes a format, `None` if it is about others.
-    fn precision(&self, format: Format) -> Option<Precision> {
-        let kind = format.media_type().split('/').next();
-        match (self.media_type.as_str(), &self.version) {
-            // Java's HttpURLConnection sends a single asterisk.
-            ("*/*" | "*", _) => Some(Precision::Any),
-            (name, _) if name.strip_suffix("/*") == kind => Some(Precision::Kind),
-            (name, None) if name == format.media_type() => Some(Precision::Type),
-            (name, Some(version)) if name == format.media_type() => {
-                (version == format.version()).then_some(Precision::Version)
-            }
-            _ => None,
-        }
+/// Returns how closely a range describes a format, `None` if it is about others. Only `version` distinguishes our formats.
+fn precision(range: &MediaType<'_>, format: Format) -> Option<Precision> {
+    let own = MediaType::parse(format.media_type()).ok()?;
+    match range.get_param(Name::new_unchecked("version")) {
+        _ if range.ty == "*" && range.subty == "*" => Some(Precision::Any),
+        _ if range.ty == own.ty && range.subty == "*" => Some(Precision::Kind),
+        _ if range.essence() != own => None,
+        None => Some(Precision::Type),
+        Some(version) => (version == format.version()).then_some(Precision::Version),
     }
 }
 
-/// Splits a list of a header, whose quoted strings may have the separator in them.
-fn split(text: &str, separator: char) -> impl Iterator<Item = &str> {
-    let mut is_quoted = false;
-    text.split(move |c| {
-        is_quoted ^= c == '"';
-        c == separator && !is_quoted
-    })
+/// Returns the quality of a range in thousandths. An invalid number is ignored.
+fn quality(range: &MediaType<'_>) -> u16 {
+    let quality = range.get_param(mediatype::names::Q).and_then(|q| q.unquoted_str().parse::<f32>().ok());
+    (quality.unwrap_or(1.0).clamp(0.0, 1.0) * 1000.0).round() as u16
 }
 
 #[cfg(test)]

@@ -1,4 +1,6 @@
 //! Reports the node's state to the service manager, as `sd_notify(3)` does, for systemd's `Type=notify`.
+//!
+//! The crate sd-notify cannot reach an abstract socket.
 
 use crate::log_target;
 use std::env;
