@@ -9,7 +9,7 @@ use crate::harness::open_vswitch::{self, OpenVswitch, append};
 use crate::harness::{Failure, Ledger};
 use bytes::{Bytes, BytesMut};
 use openflow::{
-    Action, FlowMod, Frame, Match, Message, PacketOut, PortNo, SwitchConfig, framing, key,
+    Action, FlowMod, Match, Message, PacketOut, PortNo, SwitchConfig, key,
 };
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -147,8 +147,8 @@ async fn receive(mut from: OwnedReadHalf, counts: Arc<Counts>) {
     let mut inbox = BytesMut::new();
     while from.read_buf(&mut inbox).await.is_ok_and(|length| length > 0) {
         let (mut switches, now_us) = (counts.lock(), counts.now_us());
-        while let Ok(Some(bytes)) = framing::next_frame(&mut inbox) {
-            if let Ok(Frame { message: Message::PacketIn(packet), .. }) = Frame::decode(&bytes)
+        for message in open_vswitch::messages(&mut inbox) {
+            if let Message::PacketIn(packet) = message
                 && let Some(Numbered { source: dpid @ 1.., number }) =
                     Numbered::decode(&packet.data)
                 && let Some((ledger, owner)) = switches.get_mut(dpid as usize - 1)

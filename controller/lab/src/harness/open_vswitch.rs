@@ -1,7 +1,8 @@
 //! Open vSwitch with the user-space datapath: bridges, and connections to their management sockets. It needs root.
 
 use super::{Failure, process, wait_until};
-use openflow::{Frame, Hello, Message, Version, Xid};
+use bytes::BytesMut;
+use openflow::{Frame, Hello, Message, Version, Xid, framing};
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -80,6 +81,12 @@ pub async fn connect(bridge: &str, first: &[Message]) -> Result<UnixStream, Fail
 pub fn append(message: Message, out: &mut Vec<u8>) {
     // Only a message of more than 64 KiB fails.
     let _ = Frame { version: Version::V1_3, xid: Xid(1), message }.encode(out);
+}
+
+/// Takes the complete messages out of `inbox`, and skips those that are malformed.
+pub fn messages(inbox: &mut BytesMut) -> impl Iterator<Item = Message> {
+    let frames = std::iter::from_fn(|| framing::next_frame(inbox).ok().flatten());
+    frames.filter_map(|bytes| Some(Frame::decode(&bytes).ok()?.message))
 }
 
 async fn run(program: &str, arguments: &[&str]) -> Result<(), Failure> {

@@ -292,7 +292,7 @@ impl Planner {
                         dpid,
                         expects: Some(*revision),
                         changes,
-                        reason: self.reason(),
+                        reason: service_actor(&self.name),
                     })
                     .await?
                 {
@@ -368,7 +368,7 @@ impl Planner {
             value: value.cloned(),
             expects,
         };
-        self.decide(Op::SetApp { write, reason: self.reason() }).await.map(drop)
+        self.decide(Op::SetApp { write, reason: service_actor(&self.name) }).await.map(drop)
     }
 
     async fn decide(&self, op: Op) -> Result<Done, Stop> {
@@ -384,10 +384,6 @@ impl Planner {
             Err(_) | Ok(Err(Redeclared { .. } | AppKeyChanged { .. })) => Err(Stop::Stale),
             Ok(Err(refusal)) => Err(Stop::Failed(refusal.to_string())),
         }
-    }
-
-    fn reason(&self) -> String {
-        service_actor(&self.name)
     }
 }
 

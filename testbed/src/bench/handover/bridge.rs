@@ -11,7 +11,7 @@ use super::runner::DPID;
 use crate::harness::open_vswitch::{self, OpenVswitch, append, vsctl};
 use crate::harness::{Context, Failure};
 use bytes::{Bytes, BytesMut};
-use openflow::{Action, AsyncConfig, Frame, Message, PacketOut, PortNo, framing};
+use openflow::{Action, AsyncConfig, Message, PacketOut, PortNo};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -94,17 +94,12 @@ async fn round_trip(stream: &mut UnixStream, inbox: &mut BytesMut) -> io::Result
     let mut barrier = vec![];
     append(Message::BarrierRequest, &mut barrier);
     stream.write_all(&barrier).await?;
-    loop {
-        while let Some(bytes) = framing::next_frame(inbox).ok().flatten() {
-            let answer = Frame::decode(&bytes).map(|frame| frame.message);
-            if matches!(answer, Ok(Message::BarrierReply)) {
-                return Ok(());
-            }
-        }
+    while !open_vswitch::messages(inbox).any(|message| matches!(message, Message::BarrierReply)) {
         if stream.read_buf(inbox).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
+    Ok(())
 }
 
 /// Raises packet-ins until the bridge is gone.
