@@ -67,14 +67,16 @@ impl Consensus {
         let lock = DirLock::take(&config.data_dir)?;
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
-        let (dir, counted, tasks) = (config.data_dir.clone(), metrics.clone(), config.tasks.clone());
+        let (dir, counted, tasks) =
+            (config.data_dir.clone(), metrics.clone(), config.tasks.clone());
         let inputs = Arc::new(Mutex::new(Inputs::default()));
         let copy = inputs.clone();
         let observer: Observer = Box::new(move |state, change, revision| {
             copy.lock().unwrap_or_else(PoisonError::into_inner).agreed = state.timing();
             observer(state, change, revision);
         });
-        let opened = tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted, tasks));
+        let opened =
+            tokio::task::spawn_blocking(move || Store::open(&dir, observer, counted, tasks));
         let Store { log, replica, writer, space, data_level } =
             opened.await.map_err(StartError::openraft)??;
 
@@ -403,7 +405,11 @@ pub enum Failed {
 
 impl fmt::Display for Failed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::DiskFull(why) | Self::TooOld(why) | Self::Double(why) | Self::Other(why) | Self::Panicked(why)) = self;
+        let (Self::DiskFull(why)
+        | Self::TooOld(why)
+        | Self::Double(why)
+        | Self::Other(why)
+        | Self::Panicked(why)) = self;
         f.write_str(why)
     }
 }

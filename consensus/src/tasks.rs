@@ -25,7 +25,11 @@ impl Tasks {
     }
 
     /// Returns `task` under supervision, for any runtime.
-    pub fn named<F: Future>(&self, name: &str, task: F) -> impl Future<Output = F::Output> + use<F> {
+    pub fn named<F: Future>(
+        &self,
+        name: &str,
+        task: F,
+    ) -> impl Future<Output = F::Output> + use<F> {
         let (tasks, name, mut task) = (self.clone(), name.to_owned(), Box::pin(task));
         poll_fn(move |context| tasks.run(&name, || task.as_mut().poll(context)))
     }

@@ -82,14 +82,22 @@ fn an_expression_is_allowed_if_a_choice_of_it_is() {
     ] {
         assert!(is_allowed(good, &allowed), "{good}");
     }
-    for bad in ["", "GPL-3.0", "MIT AND GPL-3.0", "ISC AND (GPL-3.0 OR LGPL-2.1)", "MIT WITH x", "MIT WITH LLVM-exception"] {
+    for bad in [
+        "",
+        "GPL-3.0",
+        "MIT AND GPL-3.0",
+        "ISC AND (GPL-3.0 OR LGPL-2.1)",
+        "MIT WITH x",
+        "MIT WITH LLVM-exception",
+    ] {
         assert!(!is_allowed(bad, &allowed), "{bad}");
     }
 }
 
 /// Returns whether an SPDX expression can be met with these licences; an old-fashioned `/` is a choice.
 fn is_allowed(expression: &str, allowed: &[String]) -> bool {
-    let mode = ParseMode { allow_slash_as_or_operator: true, allow_deprecated: true, ..ParseMode::STRICT };
+    let mode =
+        ParseMode { allow_slash_as_or_operator: true, allow_deprecated: true, ..ParseMode::STRICT };
     // A licence with an exception has another text, and is not allowed by its name.
     let is_listed = |licence: &LicenseReq| allowed.contains(&licence.to_string());
     Expression::parse_mode(expression, mode).is_ok_and(|parsed| parsed.evaluate(is_listed))

@@ -170,8 +170,10 @@ fn the_client_imports_neither_migration_nor_network() {
 #[test]
 fn modules_import_each_other_in_one_direction() {
     // OpenFlow messages contain each other, for example in bundles. `names`, examples and services are a few files each.
-    let has_layers =
-        |name: &str| name == "apps/interface" || (!["openflow", "names"].contains(&name) && !name.starts_with("apps/"));
+    let has_layers = |name: &str| {
+        name == "apps/interface"
+            || (!["openflow", "names"].contains(&name) && !name.starts_with("apps/"))
+    };
     for (name, _) in DEPENDENCIES.into_iter().filter(|(name, _)| has_layers(name)) {
         let home = Path::new(name).join("src");
         let lib = read(&root().join(&home).join("lib.rs"));

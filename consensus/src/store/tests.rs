@@ -23,7 +23,8 @@ impl Drop for Guard {
 impl StoreBuilder<TypeConfig, Log, Replica, Guard> for Builder {
     async fn build(&self) -> Result<(Guard, Log, Replica), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let opened = Store::open(dir.path(), Box::new(|_, _, _| {}), Arc::default(), Default::default());
+        let opened =
+            Store::open(dir.path(), Box::new(|_, _, _| {}), Arc::default(), Default::default());
         let Store { log, replica, writer, .. } = opened.expect("an empty directory opens");
         Ok((Guard { _dir: dir, writer: Some(writer) }, log, replica))
     }

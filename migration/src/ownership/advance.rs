@@ -62,7 +62,12 @@ mod tests {
 
     #[test]
     fn steps_in_one_entry_keep_their_bytes() {
-        let mark = Mark { at_us: 9, node: NodeId(3), what: What::Got(Message::Ready), peer: Some(NodeId(4)) };
+        let mark = Mark {
+            at_us: 9,
+            node: NodeId(3),
+            what: What::Got(Message::Ready),
+            peer: Some(NodeId(4)),
+        };
         let report = Report { marks: vec![mark], buffered: 10, shadowed: 11, state_bytes: 128 };
         let op = Op::AdvanceEach(vec![
             Advance::Commit { id: MigrationId(300), token: Token(7), winner: NodeId(2) },

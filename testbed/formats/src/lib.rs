@@ -149,10 +149,14 @@ mod tests {
     fn only_the_file_of_an_unreleased_level_is_written() {
         let folder = tempfile::tempdir().unwrap();
         let file = |level| folder.path().join(format!("level-{level}.json"));
-        let released = serde_json::to_string(&Formats::default().with::<old::Pair>("pair").0).unwrap();
+        let released =
+            serde_json::to_string(&Formats::default().with::<old::Pair>("pair").0).unwrap();
         (1..=RELEASED).for_each(|level| std::fs::write(file(level), &released).unwrap());
         let grown = Formats::default().with::<grown::Pair>("pair");
-        assert!(std::panic::catch_unwind(|| grown.check_or_write(folder.path(), RELEASED, true)).is_err());
+        assert!(
+            std::panic::catch_unwind(|| grown.check_or_write(folder.path(), RELEASED, true))
+                .is_err()
+        );
         grown.check_or_write(folder.path(), RELEASED + 1, true);
         assert_eq!(std::fs::read_to_string(file(RELEASED)).unwrap(), released);
         assert_eq!(read(&file(RELEASED + 1)), grown.0);

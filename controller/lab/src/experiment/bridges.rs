@@ -8,9 +8,7 @@
 use crate::harness::open_vswitch::{self, OpenVswitch, append};
 use crate::harness::{Failure, Ledger};
 use bytes::{Bytes, BytesMut};
-use openflow::{
-    Action, FlowMod, Match, Message, PacketOut, PortNo, SwitchConfig, key,
-};
+use openflow::{Action, FlowMod, Match, Message, PacketOut, PortNo, SwitchConfig, key};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -65,7 +65,10 @@ pub(crate) fn start(member: &Member, registry: &Arc<Registry>, tables: &FlowTabl
     let tasks = member.log.consensus.tasks();
     for (name, service) in registry.apps.extensions.services.clone() {
         let (member, registry, tables) = (member.clone(), Arc::clone(registry), tables.clone());
-        tasks.spawn(&format!("service {name}"), Planner { name, service, member, registry, tables }.run());
+        tasks.spawn(
+            &format!("service {name}"),
+            Planner { name, service, member, registry, tables }.run(),
+        );
     }
 }
 

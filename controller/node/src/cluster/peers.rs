@@ -176,7 +176,8 @@ impl Peers {
             let (sender, receiver) = mpsc::channel(MAX_WAITING);
             if let Some(peers) = self.itself.upgrade() {
                 let name = format!("messages to node {to}");
-                self.runtime.spawn(self.consensus.tasks().named(&name, outbound(peers, to, receiver)));
+                self.runtime
+                    .spawn(self.consensus.tasks().named(&name, outbound(peers, to, receiver)));
             }
             sender
         });

@@ -12,7 +12,8 @@ impl Format {
         let wanted = Self::ALL.into_iter().filter_map(|format| {
             // The most specific range decides a format's quality.
             let ranges = ranges.iter().zip(0..);
-            let covering = ranges.filter_map(|(it, at)| Some((precision(it, format)?, at, quality(it))));
+            let covering =
+                ranges.filter_map(|(it, at)| Some((precision(it, format)?, at, quality(it))));
             let (precision, position, quality) = covering.max()?;
             // At equal quality, a named type beats a wildcard, and then the earlier one wins.
             let rank = Reverse((quality, precision > Precision::Kind, Reverse(position)));
@@ -49,7 +50,8 @@ fn precision(range: &MediaType<'_>, format: Format) -> Option<Precision> {
 
 /// Returns the quality of a range in thousandths. An invalid number is ignored.
 fn quality(range: &MediaType<'_>) -> u16 {
-    let quality = range.get_param(mediatype::names::Q).and_then(|q| q.unquoted_str().parse::<f32>().ok());
+    let quality =
+        range.get_param(mediatype::names::Q).and_then(|q| q.unquoted_str().parse::<f32>().ok());
     (quality.unwrap_or(1.0).clamp(0.0, 1.0) * 1000.0).round() as u16
 }
 

@@ -111,7 +111,9 @@ pub enum RunError {
         error: String,
     },
     /// A background task has panicked.
-    #[error("{0}; nothing that the node acknowledged is lost: start it again, and report this bug with its log")]
+    #[error(
+        "{0}; nothing that the node acknowledged is lost: start it again, and report this bug with its log"
+    )]
     Panicked(String),
 }
 
@@ -211,12 +213,15 @@ async fn serve(
         releases: releases.clone(),
         monitor: monitor.clone(),
     };
-    tasks.spawn("balancer", balancing::run(
-        member.clone(),
-        Arc::clone(&registry),
-        alarms.clone(),
-        config.timing.balance,
-    ));
+    tasks.spawn(
+        "balancer",
+        balancing::run(
+            member.clone(),
+            Arc::clone(&registry),
+            alarms.clone(),
+            config.timing.balance,
+        ),
+    );
     let mut servers = JoinSet::new();
     let bounds = Bounds::with_capacity(MAX_PEER_CONNECTIONS);
     let peer_listener = Listener::new(Port::Peer, bounds, metrics.clone(), Some(audit.clone()));
@@ -231,18 +236,27 @@ async fn serve(
     servers.spawn(named(&tasks, "the admin server", admin_server));
     servers.spawn(named(&tasks, "the HTTP server", api.serve_http(http_listener, handles)));
     let (topology_sender, topology) = watch::channel(Arc::default());
-    tasks.spawn("topology", topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender));
+    tasks.spawn(
+        "topology",
+        topology::run(consensus.clone(), Arc::clone(&registry), feed, topology_sender),
+    );
     let tables = config.flow_tables.clone();
-    tasks.spawn("routes of connections", routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables));
+    tasks.spawn(
+        "routes of connections",
+        routes::run(log.clone(), Arc::clone(&registry), topology.clone(), tables),
+    );
     tasks.spawn("flow timeouts", timeouts::run(log.clone()));
     let (links, load) = (Arc::new(Links::default()), Arc::new(Load::default()));
-    let mut presence = tasks.spawn("presence", presence::run(Reporter {
-        member: member.clone(),
-        registry: Arc::clone(&registry),
-        peers: Arc::clone(&peers),
-        addresses: config.advertised.clone(),
-        grace: config.timing.grace,
-    }));
+    let mut presence = tasks.spawn(
+        "presence",
+        presence::run(Reporter {
+            member: member.clone(),
+            registry: Arc::clone(&registry),
+            peers: Arc::clone(&peers),
+            addresses: config.advertised.clone(),
+            grace: config.timing.grace,
+        }),
+    );
     tasks.spawn("link reports", links::run(log.clone(), Arc::clone(&links)));
     tasks.spawn("hosts", hosts::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), clock));
     tasks.spawn("host changes", hosts::wake_sessions(Arc::clone(&registry)));
@@ -255,7 +269,10 @@ async fn serve(
         registry: Arc::clone(&registry),
     };
     log.spawn("failure detector", failures::run(leader));
-    tasks.spawn("drains", drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations));
+    tasks.spawn(
+        "drains",
+        drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations),
+    );
     tasks.spawn("group migrations", groups::run(log.clone()));
     tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
     tasks.spawn("load reports", load::run(Arc::clone(&load), Arc::clone(&peers)));
@@ -269,16 +286,22 @@ async fn serve(
     tasks.spawn("alarms", alarms::run(log.clone(), alarms.clone()));
     if let Some(address) = config.guest.address {
         let registry = Arc::clone(&registry);
-        tasks.spawn("guest alarm", guest::run(id, address, registry, metrics.clone(), alarms.clone()));
+        tasks.spawn(
+            "guest alarm",
+            guest::run(id, address, registry, metrics.clone(), alarms.clone()),
+        );
     }
-    tasks.spawn("applications", crate::apps::run(crate::apps::Supervisor {
-        config: config.clone(),
-        consensus: consensus.clone(),
-        feed: log.feed.clone(),
-        registry: Arc::clone(&registry),
-        metrics: metrics.clone(),
-        alarms: alarms.clone(),
-    }));
+    tasks.spawn(
+        "applications",
+        crate::apps::run(crate::apps::Supervisor {
+            config: config.clone(),
+            consensus: consensus.clone(),
+            feed: log.feed.clone(),
+            registry: Arc::clone(&registry),
+            metrics: metrics.clone(),
+            alarms: alarms.clone(),
+        }),
+    );
     crate::apps::services::start(&member, &registry, &config.flow_tables);
     if let Some(settings) = config.backup.clone() {
         tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
@@ -289,11 +312,10 @@ async fn serve(
     tasks.spawn("reach alarm", reach::run(log.clone(), alarms.clone()));
     tasks.spawn("health", monitor.clone().run(consensus.clone()));
     tasks.spawn("audit", audit::run(audit.clone(), consensus.clone()));
-    tasks.spawn("audit of a restore", audit::restored::report(
-        config.data_dir.clone(),
-        audit.clone(),
-        consensus.clone(),
-    ));
+    tasks.spawn(
+        "audit of a restore",
+        audit::restored::report(config.data_dir.clone(), audit.clone(), consensus.clone()),
+    );
     let (may_serve, serves) = oneshot::channel::<()>();
     let dependencies = session::Dependencies {
         config: config.clone(),
