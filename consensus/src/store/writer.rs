@@ -31,7 +31,8 @@ impl WriterThread {
         tasks: Tasks,
     ) -> Result<Self, StoreError> {
         let (sender, receiver) = mpsc::channel(QUEUE);
-        let writer = Writer { disk, space, receiver, metrics };
+        // The writer outlives the report of its panic, which thus comes before the error of a closed queue.
+        let mut writer = Writer { disk, space, receiver, metrics };
         let thread = std::thread::Builder::new()
             .name("log-writer".to_owned())
             .spawn(move || tasks.run("log writer", || writer.run()))
@@ -76,7 +77,7 @@ struct Writer {
 }
 
 impl Writer {
-    fn run(mut self) {
+    fn run(&mut self) {
         let mut failure: Option<String> = None;
         let mut jobs = Vec::with_capacity(GROUP);
         loop {
