@@ -161,7 +161,15 @@ fn crates_import_only_what_the_design_allows() {
 /// A program that only calls the API must not have to build the state machine and the forwarding.
 #[test]
 fn the_client_imports_neither_migration_nor_network() {
-    let used = libraries(&["--package=baton-proto", "--package=baton-pki"]);
+    let lock: toml::Table = read(&root().join("Cargo.lock")).parse().unwrap();
+    let (mut used, mut open) = (BTreeSet::new(), vec!["baton-proto", "baton-pki"]);
+    while let Some(name) = open.pop() {
+        let packages = lock["package"].as_array().unwrap().iter();
+        let versions = packages.filter(|package| package["name"].as_str() == Some(name));
+        let imports = versions.filter_map(|package| package.get("dependencies")?.as_array());
+        let names = imports.flatten().filter_map(|import| import.as_str()?.split(' ').next());
+        open.extend(names.filter(|name| used.insert(*name)));
+    }
     assert!(used.contains("names"), "{used:?}");
     assert!(!used.contains("migration") && !used.contains("network"), "{used:?}");
 }
@@ -214,9 +222,20 @@ fn every_log_line_of_the_controller_names_its_target() {
 /// is chosen is the one that is tested.
 #[test]
 fn there_is_one_provider_of_cryptography() {
-    let used = libraries(&["--workspace"]);
-    assert!(used.contains("aws_lc_rs"), "{used:?}");
-    assert!(!used.contains("ring"), "next: cargo tree --workspace -i ring");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args([
+        "tree",
+        "--locked",
+        "--workspace",
+        "--edges=normal,build,dev",
+        "--prefix=none",
+        "--format={lib}",
+    ]);
+    let output = cargo.current_dir(root()).output().unwrap();
+    let used = String::from_utf8(output.stdout).unwrap();
+    let uses = |library: &str| used.lines().any(|line| line.trim() == library);
+    assert!(uses("aws_lc_rs"), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(!uses("ring"), "next: cargo tree --workspace -i ring");
 }
 
 #[test]
@@ -417,15 +436,6 @@ fn protocol_branches(text: &str, runs_tables: bool) -> Vec<usize> {
         (compares && names.iter().any(|name| line.contains(name))) || (runs_tables && asks)
     };
     code(shipped(text)).filter(|(_, line)| branches(line)).map(|(number, _)| number).collect()
-}
-
-/// Returns every library that these packages and their tests need, also through other libraries.
-fn libraries(packages: &[&str]) -> BTreeSet<String> {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["tree", "--locked", "--edges=normal,build,dev", "--prefix=none", "--format={lib}"]);
-    let output = cargo.args(packages).current_dir(root()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap().split_whitespace().map(str::to_owned).collect()
 }
 
 /// Returns a file without its inline tests.
