@@ -14,6 +14,8 @@ use std::fmt;
 pub const ADMIN_SCHEMAS: &str = include_str!(concat!(env!("OUT_DIR"), "/admin.json"));
 /// `admin.proto` as an encoded `FileDescriptorSet`, for gRPC reflection.
 pub const ADMIN_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/admin.bin"));
+/// The trailer that says how far the method `Apply` came before its error.
+pub const APPLY_FAILURE: &str = "baton-failure";
 /// Bytes of a request that lists no objects. Releases before 0.3 accept no larger request of any kind.
 pub const MAX_REQUEST: usize = 64 << 10;
 /// Bytes of a request that lists objects: about 50,000 flows.

@@ -28,6 +28,9 @@ pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
 pub use events::{EventBuffer, log_observer};
 pub use host_names::HostNames;
+// The command line shares the limits of files, and finds the rules that older releases declared as flows.
+#[doc(hidden)]
+pub use operations::file;
 pub use operations::read_connection;
 pub use port::serve;
 pub use rest::{is_same_origin, problem};

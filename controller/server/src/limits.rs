@@ -1,5 +1,6 @@
 //! Limits of the requests at the admin port: their size, their number if they are large, and their time.
 
+use crate::operations::MAX_APPLY_REQUEST;
 use crate::rest::{is_same_origin, problem, too_large};
 use axum::Router;
 use axum::body::Body;
@@ -37,18 +38,20 @@ async fn limit(State(bulk): State<Arc<Semaphore>>, request: Request, next: Next)
 
 async fn answer(bulk: &Semaphore, request: Request, next: Next) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
+    let is_apply = ["/v1/apply", "/baton.admin.v1.Admin/Apply"].contains(&parts.uri.path());
+    let most = if is_apply { MAX_APPLY_REQUEST } else { MAX_BULK_REQUEST };
     let text = |name| parts.headers.get(name)?.to_str().ok();
     let length = text(header::CONTENT_LENGTH).and_then(|it| it.parse::<usize>().ok());
-    if text(header::EXPECT).is_some() && length > Some(MAX_BULK_REQUEST) {
-        return Err(too_large(MAX_BULK_REQUEST));
+    if text(header::EXPECT).is_some() && length > Some(most) {
+        return Err(too_large(most));
     }
     let late = |_| {
         Status::unavailable(format!(
             "the request was not read within {TIMEOUT:?}; nothing was done"
         ))
     };
-    let (bytes, permit) = timeout(TIMEOUT, read(bulk, body)).await.map_err(late)??;
-    let limit = if permit.is_some() { BULK_TIMEOUT } else { TIMEOUT };
+    let (bytes, permit) = timeout(TIMEOUT, read(bulk, body, most)).await.map_err(late)??;
+    let limit = if permit.is_some() || is_apply { BULK_TIMEOUT } else { TIMEOUT };
     let response = timeout(limit, next.run(Request::from_parts(parts, bytes.into()))).await;
     response.map_err(|_| {
         Status::deadline_exceeded(format!(
@@ -61,18 +64,19 @@ async fn answer(bulk: &Semaphore, request: Request, next: Next) -> Result<Respon
 async fn read(
     bulk: &Semaphore,
     body: Body,
+    most: usize,
 ) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), Status> {
     let (mut bytes, mut permit, mut chunks) = (Vec::new(), None, body.into_data_stream());
     while let Some(chunk) = chunks.next().await {
         let chunk =
             chunk.map_err(|error| Status::invalid_argument(format!("the body: {error}")))?;
         let length = bytes.len() + chunk.len();
-        if length > MAX_BULK_REQUEST {
+        if length > most {
             drop((bytes, permit));
             // Many clients read the answer only after they have sent everything.
             let rest = async { while let Some(Ok(_)) = chunks.next().await {} };
             let _ = timeout(TIMEOUT / 2, rest).await;
-            return Err(too_large(MAX_BULK_REQUEST));
+            return Err(too_large(most));
         }
         if length > MAX_REQUEST && permit.is_none() {
             permit = bulk.acquire().await.ok();
@@ -86,5 +90,5 @@ async fn read(
 const MAX_BULK_REQUESTS: usize = 4;
 /// Time to read a request, and time to begin its answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Time to answer a large request, which takes hundreds of log entries.
+/// Time to answer a large request or a file, which may take hundreds of log entries.
 const BULK_TIMEOUT: Duration = Duration::from_secs(600);

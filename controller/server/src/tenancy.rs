@@ -6,6 +6,7 @@
 //! ```
 
 use super::Node;
+use super::operations::file::File;
 use baton_node::transport::grpc::Caller;
 use baton_pki::tls::Identity;
 use baton_proto::admin as proto;
@@ -77,6 +78,16 @@ impl Scope {
             .flat_map(|list| &list.switches)
             .chain(planned)
             .try_for_each(|dpid| self.check(dpid))
+    }
+
+    /// Refuses a file that concerns more than the tenant's switches.
+    pub(super) fn check_file(&self, file: &File) -> Result<(), Status> {
+        if let Some(tenant) = self.tenant.as_ref().filter(|_| file.concerns_cluster()) {
+            return Err(Status::permission_denied(format!(
+                "tenant {tenant} can change the objects and rules of its switches; other sections concern the whole cluster"
+            )));
+        }
+        file.switches.keys().try_for_each(|dpid| self.check(&dpid.to_string()))
     }
 
     /// Like [`Self::limit`], but returns a response.
@@ -164,7 +175,7 @@ lists! {
 }
 
 /// Methods that a tenant's users may call. All others concern the whole cluster or several tenants.
-pub(super) const TENANT_METHODS: [&str; 24] = [
+pub(super) const TENANT_METHODS: [&str; 25] = [
     "Status",
     "ListNodes",
     "ShowNode",
@@ -184,6 +195,7 @@ pub(super) const TENANT_METHODS: [&str; 24] = [
     "SetPolicy",
     "ListRules",
     "Declare",
+    "Apply",
     "RemoveFlows",
     "Migrate",
     "CancelMigration",

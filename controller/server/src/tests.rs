@@ -1,5 +1,6 @@
 //! The service and its client over loopback, on a real log of one node.
 
+mod apply;
 mod audit;
 mod bulk;
 mod hostile;

@@ -1,7 +1,7 @@
 //! `baton app`: users' applications, and their state.
 
 use super::args::{AppKey, AppVerb, ChangeOptions, Common};
-use super::exit::{Exit, Failure};
+use super::exit::Failure;
 use super::{actor, out, request, table_request};
 use baton_proto::admin::{
     App, AppItem, AppState, ListAppsReply, ListAppsRequest, Service, SetAppStateRequest,
@@ -10,7 +10,6 @@ use baton_proto::admin::{
 use baton_proto::client::Client;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 use tonic::Code;
 
 pub(super) async fn execute(
@@ -54,19 +53,6 @@ pub(super) async fn configs(
     Ok(configs.filter_map(|(name, json)| Some((name, serde_json::from_str(&json).ok()?))).collect())
 }
 
-/// Sets or deletes such a section.
-pub(super) async fn configure(
-    client: &mut Client,
-    common: &Common,
-    app: &str,
-    config: Option<&Value>,
-    options: ChangeOptions,
-) -> Result<(), Failure> {
-    let key =
-        AppKey { app: app.to_owned(), key: baton_app::SECTION.to_owned(), expect: None, options };
-    set(client, common, key, config.map(Value::to_string)).await.map(drop)
-}
-
 async fn list(client: &mut Client, common: &Common) -> Result<ListAppsReply, Failure> {
     match client.list_apps(request(common, ListAppsRequest {})).await {
         // Releases before 0.3 run none.
@@ -91,47 +77,6 @@ async fn set(
     let reply = client.set_app_state(table_request(common, asked)).await;
     Ok(reply.map_err(|status| Failure::from_status(&what, &status))?.into_inner())
 }
-
-/// Waits until the switches have the plans of these applications, as far as they are services.
-pub(super) async fn await_services(
-    client: &mut Client,
-    common: &Common,
-    names: &[&String],
-) -> Result<(), Failure> {
-    let deadline = Instant::now() + common.timeout.unwrap_or(IN_FORCE_WITHIN);
-    loop {
-        let mut reply = list(client, common).await?;
-        reply.services.retain(|it| names.contains(&&it.name));
-        // One that was taken back is listed until it has no flow.
-        let Some(waiting) = reply
-            .services
-            .iter()
-            .find(|it| !it.is_in_force || !reply.configs.contains_key(&it.name))
-        else {
-            let notes = reply
-                .services
-                .iter()
-                .flat_map(|it| it.notes.iter().map(|note| format!("{}: {note}", it.name)));
-            out::warn_once(&notes.collect::<Vec<_>>());
-            return Ok(());
-        };
-        if !waiting.error.is_empty() || Instant::now() >= deadline {
-            let why = if waiting.error.is_empty() {
-                "the switches have not confirmed it yet"
-            } else {
-                &waiting.error
-            };
-            let what = format!("the section {} is stored, but not in force", waiting.name);
-            return Err(Failure::new(Exit::Partly, what, why)
-                .hint("the cluster keeps trying; next: baton app list"));
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
-}
-
-/// Time that `apply` waits for services, unless `--timeout` says otherwise, and between its looks.
-const IN_FORCE_WITHIN: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_millis(25);
 
 fn describe(ListAppsReply { apps, services, .. }: &ListAppsReply) -> String {
     match (apps.is_empty(), services.is_empty()) {

@@ -44,7 +44,7 @@ pub(super) async fn execute(
     }
 }
 
-pub(super) async fn change(
+async fn change(
     client: &mut Client,
     common: &Common,
     changes: Vec<ConnectionChange>,

@@ -101,7 +101,7 @@ pub(super) async fn change_all(
     changes: Vec<Declaration>,
     options: &ChangeOptions,
 ) -> Result<DeclareReply, Failure> {
-    let mut batches = requests(changes, BATCH_BYTES);
+    let mut batches = baton_proto::batch::split(changes, BATCH_BYTES, Message::encoded_len);
     if batches.is_empty() {
         batches.push(Vec::new());
     }
@@ -142,11 +142,11 @@ pub(super) async fn change_all(
 
 /// The bytes of the quota that several dry runs would take together.
 #[derive(Debug, Default)]
-pub(super) struct Room(i64);
+struct Room(i64);
 
 impl Room {
     /// Adds a dry run, and refuses if the quota has no room for it after the earlier ones.
-    pub(super) fn reserve(&mut self, reply: &DeclareReply) -> Result<(), Failure> {
+    fn reserve(&mut self, reply: &DeclareReply) -> Result<(), Failure> {
         self.0 += reply.growth_bytes;
         let Some(free) = reply.free_bytes.filter(|free| self.0 > *free as i64) else {
             return Ok(());
@@ -158,16 +158,11 @@ impl Room {
     }
 }
 
-/// Splits changes into requests of at most `bytes`; a longer change is a request by itself.
-pub(super) fn requests<T: Message>(changes: Vec<T>, bytes: usize) -> Vec<Vec<T>> {
-    baton_proto::batch::split(changes, bytes, T::encoded_len)
-}
-
 /// Bytes of declarations in one request: one log entry, so that each request is atomic and has a time limit of its own.
-pub(super) const BATCH_BYTES: usize = consensus::MAX_COMMAND_BYTES / 2;
+const BATCH_BYTES: usize = consensus::MAX_COMMAND_BYTES / 2;
 
 /// Asks for a change of what is declared for one switch.
-pub(super) async fn declare(
+async fn declare(
     client: &mut Client,
     common: &Common,
     asked: DeclareRequest,

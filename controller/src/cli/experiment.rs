@@ -1,6 +1,6 @@
 //! `baton experiment`: checks and runs the files of experiments.
 
-use super::apply::limits;
+use super::apply;
 use super::args::ExperimentVerb;
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
@@ -9,6 +9,7 @@ use baton_lab::experiment::{CaseSummary, EXAMPLES, Ending, Experiment, Folder, K
 use baton_lab::harness::{Diallers, Distances, Proxy};
 use baton_lab::topology::{Network, Place};
 use baton_node::config::text;
+use baton_server::file::limits;
 use serde_json::json;
 use std::cell::Cell;
 use std::io::{self, IsTerminal};
@@ -69,7 +70,7 @@ fn read(file: &Path) -> Result<Experiment, Failure> {
 }
 
 fn text_of(file: &Path) -> Result<String, Failure> {
-    let text = limits::read(file).and_then(|bytes| text::decode(&bytes)).map(|it| text::tidy(&it));
+    let text = apply::read(file).map(|it| text::tidy(&it));
     let checked = text.and_then(|text| {
         limits::check_shape(&text).and_then(|()| limits::check_aliases(&text)).map(|()| text)
     });

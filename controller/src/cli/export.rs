@@ -1,6 +1,5 @@
 //! `baton export`: prints all that is declared, as a file for `baton apply`.
 
-use super::apply::rules_among;
 use super::args::{Common, View};
 use super::declared::list;
 use super::exit::{Exit, Failure};
@@ -9,6 +8,7 @@ use super::{connection, policy, request};
 use balance::{Input, LOAD_OF_ONE, NodeId, Rule};
 use baton_proto::admin::{Declared, ListDeclaredReply, Policy, ShowPlacementRequest};
 use baton_proto::client::Client;
+use baton_server::file::rules_among;
 use migration::ownership::{ObjectKind, is_managed};
 use network::declared::Written;
 use openflow::Dpid;

@@ -61,6 +61,7 @@ use crate::decode::decode_lines;
 use ::migration::ownership::ObjectKind::{Group, Meter, Port};
 use args::{BalanceVerb, Common, HostVerb, LinkVerb, MigrationVerb, ScheduleVerb, Verb, View};
 use baton_pki::tls::ClientMaterial;
+use baton_proto::admin::StatusReply;
 use baton_proto::client;
 use baton_proto::client::{Client, ConnectError, Unreachable};
 use clap::FromArgMatches;
@@ -151,7 +152,7 @@ fn execute(
         Verb::Link(LinkVerb::List) => with(client, |it| hosts::links(it, &common)),
         Verb::Path(args) => with(client, |it| hosts::path(it, &common, args)),
         Verb::Why(args) => with(client, |it| why::why(it, &common, args)),
-        Verb::Apply(args) => with(client, |it| apply::apply(it, &common, args)),
+        Verb::Apply(args) => block_on(apply::apply(&common, args)),
         Verb::Export { view } => with(client, |it| export::export(it, &common, view)),
         Verb::Connect(args) => with(client, |it| connection::connect(it, &common, args)),
         Verb::Connection(verb) => with(client, |it| connection::execute(it, &common, verb)),
@@ -182,6 +183,11 @@ async fn connect(common: &Common) -> Result<Client, Failure> {
 
 /// Connects as [`connect`] does, for other requests than those of gRPC.
 async fn reach(common: &Common) -> Result<Channel, Failure> {
+    reach_with_status(common).await.map(|(channel, _)| channel)
+}
+
+/// Does the same, and returns the node's brief status too.
+async fn reach_with_status(common: &Common) -> Result<(Channel, StatusReply), Failure> {
     let (admin, tls) = endpoints(common)?;
     // Each address needs time for three round trips.
     let least = client::PROBE_TIMEOUT / 2 * admin.len() as u32;
@@ -191,7 +197,7 @@ async fn reach(common: &Common) -> Result<Channel, Failure> {
     common
         .allowance
         .get_or_init(|| status.timing.as_ref().map(timing::allowance).unwrap_or_default());
-    Ok(channel)
+    Ok((channel, status))
 }
 
 /// Returns the admin addresses and the TLS settings.

@@ -1,6 +1,5 @@
 //! `baton forwarding` and `baton rule`: the policy of the network.
 
-use super::apply::rules_among;
 use super::args::{ChangeOptions, Common, Forwarding, RuleVerb, View};
 use super::exit::{Exit, Failure};
 use super::out::{self, or_dash};
@@ -10,6 +9,7 @@ use baton_proto::admin::{
     ShowPolicyRequest,
 };
 use baton_proto::client::Client;
+use baton_server::file::rules_among;
 use migration::ownership::ObjectKind;
 use serde_json::json;
 use tonic::Code;
@@ -85,7 +85,7 @@ pub(super) async fn rules(
     })
 }
 
-pub(super) fn describe_rule(rule: &Rule) -> String {
+fn describe_rule(rule: &Rule) -> String {
     format!("{} {}{}", rule.verdict, rule.packets, if rule.stateful { " (stateful)" } else { "" })
 }
 
@@ -109,7 +109,7 @@ pub(super) async fn show(
 }
 
 /// Asks for a change of the policy, and prints its warnings.
-pub(super) async fn set(
+async fn set(
     client: &mut Client,
     common: &Common,
     asked: SetPolicyRequest,

@@ -21,7 +21,7 @@ pub struct Declarations {
 }
 
 /// One declared object.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Object {
     /// What it is, like `priority=100,tcp,tp_dst=23 actions=drop`.
     pub spec: String,

@@ -1,8 +1,7 @@
 //! The fuzz targets, which ordinary tests share.
 
 mod frames;
-#[expect(dead_code, reason = "the fuzzer reads no file")]
-#[path = "../../../controller/src/cli/apply/limits.rs"]
+#[path = "../../../controller/server/src/operations/file/limits.rs"]
 mod limits;
 #[path = "../../tests/fuzz/mod.rs"]
 mod targets;

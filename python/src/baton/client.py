@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 from .answers import (
     App,
+    ApplyReply,
     AppState,
     AuditTrail,
     Change,
@@ -47,6 +48,8 @@ T = TypeVar("T")
 
 # The slowest rate at which a cluster takes declarations: about one log entry a second.
 CHANGES_PER_S = 200
+# The time that a node has for a file.
+APPLY_S = 600.0
 
 
 class Client:
@@ -363,6 +366,29 @@ class Client:
         """Takes declarations back, by the names that `declare` has returned."""
         wishes = [Declaration(kind=kind, name=name) for name in names]
         return self.declare(switch, *wishes, reason=reason, dry_run=dry_run)
+
+    def apply(
+        self,
+        file: str | bytes | Mapping[str, object],
+        *,
+        prune: bool = False,
+        wait: float = 60.0,
+        reason: str = "",
+        dry_run: bool = False,
+    ) -> ApplyReply:
+        """Changes what differs between a file and the cluster. A mistake anywhere in it changes nothing.
+
+        Args:
+            file: The text of a file for `baton apply`, in YAML or JSON, or the same as a dictionary.
+            prune: Also remove what the file omits from its switches and sections.
+            wait: Seconds that the file's services have to come into force; 0 does not wait.
+            reason: Reason for the audit trail.
+            dry_run: Only check, and tell what would change.
+
+        """
+        query = {"prune": prune, "wait_ms": _ms(wait), "actor": self._actor, "reason": reason, "dry_run": dry_run}
+        body = file.encode() if isinstance(file, str) else file
+        return self._nodes.change("POST", "/v1/apply", ApplyReply, body, APPLY_S, query)
 
     def _change(
         self,

@@ -67,12 +67,20 @@ class Nodes:
         self, path: str, answer: type[T], field: str | None = None, query: Mapping[str, object] | None = None
     ) -> T:
         """Returns an answer, or one field of it. Fields of the query that are `None` are left out."""
-        given = {name: _written(value) for name, value in (query or {}).items() if value is not None}
-        return _decode(self._ask("GET", path, query=given), answer, field)
+        return _decode(self._ask("GET", path, query=query), answer, field)
 
-    def change(self, verb: str, path: str, answer: type[T], body: Mapping[str, object], patience_s: float = 0.0) -> T:
+    def change(
+        self,
+        verb: str,
+        path: str,
+        answer: type[T],
+        body: Mapping[str, object] | bytes,
+        patience_s: float = 0.0,
+        query: Mapping[str, object] | None = None,
+    ) -> T:
         """Changes something, and returns the answer, which may take `patience_s` longer than usual."""
-        return _decode(self._ask(verb, path, body=body, patience_s=patience_s), answer)
+        content = body if isinstance(body, bytes) else msgspec.json.encode(body)
+        return _decode(self._ask(verb, path, query=query, content=content, patience_s=patience_s), answer)
 
     def listen(self, address: str, path: str, headers: Mapping[str, str]) -> AbstractContextManager[httpx.Response]:
         """Opens an answer of one node that never ends."""
@@ -84,17 +92,17 @@ class Nodes:
         verb: str,
         path: str,
         *,
-        query: Mapping[str, str] | None = None,
-        body: Mapping[str, object] | None = None,
+        query: Mapping[str, object] | None = None,
+        content: bytes | None = None,
         patience_s: float = 0.0,
     ) -> bytes:
         timeout = httpx.Timeout(self._timeout_s + patience_s, connect=CONNECT_S)
-        content = None if body is None else msgspec.json.encode(body)
+        given = {name: _written(value) for name, value in (query or {}).items() if value is not None}
         tried = []
         for address in self.in_order():
             try:
                 response = self._http.request(
-                    verb, self._url(address, path), params=query, content=content, timeout=timeout
+                    verb, self._url(address, path), params=given, content=content, timeout=timeout
                 )
                 failure = None if response.is_success else problem_of(response)
             except httpx.TransportError as error:

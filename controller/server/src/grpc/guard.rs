@@ -140,7 +140,7 @@ fn article(role: Role) -> &'static str {
 const SERVE: (&str, Role, &str) = ("Serve", Role::Operator, "app connect");
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 48] = [
+const METHODS: [(&str, Role, &str); 49] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -172,6 +172,7 @@ const METHODS: [(&str, Role, &str); 48] = [
     ("DrainNode", Role::Operator, "node drain"),
     ("SetLogLevel", Role::Operator, "node log-level"),
     ("Declare", Role::Operator, "declare"),
+    ("Apply", Role::Operator, "apply"),
     ("ConnectHosts", Role::Operator, "connect"),
     ("SetPolicy", Role::Operator, "policy"),
     ("ForgetHost", Role::Operator, "host forget"),

@@ -2,12 +2,12 @@
 
 mod guard;
 
-use super::operations::{Attributed, Chunks, Migrations, Operations};
+use super::operations::{Attributed, Chunks, MAX_APPLY_REQUEST, Migrations, Operations};
 use super::tenancy::Scope;
 use baton_node::audit::Audit;
+use baton_proto::MAX_REPLY;
 use baton_proto::admin::admin_server::{Admin, AdminServer};
 use baton_proto::admin::*;
-use baton_proto::{MAX_BULK_REQUEST, MAX_REPLY};
 use guard::Guard;
 pub(super) use guard::permit;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status};
 /// Returns the service behind its role check.
 pub(super) fn guarded(service: Arc<Service>, audit: Audit) -> Guard<AdminServer<Service>> {
     let service = AdminServer::from_arc(service)
-        .max_decoding_message_size(MAX_BULK_REQUEST)
+        .max_decoding_message_size(MAX_APPLY_REQUEST)
         .max_encoding_message_size(MAX_REPLY);
     Guard { audit, service }
 }
@@ -99,6 +99,12 @@ impl Admin for Service {
     async fn declare(&self, request: Request<DeclareRequest>) -> Reply<DeclareReply> {
         self.scope(&request).check(&request.get_ref().dpid)?;
         self.0.declare(Attributed::of(request)).await.map(Response::new)
+    }
+
+    async fn apply(&self, request: Request<ApplyRequest>) -> Reply<ApplyReply> {
+        let scope = self.scope(&request);
+        let (call, is_tenant) = (Attributed::of(request), scope.is_tenant());
+        self.0.apply(call, is_tenant, move |file| scope.check_file(file)).await.map(Response::new)
     }
 
     async fn list_declared(

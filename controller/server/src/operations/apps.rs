@@ -5,14 +5,12 @@ use super::{Operations, parse};
 use baton_app::limits::MAX_CLUSTER_STATE;
 use baton_app::{Item, SECTION};
 use baton_node::apps::{services, view};
-use baton_node::cluster::proposal;
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, Subject};
 use openflow::Dpid;
 use std::future::ready;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use tonic::Status;
 
@@ -101,16 +99,10 @@ impl Operations {
                 state.check_level(&op).and_then(|()| state.check_app_write(&write))
             })
             .await?;
-            self.check_service(&write).await?;
+            self.check_service(&write, None).await?;
             if !dry_run {
-                let upload = RandomState::new().hash_one(self.node.id);
-                for op in Op::set_app(write.clone(), upload, requester.reason.clone()) {
-                    match op {
-                        Op::Stage(_) => {
-                            proposal::propose(&self.node.consensus, Default::default(), op).await?
-                        }
-                        op => self.propose(requester.clone(), op).await?,
-                    };
+                for op in Op::set_app(write.clone(), self.upload_id(), requester.reason.clone()) {
+                    self.propose(requester.clone(), op).await?;
                 }
                 self.catch_up_if(true).await?;
             }
@@ -121,10 +113,11 @@ impl Operations {
         self.audited(&call, run).await
     }
 
-    /// Refuses a section that its service cannot plan, or that a connected switch cannot carry out.
-    async fn check_service(
+    /// Refuses a section that its service cannot plan, or that a connected switch cannot carry out: in a `planned` state, or now.
+    pub(super) async fn check_service(
         &self,
         AppWrite { app, key, value, .. }: &AppWrite,
+        planned: Option<&Ownership>,
     ) -> Result<(), Status> {
         let node = &self.node;
         let apps = &node.registry.apps;
@@ -149,14 +142,16 @@ impl Operations {
         if value.is_none() {
             return Ok(());
         }
-        self.catch_up().await?;
-        let (mut network, unfit, items) = node.consensus.read(|state| {
+        self.catch_up_if(planned.is_none()).await?;
+        let inputs = |state: &Ownership| {
             let (network, mut unfit) = view::network(state, &node.registry, &node.flow_tables);
             unfit.retain(|dpid, _| {
                 state.switches().get(dpid).is_some_and(|it| !it.connected.is_empty())
             });
             (network, unfit, state.apps().get(app).cloned().unwrap_or_default())
-        });
+        };
+        let (mut network, unfit, items) =
+            planned.map_or_else(|| node.consensus.read(inputs), inputs);
         view::add_hosts(&mut network, &node.registry);
         if let Some(why) = unfit.into_values().next() {
             return Err(Status::failed_precondition(why));

@@ -8,11 +8,17 @@ use baton_node::audit::Principal;
 use baton_node::cluster::proposal::{self, Requester, unavailable};
 use baton_pki::utc::unix_ms;
 use migration::ownership::{AuditRecord, Command, Done, Op, Verdict};
+use std::hash::{BuildHasher, RandomState};
 use tonic::Status;
 
 impl Operations {
     /// Proposes `op` in the caller's name, and audits it.
     pub(super) async fn propose(&self, requester: Requester, op: Op) -> Result<Done, Status> {
+        if matches!(op, Op::Stage(_)) {
+            // The audit trail has one record for the whole change.
+            let requester = Requester { origin: None, ..requester };
+            return proposal::propose(&self.node.consensus, requester, op).await;
+        }
         let Requester { actor, reason, origin, who } = requester.clone();
         let command = Command { actor, at_ms: unix_ms(), origin, op };
         let (Some(who), Some(record)) = (who, command.deed()) else {
@@ -32,6 +38,11 @@ impl Operations {
         };
         self.record_change(&who, AuditRecord { outcome, ..record }, has_quota);
         reply.map_err(unavailable).and_then(proposal::done)
+    }
+
+    /// Returns a number for the pieces of one change, which no other proposer uses.
+    pub(super) fn upload_id(&self) -> u64 {
+        RandomState::new().hash_one(self.node.id)
     }
 
     fn record_change(&self, who: &Principal, record: AuditRecord, has_quota: bool) {

@@ -9,7 +9,7 @@ use baton_node::cluster::proposal::Requester;
 use baton_node::cluster::query::{declared_states, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{Declarations, Done, ObjectKind, Op};
+use migration::ownership::{Declaration, Declarations, Done, Level, ObjectKind, Op};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,6 +19,9 @@ use tonic::Status;
 
 /// A stream of declared objects; each reply has some of one switch.
 pub(crate) type Objects = ReceiverStream<Result<proto::ListDeclaredReply, Status>>;
+
+/// The declared objects of every switch.
+pub(super) type BySwitch = BTreeMap<Dpid, Arc<Declarations>>;
 
 /// Objects in one reply.
 const MAX_IN_REPLY: usize = 1_000;
@@ -93,7 +96,9 @@ impl Operations {
                 format!("{name:?}: `adopts` needs a `spec`; without one it would be withdrawn");
             return Err(Status::invalid_argument(why));
         }
-        let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes).await?;
+        // The level may have risen just now.
+        self.catch_up_if(self.node.consensus.read(|state| state.level()) < Level::THIRD).await?;
+        let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes)?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
         let room = match self.check_quota(dpid, &changes, &requester.actor) {
@@ -109,10 +114,7 @@ impl Operations {
             Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
         });
         let mut revision = checked.await?;
-        for change in &changes {
-            let what = format!("{} {:?}", change.kind, clip(&change.name));
-            batches::check_fits(&what, change, "shorten it")?;
-        }
+        check_sizes(&changes)?;
         if !dry_run {
             let (mut done, all) = (0, changes.len());
             // A request that frees as much as it adds may exceed the quota on its way.
@@ -147,6 +149,14 @@ impl Operations {
             done => Err(Status::internal(format!("an unexpected answer: {done:?}"))),
         }
     }
+}
+
+/// Refuses an object that is too large for a log entry.
+pub(super) fn check_sizes(changes: &[Declaration]) -> Result<(), Status> {
+    changes.iter().try_for_each(|change| {
+        let what = format!("{} {:?}", change.kind, clip(&change.name));
+        batches::check_fits(&what, change, "shorten it")
+    })
 }
 
 pub(super) fn kind_of(name: &str) -> Result<ObjectKind, Status> {

@@ -6,6 +6,7 @@
 //! | modules | contents |
 //! |---|---|
 //! | `status`, `nodes`, `switches`, `declared`, `connections`, `migrations`, `snapshot` | the requests, by subject |
+//! | `file`, `apply` | what a file declares, and the transaction that makes it so |
 //! | `written` | declared objects as users write them: checks against the switch, and warnings |
 //! | `request`, `change`, `audit` | the caller of a change, its proposal to the log, and its audit record |
 //! | `batches`, `quota` | changes that need several log entries, and the room for declared objects |
@@ -16,6 +17,7 @@
 //! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
 //! | `follow`, `watch` | streams of migrations, and of all events |
 
+mod apply;
 mod apps;
 mod audit;
 mod balance;
@@ -24,6 +26,7 @@ mod change;
 mod connections;
 mod declared;
 mod dump;
+pub mod file;
 mod follow;
 mod foreign;
 mod groups;
@@ -69,12 +72,14 @@ use tonic::Status;
 pub(crate) struct Operations {
     pub(super) node: Node,
     usage: Arc<quota::Usage>,
+    /// Held while a file is applied.
+    applying: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Operations {
     /// Returns the operations of `node`.
     pub(crate) fn new(node: Node) -> Self {
-        Self { node, usage: Arc::default() }
+        Self { node, usage: Arc::default(), applying: Arc::default() }
     }
 
     /// Returns this node's id and its last applied log index.
@@ -153,5 +158,7 @@ pub(super) fn clip(text: &str) -> &str {
 
 /// How often a stream of events checks that its node follows the log.
 const CONTACT_INTERVAL: Duration = Duration::from_secs(2);
+/// Bytes of a request with a file.
+pub(super) const MAX_APPLY_REQUEST: usize = file::limits::MAX_BYTES + baton_proto::MAX_REQUEST;
 pub(super) const MAX_ACTOR: usize = 256;
 pub(super) const MAX_DEADLINE_MS: u64 = 600_000;

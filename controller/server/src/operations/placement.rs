@@ -3,6 +3,7 @@
 use super::request::Attributed;
 use super::{Operations, batches, clip, offload, text};
 use balance::{Constraints, Input, LOAD_OF_ONE, Move, NodeState, Plan, Rule};
+use baton_node::cluster::proposal::refused;
 use baton_node::config;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
@@ -73,37 +74,40 @@ impl Operations {
         let requester = self.requester(call)?;
         let missing =
             || Status::invalid_argument("expected a placement; an empty one takes all rules back");
-        let placement = call.request.placement.as_ref().ok_or_else(missing)?;
-        let constraints = read(placement)?;
-        batches::check_fits("the placement", &constraints, "name fewer switches")?;
+        let placement = call.request.placement.clone().ok_or_else(missing)?;
         self.catch_up().await?;
-        let now = |state: &Ownership| {
-            let pins = placement.rules.iter().filter_map(|rule| rule.node);
-            let mut nodes = placement.nodes.iter().map(|node| node.id).chain(pins).map(NodeId);
-            match nodes.find(|node| !state.nodes().contains_key(node)) {
-                Some(unknown) => Err(Refusal::UnknownNode(unknown)),
-                None => Ok((state.constraints().clone(), state.outlook().under(&constraints))),
-            }
-        };
-        let (before, input) = self.lookup(now).await?;
-        let plan = offload(|| input.clone().check().map(|()| Plan::repair(input))).await?;
-        let plan = plan.map_err(|why| Status::failed_precondition(why.to_string()))?;
-        let (added, removed) = (
-            describe(&difference(&constraints, &before)),
-            describe(&difference(&before, &constraints)),
-        );
-        let same = (describe(&constraints).len() - added.len()) as u64;
-        if !call.request.dry_run && constraints != before {
-            let reason = requester.reason.clone();
-            self.propose(requester, Op::Constrain { constraints, reason }).await?;
+        let (state, reason) =
+            (self.node.consensus.read(Ownership::clone), requester.reason.clone());
+        let (op, reply) = offload(move || check(&state, &placement, &reason)).await??;
+        if let Some(op) = op.filter(|_| !call.request.dry_run) {
+            self.propose(requester, op).await?;
         }
-        Ok(proto::SetPlacementReply {
-            added,
-            removed,
-            same,
-            moves: plan.moves.into_iter().map(move_of).collect(),
-        })
+        Ok(reply)
     }
+}
+
+/// Refuses rules that cannot hold. Returns the command that sets them, unless `state` has them, and what it changes.
+pub(super) fn check(
+    state: &Ownership,
+    placement: &proto::Placement,
+    reason: &str,
+) -> Result<(Option<Op>, proto::SetPlacementReply), Status> {
+    let (constraints, before) = (read(placement)?, state.constraints());
+    batches::check_fits("the placement", &constraints, "name fewer switches")?;
+    let pins = placement.rules.iter().filter_map(|rule| rule.node);
+    let mut nodes = placement.nodes.iter().map(|node| node.id).chain(pins).map(NodeId);
+    if let Some(unknown) = nodes.find(|node| !state.nodes().contains_key(node)) {
+        return Err(refused(&Refusal::UnknownNode(unknown)));
+    }
+    let input = state.outlook().under(&constraints);
+    input.clone().check().map_err(|why| Status::failed_precondition(why.to_string()))?;
+    let moves = Plan::repair(input).moves.into_iter().map(move_of).collect();
+    let added = describe(&difference(&constraints, before));
+    let removed = describe(&difference(before, &constraints));
+    let same = (describe(&constraints).len() - added.len()) as u64;
+    let op =
+        (constraints != *before).then(|| Op::Constrain { constraints, reason: reason.to_owned() });
+    Ok((op, proto::SetPlacementReply { added, removed, same, moves }))
 }
 
 fn move_of(Move { dpid, from, to, reason }: Move) -> proto::GroupMove {

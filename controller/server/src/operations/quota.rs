@@ -4,6 +4,7 @@
 //! larger state still opens. Concurrent requests can exceed the quota by one log entry each.
 
 use super::Operations;
+use super::declared::BySwitch;
 use migration::ownership::{Declaration, Declarations, MAX_OBJECTS};
 use openflow::Dpid;
 use std::collections::BTreeMap;
@@ -31,6 +32,20 @@ impl Operations {
         actor: &str,
     ) -> Result<Room, Status> {
         let all = self.node.consensus.read(|state| state.declared().clone());
+        self.usage.check(&all, self.node.declared_bytes, dpid, changes, actor)
+    }
+}
+
+impl Usage {
+    /// Does the same for any state and quota.
+    pub(super) fn check(
+        &self,
+        all: &BySwitch,
+        quota: usize,
+        dpid: Dpid,
+        changes: &[Declaration],
+        actor: &str,
+    ) -> Result<Room, Status> {
         let (mut added, mut freed, mut declared) = (0, 0, 0);
         for Declaration { kind, name, spec, .. } in changes {
             let before = all.get(&dpid).and_then(|it| it.objects.get(&(*kind, name.clone())));
@@ -46,8 +61,7 @@ impl Operations {
                 "the cluster has {count} declared objects, and keeps at most {MAX_OBJECTS}; next: delete some"
             )));
         }
-        let used: usize = all.iter().map(|(dpid, it)| self.usage.of(*dpid, it)).sum();
-        let quota = self.node.declared_bytes;
+        let used: usize = all.iter().map(|(dpid, it)| self.of(*dpid, it)).sum();
         let (growth, free) = (added as i64 - freed as i64, quota.saturating_sub(used));
         if growth <= free as i64 {
             return Ok(Room { growth, free: free as u64 });
@@ -57,9 +71,7 @@ impl Operations {
              limits.declared_bytes at every node"
         )))
     }
-}
 
-impl Usage {
     fn of(&self, dpid: Dpid, declared: &Declarations) -> usize {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (revision, bytes) = known.entry(dpid).or_default();

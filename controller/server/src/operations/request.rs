@@ -117,6 +117,7 @@ change_requests! {
     LabelSwitchRequest: "switch label", |it| switch(&it.dpid), it.dry_run;
     PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.dry_run;
     ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.dry_run;
+    ApplyRequest: "apply", |it| String::new(), it.dry_run;
     DeclareRequest: "declare", |it| switch(&it.dpid), it.dry_run;
     ConnectHostsRequest: "connect", |it| format!("{} connections", it.changes.len()), it.dry_run;
     SetPolicyRequest: "policy", |it| String::new(), it.dry_run;

@@ -27,6 +27,7 @@ impl Operations {
             quorum: health.lease_valid,
             leader: health.leader.map(|leader| leader.0),
             timing: Some(self.timing()),
+            serves_apply: true,
             ..StatusReply::default()
         };
         if brief {

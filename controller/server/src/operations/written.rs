@@ -57,15 +57,11 @@ const MAX_LISTED: usize = 16;
 
 impl Operations {
     /// Reads the changes for a switch; nothing changes yet.
-    pub(super) async fn read_changes(
+    pub(super) fn read_changes(
         &self,
         dpid: Dpid,
         changes: Vec<proto::Declaration>,
     ) -> Result<Changes, Status> {
-        // The level may have risen just now.
-        if self.node.consensus.read(|state| state.level()) < Level::THIRD {
-            self.catch_up().await?;
-        }
         let (level, declared) =
             self.node.consensus.read(|state| (state.level(), state.declared().get(&dpid).cloned()));
         let mut reader = Reader {

@@ -23,7 +23,7 @@ pub(crate) use problem::too_large;
 pub(super) use routes::router;
 
 use super::grpc::{Service, permit};
-use super::operations::summarize;
+use super::operations::{MAX_APPLY_REQUEST, summarize};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use baton_node::audit::Audit;
@@ -52,6 +52,7 @@ impl Route {
         match self.method {
             "Declare" | "RemoveFlows" | "ConnectHosts" | "MigrateGroup" | "SetPlacement"
             | "SetPolicy" => MAX_BULK_REQUEST,
+            "Apply" => MAX_APPLY_REQUEST,
             _ => MAX_REQUEST,
         }
     }

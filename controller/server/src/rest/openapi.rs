@@ -75,6 +75,7 @@ fn operation(route: &Route, service: &Value) -> Value {
     let fields =
         service["schemas"][method["input"].as_str().unwrap_or_default()]["properties"].as_object();
     let has_body = matches!(route.verb, "post" | "put" | "delete");
+    let takes_file = route.method == "Apply";
     let parameters: Vec<Value> = fields
         .into_iter()
         .flatten()
@@ -82,7 +83,7 @@ fn operation(route: &Route, service: &Value) -> Value {
             let in_path = route.path.contains(&format!("{{{name}}}"));
             let place = if in_path { "path" } else { "query" };
             // A body has the rest.
-            (in_path || !has_body).then(
+            (in_path || !has_body || takes_file && name != "text").then(
                 || json!({ "name": name, "in": place, "required": in_path, "schema": schema }),
             )
         })
@@ -110,7 +111,13 @@ fn operation(route: &Route, service: &Value) -> Value {
             "default": problem,
         },
     });
-    if has_body {
+    if takes_file {
+        let text = json!({ "schema": { "type": "string", "format": "binary" } });
+        let document = json!({ "schema": { "type": "object", "title": "ApplyDocument" } });
+        let content = json!({ "application/json": document, "application/octet-stream": text });
+        operation["requestBody"] =
+            json!({ "description": "The file, in YAML or JSON.", "content": content });
+    } else if has_body {
         let body =
             json!({ "content": { "application/json": { "schema": schema(&method["input"]) } } });
         operation["requestBody"] = body;

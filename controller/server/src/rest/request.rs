@@ -41,8 +41,14 @@ fn parse<Q: DeserializeOwned + Serialize>(
         return Ok((message, page));
     }
     let malformed = |error: serde_json::Error| invalid("body", error);
-    body::check(route, body).map_err(malformed)?;
-    let body: Map<String, Value> = serde_json::from_slice(body).map_err(malformed)?;
+    let body: Map<String, Value> = if route.method == "Apply" {
+        // The body is the file, so that errors have its line numbers.
+        let text = config::text::decode(body).map_err(|why| invalid("file", why))?;
+        Map::from_iter([("text".to_owned(), text.into())])
+    } else {
+        body::check(route, body).map_err(malformed)?;
+        serde_json::from_slice(body).map_err(malformed)?
+    };
     let in_path = path.iter().map(|&(name, _)| (name.into(), "path"));
     let in_query = form_urlencoded::parse(query.as_bytes()).map(|(name, _)| (name, "query"));
     for (name, place) in in_path.chain(in_query) {

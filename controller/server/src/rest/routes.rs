@@ -66,6 +66,7 @@ routes! {
         put "/v1/switches/{dpid}/pin" PinSwitch, pin_switch;
         post "/v1/switches/{dpid}/declared" Declare, declare;
         post "/v1/switches/{dpid}/remove-flows" RemoveFlows, remove_flows;
+        post "/v1/apply" Apply, apply;
         get "/v1/connections" ListConnections, list_connections;
         post "/v1/connections" ConnectHosts, connect_hosts;
         get "/v1/policy" ShowPolicy, show_policy;

@@ -8,7 +8,7 @@ use migration::ownership::{AuditEntry, AuditRecord, Ownership, Verdict};
 
 impl Bench {
     /// Waits until the trail has this many entries.
-    async fn trail(&self, entries: usize) -> Vec<AuditRecord> {
+    pub(super) async fn trail(&self, entries: usize) -> Vec<AuditRecord> {
         let mut feed = self.node.feed.clone();
         let grown = async {
             loop {
@@ -23,7 +23,7 @@ impl Bench {
         timeout(TIMEOUT, grown).await.unwrap()
     }
 
-    fn start_audit(&self) {
+    pub(super) fn start_audit(&self) {
         tokio::spawn(audit::run(self.node.audit.clone(), self.node.consensus.clone()));
     }
 }

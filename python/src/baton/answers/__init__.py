@@ -3,7 +3,17 @@
 from .answer import Answer
 from .apps import App, AppItem, AppState
 from .audit import AuditEntry, AuditPlace, AuditTrail
-from .declared import Declaration, Declared, DeclaredChange, DeclaredObjects, DeclareReply
+from .declared import (
+    AccessChange,
+    ApplyReply,
+    Declaration,
+    Declared,
+    DeclaredChange,
+    DeclaredObjects,
+    DeclareReply,
+    Difference,
+    GroupMove,
+)
 from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
@@ -24,11 +34,13 @@ from .switches import (
 )
 
 __all__ = [
+    "AccessChange",
     "Alarm",
     "Answer",
     "App",
     "AppItem",
     "AppState",
+    "ApplyReply",
     "AuditEntry",
     "AuditPlace",
     "AuditTrail",
@@ -45,11 +57,13 @@ __all__ = [
     "DeclaredObjects",
     "Delivery",
     "Departure",
+    "Difference",
     "Drain",
     "DrainPlan",
     "Event",
     "Explanation",
     "FailedMove",
+    "GroupMove",
     "Guest",
     "Host",
     "HostChange",

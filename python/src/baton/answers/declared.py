@@ -72,6 +72,48 @@ class DeclaredObjects(Answer):
     """Table of Baton's own flows at this switch."""
 
 
+class AccessChange(Answer):
+    """Packets between two known hosts that begin or cease to arrive."""
+
+    from_: str = msgspec.field(name="from")
+    to: str
+    change: str
+    """gains or loses."""
+    packet: str
+
+
+class GroupMove(Answer):
+    """A switch that moves to another node."""
+
+    dpid: str
+    to: int
+    reason: str
+    source: Optional[int]
+    owner: Optional[int]
+
+
+class Difference(Answer):
+    """What a file changes at one switch, or in one of its other sections."""
+
+    section: str
+    """switches, policy, connections, placement or apps."""
+    dpid: Optional[str]
+    added: list[str]
+    changed: list[str]
+    removed: list[str]
+    same: int
+    moves: list[GroupMove]
+    access: list[AccessChange]
+    """Only in a dry run."""
+
+
+class ApplyReply(Answer):
+    """What a file changes."""
+
+    differences: list[Difference]
+    warnings: list[str]
+
+
 class DeclaredChange(Answer):
     """What has become of the declared objects of a switch."""
 

@@ -117,6 +117,8 @@ class Status(Answer):
     """Nothing from releases before 0.3."""
     remedies: list[Remedy] = msgspec.field(default_factory=list)
     """What to do about some of the problems, and about each lack of redundancy."""
+    serves_apply: bool = False
+    """Whether the answering node can apply files; false from releases before 0.4."""
 
 
 class LinkCount(Answer):

@@ -1,10 +1,11 @@
 //! Checks a change of the policy against the switches, the known hosts and the expectations.
 
-use crate::operations::declared::kind_of;
+use super::Proposal;
+use crate::operations::declared::{BySwitch, kind_of};
 use crate::operations::{Operations, parse};
 use baton_node::config::Named;
 use baton_proto::admin as proto;
-use migration::ownership::ObjectKind;
+use migration::ownership::{Declarations, Object, ObjectKind};
 use network::declared::{PortNames, Setup, Spec, Written};
 use network::pipeline::flat;
 use network::reach::{self, Broken, Host, Outcome, Site};
@@ -16,9 +17,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use tonic::Status;
 
-/// The texts of each switch's flows and ports, by kind and name.
-type Texts = BTreeMap<Dpid, BTreeMap<(ObjectKind, String), String>>;
-
 /// Warnings about one list.
 const MAX_WARNINGS: usize = 20;
 
@@ -26,38 +24,32 @@ impl Operations {
     /// Refuses a change that a switch cannot carry out, or that breaks an expectation. Adds warnings and changes of access to `reply`.
     pub(super) fn check_policy(
         &self,
-        [before, after]: [&Policy; 2],
+        Proposal { before, declared: [declared, planned], access, is_tenant, .. }: &Proposal,
+        after: &Arc<Policy>,
         listed: &BTreeSet<Dpid>,
-        request: &proto::SetPolicyRequest,
-        is_tenant: bool,
         reply: &mut proto::SetPolicyReply,
     ) -> Result<(), Status> {
-        let shared = Arc::new(after.clone());
         for assigned in
             after.lists.iter().filter(|it| it.switches.keys().any(|dpid| listed.contains(dpid)))
         {
             reply.warnings.extend(warnings(after, assigned));
         }
         for &dpid in listed {
-            self.check_switch(dpid, &shared, &mut reply.warnings)?;
+            self.check_switch(dpid, after, planned, &mut reply.warnings)?;
         }
-        let lists_access = request.access
-            && !is_tenant
-            && !(reply.changed.is_empty() && request.planned.is_empty());
+        let lists_access =
+            *access && !is_tenant && !(reply.changed.is_empty() && declared == planned);
         if after.expectations.is_empty() && !lists_access {
             return Ok(());
         }
-        let (topology, hosts, mut texts) = (self.topology(), self.known_hosts(), self.texts());
-        let site = |policy, texts: &Texts| Site {
+        let (topology, hosts) = (self.topology(), self.known_hosts());
+        let [now, next] = [(before, declared), (after, planned)].map(|(policy, declared)| Site {
             policy,
             topology: &topology,
-            switches: self.switches(texts),
+            switches: self.switches(declared),
             hosts: &hosts,
-        };
-        let now = site(before, &texts);
-        add_planned(&mut texts, &request.planned)?;
-        let next = site(after, &texts);
-        check_expectations(&now, &next, is_tenant, &mut reply.warnings)?;
+        });
+        check_expectations(&now, &next, *is_tenant, &mut reply.warnings)?;
         if lists_access {
             let changes = now.changes_to(&next);
             reply.warnings.extend(changes.is_cut.then(|| {
@@ -95,18 +87,14 @@ impl Operations {
 
     /// Returns the VLANs that are declared for a switch.
     pub(in crate::operations) fn vlans_of(&self, dpid: Dpid) -> Vlans {
-        let declared = self
-            .node
-            .consensus
-            .read(|state| state.declared().get(&dpid).cloned())
-            .unwrap_or_default();
-        Vlans::new(declared.of_kind(ObjectKind::Port).filter_map(|port| port.spec.parse().ok()))
+        vlans(self.node.consensus.read(|state| state.declared().get(&dpid).cloned()).as_ref())
     }
 
     fn check_switch(
         &self,
         dpid: Dpid,
         policy: &Arc<Policy>,
+        declared: &BySwitch,
         warnings: &mut Vec<String>,
     ) -> Result<(), Status> {
         let (Some((version, setup)), name) = (self.setup_of(dpid, policy), Named(dpid)) else {
@@ -122,7 +110,8 @@ impl Operations {
         if setup.has_pipeline {
             return Ok(());
         }
-        let switch = flat::Switch { dpid, version, setup: &setup, vlans: &self.vlans_of(dpid) };
+        let switch =
+            flat::Switch { dpid, version, setup: &setup, vlans: &vlans(declared.get(&dpid)) };
         let (flows, lacks) = switch.rules();
         let unsuited =
             flows.iter().find_map(|flow| Spec::Flow((*flow.spec).clone()).suits(version).err());
@@ -161,31 +150,15 @@ impl Operations {
         hosts.collect()
     }
 
-    fn texts(&self) -> Texts {
-        let (switches, declared) = self.node.consensus.read(|state| {
-            (state.switches().keys().copied().collect::<Vec<_>>(), state.declared().clone())
-        });
-        let mut texts: Texts = switches.into_iter().map(|dpid| (dpid, BTreeMap::new())).collect();
-        for (dpid, declared) in declared {
-            texts.insert(
-                dpid,
-                declared
-                    .objects
-                    .iter()
-                    .map(|(key, object)| (key.clone(), object.spec.to_string()))
-                    .collect(),
-            );
-        }
-        texts
-    }
-
-    fn switches(&self, texts: &Texts) -> BTreeMap<Dpid, reach::Switch> {
+    fn switches(&self, declared: &BySwitch) -> BTreeMap<Dpid, reach::Switch> {
+        let mut all: BTreeSet<Dpid> = declared.keys().copied().collect();
+        self.node.consensus.read(|state| all.extend(state.switches().keys()));
         let mut switches = BTreeMap::new();
-        for (&dpid, texts) in texts {
+        for dpid in all {
             let names = PortNames::clone(&self.node.registry.port_names(dpid).unwrap_or_default());
             let (mut flows, mut ports) = (Vec::new(), Vec::new());
-            for ((kind, _), text) in texts {
-                match Spec::read_with(*kind, text, &names) {
+            for ((kind, _), object) in declared.get(&dpid).iter().flat_map(|it| &it.objects) {
+                match Spec::read_with(*kind, &object.spec, &names) {
                     Ok(Spec::Flow(flow)) => flows.push(flow),
                     Ok(Spec::Port(port)) => ports.push(port),
                     // An object that names a missing port is not installed.
@@ -198,24 +171,32 @@ impl Operations {
     }
 }
 
-fn add_planned(texts: &mut Texts, planned: &[proto::Planned]) -> Result<(), Status> {
+fn vlans(declared: Option<&Arc<Declarations>>) -> Vlans {
+    let ports = declared.iter().flat_map(|it| it.of_kind(ObjectKind::Port));
+    Vlans::new(ports.filter_map(|port| port.spec.parse().ok()))
+}
+
+/// Returns the declared objects after the changes that a caller has announced.
+pub(super) fn with_planned(
+    mut all: BySwitch,
+    planned: &[proto::Planned],
+) -> Result<BySwitch, Status> {
     for proto::Planned { dpid, changes } in planned {
-        let texts = texts.entry(parse(dpid)?).or_default();
+        let objects = &mut Arc::make_mut(all.entry(parse(dpid)?).or_default()).objects;
         for proto::Declaration { kind, name, spec, .. } in changes {
             let kind = kind_of(kind)?;
             let Some(text) = spec else {
-                texts.remove(&(kind, name.clone()));
+                objects.remove(&(kind, name.clone()));
                 continue;
             };
             let written = Written::read(kind, text)
                 .map_err(|error| Status::invalid_argument(error.explain(text)))?;
-            texts.insert(
-                (kind, if name.is_empty() { written.usual_name() } else { name.clone() }),
-                written.text().to_owned(),
-            );
+            let name = if name.is_empty() { written.usual_name() } else { name.clone() };
+            let object = Object { spec: written.text().to_owned(), ..Object::default() };
+            objects.insert((kind, name), Arc::new(object));
         }
     }
-    Ok(())
+    Ok(all)
 }
 
 /// Refuses an expectation that would not hold. One that is in force and broken already only gives a warning, so repairs can come in steps.

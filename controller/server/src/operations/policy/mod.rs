@@ -4,18 +4,31 @@ mod checks;
 mod counters;
 mod wire;
 
+pub(super) use wire::read_change;
+
+use super::declared::BySwitch;
 use super::request::Attributed;
 use super::{Operations, offload};
-use baton_node::cluster::proposal::{self, Requester, refused};
+use baton_node::cluster::proposal::refused;
 use baton_node::config::Named;
 use baton_proto::admin as proto;
 use migration::ownership::{Done, Level, Op, Refusal};
 use network::{NoPolicy, Policy, PolicyChange};
 use openflow::Dpid;
 use std::collections::BTreeSet;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use tonic::Status;
+
+/// A change of the policy, and what it is checked against.
+pub(super) struct Proposal {
+    pub(super) before: Arc<Policy>,
+    pub(super) change: PolicyChange,
+    /// The declared objects now, and once the caller has made its other changes.
+    pub(super) declared: [BySwitch; 2],
+    /// Whether to list the pairs of hosts that gain or lose access.
+    pub(super) access: bool,
+    pub(super) is_tenant: bool,
+}
 
 /// Parts that an audit record names.
 const MAX_NAMED: usize = 8;
@@ -57,7 +70,7 @@ impl Operations {
         is_tenant: bool,
     ) -> Result<proto::SetPolicyReply, Status> {
         let (requester, request) = (self.requester(call)?, call.request.clone());
-        let change = wire::read_change(&request)?;
+        let change = read_change(&request.policy.unwrap_or_default(), &request.replaces)?;
         self.catch_up().await?;
         let (before, level) = self.policy();
         if level < Level::THIRD {
@@ -66,67 +79,45 @@ impl Operations {
         if let Some(asked) = request.expects.filter(|asked| *asked != before.revision) {
             return Err(refused(&Refusal::PolicyChanged { now: before.revision, asked }));
         }
-        let (operations, next) = (self.clone(), change.clone());
+        let (operations, reason) = (self.clone(), requester.reason.clone());
         let checked = offload(move || {
-            let listed: BTreeSet<Dpid> =
-                next.lists.iter().flat_map(|(switches, _)| switches).copied().collect();
-            let after = before.after(next);
-            after.check().map_err(|why| match why {
-                NoPolicy::RoutingNeedsSwitched => Status::failed_precondition(why.to_string()),
-                _ => Status::invalid_argument(why.to_string()),
-            })?;
-            let changed = differences(&before, &after, &listed);
-            let mut reply =
-                proto::SetPolicyReply { revision: before.revision, changed, ..Default::default() };
-            operations
-                .check_policy([&before, &after], &listed, &request, is_tenant, &mut reply)
-                .map(|()| reply)
+            let now = operations.node.consensus.read(|state| state.declared().clone());
+            let declared = [now.clone(), checks::with_planned(now, &request.planned)?];
+            let proposal = Proposal { before, change, declared, access: request.access, is_tenant };
+            operations.policy_ops(&proposal, &reason)
         });
-        let mut reply = checked.await??;
-        if !call.request.dry_run && !reply.changed.is_empty() {
-            reply.revision = self.propose_policy(requester, &change, &reply).await?;
+        let (ops, mut reply) = checked.await??;
+        for op in ops.into_iter().filter(|_| !call.request.dry_run) {
+            if let Done::Declared { revision } = self.propose(requester.clone(), op).await? {
+                reply.revision = revision;
+            }
         }
         Ok(reply)
     }
 
-    /// Puts a change that was checked into the log; returns the revision after it.
-    async fn propose_policy(
+    /// Checks a change, which may take long. Returns the commands that make it, and what it changes.
+    pub(super) fn policy_ops(
         &self,
-        requester: Requester,
-        change: &PolicyChange,
-        checked: &proto::SetPolicyReply,
-    ) -> Result<u64, Status> {
-        let mut summary =
-            checked.changed.iter().take(MAX_NAMED).cloned().collect::<Vec<_>>().join(", ");
-        summary.extend(
-            checked
-                .changed
-                .len()
-                .checked_sub(MAX_NAMED + 1)
-                .map(|more| format!(" and {} more", more + 1)),
-        );
-        let upload = RandomState::new().hash_one(self.node.id);
-        let mut done = Done::Applied;
-        for op in
-            Op::set_policy(change, upload, checked.revision, summary, requester.reason.clone())
-        {
-            done = match op {
-                // The audit trail has one record for the whole change.
-                Op::Stage(_) => {
-                    proposal::propose(
-                        &self.node.consensus,
-                        Requester { origin: None, ..requester.clone() },
-                        op,
-                    )
-                    .await?
-                }
-                _ => self.propose(requester.clone(), op).await?,
-            };
+        proposal: &Proposal,
+        reason: &str,
+    ) -> Result<(Vec<Op>, proto::SetPolicyReply), Status> {
+        let Proposal { before, change, .. } = proposal;
+        let listed = change.lists.iter().flat_map(|(switches, _)| switches).copied().collect();
+        let after = Arc::new(before.after(change.clone()));
+        after.check().map_err(|why| match why {
+            NoPolicy::RoutingNeedsSwitched => Status::failed_precondition(why.to_string()),
+            _ => Status::invalid_argument(why.to_string()),
+        })?;
+        let (revision, changed) = (before.revision, differences(before, &after, &listed));
+        let mut reply = proto::SetPolicyReply { revision, changed, ..Default::default() };
+        self.check_policy(proposal, &after, &listed, &mut reply)?;
+        if reply.changed.is_empty() {
+            return Ok((Vec::new(), reply));
         }
-        match done {
-            Done::Declared { revision } => Ok(revision),
-            done => Err(Status::internal(format!("an unexpected answer: {done:?}"))),
-        }
+        let (named, more) = reply.changed.split_at(reply.changed.len().min(MAX_NAMED));
+        let mut summary = named.join(", ");
+        summary.extend((!more.is_empty()).then(|| format!(" and {} more", more.len())));
+        Ok((Op::set_policy(change, self.upload_id(), revision, summary, reason.to_owned()), reply))
     }
 }
 

@@ -43,18 +43,19 @@ pub(super) fn rule_of(rule: Rule) -> proto::Rule {
     proto::Rule { verdict, packets: rule.text, stateful: rule.verdict == Verdict::AllowStateful }
 }
 
-pub(super) fn read_change(request: &proto::SetPolicyRequest) -> Result<PolicyChange, Status> {
-    if let Some(unknown) = request.replaces.iter().find(|part| !PARTS.contains(&part.as_str())) {
+pub(in crate::operations) fn read_change(
+    policy: &proto::Policy,
+    replaces: &[String],
+) -> Result<PolicyChange, Status> {
+    if let Some(unknown) = replaces.iter().find(|part| !PARTS.contains(&part.as_str())) {
         return Err(Status::invalid_argument(format!(
             "{:?} is not a part of the policy; expected {}",
             clip(unknown),
             PARTS.join(", ")
         )));
     }
-    let proto::Policy { forwarding, sets, lists, gateways, routes, expect } =
-        request.policy.clone().unwrap_or_default();
-    let is_given =
-        |part: &str, count: usize| count > 0 || request.replaces.iter().any(|it| it == part);
+    let proto::Policy { forwarding, sets, lists, gateways, routes, expect } = policy.clone();
+    let is_given = |part: &str, count: usize| count > 0 || replaces.iter().any(|it| it == part);
     let invalid = |why: NoRouting| Status::invalid_argument(why.to_string());
     let gateway = |it: &proto::Gateway| Gateway::read(clip(&it.address), it.vlan).map_err(invalid);
     let route =

@@ -1,4 +1,4 @@
-//! What a file declares.
+//! What a file for `baton apply` declares.
 //!
 //! ```yaml
 //! switches:
@@ -21,44 +21,48 @@
 //!   - hosts: [10.0.0.1, 10.0.0.2]
 //! ```
 
-use super::rules::{self, Keys, Rule};
-use super::{json, limits};
-use crate::cli::exit::{Exit, Failure};
+mod json;
+pub mod limits;
+pub(crate) mod rule_flows;
+mod rules;
+#[cfg(test)]
+mod tests;
+
+pub use rule_flows::rules_among;
+
+use super::read_connection;
 use baton_node::config;
-use baton_proto::admin::{
-    ConnectionChange, Declaration, Declared, Gateway, Placement, Policy, RuleList, StaticRoute,
-};
-use baton_server::read_connection;
+use baton_proto::admin::{ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute};
 use migration::ownership::{MAX_SWITCHES, ObjectKind};
 use network::connection::Pair;
 use network::declared::{Spec, Written};
 use network::{MAX_POLICY_BYTES, Mode};
 use openflow::Dpid;
+use rules::{Keys, Rule};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
 use serde_norway::Mapping;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
-use std::path::Path;
 
 /// A file, read and checked.
 #[derive(Debug, PartialEq)]
-pub(super) struct File {
-    pub(super) switches: BTreeMap<Dpid, Desired>,
+pub(crate) struct File {
+    pub(crate) switches: BTreeMap<Dpid, Desired>,
     /// By name; `None` if the file has no such section.
-    pub(super) connections: Option<Connections>,
+    pub(crate) connections: Option<Connections>,
     /// Its lists name the switches that the file has rules for.
-    pub(super) policy: Policy,
+    pub(crate) policy: Policy,
     /// The parts of the policy that the file has a section for.
-    pub(super) replaces: Vec<String>,
-    pub(super) placement: Option<Placement>,
+    pub(crate) replaces: Vec<String>,
+    pub(crate) placement: Option<Placement>,
     /// The section of each application.
-    pub(super) apps: Option<BTreeMap<String, serde_json::Value>>,
+    pub(crate) apps: Option<BTreeMap<String, serde_json::Value>>,
 }
 
 /// The hosts of each connection, and whether it is protected.
-pub(super) type Connections = BTreeMap<String, (Pair, bool)>;
+pub(crate) type Connections = BTreeMap<String, (Pair, bool)>;
 
 /// The file, as it is written.
 #[derive(Debug, Deserialize)]
@@ -135,15 +139,9 @@ struct Objects {
 
 macro_rules! named_or_not {
     ($($name:ident: $key:ident),*) => {$(
-        /// A name, which may be empty, a text and options. The file has the text alone, or a map.
+        /// A name, which may be empty, and an object. The file has the text alone, or a map.
         #[derive(Debug, Default)]
-        struct $name(String, String, Options);
-
-        impl $name {
-            fn parts(self) -> (String, String, Options) {
-                (self.0, self.1, self.2)
-            }
-        }
+        struct $name(String, Entry);
 
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(object: D) -> Result<Self, D::Error> {
@@ -159,7 +157,7 @@ macro_rules! named_or_not {
             }
 
             fn visit_str<E: de::Error>(self, text: &str) -> Result<Self, E> {
-                Ok(Self(String::new(), text.to_owned(), Options::default()))
+                Ok(Self(String::new(), Entry::plain(text)))
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self, A::Error> {
@@ -175,7 +173,7 @@ macro_rules! named_or_not {
                     permanent: bool,
                 }
                 let Named { name, $key, adopt, permanent } = Named::deserialize(MapAccessDeserializer::new(map))?;
-                Ok(Self(name, $key, Options { adopt, permanent }))
+                Ok(Self(name, Entry { text: $key, adopt, permanent }))
             }
         }
     )*};
@@ -183,54 +181,34 @@ macro_rules! named_or_not {
 
 named_or_not!(Flow: flow, Group: group, Meter: meter);
 
-/// How an object is declared, besides its text.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-struct Options {
-    adopt: bool,
-    permanent: bool,
+/// The objects of one switch, by kind and name.
+pub(crate) type Desired = BTreeMap<(ObjectKind, String), Entry>;
+
+/// The text of an object, and its options.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Entry {
+    pub(crate) text: String,
+    pub(crate) adopt: bool,
+    pub(crate) permanent: bool,
 }
 
-/// Texts by kind and name.
-pub(super) type Texts = BTreeMap<(ObjectKind, String), String>;
-
-/// The desired state of one switch.
-#[derive(Debug, Default, PartialEq)]
-pub(super) struct Desired {
-    pub(super) texts: Texts,
-    /// By kind and name, for the objects that have any.
-    options: BTreeMap<(String, String), Options>,
+impl Entry {
+    fn plain(text: &str) -> Self {
+        Self { text: text.to_owned(), ..Self::default() }
+    }
 }
 
-pub(super) fn read(file: &Path) -> Result<File, Failure> {
-    let wrong = |why: String| {
-        let what = format!("{}", file.display());
-        Failure::new(Exit::Usage, what, why).hint("nothing has changed")
-    };
-    let text = limits::read(file).and_then(|bytes| config::text::decode(&bytes));
-    text.and_then(|text| parse(&text)).map_err(wrong)
-}
-
-impl Desired {
-    /// Clears the text of each declared object that lacks an option of the file, so that it counts as changed.
-    pub(super) fn mark_lacking_options(&self, known: &mut [Declared]) {
-        for object in known {
-            let Options { adopt, permanent } = self.options_of(&object.kind, &object.name);
-            if adopt && !object.adopts || permanent && !object.permanent {
-                object.spec.clear();
-            }
-        }
+impl File {
+    /// Returns the rules that the file has for a switch.
+    pub(crate) fn list_of(&self, dpid: Dpid) -> Option<&RuleList> {
+        let dpid = dpid.to_string();
+        self.policy.lists.iter().find(|list| list.switches.contains(&dpid))
     }
 
-    /// Gives changes the options that the file has for their objects.
-    pub(super) fn add_options(&self, changes: &mut [Declaration]) {
-        for change in changes {
-            let Options { adopt, permanent } = self.options_of(&change.kind, &change.name);
-            (change.adopts, change.permanent) = (adopt, permanent);
-        }
-    }
-
-    fn options_of(&self, kind: &str, name: &str) -> Options {
-        self.options.get(&(kind.to_owned(), name.to_owned())).copied().unwrap_or_default()
+    /// Returns whether it has a section that concerns more than its switches.
+    pub(crate) fn concerns_cluster(&self) -> bool {
+        let has_policy = !self.replaces.is_empty() || !self.policy.forwarding.is_empty();
+        has_policy || self.connections.is_some() || self.placement.is_some() || self.apps.is_some()
     }
 }
 
@@ -241,7 +219,7 @@ fn present<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
     Option::<T>::deserialize(section).map(|it| Some(it.unwrap_or_default()))
 }
 
-pub(super) fn parse(text: &str) -> Result<File, String> {
+pub(crate) fn parse(text: &str) -> Result<File, String> {
     limits::check_shape(text)?;
     let text = &json::as_yaml(text).unwrap_or_else(|| {
         let text = config::text::tidy(text);
@@ -257,18 +235,6 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
     if switches.is_empty() && has_any {
         return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }".to_owned());
     }
-    let has_policy = !replaces.is_empty() || !policy.forwarding.is_empty();
-    if switches.is_empty()
-        && written.connections.is_none()
-        && written.placement.is_none()
-        && written.apps.is_none()
-        && !has_policy
-    {
-        return Err(
-            "it declares nothing; expected switches, gateways, expect, connections, placement or apps"
-                .to_owned(),
-        );
-    }
     let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
     for (switch, objects) in switches {
@@ -277,11 +243,10 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         })?;
         let Objects { flows, groups, meters, ports, rules, default, stateful } =
             objects.unwrap_or_default();
-        let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.parts()));
-        let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.parts()));
-        let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.parts()));
-        let ports =
-            ports.into_iter().map(|it| (ObjectKind::Port, (String::new(), it, Options::default())));
+        let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.0, it.1));
+        let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.0, it.1));
+        let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.0, it.1));
+        let ports = ports.iter().map(|it| (ObjectKind::Port, String::new(), Entry::plain(it)));
         let all = wanted.entry(dpid).or_default();
         // The same switch may appear under two spellings.
         let (keys, known) = (Keys { rules, default, stateful }, own.entry(dpid).or_default());
@@ -290,23 +255,22 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
         } else if keys != Keys::default() {
             return Err(format!("switch {switch}: its rules are listed twice"));
         }
-        for (kind, (name, text, mut options)) in flows.chain(groups).chain(meters).chain(ports) {
+        for (kind, name, entry) in flows.chain(groups).chain(meters).chain(ports) {
+            let Entry { text, adopt, mut permanent } = entry;
             let spec = Written::read(kind, &text).map_err(|error| {
                 format!("switch {switch}: {kind} {text:?}: {}", error.explain(&text))
             })?;
             let name = if name.is_empty() { spec.usual_name() } else { name };
-            options.permanent &=
+            permanent &=
                 matches!(spec.spec(), Spec::Flow(it) if it.idle_timeout > 0 || it.hard_timeout > 0);
-            if options != Options::default() {
-                all.options.insert((kind.to_string(), name.clone()), options);
-            }
-            if all.texts.insert((kind, name.clone()), spec.text().to_owned()).is_some() {
+            let entry = Entry { text: spec.text().to_owned(), adopt, permanent };
+            if all.insert((kind, name.clone()), entry).is_some() {
                 return Err(format!("switch {switch}: {kind} {name:?} is listed twice"));
             }
         }
     }
     policy.lists = lists(own, &for_all)?;
-    Ok(File {
+    let file = File {
         switches: wanted,
         policy,
         replaces,
@@ -317,7 +281,12 @@ pub(super) fn parse(text: &str) -> Result<File, String> {
             .map(|apps| serde_json::to_value(apps).and_then(serde_json::from_value))
             .transpose()
             .map_err(|error| format!("apps: {error}"))?,
-    })
+    };
+    if file.switches.is_empty() && !file.concerns_cluster() {
+        let expected = "switches, gateways, expect, connections, placement or apps";
+        return Err(format!("it declares nothing; expected {expected}"));
+    }
+    Ok(file)
 }
 
 /// Returns the sections about the whole network, and the names of those that the file has.

@@ -1,6 +1,6 @@
 //! Access rules as declared flows of table 0, which is how a cluster below level 3 keeps them, and back.
 
-use super::file::Texts;
+use super::{Desired, Entry};
 use baton_proto::admin::{Declared, RuleList};
 use migration::ownership::ObjectKind;
 use network::declared::{NoSpec, Written};
@@ -8,15 +8,15 @@ use network::rules::MAX_RULES;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A match, and whether its packets are allowed.
-pub(in crate::cli) type Rule = (String, bool);
+type Rule = (String, bool);
 
 /// The priority above that of the first rule.
 const FIRST_RULE: u16 = 60_000;
-const AFTER_UPGRADE: &str =
+pub(crate) const AFTER_UPGRADE: &str =
     "some members run an older release; next: finish the upgrade, see baton node list";
 
-/// Adds the flows of a list to a switch's texts; Baton's own flows are in `table`.
-pub(super) fn add(list: &RuleList, table: u32, texts: &mut Texts) -> Result<(), String> {
+/// Adds the flows of a list to a switch's objects; Baton's own flows are in `table`.
+pub(crate) fn add(list: &RuleList, table: u32, objects: &mut Desired) -> Result<(), String> {
     if list.default_deny || list.rules.iter().any(|rule| rule.stateful) {
         return Err(format!("`default` and `stateful` cannot be used yet: {AFTER_UPGRADE}"));
     }
@@ -42,7 +42,7 @@ pub(super) fn add(list: &RuleList, table: u32, texts: &mut Texts) -> Result<(), 
     }
     for flow in flows(&rules, table).map_err(|error| error.to_string())? {
         let name = flow.usual_name();
-        if texts.insert((ObjectKind::Flow, name.clone()), flow.text().to_owned()).is_some() {
+        if objects.insert((ObjectKind::Flow, name.clone()), Entry::plain(flow.text())).is_some() {
             return Err(format!("rules: flow {name:?} has the same match and priority as a rule"));
         }
     }
@@ -50,7 +50,7 @@ pub(super) fn add(list: &RuleList, table: u32, texts: &mut Texts) -> Result<(), 
 }
 
 /// Returns the names of all flows that lists of rules have left among these objects, edited lists included.
-pub(super) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String> {
+pub(crate) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String> {
     let texts = flow_texts(objects);
     let of_priority =
         |priority| Some(rules_at(&texts, priority, table)).filter(|rules| !rules.is_empty());
@@ -59,7 +59,7 @@ pub(super) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String
 }
 
 /// Returns the name of the flow that leads from table 0 to Baton's own flows, if it is declared.
-pub(super) fn default_flow(objects: &[Declared], table: u32) -> Option<String> {
+pub(crate) fn default_flow(objects: &[Declared], table: u32) -> Option<String> {
     let flow = flow(&(String::new(), true), 0, table).ok().filter(|_| table > 0)?;
     Some(flow.usual_name()).filter(|name| flow_texts(objects).get(&**name) == Some(&flow.text()))
 }
@@ -101,10 +101,7 @@ fn flow((fields, allows): &Rule, priority: u16, table: u32) -> Result<Written, N
 }
 
 /// Returns the rules that some of these objects are the flows of, and the names of those flows.
-pub(in crate::cli) fn rules_among(
-    objects: &[Declared],
-    table: u32,
-) -> (Vec<Rule>, BTreeSet<String>) {
+pub fn rules_among(objects: &[Declared], table: u32) -> (Vec<Rule>, BTreeSet<String>) {
     let texts = flow_texts(objects);
     let is_declared = |flow: &Written| texts.get(&*flow.usual_name()) == Some(&flow.text());
     let rule_at =

@@ -6,37 +6,28 @@ use serde::de::{
     self, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 use std::fmt;
-use std::io::{self, Read};
-use std::path::Path;
 
 /// Bytes of a file: about a million flows.
-const MAX_BYTES: usize = 64 << 20;
+pub const MAX_BYTES: usize = 64 << 20;
 /// Depth of brackets. A valid file has five levels.
 const MAX_DEPTH: usize = 32;
 /// Items of lists and entries of maps, all together.
 const MAX_ITEMS: usize = 2_000_000;
 
-/// Reads a file, or standard input for `-`.
-pub(crate) fn read(path: &Path) -> Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
-    let mut read =
-        |source: &mut dyn Read| source.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes);
-    let length = if path == Path::new("-") {
-        read(&mut io::stdin())
-    } else {
-        std::fs::File::open(path).and_then(|mut file| read(&mut file))
-    };
-    match length.map_err(|error| error.to_string())? {
-        ..=MAX_BYTES => Ok(bytes),
-        _ => Err(format!(
-            "it has more than {} MiB, which is the maximum; split it by switch",
-            MAX_BYTES >> 20
-        )),
+/// Refuses a file of too many bytes.
+pub fn check_length(bytes: usize) -> Result<(), String> {
+    if bytes <= MAX_BYTES {
+        return Ok(());
     }
+    Err(format!(
+        "it has more than {} MiB, which is the maximum; split it by switch",
+        MAX_BYTES >> 20
+    ))
 }
 
 /// Refuses too deep nesting and too many items. It looks at indicators outside of quotes and comments only.
-pub(crate) fn check_shape(text: &str) -> Result<(), String> {
+pub fn check_shape(text: &str) -> Result<(), String> {
+    check_length(text.len())?;
     let bytes = text.as_bytes();
     let (mut at, mut depth, mut items) = (0, 0_usize, 0);
     // A quote within a plain text is an ordinary character.
@@ -98,7 +89,7 @@ fn end_of_quote(bytes: &[u8], mut at: usize, quote: u8) -> usize {
 }
 
 /// Refuses a document that exceeds the limits once its aliases are replaced.
-pub(crate) fn check_aliases(text: &str) -> Result<(), String> {
+pub fn check_aliases(text: &str) -> Result<(), String> {
     if !(text.contains('&') && text.contains('*')) {
         return Ok(());
     }
@@ -194,7 +185,6 @@ mod tests {
             let error = check_shape(&format!("{start}{}", item.repeat(MAX_ITEMS + 1))).unwrap_err();
             assert!(error.contains("2000000 items"), "{item}: {error}");
         }
-        assert!(read(Path::new("/dev/zero")).unwrap_err().contains("64 MiB"));
         let copies = |count| format!("a: &a {}\nb: [{}]", "x".repeat(100_000), "*a,".repeat(count));
         assert_eq!(check_aliases(&copies(10)), Ok(()));
         assert!(check_aliases(&copies(1_000)).unwrap_err().contains("aliases replaced"));

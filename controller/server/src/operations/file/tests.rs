@@ -1,9 +1,10 @@
-//! Files, and what they change.
+//! Files, and their errors.
 
 use super::*;
+use baton_proto::admin::Declared;
 
 fn parse(text: &str) -> Result<BTreeMap<Dpid, Desired>, String> {
-    file::parse(text).map(|file| file.switches)
+    super::parse(text).map(|file| file.switches)
 }
 
 const FILE: &str = "
@@ -24,7 +25,7 @@ fn yaml_and_json_declare_the_same() {
     let wanted = parse(FILE).unwrap();
     assert_eq!(parse(json).unwrap(), wanted);
     let names: Vec<_> =
-        wanted[&Dpid(1)].texts.keys().map(|(kind, name)| format!("{kind} {name}")).collect();
+        wanted[&Dpid(1)].keys().map(|(kind, name)| format!("{kind} {name}")).collect();
     assert_eq!(names, ["group 1", "flow left", "flow priority=100,tcp,tp_dst=23"]);
 }
 
@@ -64,40 +65,14 @@ fn errors_name_the_place_and_what_is_wrong() {
     }
 }
 
-#[test]
-fn only_differences_are_applied_and_only_prune_deletes() {
-    let wanted = parse(FILE).unwrap().remove(&Dpid(1)).unwrap().texts;
-    let object = |kind: &str, name: &str, spec: &str| Declared {
-        kind: kind.to_owned(),
-        name: name.to_owned(),
-        spec: spec.to_owned(),
-        ..Declared::default()
-    };
-    let left = &wanted[&(ObjectKind::Flow, "left".to_owned())];
-    let objects = vec![
-        object("flow", "left", left),
-        object("flow", "connection/web/there", "actions=drop"),
-        object("flow", "old", "actions=drop"),
-        object("group", "1", "another"),
-    ];
-    let known = ListDeclaredReply { objects, ..ListDeclaredReply::default() };
-    let (kept, changes) = objects_to_change(&wanted, &known, |_| false);
-    assert_eq!((kept.same, changes.len()), (1, 2));
-    assert_eq!(kept.added, ["flow priority=100,tcp,tp_dst=23"]);
-    assert_eq!(kept.changed, ["group 1"]);
-    let (pruned, changes) = objects_to_change(&wanted, &known, |_| true);
-    assert_eq!((pruned.removed, changes.len()), (vec!["flow old".to_owned()], 3));
-}
-
 /// Returns the rules of a switch, a line each.
 fn rules(file: &File, dpid: u64) -> Vec<String> {
-    let mut difference = Difference::default();
-    policy::add_rules(
-        &mut difference,
-        policy::list_of(&file.policy, &Dpid(dpid).to_string()),
-        None,
-    );
-    difference.added
+    let list = file.list_of(Dpid(dpid)).unwrap();
+    let lines = list.rules.iter().map(|rule| {
+        let state = if rule.stateful { " (stateful)" } else { "" };
+        format!("rule {} {}{state}", rule.verdict, rule.packets)
+    });
+    lines.chain(list.default_deny.then(|| "default deny".to_owned())).collect()
 }
 
 #[test]
@@ -111,13 +86,13 @@ rules:
   - allow: { from: admins, tcp: [22, 8000-8080] }
   - { allow: icmp, stateful: false }
 ";
-    let file = file::parse(text).unwrap();
+    let file = super::parse(text).unwrap();
     let shared = ["rule allow from=admins,tcp=22|8000-8080 (stateful)", "rule allow icmp"];
     assert_eq!(rules(&file, 1), [&["rule deny in_port=7"][..], &shared].concat());
     assert_eq!(rules(&file, 2), [&shared[..], &["default deny"]].concat());
     assert_eq!((file.policy.lists.len(), &*file.policy.sets[0].name), (2, "admins"));
     assert_eq!(
-        file::parse("switches: {s1: {rules: }}").unwrap().policy.lists.len(),
+        super::parse("switches: {s1: {rules: }}").unwrap().policy.lists.len(),
         1,
         "an emptied list"
     );
@@ -138,8 +113,10 @@ rules:
 #[test]
 fn below_level_three_rules_become_ordered_flows_which_are_found_again() {
     let texts = |rules: &str, table| {
-        let (file, mut texts) =
-            (file::parse(&format!("switches: {{s1: {{rules: {rules}}}}}")).unwrap(), Texts::new());
+        let (file, mut texts) = (
+            super::parse(&format!("switches: {{s1: {{rules: {rules}}}}}")).unwrap(),
+            Desired::new(),
+        );
         rule_flows::add(&file.policy.lists[0], table, &mut texts).map(|()| texts)
     };
     let list = "[{allow: 'tcp,nw_src=10.0.0.5'}, {deny: tcp}]";
@@ -149,12 +126,16 @@ fn below_level_three_rules_become_ordered_flows_which_are_found_again() {
         "priority=59998,tcp actions=drop",
         "priority=59999,tcp,nw_src=10.0.0.5 actions=goto_table:1",
     ];
-    assert_eq!(all.values().collect::<Vec<_>>(), expected);
+    assert_eq!(all.values().map(|it| &it.text).collect::<Vec<_>>(), expected);
     assert!(texts(list, 0).unwrap_err().contains("table = 1"));
     assert!(texts("[{deny: {tcp: 22}}]", 0).unwrap_err().contains("older release"));
     all.extend(texts("[{deny: udp}]", 1).unwrap());
-    let object =
-        |((_, name), spec)| Declared { kind: "flow".to_owned(), name, spec, ..Declared::default() };
+    let object = |((_, name), Entry { text: spec, .. })| Declared {
+        kind: "flow".to_owned(),
+        name,
+        spec,
+        ..Declared::default()
+    };
     let objects: Vec<_> = all.into_iter().map(object).collect();
     assert_eq!(rule_flows::left_by_rules(&objects, 1).len(), 3);
     assert_eq!(rule_flows::default_flow(&objects, 1).unwrap(), "priority=0");
@@ -163,10 +144,10 @@ fn below_level_three_rules_become_ordered_flows_which_are_found_again() {
 #[test]
 fn the_files_in_the_manual_are_read() {
     for page in
-        [include_str!("../../../../docs/flows.md"), include_str!("../../../../docs/rules.md")]
+        [include_str!("../../../../../docs/flows.md"), include_str!("../../../../../docs/rules.md")]
     {
         let files = page.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-        let files: Vec<_> = files.map(|file| file::parse(file).unwrap()).collect();
+        let files: Vec<_> = files.map(|file| super::parse(file).unwrap()).collect();
         assert_eq!(files.len(), 1);
     }
 }

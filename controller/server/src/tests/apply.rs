@@ -1,0 +1,179 @@
+//! Files: what is checked before the first change, who may apply them, and two at once.
+
+use super::rest::call_with;
+use super::*;
+use baton_app::Outcome;
+use baton_app::service::{Network, Plan, Service};
+use baton_pki::issuer::Subject;
+use baton_pki::issuer::fixtures::{issue, node, pki};
+use baton_pki::tls::{ClientMaterial, Identity, Role};
+use baton_proto::{APPLY_FAILURE, MAX_BULK_REQUEST};
+use migration::ownership::Ownership;
+use serde_json::json;
+use tonic::Status;
+
+const FLOWS: &str = "switches: {a: {flows: ['tcp,actions=drop'], rules: [{deny: udp}]}}\n";
+
+fn request(text: &str) -> proto::ApplyRequest {
+    proto::ApplyRequest { text: text.to_owned(), wait_ms: Some(0), ..Default::default() }
+}
+
+async fn apply(bench: &Bench, text: &str) -> Result<proto::ApplyReply, Status> {
+    bench.client().await.apply(request(text)).await.map(tonic::Response::into_inner)
+}
+
+/// Returns all that a file can change.
+fn contents(bench: &Bench) -> String {
+    bench.node.consensus.read(|it: &Ownership| {
+        format!("{:?}", (it.declared(), it.policy(), it.connections(), it.constraints(), it.apps()))
+    })
+}
+
+#[tokio::test]
+async fn a_fault_in_any_section_changes_nothing() {
+    let bench = Bench::with_switch().await;
+    let before = contents(&bench);
+    // Each section alone fits into the state of applications.
+    let large: BTreeMap<_, _> = (0..6).map(|n| (format!("a{n}"), "x".repeat(900 << 10))).collect();
+    for (rest, code, why) in [
+        ("apps: {'no name': 1}".to_owned(), Code::FailedPrecondition, "the section no name"),
+        (format!("apps: {}", json!(large)), Code::FailedPrecondition, "all applications together"),
+        ("placement: {nodes: [{id: 9}]}".to_owned(), Code::NotFound, "the placement"),
+        (
+            "gateways: [{vlan: 1, address: 10.0.0.1/24}]".to_owned(),
+            Code::FailedPrecondition,
+            "switched",
+        ),
+        ("routes: []\nrule: []".to_owned(), Code::InvalidArgument, "at line 4 column 1"),
+        (format!("expect: [{{deny: {}}}]", "é".repeat(50_000)), Code::InvalidArgument, "…"),
+    ] {
+        let text = format!("{FLOWS}connections: [{{hosts: [10.0.0.1, 10.0.0.2]}}]\n{rest}");
+        let error = apply(&bench, &text).await.unwrap_err();
+        assert!(error.code() == code && error.message().contains(why), "{why}: {error}");
+        assert_eq!(contents(&bench), before, "{why}");
+    }
+}
+
+#[tokio::test]
+async fn rules_are_flows_until_the_upgrade_to_level_3_ends() {
+    let bench = Bench::start().await;
+    bench.propose(Op::Raise(Level::SECOND)).await;
+    let error = apply(&bench, &format!("{FLOWS}expect:")).await.unwrap_err();
+    assert!(error.message().starts_with("the section expect cannot be used yet"), "{error}");
+    let rule = "flow priority=59999,udp";
+    assert_eq!(apply(&bench, FLOWS).await.unwrap().differences[0].added, [rule, "flow tcp"]);
+    bench.propose(Op::Raise(Level::THIRD)).await;
+    let upgraded = apply(&bench, FLOWS).await.unwrap().differences.remove(0);
+    assert_eq!([upgraded.added, upgraded.removed], [["rule deny udp"], [rule]]);
+}
+
+/// A service that cannot work with gateways.
+struct NoGateways;
+
+impl Service for NoGateways {
+    fn plan(&self, network: &Network, _: &mut Plan) -> Outcome {
+        if network.has_gateways { Err("there are gateways".into()) } else { Ok(()) }
+    }
+}
+
+#[tokio::test]
+async fn services_are_checked_against_the_network_that_results() {
+    let (mut bench, mut registry) = (Bench::with_switch().await, Registry::default());
+    registry.apps.extensions.services.push(("plain".to_owned(), Arc::new(NoGateways)));
+    bench.restart_port(Node { registry: Arc::new(registry), ..bench.node.clone() }).await;
+    bench.propose(Op::Switching { dpid: DPID, is_switching: true }).await;
+    let (service, gateway) =
+        ("forwarding: switched\napps: {plain: 1}\n", "gateways: [{vlan: 1, address: 10.0.0.1/24}]");
+    let before = contents(&bench);
+    let error = apply(&bench, &format!("{service}{gateway}")).await.unwrap_err();
+    assert_eq!(error.message(), "the section plain was not changed: there are gateways");
+    assert_eq!(contents(&bench), before);
+
+    // The mode and the section come in one file. Nothing here puts plans into force.
+    let waits = proto::ApplyRequest { wait_ms: Some(1), ..request(service) };
+    let error = bench.client().await.apply(waits).await.unwrap_err();
+    assert!(
+        error.message().starts_with("the section plain is stored, but not in force"),
+        "{error}"
+    );
+    assert_eq!(error.metadata().get(APPLY_FAILURE).unwrap(), "partly");
+    let error = apply(&bench, gateway).await.unwrap_err();
+    assert!(
+        error.message().ends_with("it breaks the service plain: there are gateways"),
+        "{error}"
+    );
+}
+
+#[tokio::test]
+async fn two_files_at_once_give_the_state_of_one() {
+    let bench = Bench::with_switch().await;
+    // Two ports share nothing but the log, like two nodes.
+    let (other, _stop) = port_of(bench.node.clone()).await;
+    let apply = async |address: &String, protocol: &str| {
+        let flows = json!({ "flows": [format!("{protocol},actions=drop")] });
+        let switches: BTreeMap<_, _> = (1..=8).map(|n| (format!("s{n}"), &flows)).collect();
+        let text = json!({ "switches": switches }).to_string();
+        let mut client = connect(std::slice::from_ref(address), None, TIMEOUT).await.unwrap();
+        client.apply(proto::ApplyRequest { prune: true, ..request(&text) }).await.unwrap();
+    };
+    tokio::join!(apply(&bench.address, "tcp"), apply(&other, "udp"));
+    let state = bench.node.consensus.read(Ownership::clone);
+    let objects = state.declared().values().flat_map(|it| it.objects.keys());
+    let names: Vec<_> = objects.map(|(_, name)| name).collect();
+    assert!(names == ["tcp"; 8] || names == ["udp"; 8], "{names:?}");
+    assert!(state.apps().is_empty(), "the lock is gone");
+}
+
+#[tokio::test]
+async fn rest_takes_the_file_as_its_body() {
+    let bench = Bench::with_switch().await;
+    let (before, post) = (contents(&bench), async |query: &str, text: &str| {
+        call_with(&bench, &format!("POST /v1/apply{query}"), text.to_owned()).await
+    });
+    let (status, planned) = post("?dry_run=true", FLOWS).await;
+    assert_eq!(planned["differences"][0]["added"], json!(["flow tcp", "rule deny udp"]));
+    assert_eq!((status, contents(&bench)), (200, before));
+    let document = json!({ "switches": { "a": { "flows": ["tcp,actions=drop"], "rules": [{ "deny": "udp" }] } } });
+    let large = format!("{document}{}", " ".repeat(MAX_BULK_REQUEST));
+    assert_eq!(post("", &large).await, (200, planned));
+    let (_, pruned) = post("?prune=true", "switches: {a: }").await;
+    assert_eq!(pruned["differences"][0]["removed"], json!(["flow tcp", "rule deny udp"]));
+    let wrong = "{\n\"switches\": 1}";
+    let (status, problem) = post("", wrong).await;
+    assert_eq!(problem["detail"], apply(&bench, wrong).await.unwrap_err().message());
+    assert!(status == 400 && problem.to_string().contains("line 2"), "{problem}");
+}
+
+#[tokio::test]
+async fn a_tenant_applies_only_to_its_switches_and_the_trail_has_each_step() {
+    let ((dir, pki), mut bench) = (pki(), Bench::with_switch().await);
+    let (name, tenant) = ("bob".to_owned(), Some("blue".to_owned()));
+    issue(&pki, &node(1));
+    issue(&pki, &Subject::new(Identity::Person { name, role: Role::Operator, tenant }, vec![]));
+    let label =
+        proto::LabelSwitchRequest { dpid: "a".into(), tenant: "blue".into(), ..Default::default() };
+    bench.client().await.label_switch(label).await.unwrap();
+    bench.secure(dir.path()).await;
+    bench.start_audit();
+    let tls = ClientMaterial::load(&dir.path().join("person-bob")).unwrap().config;
+    let mut bob = connect(&[bench.address.clone()], Some(tls), TIMEOUT).await.unwrap();
+    let before = contents(&bench);
+    for (text, code) in [
+        ("switches: {a: {flows: ['tcp,actions=drop']}, b: }".to_owned(), Code::NotFound),
+        (format!("{FLOWS}forwarding: switched"), Code::PermissionDenied),
+        (format!("{FLOWS}expect:"), Code::PermissionDenied),
+        (format!("{FLOWS}connections: []"), Code::PermissionDenied),
+        (format!("{FLOWS}placement: {{}}"), Code::PermissionDenied),
+        (format!("{FLOWS}apps:"), Code::PermissionDenied),
+    ] {
+        let asked = proto::ApplyRequest { dry_run: code != Code::NotFound, ..request(&text) };
+        assert_eq!(bob.apply(asked).await.unwrap_err().code(), code, "{text}");
+    }
+    assert_eq!(contents(&bench), before);
+    bench.trail(2).await;
+    bob.apply(request(FLOWS)).await.unwrap();
+    let trail = bench.trail(4).await;
+    let entries = trail[1..].iter().map(|it| (&*it.actor, &*it.action, it.outcome.is_refused()));
+    let expected = [("bob", "apply", true), ("bob", "policy", false), ("bob", "declare", false)];
+    assert_eq!(Vec::from_iter(entries), expected);
+}
