@@ -9,7 +9,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: help demo build image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
-.PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet guests apps services
+.PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
 .PHONY: package deb docker fuzz bench
 
 help: ## List the targets
@@ -138,6 +138,12 @@ apps: setup build ## Users' applications: the tutorial outside of the checkout, 
 
 services: setup build ## The five services on real Open vSwitch, at full length
 	PATH=/usr/bin:$$PATH testbed/mininet/services.py
+
+# KERNEL_TESTS=testbed/kernel runs all of them.
+KERNEL_TESTS ?= testbed/kernel/test_short.py
+
+kernel: build ## Moves, a crash and stateful rules on the kernel's datapath, emulated where the module is missing (needs root)
+	testbed/kernel.sh env PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 /usr/bin/python3 -B -m pytest $(KERNEL_TESTS)
 
 dashboards: setup build ## Alerts, and every query of the dashboards on a real cluster
 	testbed/sandbox.sh testbed/dashboards.py

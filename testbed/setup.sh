@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-ALL=(pytest lint mininet interop guests page openapi python)
+ALL=(pytest lint mininet interop guests page openapi python kernel)
 suites=("${@:-mininet}")
 [ "${1-}" != --all ] || suites=("${ALL[@]}")
 
@@ -19,6 +19,8 @@ flock 9
 missing=()
 # Adds the package $2, or else $1, to the missing ones unless the program $1 exists.
 need() { command -v "$1" >/dev/null || missing+=("${2:-$1}"); }
+# Returns whether the kernel has Open vSwitch's module, which it loads.
+has_module() { [ -d /sys/module/openvswitch ] || modprobe --quiet openvswitch 2>/dev/null; }
 
 # Installs the requirements on standard input into the virtual environment target/$1. Further arguments are pip's.
 venv() {
@@ -36,6 +38,11 @@ for suite in "${suites[@]}"; do
         mininet)
             need ovs-vsctl openvswitch-switch; need mn mininet; need ping iputils-ping; need ip iproute2
             need curl; need jq; need openssl; need dnsmasq dnsmasq-base; need keepalived; need busybox; need valgrind
+            ;;
+        kernel)
+            need ovs-vsctl openvswitch-switch; need mn mininet; need ping iputils-ping; need ip iproute2; need modprobe kmod
+            need /usr/bin/pytest-3 python3-pytest
+            has_module || need qemu-system-x86_64 qemu-system-x86
             ;;
         interop) need tshark; need ovs-ofctl openvswitch-common ;;
         guests)
@@ -55,6 +62,7 @@ testbed/install.sh "${missing[@]}" 9>&-
 for suite in "${suites[@]}"; do
     case $suite in
         mininet) testbed/promtool.sh ;;
+        kernel) has_module || testbed/kernel/download.sh 9>&- ;;
         interop | os-ken) venv rivals/os-ken <<<os-ken==4.2.2 ;;
         guests) testbed/guests/setup.sh 9>&- ;;
         # These import a small part of what they install.

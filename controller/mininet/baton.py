@@ -1,13 +1,13 @@
-"""Mininet plugin: a Baton cluster as the controller, Open vSwitch in user space as the switches.
+"""Mininet plugin: a Baton cluster as the controller, Open vSwitch as the switches.
 
     baton mininet > baton.py
     sudo mn --custom baton.py --controller baton,3 --switch baton --topo tree,2 --test pingall
 
 `--controller baton,N` starts N `baton run` processes on free loopback ports, with their data in a temporary
-directory. `--switch baton` is Open vSwitch with the user-space datapath, OpenFlow 1.0, 1.3 and 1.4, and fail mode
-"secure". Mininet's own Open vSwitch works too, in user space if the kernel lacks its module. Each switch gets every
-node as a controller, and the network is up when every switch has an owner. Open vSwitch is started if it is not
-running, and what was started here is stopped at the end.
+directory. `--switch baton` is Open vSwitch with OpenFlow 1.0, 1.3 and 1.4, and fail mode "secure". Mininet's own works
+too. Both use the kernel's datapath if its module exists, and else user space; `--switch baton,datapath=user` or `=kernel`
+chooses. Each switch gets every node as a controller, and the network is up when every switch has an owner. Open vSwitch
+is started if it is not running, and what was started here is stopped at the end.
 
 `--topo baton,TOPOLOGY` takes what `baton experiment check` takes, with its nodes and the delays to and between them.
 In a script, that is `BatonTopo(TOPOLOGY)` and `BatonCluster("c0", topology=TOPOLOGY)`.
@@ -76,6 +76,7 @@ IS_RUN_BY_MN = "__file__" not in globals()
 # The executable that has printed this file; sudo does not search the folders of the user who calls it.
 PRINTED_BY = ""
 OVS_CTL = "/usr/share/openvswitch/scripts/ovs-ctl"
+KERNEL_MODULE = "/sys/module/openvswitch"
 START_LIMIT_S = 30
 MAX_NODES = 9
 # Open vSwitch takes the datapath id 0 for none. Baton knows this one as s0.
@@ -176,16 +177,17 @@ class BatonTopo(Topo):
 
 
 class BatonSwitch(OVSSwitch):
-    """Open vSwitch in user space, connected to every node of the cluster."""
+    """Open vSwitch, connected to every node of the cluster."""
 
     def __init__(self, name: str, **params: Any) -> None:
         self.has_default_protocols = "protocols" not in params
-        params.setdefault("datapath", "user")
         # `ovs-ofctl` speaks OpenFlow 1.0 unless it is told otherwise, and so does POX.
         params.setdefault("protocols", "OpenFlow10,OpenFlow13,OpenFlow14")
         params.setdefault("failMode", "secure")
         super().__init__(name, **params)
         self.cluster: Cluster | None = None
+        if params.get("datapath") == "kernel" and not os.path.isdir(KERNEL_MODULE):
+            raise Failure(f"the kernel has no module openvswitch; {name} was not made. Next: leave out datapath=kernel")
         if bridge_made_by(name) == "others":
             raise Failure(
                 f"Open vSwitch has a bridge {name}, which Mininet would replace; nothing was changed. "
@@ -235,7 +237,7 @@ def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
     if switch.cluster:
         switch.dpid = switch.cluster.admit(switch)
         endpoints = [switch.cluster.endpoint_for(switch.dpid, one) for one in endpoints]
-    if not os.path.isdir("/sys/module/openvswitch"):
+    if not os.path.isdir(KERNEL_MODULE):
         switch.datapath = "user"
     STOCK["start"](switch, endpoints)
     if switch.datapath == "user":
@@ -834,9 +836,7 @@ def start_open_vswitch() -> None:
     if find_open_vswitch():
         return
     # Without a kernel module it says that it failed; the user-space datapath needs none.
-    done = subprocess.run(
-        [OVS_CTL, "start", "--system-id=random"], capture_output=True, text=True, check=False
-    )
+    done = subprocess.run([OVS_CTL, "start", "--system-id=random"], capture_output=True, text=True, check=False)
     if vsctl("show") is None:
         raise Failure(f"Open vSwitch does not start: {done.stderr.strip()}")
     atexit.register(subprocess.run, [OVS_CTL, "stop"], capture_output=True, check=False)
