@@ -13,10 +13,12 @@ A scenario passes if it prints something and exits with 0. To skip, it prints th
 import os
 import re
 import shlex
+import signal
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -124,7 +126,9 @@ def run(command: list[str], name: str) -> tuple[int, str]:
         try:
             code = process.wait()
         finally:
-            process.terminate()
+            # `timeout` leads a process group. A cluster that a failed scenario has left there would slow down the next ones.
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGTERM)
         after = os.times()
         used_s = after.children_user + after.children_system - before.children_user - before.children_system
         record("times", f"{time.monotonic() - began:.1f} s  {name} ({used_s:.0f} s of processor time)")

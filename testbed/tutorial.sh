@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Follows docs/applications.md outside of the checkout: tutorial.sh python|rust. The git URL is that of the last commit.
 #
-# scenario(short, waits, host): python
+# scenario(short, busy, host): python
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
