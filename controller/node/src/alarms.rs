@@ -93,6 +93,19 @@ impl Alarms {
         self.end(|(about, of)| (about, *of) == (subject, kind), Instant::now());
     }
 
+    /// Raises `alarms`, and clears all others that are in `scope`.
+    pub(crate) fn replace(
+        &self,
+        scope: impl Fn(&Subject, AlarmKind) -> bool,
+        alarms: impl IntoIterator<Item = ((Subject, AlarmKind), String)>,
+    ) {
+        let alarms = BTreeMap::from_iter(alarms);
+        self.end(|key| scope(&key.0, key.1) && !alarms.contains_key(key), Instant::now());
+        for ((subject, kind), text) in alarms {
+            self.raise(subject, kind, text);
+        }
+    }
+
     /// Clears the alarms of a switch that is gone or has another owner.
     pub fn clear_switch(&self, dpid: Dpid) {
         let is_about_it = |(about, _): &(Subject, AlarmKind)| match about {

@@ -52,16 +52,9 @@ pub(crate) async fn run(member: Member, registry: Arc<Registry>, alarms: Alarms,
 
 /// Raises an alarm for each switch that no move can balance, and clears those of the others.
 fn report(alarms: &Alarms, oversized: &[Oversized]) {
-    let subject = |it: &Oversized| Subject::Switch(it.switches[0]);
-    let raised = alarms.raised().into_iter().filter(|(_, kind, _)| *kind == AlarmKind::Oversized);
-    for (about, kind, _) in
-        raised.filter(|(about, ..)| oversized.iter().all(|it| subject(it) != *about))
-    {
-        alarms.clear(&about, kind);
-    }
-    for it in oversized {
-        let text =
-            "it has more load than a node's share, so no move evens the load out; next: baton top";
-        alarms.raise(subject(it), AlarmKind::Oversized, text.to_owned());
-    }
+    let text =
+        "it has more load than a node's share, so no move evens the load out; next: baton top";
+    let alarm =
+        |it: &Oversized| ((Subject::Switch(it.switches[0]), AlarmKind::Oversized), text.to_owned());
+    alarms.replace(|_, kind| kind == AlarmKind::Oversized, oversized.iter().map(alarm));
 }

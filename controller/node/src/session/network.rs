@@ -122,16 +122,12 @@ impl Driver<'_> {
 
     /// Replaces this switch's port alarms of these kinds with `alarms`.
     fn set_port_alarms(&self, kinds: &[AlarmKind], alarms: BTreeMap<(PortNo, AlarmKind), String>) {
-        let (ours, all) = (self.state.dpid, &self.io.node.alarms);
-        for (about, kind, _) in all.raised() {
-            let Subject::Port(dpid, port) = about else { continue };
-            if dpid == ours && kinds.contains(&kind) && !alarms.contains_key(&(port, kind)) {
-                all.clear(&about, kind);
-            }
-        }
-        for ((port, kind), text) in alarms {
-            all.raise(Subject::Port(ours, port), kind, text);
-        }
+        let ours = self.state.dpid;
+        let scope = |about: &Subject, kind| {
+            matches!(about, Subject::Port(dpid, _) if *dpid == ours) && kinds.contains(&kind)
+        };
+        let alarm = |((port, kind), text)| ((Subject::Port(ours, port), kind), text);
+        self.io.node.alarms.replace(scope, alarms.into_iter().map(alarm));
     }
 }
 

@@ -6,23 +6,16 @@ use crate::transport::security::Security;
 use baton_pki::certificate::CertificateInfo;
 use baton_pki::issuer::{Authority, Subject};
 use migration::ownership::{AlarmKind, Subject as About};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Raises and clears the alarms for this node's certificates.
 pub(crate) async fn run(security: Security, alarms: Alarms) {
-    let mut raised = BTreeSet::new();
     loop {
         let expiring = expiring(&security.certificates(), unix_ms());
-        for name in raised.iter().filter(|name| !expiring.contains_key(*name)) {
-            let about = About::Certificate(String::clone(name));
-            alarms.clear(&about, AlarmKind::CertificateEnds);
-        }
-        for (name, text) in &expiring {
-            let about = About::Certificate(name.clone());
-            alarms.raise(about, AlarmKind::CertificateEnds, text);
-        }
-        raised = expiring.into_keys().collect();
+        let alarm = |(name, text)| ((About::Certificate(name), AlarmKind::CertificateEnds), text);
+        alarms
+            .replace(|_, kind| kind == AlarmKind::CertificateEnds, expiring.into_iter().map(alarm));
         next_round(CHECK_INTERVAL).await;
     }
 }

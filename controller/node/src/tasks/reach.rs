@@ -13,7 +13,6 @@ use std::time::Duration;
 
 /// Raises and clears the alarms of this kind.
 pub(crate) async fn run(log: Log, alarms: Alarms) {
-    let mut raised = BTreeMap::new();
     loop {
         next_round(CHECK_INTERVAL).await;
         let mut silent = unreached(&log.consensus.status(), leader_timeout(&log));
@@ -21,13 +20,8 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
         log.consensus.read(|state| {
             silent.retain(|id, _| state.nodes().get(id).is_none_or(|it| it.life != Life::Left));
         });
-        for id in raised.keys().filter(|id| !silent.contains_key(id)) {
-            alarms.clear(&Subject::Node(*id), AlarmKind::NoLog);
-        }
-        for (&id, text) in &silent {
-            alarms.raise(Subject::Node(id), AlarmKind::NoLog, text.clone());
-        }
-        raised = silent;
+        let alarm = |(id, text)| ((Subject::Node(id), AlarmKind::NoLog), text);
+        alarms.replace(|_, kind| kind == AlarmKind::NoLog, silent.into_iter().map(alarm));
     }
 }
 
