@@ -14,7 +14,7 @@
 //! member at its old address, the requester is a clone, and exits.
 
 use crate::clock::next_round;
-use crate::cluster::joining::{self, Proof};
+use crate::cluster::joining;
 use crate::cluster::member::Member;
 use crate::log_target;
 use crate::transport::security::Security;
@@ -56,10 +56,6 @@ pub(crate) async fn run(node: Member) -> String {
 
 /// Tries each member until one accepts the address.
 async fn announce(node: &Member, here: &str) -> Result<(), Status> {
-    let last_boot =
-        node.log.consensus.read(|state| state.nodes().get(&node.log.id).map(|it| it.boot));
-    let proof =
-        Proof { cluster: node.log.consensus.cluster(), last_boot: last_boot.unwrap_or_default() };
     if node.log.consensus.status().leader.is_me {
         let newcomer = Newcomer {
             node: node.log.id,
@@ -74,7 +70,7 @@ async fn announce(node: &Member, here: &str) -> Result<(), Status> {
     // A member's refusal is more informative than a connection error.
     let mut refusal = Status::unavailable("no other member is known");
     for (_, address) in joining::others(node) {
-        match joining::announce_address(node, &address, here, proof).await {
+        match joining::announce_address(node, &address, here).await {
             Ok(()) => {
                 tracing::info!(target: log_target::MOVING, %address, %here, "the cluster knows the new address of this node");
                 return Ok(());

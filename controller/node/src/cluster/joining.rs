@@ -124,16 +124,7 @@ pub(crate) async fn standing(
 
 /// Returns whether the member at `address`, which runs an older release, would let this empty node join its cluster.
 pub(crate) async fn could_join(node: &Member, address: &str) -> bool {
-    let request = JoinRequest {
-        node: node.log.id.0,
-        address: node.address.clone(),
-        release: Some(Release::own().into()),
-        ..JoinRequest::default()
-    };
-    match dial(&node.security, None, address, CONNECT_TIMEOUT).await {
-        Ok(mut peer) => peer.join(request).await.is_ok(),
-        Err(_) => false,
-    }
+    send(node, address, request(node), CONNECT_TIMEOUT).await.is_ok()
 }
 
 /// Returns this process's command line with `--join MEMBER` appended.
@@ -152,50 +143,55 @@ fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Proof that a node has a member's data, for clusters without certificates.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Proof {
-    /// Id of the cluster.
-    pub(crate) cluster: u64,
-    /// The node's last boot id, according to its data.
-    pub(crate) last_boot: u64,
-}
-
 /// Asks the member at `address` to change this node's address to `here`.
+///
+/// The cluster's id and the last boot id prove that this node has a member's data, for clusters without certificates.
 pub(crate) async fn announce_address(
     node: &Member,
     address: &str,
     here: &str,
-    proof: Proof,
 ) -> Result<(), Status> {
-    let Proof { cluster, last_boot } = proof;
-    let (node_id, address_here) = (node.log.id.0, here.to_owned());
+    let Log { id, consensus, .. } = &node.log;
     let request = JoinRequest {
-        node: node_id,
-        address: address_here,
-        replaces: None,
+        address: here.to_owned(),
         remembers: true,
-        cluster,
-        last_boot,
-        release: Some(Release::own().into()),
+        cluster: consensus.cluster(),
+        last_boot: consensus.read(|state| state.nodes().get(id).map_or(0, |record| record.boot)),
+        ..request(node)
     };
-    let mut peer = dial(&node.security, None, address, REPLY_TIMEOUT).await?;
-    peer.join(request).await.map(drop)
+    send(node, address, request, REPLY_TIMEOUT).await.map(drop)
 }
 
 /// Sends one join request; returns how many entries this node lacks before it can vote.
 async fn request_join(node: &Member, options: &Join, address: &str) -> Result<Option<u64>, Status> {
     let request = JoinRequest {
-        node: node.log.id.0,
-        address: node.address.clone(),
         replaces: options.replaces.map(|replaced| replaced.0),
         remembers: !node.log.consensus.is_held_back(),
+        ..request(node)
+    };
+    let behind = send(node, address, request, REPLY_TIMEOUT).await?;
+    Ok((behind > 0).then_some(behind))
+}
+
+/// Returns the request of a node with an empty disk.
+fn request(node: &Member) -> JoinRequest {
+    JoinRequest {
+        node: node.log.id.0,
+        address: node.address.clone(),
         release: Some(Release::own().into()),
         ..JoinRequest::default()
-    };
-    let mut peer = dial(&node.security, None, address, REPLY_TIMEOUT).await?;
-    let reply = peer.join(request).await?.into_inner();
-    Ok(Some(reply.behind).filter(|behind| *behind > 0))
+    }
+}
+
+/// Sends a request to the member at `address`; returns by how many entries this node is behind.
+async fn send(
+    node: &Member,
+    address: &str,
+    join: JoinRequest,
+    within: Duration,
+) -> Result<u64, Status> {
+    let mut peer = dial(&node.security, None, address, within).await?;
+    Ok(peer.join(join).await?.into_inner().behind)
 }
 
 /// Connects to the node at `address`, whose number may not be known.

@@ -146,7 +146,7 @@ impl Peers {
     }
 
     /// Returns the other nodes that are up; none while the cluster is at level 1.
-    fn recipients(&self) -> Vec<NodeId> {
+    pub(crate) fn recipients(&self) -> Vec<NodeId> {
         self.consensus.read(|state| {
             let nodes = state.nodes().iter().filter(|_| state.level() >= Level::SECOND);
             let others = nodes.filter(|(id, node)| **id != self.me && node.is_up());

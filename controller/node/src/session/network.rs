@@ -4,7 +4,7 @@ use super::driver::Driver;
 use crate::config::Named;
 use crate::registry::describe_state;
 use migration::MigrationId;
-use migration::ownership::{AlarmKind, Level, Op, Subject};
+use migration::ownership::{AlarmKind, Op, Subject};
 use migration::seat::{Body, HandOver};
 use network::declared::{State, Status};
 use network::pipeline::Stage;
@@ -18,13 +18,7 @@ impl Driver<'_> {
     pub(super) fn broadcast_unplugged(&self, stations: &[Station]) {
         let (io, dpid) = (&*self.io, self.state.dpid);
         io.node.registry.unplugged.notify(stations);
-        let others: Vec<_> = io.node.log.consensus.read(|state| {
-            let all_read_it = state.level() >= Level::SECOND;
-            let others =
-                state.nodes().iter().filter(|(id, _)| all_read_it && **id != io.node.log.id);
-            others.filter(|(_, node)| node.is_up()).map(|(id, _)| *id).collect()
-        });
-        for to in others {
+        for to in io.node.peers.recipients() {
             let body = Body::Unplugged(stations.to_vec());
             let migration = MigrationId::default();
             io.node.peers.send(to, HandOver { dpid, migration, from: io.node.log.id, body });

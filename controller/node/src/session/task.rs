@@ -439,10 +439,6 @@ impl Session {
         Ok(())
     }
 
-    fn deliver(&mut self, frame: &Frame) -> Result<(), End> {
-        self.with_switch(|switch, io| switch.handle_frame(io, frame))
-    }
-
     /// Passes an event to the channel, and applies its actions.
     fn drive(&mut self, event: Event) -> Result<(), End> {
         let mut actions = std::mem::take(&mut self.actions);
@@ -460,7 +456,9 @@ impl Session {
 
     fn apply(&mut self, action: Action) -> Result<(), End> {
         match action {
-            Action::Deliver(frame) => self.deliver(&frame)?,
+            Action::Deliver(frame) => {
+                self.with_switch(|switch, io| switch.handle_frame(io, &frame))?
+            }
             Action::Send(frame) => self.io.send_frame(&frame),
             Action::SetTimer(timer) => {
                 self.io.timers.set(Timer::Channel(timer), CHANNEL_TIMEOUT);
