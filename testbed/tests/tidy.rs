@@ -45,7 +45,7 @@ const DEPENDENCIES: [(&str, &str); 25] = [
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log. `mediatype` reads `Accept`.
     ("controller/node", "openflow tables network migration guest balance consensus platform baton-app baton-pki
         baton-proto aws-lc-rs bytes getrandom mediatype procfs-core prometheus-client prost rustls serde
-        serde_json thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
+        serde_json strsim thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.
     ("controller/server", "openflow tables network migration balance consensus baton-app baton-pki baton-proto

@@ -14,7 +14,6 @@ use crate::{Idle, Input, NodeId, NodeState, Placement, Plan, Rule};
 use exact::Answer;
 use openflow::Dpid;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 /// Switches times nodes up to which a change is solved exactly.
 pub const MAX_VARIABLES: usize = 60;
@@ -32,7 +31,7 @@ pub enum Refusal {
     #[error("no node that takes switches is connected to switch {0}")]
     NoNode(Dpid),
     /// These rules cannot hold at the same time, while fewer of them can.
-    #[error("these rules cannot all hold: {}", Listed(.0))]
+    #[error("these rules cannot all hold: {}", .0.iter().map(Rule::to_string).collect::<Vec<_>>().join("; "))]
     Conflict(Vec<Rule>),
     /// The change is too large or too hard to be solved exactly, and the search has found nothing. There may be a solution.
     #[error("no place was found that keeps all rules; place fewer than {0} switches at once")]
@@ -112,15 +111,6 @@ fn reason(now: &Placement<'_>, dpid: Dpid) -> String {
         _ if !is_connected => format!("node {from} has no session with it"),
         Some(rule) => rule.to_string(),
         None => "it makes room for another switch".to_owned(),
-    }
-}
-
-struct Listed<'a>(&'a [Rule]);
-
-impl fmt::Display for Listed<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rules: Vec<String> = self.0.iter().map(Rule::to_string).collect();
-        f.write_str(&rules.join("; "))
     }
 }
 

@@ -5,7 +5,6 @@ use std::fmt;
 
 /// An invalid key: `node.toml: timing.lease_ms: must be …, not 100`.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("{origin}: {line}{key}{problem}", line = Line(.line), key = Prefix(.key))]
 pub struct ConfigError {
     /// The file, or the environment variable that overrides it.
     pub origin: String,
@@ -57,27 +56,19 @@ impl ConfigError {
     }
 }
 
-/// Formats an optional line number as a prefix.
-struct Line<'a>(&'a Option<usize>);
-
-impl fmt::Display for Line<'_> {
+impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.map_or(Ok(()), |line| write!(f, "line {line}: "))
-    }
-}
-
-/// Formats a key as a prefix, unless it is empty.
-struct Prefix<'a>(&'a str);
-
-impl fmt::Display for Prefix<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_empty() { Ok(()) } else { write!(f, "{}: ", self.0) }
+        let Self { origin, line, key, problem } = self;
+        let line = line.map(|line| format!("line {line}: ")).unwrap_or_default();
+        let colon = if key.is_empty() { "" } else { ": " };
+        write!(f, "{origin}: {line}{key}{colon}{problem}")
     }
 }
 
 /// Returns the closest of `known`, if it is close enough to be what was meant.
 pub(super) fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
-    let (distance, near) = known.iter().map(|known| (edit_distance(word, known), *known)).min()?;
+    let edits = |known: &str| strsim::generic_levenshtein(&Vec::from(word), &Vec::from(known));
+    let (distance, near) = known.iter().map(|known| (edits(known), *known)).min()?;
     (distance <= word.len().max(near.len()) / 2).then_some(near)
 }
 
@@ -96,21 +87,6 @@ fn keys_of(error: &toml::de::Error) -> String {
 pub(super) fn unknown_key(message: &str) -> Option<(&str, Vec<&str>)> {
     let mut quoted = message.strip_prefix("unknown field ")?.split('`').skip(1).step_by(2);
     Some((quoted.next()?, quoted.collect()))
-}
-
-/// Levenshtein's distance.
-fn edit_distance(a: &str, b: &str) -> usize {
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.bytes().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.bytes().enumerate() {
-            let replaced = diagonal + usize::from(x != y);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]

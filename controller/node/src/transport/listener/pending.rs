@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 ///
 /// At the limit, the source with the most connections loses its oldest. A flood from one address thus evicts its own connections; if
 /// legitimate clients share that address, the newest have the most time left. All operations take logarithmic time.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct PendingConnections {
     bound: usize,
     next: ConnectionId,
@@ -27,13 +27,7 @@ pub(super) type Source = IpAddr;
 
 impl PendingConnections {
     pub(super) fn new(bound: usize) -> Self {
-        Self {
-            bound: bound.max(1),
-            next: 0,
-            connections: BTreeMap::new(),
-            sources: BTreeMap::new(),
-            ranks: BTreeSet::new(),
-        }
+        Self { bound: bound.max(1), ..Self::default() }
     }
 
     /// Adds a connection, and returns its eviction signal. [`Self::remove`] closes the channel without a signal.
