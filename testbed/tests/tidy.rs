@@ -43,8 +43,9 @@ const DEPENDENCIES: [(&str, &str); 25] = [
     ("controller/proto", "baton-pki http-body-util hyper hyper-util prost rustls serde thiserror
         tokio-rustls tokio tonic-prost tonic"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log. `mediatype` reads `Accept`.
+    // The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
     ("controller/node", "openflow tables network migration guest balance consensus platform baton-app baton-pki
-        baton-proto aws-lc-rs bytes getrandom mediatype procfs-core prometheus-client prost rustls serde
+        baton-proto aws-lc-rs bytes getrandom mediatype parking_lot procfs-core prometheus-client prost rustls serde
         serde_json strsim thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
     // `postcard` measures log commands. `rustix` gives the host name.

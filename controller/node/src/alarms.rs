@@ -15,8 +15,9 @@ use migration::ownership::{
     Alarm, AlarmChange, AlarmKind, Level, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Op, Ownership, Subject,
 };
 use openflow::Dpid;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
@@ -149,7 +150,7 @@ impl Alarms {
         f: impl FnOnce(&mut BTreeMap<(Subject, AlarmKind), Raised>) -> R,
     ) -> R {
         // The table stays consistent even if a critical section panics.
-        let mut raised = self.0.raised.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut raised = self.0.raised.lock();
         let result = f(&mut raised);
         self.0.metrics.alarms(raised.keys().map(|(_, kind)| *kind));
         result

@@ -109,7 +109,7 @@ impl Watch {
         let slot = &node.registry.apps.slots[place];
         let is_service = node.registry.apps.extensions.service(&slot.name).is_some();
         if is_service && !node.consensus.read(|state| state.apps().contains_key(&slot.name)) {
-            let mut link = slot.link();
+            let mut link = slot.link.lock();
             let before = std::mem::replace(&mut link.presence, Presence::Idle);
             link.greeting =
                 link.greeting.or(matches!(before, Presence::Up { .. }).then_some(before));
@@ -120,14 +120,14 @@ impl Watch {
             }
             return None;
         }
-        let link = slot.link().clone();
+        let link = slot.link.lock().clone();
         let ended = self
             .program
             .as_mut()
             .and_then(|program| program.keep_running(link.inputs.is_some(), ROUND));
         let Presence::Up { connection, manifest } = link.greeting.unwrap_or(link.presence) else {
             (self.silent_for, self.away_for) = (Duration::ZERO, self.away_for + ROUND);
-            let mut link = slot.link();
+            let mut link = slot.link.lock();
             link.why = ended.unwrap_or_else(|| link.why.clone());
             let trouble = format!("application {} is not running: {}", slot.name, link.why);
             if self.away_for >= HOLD_FOR && link.presence == Presence::Away {
@@ -143,7 +143,7 @@ impl Watch {
         // If the connection has just ended, its attachment says so.
         let _ = link.inputs.map(|sender| sender.send(inputs));
         if is_news {
-            let mut current = slot.link();
+            let mut current = slot.link.lock();
             current.presence = current
                 .greeting
                 .take_if(|it| Some(*it) == link.greeting)

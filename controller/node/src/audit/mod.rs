@@ -21,12 +21,13 @@ use migration::NodeId;
 use migration::ownership::{
     AuditEntry, AuditRecord, Command, Op, Origin, Ownership, Reply, Verdict,
 };
+use parking_lot::Mutex;
 use queue::{FLUSH_INTERVAL, Queue};
 use quota::Quotas;
 use std::fmt::Display;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// A cheap handle to this node's audit queue.
@@ -117,7 +118,7 @@ impl Audit {
     /// Takes one entry from the client's quota, and returns whether one was left. Changes beyond it go to [`Self::merge`].
     pub fn take_quota(&self, who: &Principal) -> bool {
         let name = if who.certified { &*who.actor } else { "" };
-        let mut quotas = self.0.quotas.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut quotas = self.0.quotas.lock();
         who.is_admin || quotas.take(name, Instant::now())
     }
 
@@ -208,7 +209,7 @@ impl Audit {
     }
 
     fn queue<R>(&self, f: impl FnOnce(&mut Queue) -> R) -> R {
-        f(&mut self.0.queue.lock().unwrap_or_else(PoisonError::into_inner))
+        f(&mut self.0.queue.lock())
     }
 
     fn count(&self, fate: &'static str, n: u64) {

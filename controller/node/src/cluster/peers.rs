@@ -35,8 +35,9 @@ use migration::ownership::{Level, Ownership};
 use migration::seat::{Body, HandOver};
 use network::HostRecord;
 use openflow::Dpid;
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -171,7 +172,7 @@ impl Peers {
     }
 
     fn link(&self, to: NodeId) -> mpsc::Sender<Outgoing> {
-        let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut links = self.links.lock();
         let link = links.entry(to).or_insert_with(|| {
             let (sender, receiver) = mpsc::channel(MAX_WAITING);
             if let Some(peers) = self.itself.upgrade() {
@@ -287,7 +288,7 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Ou
     loop {
         // A node that was removed never comes back.
         if peers.consensus.read(|state| state.retired().contains_key(&to)) {
-            peers.links.lock().unwrap_or_else(PoisonError::into_inner).remove(&to);
+            peers.links.lock().remove(&to);
             return;
         }
         let address = peers

@@ -21,9 +21,10 @@ use baton_proto::peer;
 use migration::NodeId;
 use migration::ownership::{Level, Op, Ownership};
 use network::{Mode, PolicyChange};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -88,7 +89,7 @@ pub(crate) struct Stream {
 impl Releases {
     /// Returns what `node` runs, if it has a stream to this one.
     pub fn of(&self, node: NodeId) -> Option<Release> {
-        let (stream, release) = self.announced(|announced| announced.get(&node).cloned())?;
+        let (stream, release) = self.0.announced.lock().get(&node).cloned()?;
         stream.map(|_| release)
     }
 
@@ -100,11 +101,11 @@ impl Releases {
     ) -> bool {
         let blocks = |node| {
             let is_down = state.nodes().get(&node).is_some_and(|record| !record.is_up());
-            self.announced(|announced| match announced.get(&node) {
+            match self.0.announced.lock().get(&node) {
                 Some((_, release)) if release.supports <= state.level() => true,
                 Some((Some(_), _)) => false,
                 Some((None, _)) | None => is_down,
-            })
+            }
         };
         state.level() < Level::NEWEST && !others.any(blocks) || self.is_mode_due(state)
     }
@@ -124,30 +125,24 @@ impl Releases {
     pub(crate) fn stream(&self) -> Stream {
         Stream { releases: self.clone(), id: self.0.streams.fetch_add(1, Ordering::Relaxed) }
     }
-
-    fn announced<R>(&self, f: impl FnOnce(&mut Announcements) -> R) -> R {
-        f(&mut self.0.announced.lock().unwrap_or_else(PoisonError::into_inner))
-    }
 }
 
 impl Stream {
     /// Records the release that `node` announced on this stream.
     pub(crate) fn record(&self, node: NodeId, release: Release) {
-        self.releases.announced(|announced| {
-            let fits = announced.len() < MAX_NODES || announced.contains_key(&node);
-            fits.then(|| announced.insert(node, (Some(self.id), release)))
-        });
+        let mut announced = self.releases.0.announced.lock();
+        if announced.len() < MAX_NODES || announced.contains_key(&node) {
+            announced.insert(node, (Some(self.id), release));
+        }
         self.releases.0.changed.notify_one();
     }
 }
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        self.releases.announced(|announced| {
-            for (stream, _) in announced.values_mut() {
-                stream.take_if(|stream| *stream == self.id);
-            }
-        });
+        for (stream, _) in self.releases.0.announced.lock().values_mut() {
+            stream.take_if(|stream| *stream == self.id);
+        }
     }
 }
 
@@ -195,7 +190,7 @@ pub(crate) async fn run(log: Log, releases: Releases) {
 /// Puts a new cluster into switched mode once its level allows that, unless it was founded with an older release.
 async fn choose_first_mode(log: &Log, releases: &Releases) {
     let has_old =
-        releases.announced(|all| all.values().any(|(_, release)| release.supports < Level::THIRD));
+        releases.0.announced.lock().values().any(|(_, release)| release.supports < Level::THIRD);
     if has_old || log.consensus.read(|state| state.policy().revision > 0) {
         return releases.start_in(Mode::Reactive);
     }

@@ -3,9 +3,9 @@
 use super::{Link, LinkEvent};
 use bytes::Bytes;
 use openflow::{Frame, Hello, Message, Version};
+use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::net::SocketAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -25,7 +25,7 @@ impl Versions {
     pub(crate) async fn fetch(&self, address: SocketAddr) {
         let fetch = async {
             let _guard = self.fetching.lock().await;
-            let is_known = self.hello().is_some();
+            let is_known = self.hello.lock().is_some();
             if !is_known && let Some(message) = first_message(address).await {
                 self.learn(&message);
             }
@@ -37,25 +37,21 @@ impl Versions {
     /// Records the first message of a connection, if it is a hello.
     pub(crate) fn learn(&self, message: &Bytes) {
         if let Ok(Frame { message: Message::Hello(hello), .. }) = Frame::decode(message) {
-            *self.hello() = Some(hello);
+            *self.hello.lock() = Some(hello);
         }
     }
 
     /// Forgets the hello: an operator may replace a guest that does not suit the switches.
     pub(crate) fn forget(&self) {
-        *self.hello() = None;
+        *self.hello.lock() = None;
     }
 
     /// Returns the `allowed` versions that the guest speaks; all of them if none is known.
     pub(crate) fn offer(&self, allowed: &[Version]) -> Vec<Version> {
-        let hello = self.hello();
+        let hello = self.hello.lock();
         let speaks = |version: &Version| hello.iter().any(|it| it.negotiate(&[*version]).is_some());
         let common: Vec<_> = allowed.iter().copied().filter(speaks).collect();
         if common.is_empty() { allowed.to_vec() } else { common }
-    }
-
-    fn hello(&self) -> MutexGuard<'_, Option<Hello>> {
-        self.hello.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -7,7 +7,8 @@ use consensus::{Consensus, Revision, StateChange, Status};
 use migration::NodeId;
 use migration::ownership::Ownership;
 use openflow::Dpid;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Follows restarts of nodes and the progress of the log; a cheap handle.
@@ -42,7 +43,7 @@ impl Monitor {
         let age_ms = if is_old { unix_ms().saturating_sub(revision.at_ms) } else { 0 };
         let left = self.reconnect_timeout.saturating_sub(Duration::from_millis(age_ms));
         let now = Instant::now();
-        let mut observed = self.observed();
+        let mut observed = self.observed.lock();
         observed.reconnects.observe(state, change, now, now + left);
         let boot_of = |node: &NodeId| state.nodes().get(node).map(|record| record.boot);
         observed.registering.take_if(|(node, boot)| boot_of(node) == Some(*boot));
@@ -50,19 +51,19 @@ impl Monitor {
 
     /// Notes that this process is about to register as `node`, with this boot id.
     pub(crate) fn expect_registration(&self, node: NodeId, boot: u64) {
-        self.observed().registering = Some((node, boot));
+        self.observed.lock().registering = Some((node, boot));
     }
 
     /// Returns a problem while the state shows this node's earlier run as up, with sessions that are gone.
     pub fn outdated(&self, state: &Ownership) -> Option<Problem> {
-        let (node, _) = self.observed().registering?;
+        let (node, _) = self.observed.lock().registering?;
         let what = "starting, and has not registered again yet".to_owned();
         state.nodes().get(&node)?.is_up().then_some(Problem::Waits { node, what })
     }
 
     /// Returns the switches that `node` had before its restart, and that are expected to connect to it again.
     pub fn awaited(&self, node: NodeId, state: &Ownership) -> Vec<Dpid> {
-        self.observed().reconnects.awaited(node, state, Instant::now())
+        self.observed.lock().reconnects.awaited(node, state, Instant::now())
     }
 
     /// Returns a problem for each node that waits for switches.
@@ -76,7 +77,7 @@ impl Monitor {
 
     /// Returns the problem of `node`, which has `applied` this entry, if the next one has waited too long.
     pub fn stalled(&self, node: NodeId, applied: u64) -> Option<Problem> {
-        let (entry, since) = self.observed().waiting?;
+        let (entry, since) = self.observed.lock().waiting?;
         let is_stalled = applied < entry && since.elapsed() >= COMMIT_TIMEOUT;
         is_stalled.then_some(Problem::WritesStall { node, entry })
     }
@@ -87,15 +88,11 @@ impl Monitor {
             next_round(SAMPLE_INTERVAL).await;
             let Status { last_log, applied, .. } = consensus.status();
             let next = (last_log > applied).then(|| applied.map_or(0, |applied| applied + 1));
-            let waiting = &mut self.observed().waiting;
+            let waiting = &mut self.observed.lock().waiting;
             if waiting.map(|(entry, _)| entry) != next {
                 *waiting = next.map(|entry| (entry, Instant::now()));
             }
         }
-    }
-
-    fn observed(&self) -> MutexGuard<'_, Observed> {
-        self.observed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

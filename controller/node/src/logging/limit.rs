@@ -5,11 +5,11 @@
 
 use super::RAFT_MUTED;
 use crate::log_target;
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt::{self, Write};
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tracing::callsite::Identifier;
 use tracing::field::{Field, Visit};
@@ -78,7 +78,7 @@ impl<S: Subscriber> Layer<S> for Limit {
 impl Limit {
     /// Returns how many were left out since the last one, if one may be logged now.
     fn due(&self, place: Identifier, text: u64, now: Instant) -> Option<u64> {
-        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut buckets = self.0.lock();
         let Buckets { callsites, texts } = &mut *buckets;
         if texts.len() >= MAX_TEXTS {
             texts.retain(|_, bucket| now < bucket.since + TEXT_RATE.every);

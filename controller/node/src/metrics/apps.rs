@@ -1,6 +1,7 @@
 //! Users' applications.
 
 use baton_proto::admin::{App, Service};
+use parking_lot::Mutex;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -8,7 +9,6 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Mutex, PoisonError};
 
 #[derive(Debug, Default)]
 pub(crate) struct Apps {
@@ -63,7 +63,7 @@ impl Apps {
     }
 
     pub(crate) fn show_services(&self, services: &[Service]) {
-        let mut shown = self.services.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shown = self.services.lock();
         for app in shown.extract_if(.., |name| services.iter().all(|it| it.name != *name)) {
             let label = ByApp { app };
             for family in [&self.up, &self.in_force, &self.objects, &self.notes] {

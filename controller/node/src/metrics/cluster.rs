@@ -3,13 +3,14 @@
 use super::{ByState, Reason, at_zero};
 use crate::health::{Problem, Verdict, unconnected};
 use migration::ownership::Ownership;
+use parking_lot::Mutex;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 #[derive(Debug, Default)]
 pub(super) struct Cluster {
@@ -113,13 +114,13 @@ pub(super) struct Certificates(Arc<Mutex<Vec<(Certificate, i64)>>>);
 impl Certificates {
     pub(super) fn show(&self, left: impl IntoIterator<Item = (String, i64)>) {
         let left = left.into_iter().map(|(certificate, left)| (Certificate { certificate }, left));
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = left.collect();
+        *self.0.lock() = left.collect();
     }
 }
 
 impl EncodeMetric for Certificates {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        let shown = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let shown = self.0.lock();
         shown.iter().try_for_each(|(label, left)| encoder.encode_family(label)?.encode_gauge(left))
     }
 
@@ -128,7 +129,7 @@ impl EncodeMetric for Certificates {
     }
 
     fn is_empty(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+        self.0.lock().is_empty()
     }
 }
 

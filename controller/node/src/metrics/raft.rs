@@ -3,14 +3,15 @@
 use super::histogram::Histogram;
 use crate::health::Health;
 use consensus::HistogramSnapshot;
+use parking_lot::Mutex;
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// Metrics of the log and the peers.
 #[derive(Debug, Default)]
@@ -86,13 +87,13 @@ struct Mirror(Arc<Mutex<Option<HistogramSnapshot>>>);
 
 impl Mirror {
     fn show(&self, snapshot: HistogramSnapshot) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(snapshot);
+        *self.0.lock() = Some(snapshot);
     }
 }
 
 impl EncodeMetric for Mirror {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        let shown = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let shown = self.0.lock();
         let Some(HistogramSnapshot { sum, count, buckets }) = &*shown else {
             return encoder.encode_histogram::<NoLabelSet>(0.0, 0, &[(f64::INFINITY, 0)], None);
         };

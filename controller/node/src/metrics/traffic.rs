@@ -2,11 +2,12 @@
 
 use super::Displayed;
 use openflow::{Dpid, PortNo, PortStats, TableStats};
+use parking_lot::Mutex;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 /// The counters of one switch.
 #[derive(Clone, Debug, Default)]
@@ -43,11 +44,7 @@ impl Traffic {
 
     pub(super) fn show(&self, mut counts: Vec<(Dpid, Counts)>) {
         counts.sort_unstable_by_key(|(dpid, _)| *dpid);
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = counts;
-    }
-
-    fn read<R>(&self, read: impl FnOnce(&[(Dpid, Counts)]) -> R) -> R {
-        read(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        *self.0.lock() = counts;
     }
 }
 
@@ -60,21 +57,20 @@ struct PortCounter {
 
 impl EncodeMetric for PortCounter {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        self.all.read(|all| {
-            let ports = all.iter().flat_map(|(dpid, it)| it.ports.iter().map(|port| (*dpid, port)));
-            for (dpid, port) in ports.take(MAX_PORTS) {
-                for (direction, count) in ["in", "out"].into_iter().zip((self.of)(port)) {
-                    // All bits are set where a switch does not count.
-                    if count != u64::MAX {
-                        let (dpid, port) = (Displayed(dpid), Displayed(port.port_no));
-                        let labels = Port { dpid, port, direction };
-                        let mut encoder = encoder.encode_family(&labels)?;
-                        encoder.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
-                    }
+        let all = self.all.0.lock();
+        let ports = all.iter().flat_map(|(dpid, it)| it.ports.iter().map(|port| (*dpid, port)));
+        for (dpid, port) in ports.take(MAX_PORTS) {
+            for (direction, count) in ["in", "out"].into_iter().zip((self.of)(port)) {
+                // All bits are set where a switch does not count.
+                if count != u64::MAX {
+                    let (dpid, port) = (Displayed(dpid), Displayed(port.port_no));
+                    let labels = Port { dpid, port, direction };
+                    let mut encoder = encoder.encode_family(&labels)?;
+                    encoder.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
                 }
             }
-            Ok(())
-        })
+        }
+        Ok(())
     }
 
     fn metric_type(&self) -> MetricType {
@@ -82,7 +78,7 @@ impl EncodeMetric for PortCounter {
     }
 
     fn is_empty(&self) -> bool {
-        self.all.read(|all| all.iter().all(|(_, it)| it.ports.is_empty()))
+        self.all.0.lock().iter().all(|(_, it)| it.ports.is_empty())
     }
 }
 
@@ -91,12 +87,11 @@ struct Flows(Traffic);
 
 impl EncodeMetric for Flows {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), fmt::Error> {
-        self.0.read(|all| {
-            all.iter().try_for_each(|(dpid, counts)| {
-                let flows: u64 = counts.tables.iter().map(|it| u64::from(it.active_count)).sum();
-                let labels = super::Switch { dpid: Displayed(*dpid) };
-                encoder.encode_family(&labels)?.encode_gauge(&flows)
-            })
+        let all = self.0.0.lock();
+        all.iter().try_for_each(|(dpid, counts)| {
+            let flows: u64 = counts.tables.iter().map(|it| u64::from(it.active_count)).sum();
+            let labels = super::Switch { dpid: Displayed(*dpid) };
+            encoder.encode_family(&labels)?.encode_gauge(&flows)
         })
     }
 
@@ -105,7 +100,7 @@ impl EncodeMetric for Flows {
     }
 
     fn is_empty(&self) -> bool {
-        self.0.read(<[_]>::is_empty)
+        self.0.0.lock().is_empty()
     }
 }
 

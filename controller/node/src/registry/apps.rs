@@ -10,9 +10,10 @@ use migration::NodeId;
 use migration::apps::chain::Presence;
 use migration::apps::replica::Replica;
 use openflow::Dpid;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
@@ -54,7 +55,7 @@ impl std::fmt::Debug for Extensions {
 #[derive(Debug)]
 pub(crate) struct Slot {
     pub(crate) name: String,
-    link: Mutex<Link>,
+    pub(crate) link: Mutex<Link>,
     /// Messages from it.
     pub(crate) heard: AtomicU64,
     pub(crate) events: AtomicU64,
@@ -140,7 +141,7 @@ impl Apps {
     /// Takes in that the presence of a service may have changed.
     pub(crate) fn follow_presence(&self) {
         self.is_on.store(
-            self.slots.iter().any(|slot| slot.link().presence != Presence::Idle),
+            self.slots.iter().any(|slot| slot.link.lock().presence != Presence::Idle),
             Ordering::Relaxed,
         );
     }
@@ -153,7 +154,7 @@ impl Apps {
     /// Returns the applications of `node`, which is this one.
     pub fn list(&self, node: NodeId) -> proto::ListAppsReply {
         let app = |slot: &Slot| {
-            let Link { presence, why, .. } = slot.link().clone();
+            let Link { presence, why, .. } = slot.link.lock().clone();
             let (state, version) = match presence {
                 Presence::Up { manifest, .. } => ("up", manifest.version),
                 Presence::Away => ("away", 0),
@@ -163,7 +164,7 @@ impl Apps {
             let [events, busy_us, errors] =
                 [&slot.events, &slot.busy_us, &slot.errors].map(|it| it.load(Ordering::Relaxed));
             let (node, name, state, last_error) =
-                (node.0, slot.name.clone(), state.to_owned(), lock(&slot.last_error).clone());
+                (node.0, slot.name.clone(), state.to_owned(), slot.last_error.lock().clone());
             Some(proto::App {
                 node,
                 name,
@@ -183,7 +184,7 @@ impl Apps {
     }
 
     pub(crate) fn keep(&self, dpid: Dpid, state: Replica) {
-        let mut left = lock(&self.left);
+        let mut left = self.left.lock();
         if left.len() == MAX_LEFT {
             left.pop_first();
         }
@@ -191,18 +192,14 @@ impl Apps {
     }
 
     pub(crate) fn take(&self, dpid: Dpid) -> Replica {
-        lock(&self.left).remove(&dpid).unwrap_or_default()
+        self.left.lock().remove(&dpid).unwrap_or_default()
     }
 }
 
 impl Slot {
-    pub(crate) fn link(&self) -> MutexGuard<'_, Link> {
-        lock(&self.link)
-    }
-
     /// Counts an event without effect; returns how many there have been.
     pub(crate) fn fail(&self, why: &str) -> u64 {
-        why[..why.floor_char_boundary(SHOWN.1)].clone_into(&mut lock(&self.last_error));
+        why[..why.floor_char_boundary(SHOWN.1)].clone_into(&mut self.last_error.lock());
         self.errors.fetch_add(1, Ordering::Relaxed) + 1
     }
 }
@@ -224,7 +221,7 @@ impl Registry {
         if manifest.oldest > manifest.version {
             return Err(Status::invalid_argument("the oldest version is newer than the version"));
         }
-        let mut link = self.apps.slots[place].link();
+        let mut link = self.apps.slots[place].link.lock();
         if link.inputs.is_some() {
             return Err(Status::already_exists(format!(
                 "a copy of {name} is connected; end that first"
@@ -238,7 +235,7 @@ impl Registry {
 
     /// Ends a connection of an application, unless it has ended.
     pub(crate) fn detach(&self, place: usize, connection: u64, why: String) {
-        let mut link = self.apps.slots[place].link();
+        let mut link = self.apps.slots[place].link.lock();
         if link.connections == connection && link.inputs.take().is_some() {
             (link.presence, link.greeting, link.why) = (Presence::Away, None, why);
             drop(link);
@@ -294,8 +291,4 @@ impl Drop for Attachment {
     fn drop(&mut self) {
         self.registry.detach(self.place, self.connection, "its connection has ended".to_owned());
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

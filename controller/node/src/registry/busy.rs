@@ -2,8 +2,8 @@
 
 use migration::NodeId;
 use migration::ownership::Ownership;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The load of each node, and when it was reported.
@@ -26,7 +26,7 @@ const LONG_STALL_MS: u32 = 50;
 
 impl Busy {
     pub(crate) fn note(&self, node: NodeId, load: NodeLoad) {
-        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reports = self.0.lock();
         reports.insert(node, (load, Instant::now()));
     }
 
@@ -59,7 +59,7 @@ impl Busy {
     }
 
     fn now(&self, figure: fn(NodeLoad) -> u32) -> BTreeMap<NodeId, u32> {
-        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reports = self.0.lock();
         reports.retain(|_, (_, at)| at.elapsed() < REPORT_TTL);
         reports.iter().map(|(&node, &(load, _))| (node, figure(load))).collect()
     }

@@ -7,7 +7,6 @@ use guest::{Count, Disagreement, State};
 use migration::NodeId;
 use openflow::Dpid;
 use std::net::SocketAddr;
-use std::sync::PoisonError;
 use std::time::Duration;
 
 /// What an operator can see of the guest at one switch.
@@ -38,16 +37,16 @@ impl Registry {
 
     /// Returns the guest at every switch.
     pub(crate) fn guests(&self) -> Vec<GuestView> {
-        self.lock().values().filter_map(|session| session.shared.guest()).collect()
+        self.sessions.lock().values().filter_map(|session| session.shared.guest()).collect()
     }
 
     /// Returns whether the session with a switch lives, but its guest or an application has failed.
     pub(crate) fn has_lost_guest(&self, dpid: Dpid) -> bool {
         let has_lost = |shared: &SharedState| {
-            shared.app_obstacle().is_some()
+            shared.app_obstacle.lock().is_some()
                 || shared.guest().is_some_and(|view| view.state >= State::Behind)
         };
-        self.lock().get(&dpid).is_some_and(|session| has_lost(&session.shared))
+        self.sessions.lock().get(&dpid).is_some_and(|session| has_lost(&session.shared))
     }
 
     /// Returns the guest of `node`, which is this one, summed up over all switches.
@@ -59,17 +58,17 @@ impl Registry {
 impl SharedState {
     pub(crate) fn set_guest(&self, view: &GuestView) {
         if let Some(shown) = &self.guest {
-            shown.lock().unwrap_or_else(PoisonError::into_inner).clone_from(view);
+            shown.lock().clone_from(view);
         }
     }
 
     pub(super) fn guest(&self) -> Option<GuestView> {
-        Some(self.guest.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).clone())
+        Some(self.guest.as_ref()?.lock().clone())
     }
 
     /// Returns whether the node could answer the switch's packet-ins.
     pub(super) fn can_serve(&self) -> bool {
-        self.app_obstacle().is_none()
+        self.app_obstacle.lock().is_none()
             && self.guest().is_none_or(|view| view.state == State::Connected)
     }
 }

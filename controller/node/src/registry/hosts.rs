@@ -10,8 +10,9 @@
 use crate::log_target;
 use network::{Directory, HostRecord, Sighting, Station};
 use openflow::Dpid;
+use parking_lot::Mutex;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 
 /// The directory and its queue of updates.
@@ -62,7 +63,7 @@ impl Hosts {
 
     /// Returns the receiver of updates, once.
     pub(crate) fn take_receiver(&self) -> Option<mpsc::Receiver<HostEvent>> {
-        self.unread.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.unread.lock().take()
     }
 
     /// Publishes a new directory to all sessions.

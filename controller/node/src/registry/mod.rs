@@ -35,10 +35,11 @@ use migration::ownership::{Identity, Sighting};
 use migration::seat::{Guarantees, HandOver, Obstacle, SwitchStatus};
 use network::declared::{PortNames, Status};
 use openflow::{Dpid, GenerationId, Port, PortStatus, Role, Version};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot};
 
@@ -144,10 +145,10 @@ pub struct SharedState {
     pub(crate) status: Mutex<SwitchStatus>,
     /// Distinguishes the switch from another with the same datapath id.
     pub(crate) identity: Mutex<Identity>,
-    port_names: Mutex<Arc<PortNames>>,
+    pub(crate) port_names: Mutex<Arc<PortNames>>,
     pub(crate) guest: Option<Mutex<GuestView>>,
     /// The application that keeps the node from serving the switch.
-    app_obstacle: Mutex<Option<(usize, Obstacle)>>,
+    pub(crate) app_obstacle: Mutex<Option<(usize, Obstacle)>>,
 }
 
 #[derive(Clone, Debug)]
@@ -167,22 +168,25 @@ pub struct Registration {
 impl Registry {
     /// Returns a snapshot of the session with `dpid`.
     pub fn session(&self, dpid: Dpid) -> Option<SessionView> {
-        self.lock().get(&dpid).map(|session| session.shared.view(dpid))
+        self.sessions.lock().get(&dpid).map(|session| session.shared.view(dpid))
     }
 
     /// Returns a switch's version, and whether it is Open vSwitch, if this node has a session with it.
     pub(crate) fn make_of(&self, dpid: Dpid) -> Option<(Version, bool)> {
-        self.lock().get(&dpid).map(|it| (it.shared.version, it.shared.status().is_open_vswitch))
+        self.sessions
+            .lock()
+            .get(&dpid)
+            .map(|it| (it.shared.version, it.shared.status().is_open_vswitch))
     }
 
     /// Returns the names of a switch's ports, if this node has a session with it.
     pub fn port_names(&self, dpid: Dpid) -> Option<Arc<PortNames>> {
-        self.lock().get(&dpid).map(|session| Arc::clone(&session.shared.port_names()))
+        self.sessions.lock().get(&dpid).map(|session| Arc::clone(&session.shared.port_names.lock()))
     }
 
     /// Returns a snapshot of every session, ordered by switch.
     pub fn all(&self) -> Vec<SessionView> {
-        self.lock().iter().map(|(&dpid, session)| session.shared.view(dpid)).collect()
+        self.sessions.lock().iter().map(|(&dpid, session)| session.shared.view(dpid)).collect()
     }
 
     /// Returns how many packet-ins each switch has sent, and how many of them were shed.
@@ -190,14 +194,14 @@ impl Registry {
         let counts = |shared: &SharedState| {
             [&shared.packet_ins, &shared.shed].map(|it| it.load(Ordering::Relaxed))
         };
-        let sessions = self.lock();
+        let sessions = self.sessions.lock();
         let all = sessions.iter().map(|(&dpid, session)| (dpid, counts(&session.shared)));
         all.map(|(dpid, [packet_ins, shed])| (dpid, packet_ins, shed)).collect()
     }
 
     /// Gives switches their ceilings; returns how many of them are bounded.
     pub(crate) fn set_ceilings(&self, ceilings: &[(Dpid, Ceiling)]) -> usize {
-        let sessions = self.lock();
+        let sessions = self.sessions.lock();
         for (dpid, ceiling) in ceilings {
             if let Some(session) = sessions.get(dpid) {
                 session.shared.ceiling.set(*ceiling);
@@ -208,12 +212,16 @@ impl Registry {
 
     /// Returns the switches that this node has sessions with.
     pub(crate) fn switches(&self) -> Vec<Dpid> {
-        self.lock().keys().copied().collect()
+        self.sessions.lock().keys().copied().collect()
     }
 
     /// Returns what the log should record about a switch, if this node can serve it.
     pub(crate) fn sighting(&self, dpid: Dpid) -> Option<Sighting> {
-        self.lock().get(&dpid).filter(|it| it.shared.can_serve()).map(|it| it.shared.sighting(dpid))
+        self.sessions
+            .lock()
+            .get(&dpid)
+            .filter(|it| it.shared.can_serve())
+            .map(|it| it.shared.sighting(dpid))
     }
 
     /// Registers a session; `None` while another session with the same switch lives.
@@ -223,7 +231,7 @@ impl Registry {
         shared: Arc<SharedState>,
     ) -> Option<Registration> {
         let mailbox = Arc::new(Mailbox::default());
-        let mut sessions = self.lock();
+        let mut sessions = self.sessions.lock();
         if sessions.contains_key(&dpid) {
             return None;
         }
@@ -235,7 +243,7 @@ impl Registry {
 
     /// Sends `command` to the session with `dpid`; returns it if there is no session or the mailbox is full.
     pub(crate) fn post(&self, dpid: Dpid, command: Command) -> Result<(), Command> {
-        let session = self.lock().get(&dpid).cloned();
+        let session = self.sessions.lock().get(&dpid).cloned();
         match session {
             Some(session) => session.mailbox.post(command),
             None => Err(command),
@@ -244,14 +252,14 @@ impl Registry {
 
     /// Notifies the session with `dpid` that the log has changed for its switch.
     pub(crate) fn nudge(&self, dpid: Dpid) {
-        if let Some(session) = self.lock().get(&dpid) {
+        if let Some(session) = self.sessions.lock().get(&dpid) {
             session.mailbox.nudge();
         }
     }
 
     /// Notifies every session that the log has changed.
     pub(crate) fn nudge_all(&self) {
-        self.lock().values().for_each(|session| session.mailbox.nudge());
+        self.sessions.lock().values().for_each(|session| session.mailbox.nudge());
     }
 
     /// Waits until a switch was touched since the last wait.
@@ -261,23 +269,19 @@ impl Registry {
 
     /// Marks a session as changed in a way that the log records.
     pub(crate) fn touch(&self, dpid: Dpid) {
-        self.touched.lock().unwrap_or_else(PoisonError::into_inner).insert(dpid);
+        self.touched.lock().insert(dpid);
         self.changed.notify_one();
     }
 
     /// Returns the switches that were touched since the last call.
     pub(crate) fn take_touched(&self) -> BTreeSet<Dpid> {
-        std::mem::take(&mut self.touched.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Dpid, Session>> {
-        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
+        std::mem::take(&mut self.touched.lock())
     }
 }
 
 impl Drop for Registration {
     fn drop(&mut self) {
-        self.registry.lock().remove(&self.dpid);
+        self.registry.sessions.lock().remove(&self.dpid);
         self.registry.touch(self.dpid);
     }
 }
@@ -312,34 +316,22 @@ impl SharedState {
     }
 
     pub(crate) fn status(&self) -> SwitchStatus {
-        *self.status.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn app_obstacle(&self) -> MutexGuard<'_, Option<(usize, Obstacle)>> {
-        self.app_obstacle.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn usage(&self) -> MutexGuard<'_, Smoother> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.status.lock()
     }
 
     /// Replaces the status, and returns the previous one.
     pub(crate) fn set_status(&self, status: SwitchStatus) -> SwitchStatus {
-        std::mem::replace(&mut self.status.lock().unwrap_or_else(PoisonError::into_inner), status)
+        std::mem::replace(&mut self.status.lock(), status)
     }
 
     /// Records a port that the switch has reported.
     pub(crate) fn note_port(&self, port: &Port) {
-        self.identity.lock().unwrap_or_else(PoisonError::into_inner).note(port);
-    }
-
-    pub(crate) fn port_names(&self) -> MutexGuard<'_, Arc<PortNames>> {
-        self.port_names.lock().unwrap_or_else(PoisonError::into_inner)
+        self.identity.lock().note(port);
     }
 
     /// Records the name of a port that the switch has reported; returns whether a name or number has changed.
     pub(crate) fn note_port_name(&self, status: &PortStatus) -> bool {
-        let mut names = self.port_names();
+        let mut names = self.port_names.lock();
         let changes = names.is_changed_by(status);
         if changes {
             Arc::make_mut(&mut names).update(status);
@@ -348,7 +340,7 @@ impl SharedState {
     }
 
     fn sighting(&self, dpid: Dpid) -> Sighting {
-        let identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let identity = self.identity.lock().clone();
         let SwitchStatus { generation, probed, .. } = self.status();
         Sighting { dpid, generation, identity, probed }
     }
@@ -366,7 +358,7 @@ impl SharedState {
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
             shed: self.shed.load(Ordering::Relaxed),
             guest_ms: self.guest_ms.load(Ordering::Relaxed),
-            usage: self.usage().rates(),
+            usage: self.usage.lock().rates(),
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
             status,

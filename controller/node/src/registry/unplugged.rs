@@ -1,9 +1,10 @@
 //! Broadcasts unplugged hosts to all sessions of this node, because they may reappear anywhere.
 
 use network::Station;
+use parking_lot::Mutex;
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
 
 /// The last [`MAX_KEPT`] ports that went down with hosts behind them.
@@ -23,7 +24,7 @@ const MAX_KEPT: usize = 1_024;
 impl Unplugged {
     /// Notifies every session of the hosts that were behind one port.
     pub(crate) fn notify(&self, stations: &[Station]) {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         if last.len() == MAX_KEPT {
             last.pop_front();
         }
@@ -46,7 +47,7 @@ impl Unplugged {
         if self.count() == *cursor {
             return Vec::new();
         }
-        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = self.last.lock();
         // The count matches the queue while the lock is held.
         let count = self.count();
         let added = usize::try_from(count - *cursor).unwrap_or(usize::MAX).min(last.len());

@@ -48,7 +48,7 @@ impl AppLinks {
 impl Driver<'_> {
     pub(super) fn start_apps(&mut self, seat: &mut Seat<Forwarding>) {
         let apps = &self.io.node.registry.apps;
-        self.state.apps.obstacle = *self.state.shared.app_obstacle();
+        self.state.apps.obstacle = *self.state.shared.app_obstacle.lock();
         if apps.is_on() || self.state.apps.obstacle.is_some() {
             let state = apps.take(self.state.dpid);
             let names = self.link_apps();
@@ -60,7 +60,7 @@ impl Driver<'_> {
     fn link_apps(&mut self) -> Vec<String> {
         let apps = &self.io.node.registry.apps;
         self.state.apps.links =
-            apps.slots.iter().map(|slot| (slot.link().clone(), Vec::new())).collect();
+            apps.slots.iter().map(|slot| (slot.link.lock().clone(), Vec::new())).collect();
         apps.names().map(str::to_owned).collect()
     }
 
@@ -86,7 +86,7 @@ impl Driver<'_> {
         for (app, slot) in
             self.io.node.registry.apps.slots.iter().enumerate().take(self.state.apps.links.len())
         {
-            let mut link = slot.link().clone();
+            let mut link = slot.link.lock().clone();
             seat.follow_app(app, link.presence);
             if link.changes != self.state.apps.links[app].0.changes {
                 seat.tell_apps(Event::Changed, Some(app));
@@ -114,7 +114,7 @@ impl Driver<'_> {
         self.state.apps.send();
         let (obstacle, node, dpid) = (seat.app_obstacle(), &self.io.node, self.state.dpid);
         if std::mem::replace(&mut self.state.apps.obstacle, obstacle) != obstacle {
-            *self.state.shared.app_obstacle() = obstacle;
+            *self.state.shared.app_obstacle.lock() = obstacle;
             node.registry.touch(dpid);
             node.alarms.clear(&Subject::Switch(dpid), AlarmKind::AppFails);
             self.report_obstacle();

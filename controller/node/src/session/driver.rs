@@ -119,7 +119,7 @@ impl Io for Driver<'_> {
             (state.declared().get(&dpid).cloned(), Arc::clone(state.policy()), state.level())
         });
         let (shared, config) = (&self.state.shared, &self.io.node.config);
-        let port_names = Arc::clone(&shared.port_names());
+        let port_names = Arc::clone(&shared.port_names.lock());
         let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
         let declared = self.state.declared.read(dpid, declared, Arc::clone(&port_names), now);
         let inputs = Inputs {

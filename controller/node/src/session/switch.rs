@@ -42,7 +42,7 @@ impl Switch {
         };
         let app = Forwarding::new(RandomState::new().hash_one(info.dpid));
         let app = if config.answer_arp { app } else { app.without_answers() };
-        *shared.port_names() = Arc::new(PortNames::of(&info.ports));
+        *shared.port_names.lock() = Arc::new(PortNames::of(&info.ports));
         let mut state = DriverState::new(info.dpid, shared, &io.node);
         let queries = Queries::new(info.version);
         let mut driver = Driver { io, state: &mut state };
@@ -243,7 +243,7 @@ impl Switch {
     fn publish_usage(&self, io: &SwitchIo) {
         let shared = &self.state.shared;
         if self.seat.mode() == Mode::Discard {
-            *shared.usage() = Smoother::default();
+            *shared.usage.lock() = Smoother::default();
             return;
         }
         let totals = Usage {
@@ -252,7 +252,7 @@ impl Switch {
             messages: io.tally.all_messages as f64,
             processor: (io.tally.busy + io.tally.guest_busy).as_secs_f64(),
         };
-        shared.usage().note(totals, io.node.clock.elapsed());
+        shared.usage.lock().note(totals, io.node.clock.elapsed());
     }
 
     fn publish_packet_ins(&self) {

@@ -519,7 +519,8 @@ impl Session {
         let shared =
             SharedState::new(peer, info.version, SwitchStatus::of(&info), identity, has_guest);
         // The log must not hear of the session before the seat has looked at the applications.
-        *shared.app_obstacle() = self.io.node.registry.apps.is_on().then_some((0, Obstacle::Down));
+        *shared.app_obstacle.lock() =
+            self.io.node.registry.apps.is_on().then_some((0, Obstacle::Down));
         self.io.out.set_version(info.version);
         let Some(registration) = self.io.node.registry.register(dpid, Arc::clone(&shared)) else {
             // Probes the existing session. The switch can reconnect once that is gone.

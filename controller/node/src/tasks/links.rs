@@ -3,8 +3,9 @@
 use crate::cluster::log::Log;
 use crate::log_target;
 use migration::ownership::{Link, LinkChange, Op, Ownership};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -44,7 +45,7 @@ impl Links {
     }
 
     fn note(&self, kind: Kind, link: Link, up: bool) {
-        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pending = self.pending.lock();
         if pending.len() < MAX_PENDING || pending.contains_key(&(kind, link)) {
             pending.insert((kind, link), up);
             self.changed.notify_one();
@@ -52,11 +53,11 @@ impl Links {
     }
 
     fn take(&self) -> BTreeMap<(Kind, Link), bool> {
-        std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.pending.lock())
     }
 
     fn requeue(&self, kind: Kind, links: &[(Link, bool)]) {
-        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pending = self.pending.lock();
         for &(link, up) in links {
             pending.entry((kind, link)).or_insert(up);
         }

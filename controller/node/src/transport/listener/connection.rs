@@ -47,7 +47,7 @@ impl Connection {
         if self.slot.get().is_some() {
             return Ok(());
         }
-        if !self.listener.pending().remove(self.id) {
+        if !self.listener.pending.lock().remove(self.id) {
             return Err(Refused::Crowded);
         }
         let full = |_| Refused::Full(self.listener.bounds.capacity);
@@ -77,7 +77,7 @@ impl Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         if self.slot.get().is_none() {
-            self.listener.pending().remove(self.id);
+            self.listener.pending.lock().remove(self.id);
         }
     }
 }

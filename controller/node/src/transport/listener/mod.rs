@@ -32,13 +32,14 @@ use crate::audit::{Audit, Principal};
 use crate::config::Port;
 use crate::log_target;
 use crate::metrics::Metrics;
+use parking_lot::Mutex;
 use pending::PendingConnections;
 use refused::RefusalLog;
 use scheduler::Scheduler;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
@@ -126,7 +127,7 @@ impl Listener {
     /// Adds a pending connection, evicting another at the limit.
     fn add_pending(self: &Arc<Self>, address: SocketAddr) -> (Connection, Eviction) {
         self.metrics.connection_accepted(self.port);
-        let (id, evicted) = self.pending().insert(address.ip());
+        let (id, evicted) = self.pending.lock().insert(address.ip());
         Connection::new(Arc::clone(self), address, id, evicted)
     }
 
@@ -148,10 +149,6 @@ impl Listener {
             // The client requested nothing.
             Refused::Late | Refused::Gone | Refused::Greeting(_) => {}
         }
-    }
-
-    fn pending(&self) -> MutexGuard<'_, PendingConnections> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

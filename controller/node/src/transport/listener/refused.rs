@@ -3,10 +3,10 @@
 use crate::config::Port;
 use crate::log_target;
 use baton_pki::tls;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Why a connection is refused.
@@ -92,7 +92,7 @@ impl RefusalLog {
     }
 
     fn due_at(&self, what: &'static str, now: Instant) -> Option<u64> {
-        let mut refusals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refusals = self.0.lock();
         match refusals.get_mut(what) {
             Some(last) if now < last.at + LOG_INTERVAL => {
                 last.suppressed += 1;

@@ -5,9 +5,10 @@
 //! step waits while a permit is free.
 
 use super::pending::{ConnectionId, Source};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use tokio::sync::{Notify, oneshot};
 
@@ -61,7 +62,7 @@ impl Scheduler {
     }
 
     async fn permit(&self, source: Source, priority: Priority) -> Permit {
-        let queued = self.queue().request(source, priority);
+        let queued = self.0.lock().request(source, priority);
         let Some(granted) = queued else { return Permit(self.clone()) };
         let _gone = Withdrawal { scheduler: self, source, priority };
         match granted.await {
@@ -72,15 +73,11 @@ impl Scheduler {
     }
 
     fn release(&self) {
-        let next = self.queue().next();
+        let next = self.0.lock().next();
         if let Some(next) = next {
             // If the receiver is gone, the permit is dropped and passes on.
             let _ = next.send(Permit(self.clone()));
         }
-    }
-
-    fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -130,7 +127,7 @@ struct Withdrawal<'a> {
 
 impl Drop for Withdrawal<'_> {
     fn drop(&mut self) {
-        let mut queue = self.scheduler.queue();
+        let mut queue = self.scheduler.0.lock();
         let request =
             queue.waiting.get_mut(&self.source).and_then(|waiting| waiting.remove(&self.priority));
         drop(queue);
@@ -168,7 +165,7 @@ mod tests {
             let (scheduler, order) = (scheduler.clone(), Arc::clone(&order));
             tasks.push(tokio::spawn(async move {
                 let permit = scheduler.permit(source(last), (begun, id)).await;
-                order.lock().unwrap().push(id);
+                order.lock().push(id);
                 drop(permit);
             }));
             yield_now().await;
@@ -177,8 +174,8 @@ mod tests {
         for task in tasks {
             task.await.unwrap();
         }
-        assert_eq!(scheduler.queue().free, 1);
-        order.lock().unwrap().clone()
+        assert_eq!(scheduler.0.lock().free, 1);
+        order.lock().clone()
     }
 
     #[tokio::test]
@@ -199,17 +196,17 @@ mod tests {
         let held = scheduler.permit(source(1), (false, 0)).await;
         let gone = tokio::spawn({
             let scheduler = scheduler.clone();
-            async move { scheduler.permit(source(2), (false, 1)).await.0.queue().free }
+            async move { scheduler.permit(source(2), (false, 1)).await.0.0.lock().free }
         });
         yield_now().await;
         gone.abort();
         assert!(gone.await.is_err());
-        let is_nobody_waiting = scheduler.queue().waiting.values().all(BTreeMap::is_empty);
+        let is_nobody_waiting = scheduler.0.lock().waiting.values().all(BTreeMap::is_empty);
         assert!(is_nobody_waiting, "its request is withdrawn");
         drop(held);
-        assert_eq!(scheduler.queue().free, 1);
+        assert_eq!(scheduler.0.lock().free, 1);
         scheduler.permit(source(1), (false, 2)).await;
-        assert!(scheduler.queue().waiting.is_empty() && scheduler.queue().rotation.is_empty());
+        assert!(scheduler.0.lock().waiting.is_empty() && scheduler.0.lock().rotation.is_empty());
     }
 
     #[tokio::test]
@@ -217,12 +214,12 @@ mod tests {
         let scheduler = Scheduler::new(1);
         let mut steps = 0;
         let work = std::future::poll_fn(|cx| {
-            assert_eq!(scheduler.queue().free, 0, "each step holds a permit");
+            assert_eq!(scheduler.0.lock().free, 0, "each step holds a permit");
             steps += 1;
             cx.waker().wake_by_ref();
             if steps < 3 { Poll::Pending } else { Poll::Ready(steps) }
         });
         assert_eq!(scheduler.paced(source(1), 1, work).await, 3);
-        assert_eq!(scheduler.queue().free, 1);
+        assert_eq!(scheduler.0.lock().free, 1);
     }
 }
