@@ -145,7 +145,7 @@ const CONFINED: [(&str, &str, &str); 4] = [
 const CHECKERS: [&str; 2] = ["testbed/worlds/src/model", "testbed/worlds/tests/model.rs"];
 
 /// What may name the `Seat` in its folder.
-const ROUTERS: [&str; 5] = ["mod.rs", "route", "declared.rs", "flows.rs", "metering.rs"];
+const ROUTERS: [&str; 2] = ["mod.rs", "route"];
 
 const MAX_LINES: usize = 800;
 /// `mn --custom` takes the Mininet plugin as one file.

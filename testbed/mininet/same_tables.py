@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+"""Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
+
+    sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20]
+
+The release sets a site up, and is upgraded node by node. Then the switches lose everything, and the new nodes fill them again.
+Ends with one JSON object; exits 0 only if all is well.
+"""
+
+# scenario(short, waits): --first 2 --sites 2
+# scenario(long, waits)
+
+import argparse
+import json
+import os
+import random
+import re
+import subprocess
+import time
+from collections import Counter
+from pathlib import Path
+
+import sandbox
+from baton import Cluster, Failure, find_baton, wait_until
+from harness import LONG_LEASES, ofctl, reconnect_quickly, running_cluster
+from sites import Trial
+
+RELEASE = "018b657e"
+# A flow's age has milliseconds, and is read a moment before the clock.
+AGE_ERROR_S = 0.05
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--first", type=int, default=1)
+    parser.add_argument("--sites", type=int, default=20)
+    options = parser.parse_args()
+    sandbox.enter()
+    Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
+    newest, counts = find_baton(), Counter()
+    os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
+    for seed in range(options.first, options.first + options.sites):
+        with running_cluster(3, LONG_LEASES) as cluster:
+            trial = Trial(random.Random(seed), cluster, Counter())
+            try:
+                counts.update(compare(trial, newest))
+            except (AssertionError, Failure) as error:
+                raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1") from error
+            trial.take_down()
+    assert all(counts[kind] for kind in ("flows", "groups", "meters")), f"some kinds of objects were never compared: {counts}"
+    print(json.dumps(dict(sorted(counts.items()))), flush=True)
+
+
+def compare(trial: Trial, newest: str) -> Counter:
+    """Returns how many objects of each kind were compared."""
+    trial.build()
+    reconnect_quickly()
+    trial.edit()
+    trial.move_a_switch()
+    trial.announce()
+    counts = Counter(["sites", trial.file["forwarding"], *add_services(trial)])
+    released, since = settled(trial.switches), time.monotonic()
+    upgrade(trial.cluster, newest)
+    await_tables(trial.switches, released, "the upgrade")
+    elapsed = time.monotonic() - since - AGE_ERROR_S
+    rewritten = [flow for flow, age in ages(trial.switches).items() if age < elapsed]
+    assert not rewritten, f"the upgrade has rewritten {rewritten}"
+    for switch in trial.switches:
+        for command in ("del-groups", "del-meters", "del-flows"):
+            ofctl(command, switch)
+    await_tables(trial.switches, released, "the loss of all objects")
+    return counts + Counter(kind for _, kind, _ in released)
+
+
+def add_services(trial: Trial) -> list[str]:
+    """Adds the services that the site allows, and returns their names."""
+    hosts = [it.addresses[0] for it in trial.site.hosts if it.vlan == trial.site.hosts[0].vlan]
+    if trial.file["forwarding"] != "switched" or not hosts:
+        return []
+    apps = {
+        "addresses": {"web": {"address": "10.0.0.200:80", "backends": dict.fromkeys(hosts, 1)}},
+        "multicast": {"239.1.1.1": hosts},
+    }
+    if not trial.file["gateways"] and "vlan" not in json.dumps([trial.file["rules"], [it["rules"] for it in trial.file["switches"].values()]]):
+        classes = [{"name": "web", "match": "tcp,tp_dst=80", "through": ["ids"]}]
+        apps["chains"] = {"functions": {"ids": {"in": "s1:98", "out": "s1:99"}}, "classes": classes}
+    path = trial.cluster.place() / "services.json"
+    path.write_text(json.dumps({"apps": apps}))
+    trial.cluster.ask("apply", "-f", str(path))
+    return list(apps)
+
+
+def upgrade(cluster: Cluster, newest: str) -> None:
+    cluster.baton = newest
+    for node in list(cluster.processes):
+        cluster.processes[node].terminate()
+        cluster.processes[node].wait()
+        cluster.start_node(node)
+        wait_until("every session", lambda: cluster.is_healthy() and all(len(it["connected"]) == 3 for it in cluster.switches().values()))
+
+
+def settled(switches: list[str]) -> set[tuple[str, str, str]]:
+    """Returns the objects of the switches, once no flow has been added for a second."""
+    wait_until("the last flow", lambda: min(ages(switches).values()) > 1)
+    return tables(switches)
+
+
+def await_tables(switches: list[str], expected: set[tuple[str, str, str]], event: str) -> None:
+    try:
+        wait_until(f"the same tables after {event}", lambda: tables(switches) == expected)
+    except Failure as error:
+        found = tables(switches)
+        raise AssertionError(f"{error}\nmissing: {sorted(expected - found)}\nnew: {sorted(found - expected)}") from error
+
+
+def tables(switches: list[str]) -> set[tuple[str, str, str]]:
+    """Returns each object as its switch, its kind and its text."""
+    objects = {(switch, "flows", flow) for switch, flow in ages(switches)}
+    for switch in switches:
+        objects |= {(switch, "groups", group) for group in re.findall(r"group_id=.*", ofctl("dump-groups", switch))}
+        objects |= {(switch, "meters", meter) for meter in re.findall(r"meter=.*\n.*", ofctl("dump-meters", switch))}
+    return objects
+
+
+def ages(switches: list[str]) -> dict[tuple[str, str], float]:
+    """Returns the seconds for which each flow has been at its switch. Flows that time out follow the traffic, and are left out."""
+    counters = re.compile(r" (duration|n_packets|n_bytes|idle_age)=[^,]*,")
+    return {
+        (switch, counters.sub("", line)): float(age[1])
+        for switch in switches
+        for line in ofctl("dump-flows", switch).splitlines()
+        if (age := re.search(r"duration=([\d.]+)s", line)) and "_timeout=" not in line
+    }
+
+
+if __name__ == "__main__":
+    main()
