@@ -1,7 +1,7 @@
-//! Nicira's loads and moves as the actions of OpenFlow 1.5, the only form that Open vSwitch takes in that version.
+//! Nicira's actions and fields in the forms of OpenFlow 1.5. In that version Open vSwitch takes and reports only these.
 
 use openflow::nicira::{RegLoad, RegMove, Subfield};
-use openflow::{Action, CopyField, Field, Instruction, NiciraAction};
+use openflow::{Action, CopyField, Field, FieldId, Instruction, NiciraAction, key, nxm};
 
 /// Rewrites the actions of a flow.
 pub(crate) fn rewrite_instructions(instructions: &mut [Instruction]) {
@@ -29,6 +29,28 @@ pub fn rewrite(action: &mut Action) {
         NiciraAction::Clone(actions) => actions.iter_mut().for_each(rewrite),
         _ => {}
     }
+}
+
+/// Returns the two registers that a 64-bit register consists of, the high one first.
+pub fn halves(id: FieldId) -> Option<[FieldId; 2]> {
+    let is_wide = (nxm::XREG0.id()..=nxm::XREG7.id()).contains(&id);
+    is_wide.then(|| [0, 1].map(|half| FieldId { number: 2 * id.number + half, ..nxm::REG0.id() }))
+}
+
+/// Returns the standard id of a field that Nicira's actions name in their own way.
+pub fn standard_id(id: FieldId) -> FieldId {
+    let names = [
+        (nxm::ETH_DST.id(), key::ETH_DST.id()),
+        (nxm::ETH_SRC.id(), key::ETH_SRC.id()),
+        (nxm::IP_SRC.id(), key::IPV4_SRC.id()),
+        (nxm::IP_DST.id(), key::IPV4_DST.id()),
+        (nxm::ARP_OP.id(), key::ARP_OP.id()),
+        (nxm::ARP_SPA.id(), key::ARP_SPA.id()),
+        (nxm::ARP_TPA.id(), key::ARP_TPA.id()),
+        (nxm::ARP_SHA.id(), key::ARP_SHA.id()),
+        (nxm::ARP_THA.id(), key::ARP_THA.id()),
+    ];
+    names.into_iter().find(|(own, _)| *own == id).map_or(id, |(_, standard)| standard)
 }
 
 /// Returns the field that a load sets, unless it has more than 128 bits.

@@ -2,17 +2,19 @@
 //!
 //! ```text
 //! match          in the order of ids; bits that a mask excludes are zero; without masks that exclude nothing or everything, and
-//!                without the Ethernet type, protocol or tag that another field asks for anyway
-//! instructions   in the order in which a switch carries them out, without empty ones; a meter is the first action
+//!                without the Ethernet type, protocol or tag that another field asks for anyway; a 64-bit register as its halves
+//! instructions   in the order in which a switch carries them out, without empty ones; a meter is the first action;
+//!                fields under their standard ids
 //! groups         weights where packets are shared out, what is watched where that decides
 //! meters         the unit, and burst sizes if they count
 //! ```
 //!
 //! Flow flags are left out: OpenFlow 1.0 does not report them, and switches add their own.
 
+use crate::standard::{halves, standard_id};
 use openflow::{
-    Action, Bucket, Field, FieldId, GroupType, Instruction, Match, MeterBand, MeterFlags, PortNo,
-    TableId, Version, key,
+    Action, Bucket, Field, FieldId, GroupType, Instruction, Match, MeterBand, MeterFlags,
+    NiciraAction, PortNo, TableId, Version, key,
 };
 use siphasher::sip::SipHasher13;
 use std::hash::{Hash, Hasher};
@@ -44,12 +46,18 @@ impl Form {
 pub(super) fn place(table: TableId, priority: u16, fields: &Match) -> u64 {
     let asks =
         |id: FieldId| fields.fields().iter().any(|field| field.id() == id && !is_wildcard(field));
-    let mut counted: Vec<&Field> = fields
-        .fields()
-        .iter()
-        .filter(|field| !is_wildcard(field) && !is_implied(field, asks))
-        .collect();
-    counted.sort_unstable_by_key(|field| field.id());
+    let mut counted = Vec::with_capacity(fields.fields().len());
+    for field in fields.fields() {
+        let Some(ids) = halves(field.id()) else {
+            counted.push(field.clone());
+            continue;
+        };
+        let masks = field.mask().into_iter().flat_map(|mask| mask.chunks(4).map(Some));
+        let parts = field.value().chunks(4).zip(masks.chain([None, None])).zip(ids);
+        counted.extend(parts.filter_map(|((value, mask), id)| Field::raw(id, value, mask)));
+    }
+    counted.retain(|field| !is_wildcard(field) && !is_implied(field, asks));
+    counted.sort_unstable_by_key(Field::id);
     digest(|state| {
         (table, priority, counted.len()).hash(state);
         counted.iter().for_each(|field| hash_field(field, state));
@@ -146,7 +154,7 @@ const OF_ONE_PROTOCOL: [FieldId; 14] = [
 ];
 
 fn hash_field(field: &Field, state: &mut SipHasher13) {
-    field.id().hash(state);
+    standard_id(field.id()).hash(state);
     match field.mask().filter(|mask| mask.iter().any(|bits| *bits != u8::MAX)) {
         None => field.value().hash(state),
         Some(mask) => {
@@ -192,6 +200,14 @@ fn hash_actions(actions: &[Action], state: &mut SipHasher13) {
             // `max_len` applies only to output to the controller.
             Action::Output { port, .. } if *port != PortNo::CONTROLLER => port.hash(state),
             Action::SetField(field) => hash_field(field, state),
+            Action::CopyField(copy) => {
+                let ends = [copy.source, copy.target];
+                (copy.bits, ends.map(|end| (standard_id(end.field.id), end.offset))).hash(state);
+            }
+            Action::Nicira(nicira) => match &**nicira {
+                NiciraAction::Clone(actions) => hash_actions(actions, state),
+                nicira => nicira.hash(state),
+            },
             action => action.hash(state),
         }
     }
@@ -206,7 +222,8 @@ pub(crate) fn digest(hash: impl FnOnce(&mut SipHasher13)) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use openflow::{GroupId, MeterId};
+    use openflow::nicira::FieldOffset;
+    use openflow::{CopyField, GroupId, Key, MacAddr, MeterId, nxm};
 
     fn place_of(fields: Match) -> u64 {
         place(TableId(0), 5, &fields)
@@ -223,6 +240,24 @@ mod tests {
         assert_ne!(place_of(port().with_masked(key::METADATA, 5, 0xff)), place_of(port()));
         assert_ne!(place_of(port()), place(TableId(1), 5, &port()));
         assert_ne!(place_of(port()), place(TableId(0), 6, &port()));
+    }
+
+    #[test]
+    fn what_open_vswitch_reports_in_version_1_5_is_what_was_declared() {
+        let high = Match::any().with_masked(nxm::REG12, 0, 1);
+        let both = Match::any().with(nxm::REG10, 5).with(nxm::REG11, 7);
+        assert_eq!(place_of(high), place_of(Match::any().with_masked(nxm::XREG6, 0, 1 << 32)));
+        assert_eq!(place_of(both.clone()), place_of(Match::any().with(nxm::XREG5, 5 << 32 | 7)));
+        assert_ne!(place_of(both), place_of(Match::any().with(nxm::XREG5, 7 << 32 | 5)));
+        let of = |source: FieldOffset, target: Key<MacAddr>| {
+            let copy = CopyField { bits: 48, source, target: target.into() };
+            let inner =
+                vec![Action::CopyField(Box::new(copy)), Action::set_field(target, MacAddr([2; 6]))];
+            let clone = Action::Nicira(Box::new(NiciraAction::Clone(inner)));
+            content(0, &[Instruction::apply_actions([clone])], Version::V1_5)
+        };
+        assert_eq!(of(nxm::ETH_SRC.into(), nxm::ETH_DST), of(key::ETH_SRC.into(), key::ETH_DST));
+        assert_ne!(of(nxm::ETH_SRC.into(), nxm::ETH_DST), of(key::ARP_SHA.into(), key::ETH_DST));
     }
 
     #[test]

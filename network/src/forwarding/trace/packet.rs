@@ -3,6 +3,7 @@
 use openflow::nicira::{FieldHeader, ShortPort};
 use openflow::{Field, FieldId, FieldValue, Key, Match, PortNo, key, nxm};
 use std::collections::BTreeMap;
+use tables::standard::{halves, standard_id};
 
 /// Header fields. Unspecified ones are zero, as in `ovs-appctl ofproto/trace`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -130,25 +131,7 @@ fn ones(bits: u16) -> u128 {
     !u128::MAX.unbounded_shl(bits.into())
 }
 
-/// Returns the two registers that a 64-bit register consists of.
-fn halves(id: FieldId) -> Option<[FieldId; 2]> {
-    let is_wide = (nxm::XREG0.id()..=nxm::XREG7.id()).contains(&id);
-    is_wide.then(|| [0, 1].map(|half| FieldId { number: 2 * id.number + half, ..nxm::REG0.id() }))
-}
-
-/// Returns the standard name of a field that actions of Open vSwitch name in their own way.
+/// Returns the standard field under which a value is kept. A trace follows only the VLAN of a tag.
 fn standard(id: FieldId) -> FieldId {
-    let names = [
-        (nxm::ETH_DST.id(), key::ETH_DST.id()),
-        (nxm::ETH_SRC.id(), key::ETH_SRC.id()),
-        (nxm::VLAN_TCI.id(), key::VLAN_VID.id()),
-        (nxm::IP_SRC.id(), key::IPV4_SRC.id()),
-        (nxm::IP_DST.id(), key::IPV4_DST.id()),
-        (nxm::ARP_OP.id(), key::ARP_OP.id()),
-        (nxm::ARP_SPA.id(), key::ARP_SPA.id()),
-        (nxm::ARP_TPA.id(), key::ARP_TPA.id()),
-        (nxm::ARP_SHA.id(), key::ARP_SHA.id()),
-        (nxm::ARP_THA.id(), key::ARP_THA.id()),
-    ];
-    names.into_iter().find(|(own, _)| *own == id).map_or(id, |(_, standard)| standard)
+    if id == nxm::VLAN_TCI.id() { key::VLAN_VID.id() } else { standard_id(id) }
 }
