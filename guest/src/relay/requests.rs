@@ -57,11 +57,14 @@ impl Relay {
         self.follow(host);
     }
 
-    /// Queues the late answers, unless this node still takes itself for a standby.
+    /// Queues the late answers, unless this node still takes itself for a standby, or its guest still writes its configuration.
     pub(super) fn admit_early(&mut self, host: &impl Host) {
-        let is_standby = matches!(host.say(), Say::Theirs(_)) && self.duty == Duty::Off;
+        let must_wait = match host.say() {
+            Say::Theirs(_) => self.duty == Duty::Off,
+            Say::Ours | Say::Undecided | Say::Vacant => self.awaits_opening(),
+        };
         while self.early.pop_front_if(|(_, at)| host.now() >= *at + STALE_AFTER).is_some() {}
-        while let Some((message, at)) = self.early.pop_front_if(|_| !is_standby) {
+        while let Some((message, at)) = self.early.pop_front_if(|_| !must_wait) {
             let request = Request { xid: None, message };
             self.waiting.push_back(Waiting {
                 request,

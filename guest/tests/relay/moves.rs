@@ -83,6 +83,15 @@ fn a_late_answer_waits_until_the_node_knows_that_it_decides() {
 }
 
 #[test]
+fn a_late_answer_waits_until_the_guest_has_written_its_configuration() {
+    let mut rig = Rig::new(STANDBY);
+    rig.turn(Say::Ours);
+    rig.relay.handle_late(&mut rig.node, answer(1));
+    rig.pass(2);
+    assert_eq!(rig.writes(), [answer(1)]);
+}
+
+#[test]
 fn a_flow_for_a_copy_stays_out_though_the_guest_has_answered_echoes_out_of_turn() {
     let mut rig = Rig::started(STANDBY);
     rig.hear(Heard::Copy, 1);
