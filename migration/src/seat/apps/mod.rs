@@ -242,7 +242,8 @@ impl Apps {
 
     /// Returns the next message of the queue, unless it must wait. [`Self::end_turn`] must follow its handling.
     pub(super) fn pop_message(&mut self, answers: bool, is_catching_up: bool) -> Option<Waiting> {
-        if self.queue.is_empty() || (answers && !self.take_turn(None)) {
+        // A marker waits for the source's last changes too, or this node would hand the switch on without them.
+        if self.queue.is_empty() || (answers && (self.replica.awaits() || !self.take_turn(None))) {
             return None;
         }
         if !answers && !is_catching_up && self.scanned > 0 {

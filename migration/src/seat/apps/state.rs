@@ -64,7 +64,12 @@ impl Apps {
     pub(crate) fn follow_gate(&mut self, cx: &mut Cx<'_, impl Io>) -> Result<(), Gap> {
         let (mode, log) = (cx.gate.mode(), &cx.view.log);
         let mut is_stale = false;
-        if mode == Mode::Process && !self.leads && !self.replica.awaits() {
+        // An owner that has restarted leaves the switch to a standby that has the state.
+        let may_lead = self.is_admitted
+            || self.replica.version().is_some()
+            || log.is_alone
+            || log.level < Level::THIRD;
+        if mode == Mode::Process && !self.leads && !self.replica.awaits() && may_lead {
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
             // An owner whose session begins anew has missed nothing.
             is_stale = !self.replica.lead(log.token) && cx.view.stood_by && log.token != Token(1);
@@ -107,7 +112,7 @@ impl Apps {
             self.hurried.clear();
             // Changes that nobody has heard of make this version one of its own.
             if self.replica.unsent_bytes() > 0 {
-                self.replica.publish(cx.view.log.token);
+                self.replica.publish(own_token(cx));
             }
             (0..self.names.len()).for_each(|app| cx.out.ask_app(app, Input::Lost(cx.view.dpid)));
         }
@@ -164,7 +169,7 @@ impl Apps {
             return Vec::new();
         }
         self.owes_entry = false;
-        self.replica.publish(cx.view.log.token)
+        self.replica.publish(own_token(cx))
     }
 
     /// Sends the next entry straight to the other nodes. Without checkpoints nothing else carries it.
@@ -221,6 +226,12 @@ impl Apps {
             send_note(cx, from, AppNote::Nothing);
         }
     }
+}
+
+/// Returns the token of this node's versions. A source must not make one under the token of its successor, who counts from an earlier one.
+fn own_token(cx: &Cx<'_, impl Io>) -> Token {
+    let log = &cx.view.log;
+    if log.owner == Some(cx.out.me()) { log.token } else { Token::default() }
 }
 
 fn send_note(cx: &mut Cx<'_, impl Io>, to: NodeId, note: AppNote) {
