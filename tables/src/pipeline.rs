@@ -242,7 +242,9 @@ impl Pipeline {
         while out.changes() < BATCH
             && let Some(step) = self.queue.pop_front()
         {
-            let is_rule = |cookie| matches!(Stage::of(cookie), Some(Stage::Select | Stage::Rules));
+            let is_rule = |cookie| {
+                matches!(Stage::of(cookie), Some(Stage::Track | Stage::Select | Stage::Rules))
+            };
             let is_sent = match &step {
                 Step::Wait if out.changes() > 0 => break,
                 Step::Wait => true,

@@ -178,6 +178,20 @@ fn a_refused_rule_leaves_the_old_list_in_force_until_the_switch_takes_it() {
 }
 
 #[test]
+fn a_stateful_list_that_stays_in_force_keeps_tracking_its_connections() {
+    let rule = Rule { verdict: Verdict::AllowStateful, text: "tcp,tp_dst=22".to_owned() };
+    let stateful = RuleList { rules: vec![rule], denies_by_default: true };
+    let mut cluster = installed(stateful.clone());
+    cluster.refuses = |flow| flow.fields.get(key::TCP_DST) == Some(80);
+    cluster.change_policy(switched([DPID], denying(&[80])));
+    cluster.run_for(SOON);
+    assert!(installation(stateful).is_in_force(cluster.switch.flows()));
+    cluster.refuses = |_| false;
+    cluster.run_for(LONG);
+    assert_eq!(dump(&cluster.switch), installation(denying(&[80])).objects);
+}
+
+#[test]
 fn without_an_old_list_a_refused_rule_lets_no_packet_pass() {
     let mut cluster = cluster(Version::V1_3);
     cluster.refuses = |flow| flow.fields.get(key::TCP_DST) == Some(80);
