@@ -1,6 +1,6 @@
 //! `testbed sim`: seeded migrations in virtual time, with faults at every boundary.
 
-use crate::harness::{Failure, Form, output};
+use crate::harness::{Failure, Form};
 use migration::delivery::Delivery;
 use migration::ownership::{Level, Protocol};
 use serde::Serialize;
@@ -148,7 +148,7 @@ pub fn run(options: &Options) -> Result<Outcome, Failure> {
             form.say(format!("seed {seed}: {violation}"));
         }
         if !run.violations.is_empty() {
-            form.say(format!("replay: {}", options.replay(seed)));
+            form.say(format!("replay: {}", options.scenario(seed).command()));
         }
     });
     let tally = &outcome.tally;
@@ -191,7 +191,7 @@ pub fn campaign(options: &Options, look: impl Fn(u64, &sim::Outcome) + Sync) -> 
             tally.add(&run.tally);
             coverage.add(&run.coverage);
             if !run.violations.is_empty() {
-                let (violations, replay) = (run.violations, options.replay(seed));
+                let (violations, replay) = (run.violations, options.scenario(seed).command());
                 failures.push(RunFailure { seed, violations, replay });
             }
         }
@@ -245,42 +245,6 @@ impl Options {
             mutant,
             trace,
         }
-    }
-
-    /// Returns the command that does the run of `seed` again, and prints its time line.
-    fn replay(&self, seed: u64) -> String {
-        let mut command = format!(
-            "testbed sim --seed {seed} --migrations {} --faults {} --trace",
-            self.migrations, self.faults
-        );
-        if self.workload != Workload::default() {
-            command += &format!(" --workload {}", output::name(&self.workload));
-        }
-        if self.delivery != Delivery::default() {
-            command += &format!(" --delivery {}", self.delivery);
-        }
-        if let Some(protocol) = self.protocol {
-            command += &format!(" --protocol {protocol}");
-        }
-        if self.power_cuts {
-            command += " --power-cuts";
-        }
-        if self.level != Level::NEWEST.0 {
-            command += &format!(" --level {}", self.level);
-        }
-        if self.distance {
-            command += " --distance";
-        }
-        if self.everyday {
-            command += " --everyday";
-        }
-        if let Some(only) = &self.only {
-            command += &format!(" --only {}", output::name(only));
-        }
-        if let Some(mutant) = &self.mutant {
-            command += &format!(" --mutant {}", output::name(mutant));
-        }
-        command
     }
 }
 

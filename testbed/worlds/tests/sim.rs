@@ -1,7 +1,9 @@
-//! Long runs of the simulator: declared state survives faults, and planted errors are found.
+//! Runs of the simulator: declared state, the pipeline, applications and guests survive faults, and planted errors are found.
 
 use clap::ValueEnum;
-use worlds::sim::{self, Mutant, Scenario};
+use migration::delivery::Delivery;
+use migration::ownership::Protocol;
+use worlds::sim::{self, Activity, Fault, Mutant, Scenario, Tally, Workload};
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -70,4 +72,133 @@ fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
     assert_eq!(outcome.violations, [""; 0]);
     let is_abort = |line: &String| line.contains("the marker came before");
     assert!(outcome.trace.lines().iter().any(is_abort), "another seed is needed");
+}
+
+/// Makes a short test and a longer one from each of these functions, which take a factor for their numbers of seeds.
+macro_rules! short_and_full {
+    ($($test:ident,)*) => {$(
+        mod $test {
+            #[test]
+            fn short() { super::$test(1) }
+
+            #[test]
+            #[ignore = "test-all: slow"]
+            fn full() { super::$test(8) }
+        }
+    )*};
+}
+
+short_and_full! {
+    the_pipeline_never_forwards_without_rules_and_ends_as_wanted,
+    moves_neither_lose_nor_double_the_state_of_applications,
+    with_copies_crashes_neither_lose_nor_double_the_state_of_applications,
+    a_move_gives_each_packet_in_to_one_guest_and_changes_no_flow,
+    failures_of_nodes_and_guests_leave_the_flows_in_use,
+}
+
+fn the_pipeline_never_forwards_without_rules_and_ends_as_wanted(scale: u64) {
+    let pipeline = Scenario { workload: Workload::Pipeline, ..Scenario::default() };
+    let moves = campaign(&Scenario { faults: 0, ..pipeline.clone() }, 2 * scale);
+    assert_exercised(&moves, &[(Activity::RulesReplaced, 4 * scale)]);
+    let faults = campaign(
+        &Scenario { faults: 3, power_cuts: true, everyday: true, ..pipeline.clone() },
+        5 * scale,
+    );
+    assert!(faults.faults > 10 * scale, "{faults:?}");
+    assert_exercised(&faults, &[(Activity::RulesReplaced, 10 * scale)]);
+    let restarts = campaign(&Scenario { only: Some(Fault::SwitchRestart), ..pipeline }, 2 * scale);
+    assert_exercised(&restarts, &[(Activity::RulesInstalled, 6 * scale)]);
+    let mut all = moves;
+    all.add(&faults);
+    all.add(&restarts);
+    assert_exercised(&all, &[(Activity::InstallationResumed, scale)]);
+}
+
+fn moves_neither_lose_nor_double_the_state_of_applications(scale: u64) {
+    for delivery in [Delivery::BestEffort, Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
+        // With `direct` the switch refuses the source's last answers, and the checkpoints with their changes.
+        for (protocol, runs) in [(None, 4), (Some(Protocol::Direct), 3)] {
+            let scenario = Scenario {
+                workload: Workload::Apps,
+                faults: 0,
+                delivery,
+                protocol,
+                ..Scenario::default()
+            };
+            let tally = campaign(&scenario, runs * scale);
+            let stale = tally.activities.get(&Activity::StateStale).copied().unwrap_or_default();
+            let most = if delivery == Delivery::ExactlyOnce { tally.migrations / 10 } else { 0 };
+            assert!(stale <= most, "{delivery}, {protocol:?}: {tally:?}");
+            assert_exercised(
+                &tally,
+                &[(Activity::StateLoaded, 20 * scale), (Activity::StateChecked, 400 * scale)],
+            );
+        }
+    }
+}
+
+fn with_copies_crashes_neither_lose_nor_double_the_state_of_applications(scale: u64) {
+    let apps = Scenario { workload: Workload::Apps, power_cuts: true, ..Scenario::default() };
+    for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
+        let tally = campaign(&Scenario { delivery, ..apps.clone() }, 8 * scale);
+        assert!(tally.faults > 15 * scale && tally.replayed > 100 * scale, "{tally:?}");
+        // A gap excuses the packet-ins before it.
+        assert_exercised(
+            &tally,
+            &[(Activity::StateChecked, tally.raised / 2), (Activity::ProgramFailed, 1)],
+        );
+    }
+    let without = campaign(&Scenario { everyday: true, ..apps }, 2 * scale);
+    assert!(without.faults > 2 * scale, "{without:?}");
+}
+
+fn a_move_gives_each_packet_in_to_one_guest_and_changes_no_flow(scale: u64) {
+    for delivery in [Delivery::BestEffort, Delivery::AtLeastOnce] {
+        let scenario =
+            Scenario { workload: Workload::Guest, faults: 0, delivery, ..Scenario::default() };
+        let tally = campaign(&scenario, 8 * scale);
+        assert_exercised(
+            &tally,
+            &[
+                (Activity::GuestCopied, 2_000 * scale),
+                (Activity::GuestSuppressed, 2_000 * scale),
+                (Activity::GuestForwarded, 20 * scale),
+                (Activity::GuestRead, 50 * scale),
+            ],
+        );
+    }
+}
+
+fn failures_of_nodes_and_guests_leave_the_flows_in_use(scale: u64) {
+    let guests = Scenario {
+        workload: Workload::Guest,
+        delivery: Delivery::AtLeastOnce,
+        ..Scenario::default()
+    };
+    let tally = campaign(&Scenario { power_cuts: true, ..guests.clone() }, 12 * scale);
+    assert!(tally.faults > 20 * scale && tally.replayed > 100 * scale, "{tally:?}");
+    assert_exercised(&tally, &[(Activity::GuestReplayed, 10 * scale)]);
+    let tally = campaign(&Scenario { only: Some(Fault::ChannelLost), ..guests.clone() }, 6 * scale);
+    assert_exercised(&tally, &[(Activity::GuestReplaced, 2 * scale)]);
+    let tally = campaign(&Scenario { everyday: true, ..guests }, 2 * scale);
+    assert!(tally.faults > 2 * scale, "{tally:?}");
+}
+
+/// Runs a scenario with the first seeds, of which none may go wrong; returns what all have counted.
+fn campaign(scenario: &Scenario, runs: u64) -> Tally {
+    let mut tally = Tally::default();
+    for seed in 1..=runs {
+        let scenario = Scenario { seed, ..scenario.clone() };
+        let outcome = sim::run(&scenario);
+        assert_eq!(outcome.violations, [""; 0], "replay: {}", scenario.command());
+        tally.add(&outcome.tally);
+    }
+    tally
+}
+
+fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
+    for (activity, least) in least {
+        let count = tally.activities.get(activity).copied().unwrap_or_default();
+        assert!(count >= *least, "{activity:?} was hardly tried: {tally:?}");
+    }
 }

@@ -119,7 +119,12 @@ impl Ledger {
 
     /// Returns how many packet-ins have no answer.
     pub(super) fn lost(&self) -> u64 {
-        self.packets.iter().filter(|packet| packet.answers == 0).count() as u64
+        self.unanswered().count() as u64
+    }
+
+    /// Returns the packet-ins that have no answer so far.
+    pub(super) fn unanswered(&self) -> impl Iterator<Item = u64> {
+        (0..).zip(&self.packets).filter(|(_, packet)| packet.answers == 0).map(|(number, _)| number)
     }
 
     pub(super) fn raised(&self) -> u64 {

@@ -29,11 +29,11 @@
 //! |---|---|---|
 //! | R1 | after each flow-mod, a switch that forwards has a whole list of rules in force | the same |
 //! | R2 | in the end a switch has exactly the flows and meters of a new installation | the same |
-//! | A1 | each packet-in has changed the applications' state once | with copies, each one since the last gap; without, each one at rest |
+//! | A1 | each packet-in has changed the applications' state once; with bundles, each one since the last gap | with copies, each one since the last gap; without, each one at rest |
 //! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles and without a gap |
 //! | A3 | an event's changes take effect together, in all applications | the same |
 //! | A4 | in the end every node has the owner's state | the same |
-//! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9, at least once |
+//! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9 for at least once, but for packet-ins that a move has left to a former owner |
 //! | G2 | a move changes no flow: no standby's choice, no deletion, no second configuration | not asserted |
 //! | G3 | flows in use stay | the same |
 //! | G4 | a guest's requests for flows are answered, it gets no error, and it neither sees nor deletes declared flows | the same |
@@ -121,6 +121,34 @@ impl Default for Scenario {
             trace: false,
         }
     }
+}
+
+impl Scenario {
+    /// Returns the command that does this run again, and prints its time line.
+    pub fn command(&self) -> String {
+        let Self { seed, migrations, faults, .. } = self;
+        let flags = [
+            (self.workload != Workload::default()).then(|| flag("workload", &self.workload)),
+            (self.delivery != Delivery::default())
+                .then(|| format!(" --delivery {}", self.delivery)),
+            self.protocol.map(|protocol| format!(" --protocol {protocol}")),
+            self.power_cuts.then(|| " --power-cuts".to_owned()),
+            (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),
+            self.distance.then(|| " --distance".to_owned()),
+            self.everyday.then(|| " --everyday".to_owned()),
+            self.only.map(|fault| flag("only", &fault)),
+            self.mutant.map(|mutant| flag("mutant", &mutant)),
+        ];
+        let flags: String = flags.into_iter().flatten().collect();
+        format!(
+            "testbed sim --seed {seed} --migrations {migrations} --faults {faults} --trace{flags}"
+        )
+    }
+}
+
+fn flag(name: &str, value: &impl clap::ValueEnum) -> String {
+    let value = value.to_possible_value();
+    value.map_or(String::new(), |value| format!(" --{name} {}", value.get_name()))
 }
 
 /// Migrations of a run, unless it is said otherwise.

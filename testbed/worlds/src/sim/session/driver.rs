@@ -35,6 +35,8 @@ pub(super) struct DriverState {
     pub(super) config: Config,
     /// How the applications serve, as the seat was last told.
     pub(super) apps: Vec<Presence>,
+    /// Whether no other guest has shown that it serves the switch, since this node's guest connected.
+    pub(super) is_direct: bool,
     target: Builder,
     last_xid: u32,
     /// Commands that the switch may yet refuse, the oldest first.
@@ -77,6 +79,7 @@ impl DriverState {
             heard: None,
             config,
             apps: Vec::new(),
+            is_direct: false,
             target: Builder::default(),
             last_xid: 0,
             written: VecDeque::new(),
@@ -113,7 +116,7 @@ impl Driver<'_, '_> {
         let kind = if message.changes_switch() { kind } else { Kind::Other };
         let token = self.kept.party_token.unwrap_or(self.kept.owner_token);
         let frame = Frame { version, xid, message: message.clone() };
-        self.io.out.push(write(&frame, Stamp { kind, token }));
+        self.io.out.push(write(&frame, Stamp { kind, token, is_direct: self.kept.is_direct }));
         xid
     }
 

@@ -105,6 +105,10 @@ impl GuestSession {
         driver: &mut Driver<'_, '_>,
         message: HandOver,
     ) {
+        driver.kept.is_direct &= !matches!(
+            message.body,
+            Body::Guest(GuestNote::Configuration(_) | GuestNote::Confirm { .. })
+        );
         self.with_relay(seat, driver, |relay, host| match message.body {
             Body::Late(bytes) => {
                 for frame in Frames::of(bytes.into()).flatten() {
@@ -164,6 +168,7 @@ impl GuestSession {
             return self.close(driver);
         }
         let version = driver.kept.config.version;
+        driver.kept.is_direct = true;
         let mut process = Process {
             guest: Guest::new(driver.io.me, version),
             link: Link::new(Link::draw_mean(&mut self.rng)),

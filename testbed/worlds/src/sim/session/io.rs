@@ -118,6 +118,8 @@ pub(in crate::sim) struct Stamp {
     pub(in crate::sim) kind: Kind,
     /// Token under which the writer answers for the switch.
     pub(in crate::sim) token: Token,
+    /// Whether its guest has known no other one that serves, so that it writes as if it were connected directly.
+    pub(in crate::sim) is_direct: bool,
 }
 
 /// What a written message is.

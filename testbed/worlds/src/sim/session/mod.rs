@@ -135,6 +135,8 @@ impl Session {
             format!("its gate is in {mode:?} with {held} packet-ins")
         } else if let Some((app, obstacle)) = awaited {
             format!("application {} {obstacle}", apps::NAMES[app])
+        } else if self.readiness != Readiness::Ready {
+            "its guest is not ready".to_owned()
         } else if self.guest.as_ref().is_some_and(|guest| guest.lacks_reply()) {
             "its guest's request for flows has no reply".to_owned()
         } else {

@@ -68,8 +68,9 @@ impl World {
     }
 
     pub(super) fn start_app(&mut self, after: AppRun) {
+        let is_node_up = self.node(after.node).up;
         let process = &mut self.node_mut(after.node).apps[after.app];
-        if process.connection == after.connection {
+        if is_node_up && process.connection == after.connection {
             process.start();
             self.nudge_all(after.node);
         }
@@ -88,13 +89,14 @@ impl World {
         let (ledger, watch) = (&self.switches[switch].ledger, &self.switches[switch].state);
         // A foreign master answers packet-ins itself.
         let has_copies = self.scenario.delivery != Delivery::BestEffort && !self.scenario.everyday;
-        let first = match has_copies && ledger.overflowed == 0 {
-            _ if self.is_faultless() => 0,
+        let has_bundles = self.scenario.delivery == Delivery::ExactlyOnce;
+        let first = match self.is_faultless() || (has_copies && ledger.overflowed == 0) {
+            // With bundles, a target replays the rest of a source, and reports a gap if it is behind.
+            true if self.is_faultless() && !has_bundles => 0,
             true => watch.after_gap,
             false => trial,
         };
-        let is_exact =
-            self.is_faultless() || (first == 0 && self.scenario.delivery == Delivery::ExactlyOnce);
+        let is_exact = first == 0 && (self.is_faultless() || has_bundles);
         let (raised, miscounted) = (ledger.raised(), watch.miscounted.filter(|_| is_exact));
         let mut wrong = self.amiss_in_state(switch, first, raised);
         wrong.extend(

@@ -6,8 +6,9 @@ use crate::sim::event_queue::Micros;
 use crate::sim::faults::Fault;
 use crate::sim::guest::{self, FLOW_EVERY, IN_USE};
 use crate::sim::switch::Switch;
-use crate::sim::workload::Activity;
+use crate::sim::workload::{Activity, Workload};
 use migration::NodeId;
+use migration::ownership::Op;
 use openflow::{FlowMod, FlowModCommand};
 use std::collections::{BTreeMap, BTreeSet};
 use vswitch::Flow;
@@ -17,6 +18,8 @@ use vswitch::Flow;
 pub(in crate::sim) struct GuestWatch {
     /// The nodes whose guests were given each packet-in to answer.
     given: BTreeMap<u64, Vec<NodeId>>,
+    /// The packet-ins that had no answer when a move was committed or finished.
+    moved: BTreeSet<u64>,
     /// The flows after the last flow-mod.
     pub(super) flows: Summary,
 }
@@ -76,8 +79,25 @@ impl World {
         self.switches[switch].guests.given.entry(number).or_default().push(node);
     }
 
-    /// Looks at a switch that has just carried out a flow-mod.
-    pub(super) fn watch_guests(&mut self, switch: usize, change: &FlowMod) {
+    /// Records the packet-ins that an entry of the log leaves to the guest of a former owner.
+    pub(super) fn book_move(&mut self, op: &Op) {
+        let (Op::Commit { id, .. } | Op::Finish { id, .. }) = op else { return };
+        let migration = self.log.truth.migrations().get(id);
+        if let Some(migration) = migration.filter(|_| self.scenario.workload == Workload::Guest) {
+            let switch = self.switch_of(migration.dpid);
+            let Switch { ledger, guests, .. } = &mut self.switches[switch];
+            guests.moved.extend(ledger.unanswered());
+        }
+    }
+
+    /// Returns the packet-ins that a take-over should have replayed. No node keeps a copy of those that a move has left behind.
+    pub(super) fn lost_by_guests(&self, switch: usize) -> Vec<u64> {
+        let Switch { ledger, guests, .. } = &self.switches[switch];
+        ledger.unanswered().filter(|number| !guests.moved.contains(number)).collect()
+    }
+
+    /// Looks at a switch that has just carried out a flow-mod. A guest that `is_direct` may start anew.
+    pub(super) fn watch_guests(&mut self, switch: usize, change: &FlowMod, is_direct: bool) {
         let is_faultless = self.is_faultless();
         let Switch { inner, guests, .. } = &mut self.switches[switch];
         let in_use = inner
@@ -101,6 +121,8 @@ impl World {
             && in_use.is_some_and(|flow| flow.packets > 0);
         let what = if before.has_declared && !now.has_declared {
             "G4: the declared flow is deleted"
+        } else if is_direct && !is_faultless {
+            return;
         } else if before.has_miss && !now.has_miss {
             "G3: the table-miss flow is deleted"
         } else if answers_copy && displaces {

@@ -1,6 +1,6 @@
 //! The operator of one switch: asks for one migration after the other, and cancels some.
 
-use super::{Event, World};
+use super::{BEGINNING, Event, Workload, World};
 use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
 use crate::sim::log::Proposer;
@@ -31,6 +31,8 @@ const FAULTLESS_LIMIT: Micros = 1_500_000;
 /// Time that a migration may take beyond its deadline and the log's outages: detection, and what the engine
 /// and its heirs wait for.
 const MARGIN: Micros = 14_000_000;
+/// Time that the first guests take to write their configuration.
+const GUESTS_START: Micros = 1_000_000;
 /// Time that the cluster may take to be able to open a migration.
 const TIMEOUT: Micros = 60_000_000;
 
@@ -112,7 +114,10 @@ impl World {
         let Some(record) = self.log.truth.switches().get(&dpid) else { return true };
         let served = record.owner.is_some_and(|owner| self.log.truth.can_serve(owner, dpid));
         let first = self.log.truth.migrations().is_empty();
-        !served || record.migration.is_some() || (first && self.unrest().is_some())
+        // Guests that start together have no warm-up, and their readiness is not promised.
+        let is_starting =
+            self.scenario.workload == Workload::Guest && self.now() < BEGINNING + GUESTS_START;
+        !served || is_starting || record.migration.is_some() || (first && self.unrest().is_some())
     }
 
     /// Returns what to ask for: what is wanted next, or the move that makes it possible.

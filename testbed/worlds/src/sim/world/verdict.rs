@@ -14,6 +14,8 @@ const REST_LIMIT: Micros = 40_000_000;
 /// Packet-ins of a trial.
 const TRIAL: usize = 5;
 const TRIAL_TIME: Micros = 1_000_000;
+/// The same with applications: a standby that lacks their state asks again after 2 s.
+const STATE_TIME: Micros = 3_000_000;
 const LOOK_EVERY: Micros = 100_000;
 
 impl World {
@@ -59,7 +61,8 @@ impl World {
                 self.raise(switch);
             }
         }
-        let due = self.now() + TRIAL_TIME;
+        let due = self.now()
+            + if self.scenario.workload == Workload::Apps { STATE_TIME } else { TRIAL_TIME };
         self.trial = Some((firsts, due));
         self.queue.at(due, Event::Settle);
     }
@@ -110,12 +113,20 @@ impl World {
             if node.lease_until <= now {
                 return Some(format!("node {} has no lease", node.id));
             }
+            if node.guest_away_until > now {
+                return Some(format!("the guest of node {} is away", node.id));
+            }
             if node.places.taken() > 0 {
                 return Some(format!("node {} has given away a place", node.id));
             }
             if let Some(what) = node.sessions.values().find_map(|session| session.residue()) {
                 return Some(format!("node {}: {what}", node.id));
             }
+        }
+        // Without checkpoints, only the next changes show a standby that it has lost some.
+        let is_broken = self.streams.values().any(|stream| stream.broken_until > now);
+        if is_broken && self.scenario.workload == Workload::Apps {
+            return Some("a stream between two nodes is broken".to_owned());
         }
         (0..self.switches.len()).find_map(|switch| self.amiss_at(switch))
     }
@@ -207,12 +218,19 @@ impl World {
         let (lost, twice, reordered) = (ledger.lost(), ledger.twice, ledger.reordered);
         let wrong = match delivery {
             Delivery::BestEffort => 0,
+            _ if self.scenario.workload == Workload::Guest => {
+                self.lost_by_guests(switch).len() as u64
+            }
             Delivery::AtLeastOnce => lost,
-            Delivery::ExactlyOnce if self.scenario.workload == Workload::Guest => lost,
             Delivery::ExactlyOnce => lost + twice + reordered,
         };
         if wrong > 0 {
-            let first = ledger.first_amiss_from(0);
+            let from = self
+                .lost_by_guests(switch)
+                .first()
+                .copied()
+                .filter(|_| self.scenario.workload == Workload::Guest);
+            let first = ledger.first_amiss_from(from.unwrap_or(0));
             self.violate_if_exact(format!(
                 "P9: switch {} with {delivery} and no gap: {lost} lost, {twice} twice, {reordered} out of order, first {first:?}",
                 switch + 1

@@ -171,7 +171,7 @@ impl World {
             });
             match self.scenario.workload {
                 Workload::Pipeline => self.watch_rules(switch, node, flow.cookie),
-                Workload::Guest => self.watch_guests(switch, flow),
+                Workload::Guest => self.watch_guests(switch, flow, stamp.is_direct),
                 Workload::Answers | Workload::Apps => {}
             }
         }
