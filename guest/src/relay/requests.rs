@@ -135,6 +135,13 @@ impl Relay {
     pub(super) fn work_off(&mut self, host: &mut impl Host) {
         while let Some(waiting) = self.waiting.pop_front() {
             let request = &waiting.request;
+            // A deletion of all flows that has waited is no late answer either.
+            if matches!(host.say(), Say::Theirs(_))
+                && Change::of(&request.message, self.version)
+                    .is_some_and(|change| change.deletes_all_flows())
+            {
+                self.duty = Duty::Off;
+            }
             let is_done = match (request.message.changes_switch(), self.route(host, &waiting)) {
                 (true, Some(route)) => self.write(host, request, route),
                 (true, None) => false,
