@@ -2,7 +2,7 @@
 
 use super::args::{AuditList, AuditVerb, Common, View};
 use super::exit::{Exit, Failure};
-use super::out::{self, Format, or_dash};
+use super::out::{self, Column, Format, dash, or_dash};
 use super::{connect, footer, read_failure, request};
 use baton_proto::admin::{
     AuditEntry, AuditPlace, ListAuditReply, ListAuditRequest, ListNodesRequest,
@@ -57,27 +57,19 @@ fn narrow(reply: &mut ListAuditReply, args: &AuditList) {
 }
 
 fn table(entries: &[AuditEntry], format: Format) -> String {
-    let cells = |entry: &AuditEntry| {
-        [
-            entry.sequence.to_string(),
-            out::moment(entry.at_ms),
-            actor(entry),
-            dash(&entry.address),
-            entry.node.to_string(),
-            entry.action.clone(),
-            dash(&entry.object),
-            dash(&entry.reason),
-            outcome(entry),
-            entry.hash.clone(),
-        ]
-    };
-    let header =
-        ["ENTRY", "AT", "ACTOR", "FROM", "+NODE", "ACTION", "OBJECT", "REASON", "OUTCOME", "+HASH"];
-    out::table_for(format, header, entries.iter().map(cells))
-}
-
-fn dash(text: &str) -> String {
-    or_dash(Some(text).filter(|text| !text.is_empty()))
+    let columns: &[Column<AuditEntry>] = &[
+        ("ENTRY", |it| it.sequence.to_string()),
+        ("AT", |it| out::moment(it.at_ms)),
+        ("ACTOR", actor),
+        ("FROM", |it| dash(&it.address)),
+        ("+NODE", |it| it.node.to_string()),
+        ("ACTION", |it| it.action.clone()),
+        ("OBJECT", |it| dash(&it.object)),
+        ("REASON", |it| dash(&it.reason)),
+        ("OUTCOME", outcome),
+        ("+HASH", |it| it.hash.clone()),
+    ];
+    out::columns(format, entries, columns)
 }
 
 fn actor(entry: &AuditEntry) -> String {

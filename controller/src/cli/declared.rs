@@ -22,6 +22,14 @@ struct Row<'a> {
     object: Cow<'a, Declared>,
 }
 
+impl<'a> Row<'a> {
+    fn all_of(
+        ListDeclaredReply { dpid, objects, .. }: &'a ListDeclaredReply,
+    ) -> impl Iterator<Item = Self> {
+        objects.iter().map(|object| Self { dpid, object: Cow::Borrowed(object) })
+    }
+}
+
 pub(super) async fn execute(
     mut client: Client,
     common: &Common,
@@ -65,15 +73,8 @@ pub(super) async fn execute(
             let dpid = dpid.map(|it| it.dpid.to_string());
             let parts = list(&mut client, common, Some(kind), dpid, view, true).await?;
             let all = All { switches: parts };
-            let rows = all.switches.iter().flat_map(|switch| {
-                switch
-                    .objects
-                    .iter()
-                    .map(|object| Row { dpid: &switch.dpid, object: Cow::Borrowed(object) })
-            });
-            out::show_list(common.output, &all, &Vec::from_iter(rows), |all| {
-                table(all, common.output)
-            })
+            let rows: Vec<_> = all.switches.iter().flat_map(Row::all_of).collect();
+            out::show_list(common.output, &all, &rows, |_| table(&rows, common.output))
         }
     }
 }
@@ -214,19 +215,23 @@ fn describe(object: &Declared) -> String {
     )
 }
 
-fn table(all: &All, format: Format) -> String {
-    let rows =
-        all.switches.iter().flat_map(|it| it.objects.iter().map(|object| (&it.dpid, object)));
-    let rows = rows.map(|(dpid, object)| {
-        let state = match object.error.as_str() {
-            "" if object.state.is_empty() => "-".to_owned(),
-            "" => object.state.clone(),
-            error => format!("{}: {error}", object.state),
-        };
-        let name = if object.spec.starts_with(&object.name) { "-" } else { &object.name };
-        let [state, name, spec] =
-            [state.as_str(), name, object.spec.as_str()].map(|text| text.replace('\n', " "));
-        [out::named(dpid), state, name, object.actor.clone(), out::moment(object.at_ms), spec]
-    });
-    out::table_for(format, ["SWITCH", "STATE", "NAME", "+ACTOR", "+AT", "SPEC"], rows)
+fn table(rows: &[Row<'_>], format: Format) -> String {
+    let columns: &[out::Column<Row<'_>>] = &[
+        ("SWITCH", |it| out::named(it.dpid)),
+        ("STATE", |it| state(&it.object).replace('\n', " ")),
+        ("NAME", |it| name(&it.object).replace('\n', " ")),
+        ("+ACTOR", |it| it.object.actor.clone()),
+        ("+AT", |it| out::moment(it.object.at_ms)),
+        ("SPEC", |it| it.object.spec.replace('\n', " ")),
+    ];
+    out::columns(format, rows, columns)
+}
+
+fn state(Declared { state, error, .. }: &Declared) -> String {
+    if error.is_empty() { out::dash(state) } else { format!("{state}: {error}") }
+}
+
+/// Returns the name of an object, or a dash if its text begins with it.
+fn name(Declared { name, spec, .. }: &Declared) -> &str {
+    if spec.starts_with(name) { "-" } else { name }
 }

@@ -119,7 +119,7 @@ impl Known {
 }
 
 /// Returns whether a link is the other direction of one.
-fn is_reverse(there: &Link, back: &Link) -> bool {
+pub(super) fn is_reverse(there: &Link, back: &Link) -> bool {
     (&there.from, there.from_port) == (&back.to, back.to_port)
         && (&there.to, there.to_port) == (&back.from, back.from_port)
 }

@@ -1,27 +1,26 @@
 //! The table of guests, in `baton status` and `baton switch show`.
 
-use super::out;
+use super::out::{self, Column, Format};
 use baton_proto::admin::Guest;
 
 /// Returns the table after an empty line, and where guests disagree; nothing if there are no guests.
 pub(super) fn table<'a>(guests: impl IntoIterator<Item = &'a Guest>) -> String {
     let guests: Vec<_> = guests.into_iter().collect();
-    let rows: Vec<_> = guests.iter().copied().map(row).collect();
-    if rows.is_empty() {
+    if guests.is_empty() {
         return String::new();
     }
-    let header = [
-        "NODE",
-        "GUEST",
-        "STATE",
-        "SWITCHES",
-        "BEHIND",
-        "SUPPRESSED",
-        "REPLAYED",
-        "FORWARDED",
-        "DROPPED",
+    let columns: &[Column<&Guest>] = &[
+        ("NODE", |it| it.node.to_string()),
+        ("GUEST", |it| it.address.clone()),
+        ("STATE", |it| it.state.clone()),
+        ("SWITCHES", |it| format!("{}/{}", it.connected, it.switches)),
+        ("BEHIND", |it| format!("{} ms", it.behind_ms)),
+        ("SUPPRESSED", |it| it.suppressed.to_string()),
+        ("REPLAYED", |it| it.replayed.to_string()),
+        ("FORWARDED", |it| it.forwarded.to_string()),
+        ("DROPPED", |it| it.dropped.to_string()),
     ];
-    format!("\n{}{}", out::table(header, rows), disagreements(&guests))
+    format!("\n{}{}", out::columns(Format::Table, &guests, columns), disagreements(&guests))
 }
 
 fn disagreements(guests: &[&Guest]) -> String {
@@ -39,18 +38,4 @@ fn disagreements(guests: &[&Guest]) -> String {
     format!(
         "\nguests disagree; the switch keeps its flows, groups and meters when it moves\n{lines}"
     )
-}
-
-fn row(guest: &Guest) -> [String; 9] {
-    [
-        guest.node.to_string(),
-        guest.address.clone(),
-        guest.state.clone(),
-        format!("{}/{}", guest.connected, guest.switches),
-        format!("{} ms", guest.behind_ms),
-        guest.suppressed.to_string(),
-        guest.replayed.to_string(),
-        guest.forwarded.to_string(),
-        guest.dropped.to_string(),
-    ]
 }

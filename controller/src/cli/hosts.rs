@@ -2,12 +2,13 @@
 
 use super::args::{ChangeOptions, Common, HostForget, Path};
 use super::declared::outcome;
+use super::events::is_reverse;
 use super::exit::Failure;
-use super::out::{self, list};
+use super::out::{self, Column, list, or_dash};
 use super::{actor, request};
 use baton_proto::admin::{
-    ForgetHostRequest, Host, Link, ListHostsReply, ListHostsRequest, ListLinksReply,
-    ListLinksRequest, ShowPathsReply, ShowPathsRequest, Transit,
+    ForgetHostRequest, Host, Link, ListHostsRequest, ListLinksRequest, ShowPathsReply,
+    ShowPathsRequest, Transit,
 };
 use baton_proto::client::Client;
 use openflow::PortNo;
@@ -15,21 +16,16 @@ use openflow::PortNo;
 pub(super) async fn hosts(mut client: Client, common: &Common) -> Result<(), Failure> {
     let failed = |status| Failure::from_status("the hosts could not be listed", &status);
     let reply = client.list_hosts(request(common, ListHostsRequest {})).await.map_err(failed)?;
-    out::show_list(
-        common.output,
-        reply.get_ref(),
-        &reply.get_ref().hosts,
-        |ListHostsReply { hosts, .. }| {
-            let row = |host: &Host| {
-                let Host { mac, vlan, addresses, dpid, port, since_s, heard_s, .. } = host;
-                let vlan = if *vlan == 0 { "-".to_owned() } else { vlan.to_string() };
-                let [since, heard] = [since_s, heard_s].map(|at| out::moment(at * 1_000));
-                [mac.clone(), vlan, list(addresses), out::named(dpid), shown(*port), since, heard]
-            };
-            let header = ["MAC", "VLAN", "ADDRESSES", "SWITCH", "PORT", "SINCE", "HEARD"];
-            out::table(header, hosts.iter().map(row))
-        },
-    )
+    let columns: &[Column<Host>] = &[
+        ("MAC", |it| it.mac.clone()),
+        ("VLAN", |it| or_dash(Some(it.vlan).filter(|vlan| *vlan > 0))),
+        ("ADDRESSES", |it| list(&it.addresses)),
+        ("SWITCH", |it| out::named(&it.dpid)),
+        ("PORT", |it| shown(it.port)),
+        ("SINCE", |it| out::moment(it.since_s * 1_000)),
+        ("HEARD", |it| out::moment(it.heard_s * 1_000)),
+    ];
+    out::show_table(common.output, reply.get_ref(), &reply.get_ref().hosts, columns)
 }
 
 pub(super) async fn forget(
@@ -57,29 +53,22 @@ pub(super) async fn forget(
 pub(super) async fn links(mut client: Client, common: &Common) -> Result<(), Failure> {
     let failed = |status| Failure::from_status("the links could not be listed", &status);
     let reply = client.list_links(request(common, ListLinksRequest {})).await.map_err(failed)?;
-    out::show_list(
-        common.output,
-        reply.get_ref(),
-        &reply.get_ref().links,
-        |ListLinksReply { links, .. }| {
-            // One line for both directions.
-            let ends = |link: &Link| {
-                let from = (link.from.clone(), link.from_port);
-                (from, (link.to.clone(), link.to_port))
-            };
-            let is_first = |link: &&Link| {
-                let (from, to) = ends(link);
-                from <= to || !links.iter().any(|other| ends(other) == (to.clone(), from.clone()))
-            };
-            let row = |link: &Link| {
-                let kind = if link.bridged { "bridged" } else { "cable" };
-                let [from, to] = [&link.from, &link.to].map(|dpid| out::named(dpid));
-                [from, shown(link.from_port), to, shown(link.to_port), kind.to_owned()]
-            };
-            let header = ["SWITCH", "PORT", "SWITCH", "PORT", "KIND"];
-            out::table(header, links.iter().filter(is_first).map(row))
-        },
-    )
+    let links = &reply.get_ref().links;
+    // One line for both directions.
+    let is_first = |link: &&Link| {
+        (&link.from, link.from_port) <= (&link.to, link.to_port)
+            || !links.iter().any(|other| is_reverse(other, link))
+    };
+    let columns: &[Column<&Link>] = &[
+        ("SWITCH", |it| out::named(&it.from)),
+        ("PORT", |it| shown(it.from_port)),
+        ("SWITCH", |it| out::named(&it.to)),
+        ("PORT", |it| shown(it.to_port)),
+        ("KIND", |it| if it.bridged { "bridged" } else { "cable" }.to_owned()),
+    ];
+    out::show_list(common.output, reply.get_ref(), links, |_| {
+        out::columns(common.output, &Vec::from_iter(links.iter().filter(is_first)), columns)
+    })
 }
 
 pub(super) async fn path(mut client: Client, common: &Common, args: Path) -> Result<(), Failure> {

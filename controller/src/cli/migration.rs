@@ -2,7 +2,7 @@
 
 use super::args::{Common, MigrationVerb, Switch, View};
 use super::exit::Failure;
-use super::out::{self, Format, duration_us, list, or_dash};
+use super::out::{self, Column, Format, duration_us, list, or_dash};
 use super::{actor, chart, footer, read_failure, request, summary};
 use baton_lab::spreadsheet::Table;
 use baton_proto::admin::{
@@ -69,13 +69,8 @@ fn show_all(common: &Common, reply: &ListMigrationsReply) -> Result<(), Failure>
             &Vec::from_iter(reply.migrations.iter().map(Row::of)),
         ));
     }
-    out::show(
-        common.output,
-        reply,
-        |ListMigrationsReply { migrations, answered_by, applied, .. }| {
-            table(migrations, common.output) + &footer(*answered_by, *applied, common)
-        },
-    )
+    let footer = footer(reply.answered_by, reply.applied, common);
+    out::show(common.output, reply, |reply| table(&reply.migrations, common.output) + &footer)
 }
 
 /// A migration in CSV: a plain value in each column, and the same columns whatever its protocol.
@@ -131,39 +126,26 @@ impl Row {
 }
 
 pub(super) fn table(migrations: &[Migration], format: Format) -> String {
-    let cells = |migration: &Migration| {
-        [
-            migration.id.to_string(),
-            migration.dpid.clone(),
-            migration.source.to_string(),
-            towards(migration),
-            migration.state.clone(),
-            or_dash(migration.phases.map(|phases| duration_us(phases.total_us))),
-            or_dash(migration.window_us.map(duration_us)),
-            migration.protocol.clone(),
-            out::moment(migration.started_at_ms),
-            migration.actor.clone(),
-            migration.reason.clone(),
-            or_dash(migration.aborted_because.as_ref()),
-            out::bridge_of(&migration.dpid),
-        ]
-    };
-    let header = [
-        "ID",
-        "SWITCH",
-        "FROM",
-        "TO",
-        "STATE",
-        "TOOK",
-        "WINDOW",
-        "+PROTOCOL",
-        "+STARTED",
-        "+ACTOR",
-        "+REASON",
-        "+ABORTED BECAUSE",
-        "NAME",
+    let columns: &[Column<Migration>] = &[
+        ("ID", |it| it.id.to_string()),
+        ("SWITCH", |it| it.dpid.clone()),
+        ("FROM", |it| it.source.to_string()),
+        ("TO", towards),
+        ("STATE", |it| it.state.clone()),
+        ("TOOK", took),
+        ("WINDOW", |it| or_dash(it.window_us.map(duration_us))),
+        ("+PROTOCOL", |it| it.protocol.clone()),
+        ("+STARTED", |it| out::moment(it.started_at_ms)),
+        ("+ACTOR", |it| it.actor.clone()),
+        ("+REASON", |it| it.reason.clone()),
+        ("+ABORTED BECAUSE", |it| or_dash(it.aborted_because.as_ref())),
+        ("NAME", |it| out::bridge_of(&it.dpid)),
     ];
-    out::table_for(format, header, migrations.iter().map(cells))
+    out::columns(format, migrations, columns)
+}
+
+pub(super) fn took(migration: &Migration) -> String {
+    or_dash(migration.phases.map(|phases| duration_us(phases.total_us)))
 }
 
 /// Returns the winner, or the candidates while there is no winner.

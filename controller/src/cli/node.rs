@@ -2,8 +2,7 @@
 
 use super::args::{ChangeOptions, Common, NodeAdd, NodeRemove, NodeVerb};
 use super::exit::{Exit, Failure};
-use super::out::{self, Format};
-use super::upgrade::version;
+use super::out::{self, Column, Format, dash};
 use super::{actor, connect, drain, read_failure, request, request_within};
 use baton_proto::admin::{
     AddNodeReply, AddNodeRequest, CordonNodeRequest, ListNodesRequest, Node, RemoveNodeRequest,
@@ -219,7 +218,7 @@ fn describe(reply: &ShowNodeReply) -> String {
         ("admin", &node.admin),
         ("http", &node.http),
     ] {
-        text += &format!("{name:<10} {}\n", if address.is_empty() { "-" } else { address });
+        text += &format!("{name:<10} {}\n", dash(address));
     }
     if let Some(cordon) = &reply.cordon {
         text += &format!("cordoned   by {} at {}", cordon.actor, out::moment(cordon.at_ms));
@@ -238,24 +237,19 @@ fn describe(reply: &ShowNodeReply) -> String {
 }
 
 pub(super) fn table(nodes: &[Node], format: Format) -> String {
-    let cells = |node: &Node| {
-        let Node { id, raft, owned, connected, openflow, peer, admin, http, .. } = node.clone();
-        let [id, owned, connected] = [id, owned, connected].map(|number| number.to_string());
-        [id, state(node), raft, owned, connected, version(node), openflow, peer, admin, http]
-    };
-    let header = [
-        "NODE",
-        "STATE",
-        "RAFT",
-        "OWNS",
-        "CONNECTED",
-        "VERSION",
-        "+OPENFLOW",
-        "+PEER",
-        "+ADMIN",
-        "+HTTP",
+    let columns: &[Column<Node>] = &[
+        ("NODE", |it| it.id.to_string()),
+        ("STATE", state),
+        ("RAFT", |it| it.raft.clone()),
+        ("OWNS", |it| it.owned.to_string()),
+        ("CONNECTED", |it| it.connected.to_string()),
+        ("VERSION", |it| dash(&it.version)),
+        ("+OPENFLOW", |it| it.openflow.clone()),
+        ("+PEER", |it| it.peer.clone()),
+        ("+ADMIN", |it| it.admin.clone()),
+        ("+HTTP", |it| it.http.clone()),
     ];
-    out::table_for(format, header, nodes.iter().map(cells))
+    out::columns(format, nodes, columns)
 }
 
 /// Returns a node's state, and the progress of its drain.

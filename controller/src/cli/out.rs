@@ -68,6 +68,16 @@ pub(super) fn show_list<T: Serialize, I: Default + Serialize>(
     }
 }
 
+/// Does the same for a record whose text is a table of its `items`.
+pub(super) fn show_table<T: Serialize, I: Default + Serialize>(
+    format: Format,
+    record: &T,
+    items: &[I],
+    shown: &[Column<I>],
+) -> Result<(), Failure> {
+    show_list(format, record, items, |_| columns(format, items, shown))
+}
+
 /// Prints rows, and their header unless that is the same as before.
 pub(super) fn csv(table: serde_json::Result<spreadsheet::Table>) -> Result<(), Failure> {
     static HEADER: Mutex<String> = Mutex::new(String::new());
@@ -121,25 +131,31 @@ pub(super) fn table<const N: usize>(
     header: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
-    table_for(Format::Wide, header, rows)
+    draw(header, rows)
 }
 
-/// Returns a [`table`] in which only the wide format has the columns whose header starts with `+`.
-pub(super) fn table_for<const N: usize>(
-    format: Format,
-    header: [&str; N],
-    rows: impl IntoIterator<Item = [String; N]>,
+/// A column of a table: its header, and the cell that an item has in it.
+pub(super) type Column<T> = (&'static str, fn(&T) -> String);
+
+/// Returns a [`table`] with a row for each item. Only the wide format has the columns whose header starts with `+`.
+pub(super) fn columns<T>(format: Format, items: &[T], columns: &[Column<T>]) -> String {
+    let shown =
+        columns.iter().filter(|(header, _)| format == Format::Wide || !header.starts_with('+'));
+    let rows = items.iter().map(|item| shown.clone().map(|(_, cell)| cell(item)));
+    draw(shown.clone().map(|(header, _)| header.trim_start_matches('+')), rows)
+}
+
+fn draw<'a>(
+    header: impl IntoIterator<Item = &'a str>,
+    rows: impl IntoIterator<Item: IntoIterator<Item = String>>,
 ) -> String {
-    let shown: Vec<usize> =
-        (0..N).filter(|&at| format == Format::Wide || !header[at].starts_with('+')).collect();
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
-    table.set_header(shown.iter().map(|&at| header[at].trim_start_matches('+')));
+    table.set_header(Vec::from_iter(header));
     for row in rows {
-        table.add_row(shown.iter().map(|&at| cell_of(&row[at])));
+        table.add_row(row.into_iter().map(|text| cell_of(&text)));
     }
-    let lines = table.lines().map(|line| line.trim().to_owned() + "\n");
-    lines.collect()
+    table.lines().map(|line| line.trim().to_owned() + "\n").collect()
 }
 
 /// Returns the text of a cell as one line, with control characters escaped.
@@ -155,6 +171,11 @@ pub(super) fn dry_run_prefix(dry_run: bool) -> &'static str {
 /// Returns an optional value, or a dash.
 pub(super) fn or_dash<T: Display>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
+
+/// Returns a text, or a dash if it is empty.
+pub(super) fn dash(text: &str) -> String {
+    if text.is_empty() { "-" } else { text }.to_owned()
 }
 
 /// Returns a datapath id with the name of its bridge, for messages.

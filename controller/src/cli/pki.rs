@@ -2,7 +2,7 @@
 
 use super::args::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revoked};
 use super::exit::{Exit, Failure};
-use super::out::{self, Format, list, moment};
+use super::out::{self, Column, Format, list, moment};
 use baton_node::tasks::expiry::WARN_DAYS;
 use baton_pki::certificate::files::SWITCH_FILES;
 use baton_pki::certificate::{CertificateInfo, Identity};
@@ -338,35 +338,20 @@ impl Entry {
 }
 
 fn table(entries: &[Entry], format: Format) -> String {
-    let cells = |entry: &Entry| {
-        [
-            entry.file.display().to_string(),
-            entry.kind.to_owned(),
-            entry.subject.clone(),
-            entry.bound_to(),
-            moment(entry.not_before_ms),
-            moment(entry.not_after_ms),
-            entry.days_left.to_string(),
-            entry.issuer.clone(),
-            entry.serial.clone(),
-            list(&entry.names),
-            entry.sha256.clone(),
-        ]
-    };
-    let header = [
-        "FILE",
-        "KIND",
-        "SUBJECT",
-        "BOUND TO",
-        "+NOT BEFORE",
-        "NOT AFTER",
-        "DAYS LEFT",
-        "+ISSUER",
-        "+SERIAL",
-        "+NAMES",
-        "+SHA-256",
+    let columns: &[Column<Entry>] = &[
+        ("FILE", |it| it.file.display().to_string()),
+        ("KIND", |it| it.kind.to_owned()),
+        ("SUBJECT", |it| it.subject.clone()),
+        ("BOUND TO", Entry::bound_to),
+        ("+NOT BEFORE", |it| moment(it.not_before_ms)),
+        ("NOT AFTER", |it| moment(it.not_after_ms)),
+        ("DAYS LEFT", |it| it.days_left.to_string()),
+        ("+ISSUER", |it| it.issuer.clone()),
+        ("+SERIAL", |it| it.serial.clone()),
+        ("+NAMES", |it| list(&it.names)),
+        ("+SHA-256", |it| it.sha256.clone()),
     ];
-    out::table_for(format, header, entries.iter().map(cells))
+    out::columns(format, entries, columns)
 }
 
 const DISTRIBUTE: &str = "first copy the folder to where it is used, then crl.pem of each other folder to where that is used, \

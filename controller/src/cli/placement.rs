@@ -15,18 +15,11 @@ struct Row {
 pub(super) async fn show(mut client: Client, common: &Common) -> Result<(), Failure> {
     let reply = ask(&mut client, common, false).await?;
     let row = |rule: &String| Row { rule: rule.clone(), holds: !reply.broken.contains(rule) };
-    out::show_list(
-        common.output,
-        &reply,
-        &Vec::from_iter(reply.rules.iter().map(row)),
-        |ShowPlacementReply { rules, broken, .. }| {
-            let state = |rule| if broken.contains(rule) { "broken" } else { "holds" };
-            out::table(
-                ["STATE", "RULE"],
-                rules.iter().map(|rule| [state(rule).to_owned(), rule.clone()]),
-            )
-        },
-    )
+    let columns: &[out::Column<Row>] = &[
+        ("STATE", |it| if it.holds { "holds" } else { "broken" }.to_owned()),
+        ("RULE", |it| it.rule.clone()),
+    ];
+    out::show_table(common.output, &reply, &Vec::from_iter(reply.rules.iter().map(row)), columns)
 }
 
 pub(super) async fn ask(

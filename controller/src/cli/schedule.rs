@@ -79,24 +79,13 @@ fn compare(common: &Common, problem: &Problem, svg: Option<&Path>) -> Result<(),
             )
         })?;
     }
-    let row = |it: &Prediction| {
-        let contention = if it.is_free_of_contention { "none" } else { "possible" };
-        [
-            it.mode.clone(),
-            format!("{:.1}", it.round_ms),
-            format!("{:.1} %", it.gain_percent),
-            contention.to_owned(),
-            it.planning_ms.to_string(),
-        ]
-    };
-    let table = out::table(
-        ["MODE", "ROUND_MS", "GAIN", "CONTENTION", "PLANNING_MS"],
-        predictions.iter().map(row),
-    );
-    out::show_list(
-        common.output,
-        &serde_json::json!({ "jobs": problem.jobs.len(), "modes": predictions }),
-        &predictions,
-        |_| table,
-    )
+    let columns: &[out::Column<Prediction>] = &[
+        ("MODE", |it| it.mode.clone()),
+        ("ROUND_MS", |it| format!("{:.1}", it.round_ms)),
+        ("GAIN", |it| format!("{:.1} %", it.gain_percent)),
+        ("CONTENTION", |it| if it.is_free_of_contention { "none" } else { "possible" }.to_owned()),
+        ("PLANNING_MS", |it| it.planning_ms.to_string()),
+    ];
+    let record = serde_json::json!({ "jobs": problem.jobs.len(), "modes": predictions });
+    out::show_table(common.output, &record, &predictions, columns)
 }

@@ -2,7 +2,7 @@
 
 use super::args::Common;
 use super::exit::{Exit, Failure};
-use super::out::{self, duration_us, or_dash};
+use super::out::{self, Column, duration_us, or_dash};
 use baton_lab::stats::{Summary, quantile_of};
 use baton_proto::admin::{Migration, Phases};
 use serde::Serialize;
@@ -131,28 +131,19 @@ fn rows(finished: &Finished) -> Vec<Row> {
 
 fn print(common: &Common, finished: &Finished) -> Result<(), Failure> {
     let stats = Stats { stats: rows(finished) };
-    let cells = |row: &Row| {
-        let [mean, p50, p90, p95, p99, max] =
-            [row.mean_us, row.p50_us, row.p90_us, row.p95_us, row.p99_us, row.max_us]
-                .map(|it| or_dash(it.map(duration_us)));
-        [
-            row.protocol.clone(),
-            row.phase.to_owned(),
-            row.done.to_string(),
-            row.aborted.to_string(),
-            mean,
-            p50,
-            p90,
-            p95,
-            p99,
-            max,
-        ]
-    };
-    let header =
-        ["PROTOCOL", "PHASE", "DONE", "ABORTED", "+MEAN", "P50", "P90", "+P95", "P99", "MAX"];
-    out::show_list(common.output, &stats, &stats.stats, |it| {
-        out::table_for(common.output, header, it.stats.iter().map(cells))
-    })
+    let columns: &[Column<Row>] = &[
+        ("PROTOCOL", |it| it.protocol.clone()),
+        ("PHASE", |it| it.phase.to_owned()),
+        ("DONE", |it| it.done.to_string()),
+        ("ABORTED", |it| it.aborted.to_string()),
+        ("+MEAN", |it| or_dash(it.mean_us.map(duration_us))),
+        ("P50", |it| or_dash(it.p50_us.map(duration_us))),
+        ("P90", |it| or_dash(it.p90_us.map(duration_us))),
+        ("+P95", |it| or_dash(it.p95_us.map(duration_us))),
+        ("P99", |it| or_dash(it.p99_us.map(duration_us))),
+        ("MAX", |it| or_dash(it.max_us.map(duration_us))),
+    ];
+    out::show_table(common.output, &stats, &stats.stats, columns)
 }
 
 #[cfg(test)]

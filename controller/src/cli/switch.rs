@@ -4,13 +4,13 @@ use super::args::{
     self, ChangeOptions, Common, SwitchForget, SwitchLabel, SwitchPin, SwitchVerb, View,
 };
 use super::exit::{Exit, Failure};
-use super::out::{self, Format, list, or_dash};
+use super::out::{self, Column, Format, dash, list, or_dash};
 use super::{actor, footer, read_failure, request, table_request};
 use baton_node::config::{self, Named};
 use baton_proto::admin::{
     Change, Counted, Delivery, DumpSwitchReply, DumpSwitchRequest, ForgetSwitchReply,
-    ForgetSwitchRequest, HistoryReply, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesReply,
-    ListSwitchesRequest, PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
+    ForgetSwitchRequest, HistoryRequest, LabelSwitchRequest, Lack, ListSwitchesRequest,
+    PinSwitchRequest, Seat, ShowSwitchReply, ShowSwitchRequest, Switch,
 };
 use baton_proto::client::Client;
 use migration::NodeId;
@@ -126,45 +126,25 @@ async fn list_all(
     let answer = client.list_switches(request(common, message)).await;
     let failed = |status| read_failure("the switches could not be listed", view, &status);
     let reply = answer.map_err(failed)?.into_inner();
-    out::show_list(
-        common.output,
-        &reply,
-        &reply.switches,
-        |ListSwitchesReply { switches, answered_by, applied }| {
-            table(switches, common.output) + &footer(*answered_by, *applied, common)
-        },
-    )
+    out::show_list(common.output, &reply, &reply.switches, |reply| {
+        table(&reply.switches, common.output) + &footer(reply.answered_by, reply.applied, common)
+    })
 }
 
 fn table(switches: &[Switch], format: Format) -> String {
-    let cells = |switch: &Switch| {
-        let equal = if has_no_master(switch) { " (EQUAL)" } else { "" };
-        [
-            switch.dpid.clone(),
-            or_dash(switch.owner.map(|owner| format!("{owner}{equal}"))),
-            switch.token.to_string(),
-            list(&switch.standbys),
-            list(&hot_peers(switch)),
-            or_dash(switch.migration),
-            or_dash(Some(&switch.tenant).filter(|tenant| !tenant.is_empty())),
-            or_dash(switch.pinned.as_ref()),
-            list(&switch.connected),
-            switch.bridge.clone().unwrap_or_else(|| out::bridge_of(&switch.dpid)),
-        ]
-    };
-    let header = [
-        "SWITCH",
-        "OWNER",
-        "TOKEN",
-        "STANDBYS",
-        "HOT PEERS",
-        "MIGRATION",
-        "TENANT",
-        "+PINNED TO",
-        "+CONNECTED",
-        "NAME",
+    let columns: &[Column<Switch>] = &[
+        ("SWITCH", |it| it.dpid.clone()),
+        ("OWNER", |it| or_dash(it.owner) + if has_no_master(it) { " (EQUAL)" } else { "" }),
+        ("TOKEN", |it| it.token.to_string()),
+        ("STANDBYS", |it| list(&it.standbys)),
+        ("HOT PEERS", |it| list(&hot_peers(it))),
+        ("MIGRATION", |it| or_dash(it.migration)),
+        ("TENANT", |it| dash(&it.tenant)),
+        ("+PINNED TO", |it| or_dash(it.pinned.as_ref())),
+        ("+CONNECTED", |it| list(&it.connected)),
+        ("NAME", |it| it.bridge.clone().unwrap_or_else(|| out::bridge_of(&it.dpid))),
     ];
-    out::table_for(format, header, switches.iter().map(cells))
+    out::columns(format, switches, columns)
 }
 
 /// Returns whether the owner answers as one of a group of `EQUAL` controllers.
@@ -204,9 +184,9 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         switch.token,
         list(&switch.standbys),
         or_dash(switch.migration),
-        or_dash(Some(&switch.tenant).filter(|tenant| !tenant.is_empty())),
+        dash(&switch.tenant),
         or_dash(switch.pinned.as_ref().map(|name| format!("certificate {name}"))),
-        or_dash(Some(&switch.forwarding).filter(|mode| !mode.is_empty())),
+        dash(&switch.forwarding),
     );
     text.insert_str(text.len() - 1, &reply.delivery.as_ref().map(delivery).unwrap_or_default());
     text.insert_str(text.len() - 1, &lacks(&reply.lacks));
@@ -283,8 +263,7 @@ async fn dump(
     out::show_list(common.output, &reply, &reply.rows, |DumpSwitchReply { rows, .. }| {
         let row = |row: &Counted| {
             let counters = row.counters.iter().map(|(name, count)| format!("{name}={count}"));
-            let whose = if row.whose.is_empty() { "-" } else { &row.whose };
-            let whose = format!("{whose} {}", row.application).trim_end().to_owned();
+            let whose = format!("{} {}", dash(&row.whose), row.application).trim_end().to_owned();
             [row.what.clone(), whose, counters.collect::<Vec<_>>().join(" ")]
         };
         out::table(["WHAT", "WHOSE", "COUNTERS"], rows.iter().map(row))
@@ -308,27 +287,20 @@ async fn history(
             super::migration::KEEP_ALL
         ));
     }
-    out::show_list(
-        common.output,
-        &reply,
-        &reply.changes,
-        |HistoryReply { changes, answered_by, applied, .. }| {
-            let header = ["AT", "TOKEN", "FROM", "TO", "CAUSE", "MIGRATION", "ACTOR", "REASON"];
-            let row = |change: &Change| {
-                [
-                    out::moment(change.at_ms),
-                    change.token.to_string(),
-                    or_dash(change.from),
-                    change.to.to_string(),
-                    change.cause.clone(),
-                    or_dash(change.migration),
-                    change.actor.clone(),
-                    change.reason.clone(),
-                ]
-            };
-            out::table(header, changes.iter().map(row)) + &footer(*answered_by, *applied, common)
-        },
-    )
+    let columns: &[Column<Change>] = &[
+        ("AT", |it| out::moment(it.at_ms)),
+        ("TOKEN", |it| it.token.to_string()),
+        ("FROM", |it| or_dash(it.from)),
+        ("TO", |it| it.to.to_string()),
+        ("CAUSE", |it| it.cause.clone()),
+        ("MIGRATION", |it| or_dash(it.migration)),
+        ("ACTOR", |it| it.actor.clone()),
+        ("REASON", |it| it.reason.clone()),
+    ];
+    let footer = footer(reply.answered_by, reply.applied, common);
+    out::show_list(common.output, &reply, &reply.changes, |reply| {
+        out::columns(common.output, &reply.changes, columns) + &footer
+    })
 }
 
 async fn label(mut client: Client, common: &Common, args: SwitchLabel) -> Result<(), Failure> {

@@ -2,7 +2,7 @@
 
 use super::args::{Common, Top};
 use super::exit::Failure;
-use super::out::{self, Format, or_dash};
+use super::out::{self, Column, Format, or_dash};
 use super::{migration, request, status, switch};
 use baton_proto::admin::{
     ListLoadsReply, ListLoadsRequest, Load, Migration, StatusReply, StatusRequest, Switch,
@@ -89,12 +89,6 @@ impl Rates {
         self.messages_per_s += load.messages_per_s;
         self.processor += load.processor;
     }
-
-    fn cells(self) -> [String; 4] {
-        let rates = [self.packet_ins_per_s, self.shed_per_s, self.messages_per_s];
-        let [packet_ins, shed, messages] = rates.map(|rate| format!("{rate:.0}"));
-        [packet_ins, shed, messages, format!("{:.1}", self.processor * 100.0)]
-    }
 }
 
 impl Page {
@@ -136,39 +130,32 @@ impl Page {
         for node in &self.silent {
             text += &format!("! node {node} does not tell its load\n");
         }
-        let row = |node: &BusyNode| {
-            let BusyNode { id, state, switches, rates } = node;
-            let [packet_ins, _, messages, processor] = rates.cells();
-            [id.to_string(), state.clone(), switches.to_string(), packet_ins, messages, processor]
-        };
+        let columns: &[Column<BusyNode>] = &[
+            ("NODE", |it| it.id.to_string()),
+            ("STATE", |it| it.state.clone()),
+            ("OWNS", |it| it.switches.to_string()),
+            ("PACKET-INS/S", |it| format!("{:.0}", it.rates.packet_ins_per_s)),
+            ("MESSAGES/S", |it| format!("{:.0}", it.rates.messages_per_s)),
+            ("CPU%", |it| format!("{:.1}", it.rates.processor * 100.0)),
+        ];
         text += "\n";
-        text += &out::table(
-            ["NODE", "STATE", "OWNS", "PACKET-INS/S", "MESSAGES/S", "CPU%"],
-            self.nodes.iter().map(row),
-        );
+        text += &out::columns(format, &self.nodes, columns);
         if !self.migrations.is_empty() {
             text += "\n";
             text += &migration::table(&self.migrations, format);
         }
-        let row = |switch: &BusySwitch| {
-            let BusySwitch { dpid, name, owner, rates } = switch;
-            let [packet_ins, shed, messages, processor] = rates.cells();
-            [
-                dpid.clone(),
-                or_dash(*owner),
-                packet_ins,
-                shed,
-                messages,
-                processor,
-                or_dash(name.as_ref()),
-            ]
-        };
+        let columns: &[Column<BusySwitch>] = &[
+            ("SWITCH", |it| it.dpid.clone()),
+            ("OWNER", |it| or_dash(it.owner)),
+            ("PACKET-INS/S", |it| format!("{:.0}", it.rates.packet_ins_per_s)),
+            ("SHED/S", |it| format!("{:.0}", it.rates.shed_per_s)),
+            ("MESSAGES/S", |it| format!("{:.0}", it.rates.messages_per_s)),
+            ("CPU%", |it| format!("{:.1}", it.rates.processor * 100.0)),
+            ("NAME", |it| or_dash(it.name.as_ref())),
+        ];
         let shown = count.min(free_rows(text.lines().count()));
         text += "\n";
-        text += &out::table(
-            ["SWITCH", "OWNER", "PACKET-INS/S", "SHED/S", "MESSAGES/S", "CPU%", "NAME"],
-            self.switches[..shown].iter().map(row),
-        );
+        text += &out::columns(format, &self.switches[..shown], columns);
         if shown < count {
             text += &format!("and {} more with less\n", count - shown);
         }

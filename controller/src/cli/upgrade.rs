@@ -100,7 +100,7 @@ impl Check {
         let mut order: Vec<&Node> =
             status.nodes.iter().filter(|node| node.raft != "none").collect();
         order.sort_by_key(|node| (numbers(&node.version), node.raft == "leader", node.id));
-        let release = |node: &Node| Release { node: node.id, version: version(node) };
+        let release = |node: &Node| Release { node: node.id, version: out::dash(&node.version) };
         Self {
             ready: reasons.is_empty(),
             reasons,
@@ -125,11 +125,6 @@ impl Check {
             self.level
         )
     }
-}
-
-/// Returns the release of a node, or a dash if it is unknown.
-pub(super) fn version(node: &Node) -> String {
-    if node.version.is_empty() { "-".to_owned() } else { node.version.clone() }
 }
 
 /// Returns a sort key that puts 0.10 after 0.9, and unknown versions first.

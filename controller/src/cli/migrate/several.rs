@@ -4,7 +4,7 @@ use super::{Answer, Tracker, check_outcome};
 use crate::cli::args::{Common, Migrate, MigrateOptions, Switch};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::migration;
-use crate::cli::out::{self, Format, duration_us, or_dash};
+use crate::cli::out::{self, Column, Format, duration_us, or_dash};
 use baton_proto::admin::Migration;
 use baton_proto::client::Client;
 use serde::Serialize;
@@ -198,21 +198,16 @@ impl<'a> Row<'a> {
 }
 
 fn table(rows: &[Row<'_>], format: Format) -> String {
-    let cells = |row: &Row<'_>| {
-        let record = row.answer.record;
-        [
-            record.dpid.clone(),
-            or_dash(Some(record.source).filter(|node| *node > 0)),
-            migration::towards(record),
-            record.state.clone(),
-            or_dash(record.phases.map(|phases| duration_us(phases.total_us))),
-            or_dash(record.window_us.map(duration_us)),
-            or_dash(Some(record.id).filter(|id| *id > 0)),
-            or_dash(row.error),
-            out::bridge_of(&record.dpid),
-        ]
-    };
-    let header =
-        ["SWITCH", "FROM", "TO", "STATE", "TOOK", "WINDOW", "+MIGRATION", "+PROBLEM", "NAME"];
-    out::table_for(format, header, rows.iter().map(cells))
+    let columns: &[Column<Row<'_>>] = &[
+        ("SWITCH", |it| it.answer.record.dpid.clone()),
+        ("FROM", |it| or_dash(Some(it.answer.record.source).filter(|node| *node > 0))),
+        ("TO", |it| migration::towards(it.answer.record)),
+        ("STATE", |it| it.answer.record.state.clone()),
+        ("TOOK", |it| migration::took(it.answer.record)),
+        ("WINDOW", |it| or_dash(it.answer.record.window_us.map(duration_us))),
+        ("+MIGRATION", |it| or_dash(Some(it.answer.record.id).filter(|id| *id > 0))),
+        ("+PROBLEM", |it| or_dash(it.error)),
+        ("NAME", |it| out::bridge_of(&it.answer.record.dpid)),
+    ];
+    out::columns(format, rows, columns)
 }
