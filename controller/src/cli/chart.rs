@@ -94,10 +94,8 @@ struct Row {
 enum Shape {
     /// From one controller to the other.
     Across { text: String, to: Side },
-    /// From a controller to the switch.
-    ToSwitch { text: String, from: Side },
-    /// From the switch to a controller.
-    FromSwitch { text: String, to: Side },
+    /// Between the controller `at` and the switch, pointing towards one side of the chart.
+    Switch { text: String, at: Side, towards: Side },
     /// An event at a controller.
     Note { text: String, at: Side },
     /// An event at a node without a column.
@@ -149,8 +147,12 @@ impl Chart {
                     None => return,
                 }
             }
-            What::Sent(message) => Shape::ToSwitch { text: message.name().to_owned(), from: side },
-            What::Got(message) => Shape::FromSwitch { text: self.label(mark, message), to: side },
+            What::Sent(message) => {
+                Shape::Switch { text: message.name().to_owned(), at: side, towards: side.other() }
+            }
+            What::Got(message) => {
+                Shape::Switch { text: self.label(mark, message), at: side, towards: side }
+            }
             What::Opened => note("log: open", side),
             What::Proposed if self.is_finish(mark, marks) => note("asks the log to finish", side),
             What::Proposed => note("asks the log to commit", side),
@@ -239,23 +241,11 @@ impl Shape {
     fn draw(&self) -> String {
         let blank = " ".repeat(SEGMENT);
         match self {
-            Self::Across { text, to } => {
-                let direction =
-                    if *to == Side::Target { Direction::Right } else { Direction::Left };
-                format!("|{}|", arrow(text, 2 * SEGMENT + 1, direction))
-            }
-            Self::ToSwitch { text, from: Side::Source } => {
-                format!("|{}|{blank}|", arrow(text, SEGMENT, Direction::Right))
-            }
-            Self::ToSwitch { text, from: Side::Target } => {
-                format!("|{blank}|{}|", arrow(text, SEGMENT, Direction::Left))
-            }
-            Self::FromSwitch { text, to: Side::Source } => {
-                format!("|{}|{blank}|", arrow(text, SEGMENT, Direction::Left))
-            }
-            Self::FromSwitch { text, to: Side::Target } => {
-                format!("|{blank}|{}|", arrow(text, SEGMENT, Direction::Right))
-            }
+            Self::Across { text, to } => format!("|{}|", arrow(text, 2 * SEGMENT + 1, *to)),
+            Self::Switch { text, at, towards } => match at {
+                Side::Source => format!("|{}|{blank}|", arrow(text, SEGMENT, *towards)),
+                Side::Target => format!("|{blank}|{}|", arrow(text, SEGMENT, *towards)),
+            },
             Self::Note { text, at } => draw_note(text, *at),
             Self::Aside(text) => text.clone(),
         }
@@ -274,17 +264,12 @@ fn draw_note(text: &str, at: Side) -> String {
     }
 }
 
-enum Direction {
-    Left,
-    Right,
-}
-
 /// Returns an arrow of `width` characters with `text` in its middle.
-fn arrow(text: &str, width: usize, direction: Direction) -> String {
+fn arrow(text: &str, width: usize, towards: Side) -> String {
     let shaft = format!("{:-^width$}", format!(" {text} "), width = width - 1);
-    match direction {
-        Direction::Left => format!("<{shaft}"),
-        Direction::Right => format!("{shaft}>"),
+    match towards {
+        Side::Source => format!("<{shaft}"),
+        Side::Target => format!("{shaft}>"),
     }
 }
 

@@ -124,20 +124,19 @@ impl Tracker {
     /// Returns the record once it has changed.
     async fn next(&mut self) -> Result<Migration, Failure> {
         loop {
-            match next(&mut self.updates, self.deadline).await {
-                Next::Update(record) => {
-                    self.last = Some((*record).clone());
-                    return Ok(*record);
-                }
-                // Any other node can report the progress too.
-                Next::Lost(why) => {
-                    let Some(record) = &self.last else {
-                        return Err(refused(&self.options, self.switch, &why));
-                    };
-                    self.updates = follow(&self.common, record, self.deadline).await?;
-                }
-                Next::TimedOut => return Err(still_running(self.switch, self.last.as_ref())),
-            }
+            let update = tokio::select! {
+                update = timeout_at(self.deadline, self.updates.next()) => update.ok(),
+                _ = tokio::signal::ctrl_c() => None,
+            };
+            let why = match update.ok_or_else(|| still_running(self.switch, self.last.as_ref()))? {
+                Some(Ok(record)) => return Ok(self.last.insert(record).clone()),
+                Some(Err(status)) => status,
+                None => Status::unavailable("the node ended the stream"),
+            };
+            // Any other node can report the progress too.
+            let record =
+                self.last.as_ref().ok_or_else(|| refused(&self.options, self.switch, &why))?;
+            self.updates = follow(&self.common, record, self.deadline).await?;
         }
     }
 
@@ -159,24 +158,6 @@ fn request_of(common: &Common, options: &MigrateOptions, switch: Switch) -> Migr
         actor: actor(),
         dry_run: options.dry_run,
         auto: options.auto.unwrap_or_default(),
-    }
-}
-
-enum Next {
-    Update(Box<Migration>),
-    Lost(Status),
-    TimedOut,
-}
-
-async fn next(updates: &mut Streaming<Migration>, deadline: Instant) -> Next {
-    tokio::select! {
-        update = timeout_at(deadline, updates.next()) => match update {
-            Ok(Some(Ok(record))) => Next::Update(Box::new(record)),
-            Ok(Some(Err(status))) => Next::Lost(status),
-            Ok(None) => Next::Lost(Status::unavailable("the node ended the stream")),
-            Err(_) => Next::TimedOut,
-        },
-        _ = tokio::signal::ctrl_c() => Next::TimedOut,
     }
 }
 
@@ -266,17 +247,13 @@ fn refused(options: &MigrateOptions, switch: Switch, status: &Status) -> Failure
 
 fn still_running(switch: Switch, last: Option<&Migration>) -> Failure {
     let what = format!("switch {switch} may yet move");
-    let why = match last {
-        Some(record) => format!("migration {} is still {}", record.id, record.state),
-        None => "no answer in time".to_owned(),
+    let Some(Migration { id, state, .. }) = last else {
+        return Failure::new(Exit::StillRunning, what, "no answer in time")
+            .hint("see whether it runs: baton migration list --running");
     };
-    let failure = Failure::new(Exit::StillRunning, what, why);
-    match last {
-        Some(Migration { id, .. }) => failure
-            .hint(format!("follow it: baton migration watch {id}"))
-            .hint(format!("cancel it, if it is not committed: baton migration cancel {id}")),
-        None => failure.hint("see whether it runs: baton migration list --running"),
-    }
+    Failure::new(Exit::StillRunning, what, format!("migration {id} is still {state}"))
+        .hint(format!("follow it: baton migration watch {id}"))
+        .hint(format!("cancel it, if it is not committed: baton migration cancel {id}"))
 }
 
 /// Additional time after the deadline in which the migration's end may be reported.

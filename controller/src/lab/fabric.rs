@@ -10,7 +10,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use vswitch::{ConnectionId, Output, Switch};
 
 /// Switches with their cables, each with two hosts that send ARP requests.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Fabric {
     switches: Vec<Switch>,
     /// The other end of each port that has a cable.
@@ -61,21 +61,9 @@ impl Fabric {
 
     /// Returns switches that have just started, with datapath ids from 1 and these numbers of ports.
     fn new(ports: &[u32], cables: Vec<[End; 2]>) -> Self {
-        Self {
-            switches: (1..)
-                .zip(ports)
-                .map(|(dpid, ports)| Switch::new(Dpid(dpid), *ports))
-                .collect(),
-            cables: cables
-                .into_iter()
-                .flat_map(|[one, other]| [(one, other), (other, one)])
-                .collect(),
-            senders: BTreeMap::new(),
-            wire: VecDeque::new(),
-            open: BTreeMap::new(),
-            asked: 0,
-            stats: ArpStats::default(),
-        }
+        let switches = (1..).zip(ports).map(|(dpid, ports)| Switch::new(Dpid(dpid), *ports));
+        let cables = cables.into_iter().flat_map(|[one, other]| [(one, other), (other, one)]);
+        Self { switches: switches.collect(), cables: cables.collect(), ..Self::default() }
     }
 
     /// Returns how many hosts there are.

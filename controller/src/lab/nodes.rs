@@ -196,12 +196,12 @@ impl Lab {
 
     /// Returns the statistics of the hosts' ARP requests.
     pub(crate) fn stats(&self) -> ArpStats {
-        self.switches.stats()
+        self.switches.fabric().stats()
     }
 
     /// Resets the statistics.
     pub(crate) fn reset_stats(&self) {
-        self.switches.reset_stats();
+        self.switches.fabric().reset();
     }
 }
 

@@ -1,6 +1,6 @@
 //! The connections of a lab's switches to its nodes, and their clock.
 
-use super::fabric::{ArpStats, Fabric};
+use super::fabric::Fabric;
 use bytes::BytesMut;
 use openflow::framing::next_frame;
 use std::io;
@@ -49,12 +49,8 @@ impl Running {
         Self { shared, _tasks: tasks }
     }
 
-    pub(super) fn stats(&self) -> ArpStats {
-        self.shared.fabric().stats()
-    }
-
-    pub(super) fn reset_stats(&self) {
-        self.shared.fabric().reset();
+    pub(super) fn fabric(&self) -> MutexGuard<'_, Fabric> {
+        self.shared.fabric()
     }
 }
 

@@ -297,8 +297,8 @@ fn unmatched_messages_and_third_parties_are_shown() {
 #[test]
 fn every_message_fits_its_arrow() {
     for message in Message::ALL {
-        assert_eq!(arrow(message.name(), SEGMENT, Direction::Left).len(), SEGMENT, "{message:?}");
+        assert_eq!(arrow(message.name(), SEGMENT, Side::Source).len(), SEGMENT, "{message:?}");
     }
     let marker = format!("{} of node 1000000000", Message::MarkerIn.name());
-    assert_eq!(arrow(&marker, SEGMENT, Direction::Right).len(), SEGMENT);
+    assert_eq!(arrow(&marker, SEGMENT, Side::Target).len(), SEGMENT);
 }

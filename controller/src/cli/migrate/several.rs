@@ -34,9 +34,16 @@ pub(super) async fn migrate(
             continue;
         }
         // The next one is opened once this one is, so that `--auto` counts what is on its way.
-        match begin(index, client.clone(), common, &args.options, switch).await {
-            Begun::Runs(tracker) => drop(running.spawn(end(index, tracker))),
-            Begun::Ended(ended) => progress.add(*ended),
+        let opened = async {
+            let mut tracker = Tracker::open(client.clone(), common, &args.options, switch).await?;
+            tracker.next().await.map(|record| (tracker, record))
+        };
+        match opened.await {
+            Ok((tracker, record)) if tracker.is_last(&record) => {
+                progress.add(Ended::of(index, &tracker, record))
+            }
+            Ok((tracker, _)) => drop(running.spawn(end(index, tracker))),
+            Err(failure) => progress.add(Ended::unopened(index, switch, failure)),
         }
     }
     while !running.is_empty() {
@@ -57,47 +64,16 @@ fn until_interrupted() -> Arc<AtomicBool> {
     flag
 }
 
-enum Begun {
-    Runs(Box<Tracker>),
-    Ended(Box<Ended>),
-}
-
-/// Opens a migration.
-async fn begin(
-    index: usize,
-    client: Client,
-    common: &Common,
-    options: &MigrateOptions,
-    switch: Switch,
-) -> Begun {
-    let opened = async {
-        let mut tracker = Tracker::open(client, common, options, switch).await?;
-        let record = tracker.next().await?;
-        Ok::<_, Failure>((tracker, record))
-    };
-    match opened.await {
-        Ok((tracker, record)) if tracker.is_last(&record) => {
-            Begun::Ended(Box::new(Ended::of(index, &tracker, record)))
-        }
-        Ok((tracker, _)) => Begun::Runs(Box::new(tracker)),
-        Err(failure) => Begun::Ended(Box::new(Ended::unopened(index, switch, failure))),
-    }
-}
-
 /// Follows an open migration to its end.
-async fn end(index: usize, mut tracker: Box<Tracker>) -> Ended {
+async fn end(index: usize, mut tracker: Tracker) -> Ended {
     loop {
         match tracker.next().await {
             Ok(record) if tracker.is_last(&record) => return Ended::of(index, &tracker, record),
             Ok(_) => {}
             Err(failure) => {
                 let record = tracker.last.take().unwrap_or_default();
-                return Ended {
-                    index,
-                    record,
-                    waited: tracker.asked.elapsed(),
-                    failure: Some(failure),
-                };
+                let waited = tracker.asked.elapsed();
+                return Ended { index, record, waited, failure: Some(failure) };
             }
         }
     }
