@@ -80,8 +80,7 @@ fn actor(entry: &AuditEntry) -> String {
 fn outcome(entry: &AuditEntry) -> String {
     let word = if entry.refused { "refused" } else { "done" };
     let times = if entry.times > 1 { format!(", {} times", entry.times) } else { String::new() };
-    let colon = if entry.outcome.is_empty() { "" } else { ": " };
-    format!("{word}{times}{colon}{}", entry.outcome)
+    format!("{word}{times}{}", out::because(&entry.outcome))
 }
 
 /// Result of `verify`.
@@ -125,11 +124,8 @@ async fn verify(
             broken(&listing, &flaw.to_string()).hint("compared with the list that you gave")
         })?;
     }
-    let mut nodes = Vec::new();
-    for (node, head) in heads {
-        nodes.push(compared(node, head, &trail)?);
-    }
-    let place = |Place { sequence, hash }| AuditPlace { sequence, hash: hash.to_string() };
+    let nodes = heads.into_iter().map(|(node, head)| compared(node, head, &trail));
+    let nodes = nodes.collect::<Result<_, _>>()?;
     let (anchor, head) = (place(trail.anchor()), place(head));
     let entries = trail.entries().len();
     let verified = Verified { entries, anchor, head, against: known.map(place), nodes };
@@ -184,8 +180,11 @@ async fn head(node: u64, common: &Common) -> Result<Place, String> {
     place_from(reply.head.as_ref()).map_err(|error| error.to_string())
 }
 
+fn place(Place { sequence, hash }: Place) -> AuditPlace {
+    AuditPlace { sequence, hash: hash.to_string() }
+}
+
 fn compared(node: u64, head: Result<Place, String>, trail: &Trail) -> Result<NodeHead, Failure> {
-    let place = |Place { sequence, hash }| AuditPlace { sequence, hash: hash.to_string() };
     let (head, says) = match head {
         Err(why) => (None, format!("no answer: {why}")),
         Ok(head) => match trail.continues(head) {

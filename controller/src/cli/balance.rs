@@ -104,7 +104,7 @@ fn describe_balancer(balancer: &Option<Balancer>) -> String {
         return "the balancer is off\n".to_owned();
     };
     let (since, cooldown_s) = (out::moment(*at_ms), cooldown_ms / 1_000);
-    let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
+    let reason = out::because(reason);
     let time = |minute: u32| format!("{:02}:{:02}", minute / 60, minute % 60);
     let quiet = quiet
         .iter()

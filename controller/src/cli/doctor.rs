@@ -42,15 +42,12 @@ pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
         timing: status.timing,
     };
     out::show_list(common.output, &report, &report.findings, Report::describe)?;
-    match report.findings.len() {
-        0 => Ok(()),
-        1 => Err(Failure::new(Exit::Failed, "not all is well", "1 thing needs attention")),
-        many => Err(Failure::new(
-            Exit::Failed,
-            "not all is well",
-            format!("{many} things need attention"),
-        )),
-    }
+    let why = match report.findings.len() {
+        0 => return Ok(()),
+        1 => "1 thing needs attention".to_owned(),
+        many => format!("{many} things need attention"),
+    };
+    Err(Failure::new(Exit::Failed, "not all is well", why))
 }
 
 /// Adds troubleshooting hints if no node answers.

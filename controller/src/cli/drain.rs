@@ -5,7 +5,7 @@ use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{actor, connect, out, request_within};
 use baton_pki::utc::millis;
-use baton_proto::admin::{Drain, DrainNodeReply, DrainNodeRequest, ShowNodeReply, ShowNodeRequest};
+use baton_proto::admin::{Drain, DrainNodeReply, DrainNodeRequest, ShowNodeRequest};
 use baton_proto::client::Client;
 use serde::Serialize;
 use std::time::Duration;
@@ -60,9 +60,9 @@ async fn follow(
         let asked = Instant::now();
         match timeout(REQUEST_TIMEOUT, client.show_node(message)).await {
             Ok(Ok(reply)) => {
-                let drain = drain_of(reply.into_inner()).filter(|drain| drain.id == id);
-                let Some(drain) = drain else { return Err(replaced(args)) };
-                let progress = line(args, &drain);
+                let drain = reply.into_inner().node.and_then(|node| node.drain);
+                let drain = drain.filter(|drain| drain.id == id).ok_or_else(|| replaced(args))?;
+                let progress = format!("node {}: {}", args.node, describe(&drain));
                 if progress != printed {
                     out::notice(&progress);
                     printed = progress;
@@ -88,10 +88,6 @@ async fn follow(
             _ = tokio::signal::ctrl_c() => return Err(still_running(args, &printed)),
         }
     }
-}
-
-fn drain_of(reply: ShowNodeReply) -> Option<Drain> {
-    reply.node?.drain
 }
 
 /// Result of a drain.
@@ -134,10 +130,6 @@ pub(super) fn describe(drain: &Drain) -> String {
         }
     }
     text
-}
-
-fn line(args: &NodeDrain, drain: &Drain) -> String {
-    format!("node {}: {}", args.node, describe(drain))
 }
 
 fn plan(args: &NodeDrain, reply: &DrainNodeReply) -> String {

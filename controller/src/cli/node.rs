@@ -221,17 +221,13 @@ fn describe(reply: &ShowNodeReply) -> String {
         text += &format!("{name:<10} {}\n", dash(address));
     }
     if let Some(cordon) = &reply.cordon {
-        text += &format!("cordoned   by {} at {}", cordon.actor, out::moment(cordon.at_ms));
-        text += &if cordon.reason.is_empty() {
-            "\n".to_owned()
-        } else {
-            format!(": {}\n", cordon.reason)
-        };
+        let (at, reason) = (out::moment(cordon.at_ms), out::because(&cordon.reason));
+        text += &format!("cordoned   by {} at {at}{reason}\n", cordon.actor);
     }
     if let Some(it) = &node.drain {
         text += &format!("drain      {}, {}: {}\n", it.id, it.state, drain::describe(it));
-        text += &format!("asked by   {} at {}", it.actor, out::moment(it.started_at_ms));
-        text += &if it.reason.is_empty() { "\n".to_owned() } else { format!(": {}\n", it.reason) };
+        let (at, reason) = (out::moment(it.started_at_ms), out::because(&it.reason));
+        text += &format!("asked by   {} at {at}{reason}\n", it.actor);
     }
     text
 }

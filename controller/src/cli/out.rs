@@ -36,16 +36,13 @@ pub(super) fn show<T: Serialize>(
     record: &T,
     text: impl FnOnce(&T) -> String,
 ) -> Result<(), Failure> {
-    let unprintable = |error: &dyn Display| {
-        Failure::new(Exit::Failed, "the answer could not be printed", error.to_string())
-    };
-    let json = || serde_json::to_string(record).map_err(|error| unprintable(&error));
+    let json = || serde_json::to_string(record).map_err(unprintable);
     match format {
         Format::Table | Format::Wide => data(&visible(&text(record), Place::Lines)),
         Format::Json => data(&visible(&(json()? + "\n"), Place::Json)),
         Format::Csv => csv(spreadsheet::Table::of_json("null", &json()?)),
         Format::Yaml => {
-            let yaml = serde_norway::to_string(record).map_err(|error| unprintable(&error))?;
+            let yaml = serde_norway::to_string(record).map_err(unprintable)?;
             match visible(&yaml, Place::Lines) {
                 Cow::Borrowed(yaml) => data(yaml),
                 // JSON is also YAML (YAML 1.2 §1.3), and can escape any character.
@@ -81,9 +78,7 @@ pub(super) fn show_table<T: Serialize, I: Default + Serialize>(
 /// Prints rows, and their header unless that is the same as before.
 pub(super) fn csv(table: serde_json::Result<spreadsheet::Table>) -> Result<(), Failure> {
     static HEADER: Mutex<String> = Mutex::new(String::new());
-    let table = table.map_err(|error| {
-        Failure::new(Exit::Failed, "the answer could not be printed", error.to_string())
-    })?;
+    let table = table.map_err(unprintable)?;
     let header = table.header();
     let is_new = std::mem::replace(
         &mut *HEADER.lock().unwrap_or_else(PoisonError::into_inner),
@@ -105,10 +100,12 @@ pub(super) fn data(text: &str) -> Result<(), Failure> {
         Ok(()) => Ok(()),
         // The reader needs no more, as in `baton switch list | head`.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        Err(error) => {
-            Err(Failure::new(Exit::Failed, "the answer could not be printed", error.to_string()))
-        }
+        Err(error) => Err(unprintable(error)),
     }
+}
+
+fn unprintable(error: impl Display) -> Failure {
+    Failure::new(Exit::Failed, "the answer could not be printed", error.to_string())
 }
 
 /// Prints progress, a warning or an error on standard error.
@@ -176,6 +173,11 @@ pub(super) fn or_dash<T: Display>(value: Option<T>) -> String {
 /// Returns a text, or a dash if it is empty.
 pub(super) fn dash(text: &str) -> String {
     if text.is_empty() { "-" } else { text }.to_owned()
+}
+
+/// Returns a reason after a colon, or nothing if there is none.
+pub(super) fn because(reason: &str) -> String {
+    if reason.is_empty() { String::new() } else { format!(": {reason}") }
 }
 
 /// Returns a datapath id with the name of its bridge, for messages.

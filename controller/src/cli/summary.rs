@@ -24,7 +24,7 @@ pub(super) fn describe(record: &Migration) -> String {
         nodes(record),
         record.actor,
         out::moment(record.started_at_ms),
-        if record.reason.is_empty() { String::new() } else { format!(": {}", record.reason) },
+        out::because(&record.reason),
     );
     text.extend(deviations(record).iter().map(|note| format!("note       {note}\n")));
     if let Some(phases) = &record.phases {
@@ -93,11 +93,10 @@ fn deviations(record: &Migration) -> Vec<String> {
     let marks = marks_from(record);
     if let (Some(parties), false) = (parties(record), marks.is_empty()) {
         let Parties { source, winner, .. } = parties;
-        match parties.chosen(&marks) {
-            Some(chosen) if chosen != winner => notes.push(format!(
+        if let Some(chosen) = parties.chosen(&marks).filter(|chosen| *chosen != winner) {
+            notes.push(format!(
                 "node {chosen} was chosen and lost on the way: node {winner} has taken its place"
-            )),
-            Some(_) | None => {}
+            ));
         }
         if !marks.iter().any(|mark| mark.node == source) {
             notes.push(format!("node {source} has given no account: what it saw is not known"));

@@ -17,21 +17,18 @@ pub(super) async fn wait(common: &Common, args: &Wait) -> Result<(), Failure> {
     let mut last = Err(Failure::new(Exit::Unhealthy, "no node answers", "none answered in time"));
     let met = async {
         loop {
-            match connect(common).await {
-                Ok(mut client) => {
-                    let mut changes = Changes::of(&mut client).await;
-                    loop {
-                        last = poll(&mut client, common, &args.conditions).await;
-                        match &last {
-                            Ok(None) => return Ok(()),
-                            Ok(Some(_)) => changes.next(POLL_INTERVAL).await,
-                            Err(failure) if is_transient(failure) => break,
-                            Err(failure) => return Err(failure.clone()),
-                        }
-                    }
+            let attempt = async {
+                let mut client = connect(common).await?;
+                let mut changes = Changes::of(&mut client).await;
+                while let Some(missing) = poll(&mut client, common, &args.conditions).await? {
+                    last = Ok(missing);
+                    changes.next(POLL_INTERVAL).await;
                 }
+                Ok(())
+            };
+            match attempt.await {
                 Err(failure) if is_transient(&failure) => last = Err(failure),
-                Err(failure) => return Err(failure),
+                outcome => return outcome,
             }
             sleep(RETRY).await;
         }
@@ -41,11 +38,10 @@ pub(super) async fn wait(common: &Common, args: &Wait) -> Result<(), Failure> {
     }
     let what = format!("timed out after {} s", limit.as_secs_f64());
     match last {
-        Ok(Some(missing)) => {
+        Ok(missing) => {
             let why = format!("still waiting for {missing}");
             Err(Failure::new(Exit::StillRunning, what, why).hint("see the reasons: baton status"))
         }
-        Ok(None) => Ok(()),
         Err(failure) => Err(Failure::new(failure.exit, what, failure.why)),
     }
 }

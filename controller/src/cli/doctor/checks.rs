@@ -6,7 +6,7 @@ use baton_node::health::Problem;
 use baton_proto::admin::{Alarm, Node, StatusReply};
 use migration::NodeId;
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Something that needs attention.
 #[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
@@ -80,13 +80,9 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
     findings.extend(disks(answers));
     findings.extend(releases(&status.nodes));
     findings.extend(clocks(answers));
-    let mut known: Vec<Finding> = Vec::new();
-    for finding in findings {
-        if !known.iter().any(|it| it.what == finding.what) {
-            known.push(finding);
-        }
-    }
-    known
+    let mut known = BTreeSet::new();
+    findings.retain(|finding| known.insert(finding.what.clone()));
+    findings
 }
 
 /// Adds the next step to a problem that a node reports.

@@ -16,13 +16,8 @@ pub(super) async fn chosen(
     args: &Migrate,
 ) -> Result<Vec<Switch>, Failure> {
     if !args.switches.is_empty() {
-        let mut switches: Vec<Switch> = Vec::new();
-        for switch in &args.switches {
-            if !switches.iter().any(|known| known.dpid == switch.dpid) {
-                switches.push(*switch);
-            }
-        }
-        return Ok(switches);
+        let mut known = BTreeSet::new();
+        return Ok(args.switches.iter().copied().filter(|it| known.insert(it.dpid)).collect());
     }
     let what = "no switch was moved";
     let wanted = ListSwitchesRequest {
