@@ -10,7 +10,7 @@
 //! refuses a rule, the old list stays in force; without one, no packet passes.
 
 use crate::cookie;
-use crate::declared::digest;
+use crate::declared::content;
 use crate::exchange::{Requests, Tracker, backoff};
 use crate::layout::meters;
 use crate::meter::packet_flags;
@@ -22,7 +22,6 @@ use openflow::{
     Version, ofctl,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,11 +46,13 @@ pub struct Pipeline {
     version: Version,
     usage: PipelineUse,
     state: State,
-    /// The flows that the switch has or was sent, by cookie, with a digest of their instructions.
+    /// The flows that the switch has or was sent, by cookie. After a reading, each has the digest of its reported instructions.
     installed: BTreeMap<u64, u64>,
+    /// The reported digests for which flows were sent again. If one stays, the switch only describes the flow in other words.
+    mismatches: BTreeMap<u64, u64>,
     /// The sections that `installed` consists of; none right after a reading.
     sections: Option<Vec<Section>>,
-    queue: VecDeque<Step>,
+    queue: VecDeque<Change>,
     /// The meters that the flows use, with their packets a second.
     meters: &'static [(MeterId, u32)],
     has_meters: bool,
@@ -77,11 +78,12 @@ enum State {
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum Change {
     Add(Section, usize),
     /// What follows waits until the switch has taken what came before.
     Wait,
     Delete(u64),
+    Meters,
 }
 
 /// A query of the pipeline's tracker.
@@ -91,6 +93,8 @@ pub(crate) enum Query {
     /// The digests of the flows that the reply has shown so far, by cookie.
     Flows(BTreeMap<u64, u64>),
     Count,
+    /// The meter of copies: deleting it deletes no flow, so no count shows that.
+    CopyMeter,
 }
 
 /// Messages that are sent before a barrier.
@@ -104,8 +108,8 @@ const READ_AGAIN_AFTER: Duration = Duration::from_secs(3);
 /// How often flows that keep disappearing are installed without a pause, and the longest pause as a power of two seconds.
 const LOSSES_AT_ONCE: u32 = 16;
 const MAX_DOUBLINGS: u32 = 4;
-/// The digest of a flow that the switch has not reported yet. A switch may describe a flow in other words than it was given.
-const UNKNOWN: u64 = 0;
+/// Stands for the digest of a flow that was just sent, or has been compared since the last reading.
+const AS_WANTED: u64 = 0;
 
 impl Pipeline {
     pub(crate) fn new(version: Version) -> Self {
@@ -114,6 +118,7 @@ impl Pipeline {
             usage: PipelineUse::Absent,
             state: State::Unknown(Duration::ZERO),
             installed: BTreeMap::new(),
+            mismatches: BTreeMap::new(),
             sections: None,
             queue: VecDeque::new(),
             meters: &[],
@@ -183,20 +188,20 @@ impl Pipeline {
         for section in changed().map(|place| &sections[place]) {
             for (index, flow) in section.iter().enumerate() {
                 old.remove(&flow.cookie);
-                let step = || Step::Add(Arc::clone(section), index);
+                let change = || Change::Add(Arc::clone(section), index);
                 match Stage::of(flow.cookie) {
-                    _ if self.installed.contains_key(&flow.cookie) => {}
-                    Some(Stage::Entry | Stage::Select) => entries.push((flow, step())),
-                    _ => self.queue.push_back(step()),
+                    _ if self.has(flow) => {}
+                    Some(Stage::Entry | Stage::Select) => entries.push((flow, change())),
+                    _ => self.queue.push_back(change()),
                 }
             }
         }
         // The list is chosen before packets are sent to it, and the rules are in force before anything is forwarded.
         entries.sort_by_key(|(flow, _)| std::cmp::Reverse((Stage::of(flow.cookie), flow.priority)));
-        self.queue.extend((!entries.is_empty()).then_some(Step::Wait));
-        self.queue.extend(entries.into_iter().map(|(_, step)| step));
+        self.queue.extend((!entries.is_empty()).then_some(Change::Wait));
+        self.queue.extend(entries.into_iter().map(|(_, change)| change));
         // Cookies sort by stage, so entries go first.
-        self.queue.extend(old.into_iter().map(Step::Delete));
+        self.queue.extend(old.into_iter().map(Change::Delete));
         (self.sections, self.meters) = (Some(sections), meters);
     }
 
@@ -224,6 +229,22 @@ impl Pipeline {
         is_wanted
     }
 
+    /// Returns whether the switch has a flow as it is wanted. A modified flow keeps its cookie.
+    fn has(&mut self, flow: &FlowMod) -> bool {
+        let Some(found) = self.installed.get_mut(&flow.cookie) else { return false };
+        let found = std::mem::replace(found, AS_WANTED);
+        if found == AS_WANTED {
+            return true;
+        }
+        if found == content(0, &flow.instructions, self.version) {
+            self.mismatches.remove(&flow.cookie);
+        } else if self.mismatches.insert(flow.cookie, found) != Some(found) {
+            self.read_at = self.count_at;
+            return false;
+        }
+        true
+    }
+
     fn is_watched(&self) -> bool {
         !self.installed.is_empty() || self.refusal.is_some()
     }
@@ -240,20 +261,21 @@ impl Pipeline {
 
     fn send_batch(&mut self, now: Duration, out: &mut Requests<'_, Self>) {
         while out.changes() < BATCH
-            && let Some(step) = self.queue.pop_front()
+            && let Some(change) = self.queue.pop_front()
         {
             let is_rule = |cookie| {
                 matches!(Stage::of(cookie), Some(Stage::Track | Stage::Select | Stage::Rules))
             };
-            let is_sent = match &step {
-                Step::Wait if out.changes() > 0 => break,
-                Step::Wait => true,
-                Step::Add(section, index) => self.add(&section[*index], now, out),
-                Step::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
-                Step::Delete(cookie) => self.delete(*cookie, out),
+            let is_sent = match &change {
+                Change::Wait if out.changes() > 0 => break,
+                Change::Wait => true,
+                Change::Meters => self.add_meters(out),
+                Change::Add(section, index) => self.add(&section[*index], now, out),
+                Change::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
+                Change::Delete(cookie) => self.delete(*cookie, out),
             };
             if !is_sent {
-                self.queue.push_front(step);
+                self.queue.push_front(change);
                 break;
             }
         }
@@ -269,7 +291,7 @@ impl Pipeline {
             return true;
         }
         if stage >= Some(Stage::Port) && self.has_meters && !self.has_sent_meters {
-            self.has_sent_meters = self.meters.iter().all(|it| out.send(None, &add_meter(*it)));
+            self.add_meters(out);
         }
         let message = Message::FlowMod(flow.clone());
         // Only a flood to a thousand ports is too long for a message.
@@ -279,8 +301,13 @@ impl Pipeline {
             return true;
         }
         let is_sent = out.send(Some(flow.cookie), &message);
-        self.installed.extend(is_sent.then_some((flow.cookie, UNKNOWN)));
+        self.installed.extend(is_sent.then_some((flow.cookie, AS_WANTED)));
         is_sent
+    }
+
+    fn add_meters(&mut self, out: &mut Requests<'_, Self>) -> bool {
+        self.has_sent_meters = self.meters.iter().all(|it| out.send(None, &add_meter(*it)));
+        self.has_sent_meters
     }
 
     fn delete(&mut self, cookie: u64, out: &mut Requests<'_, Self>) -> bool {
@@ -288,6 +315,7 @@ impl Pipeline {
         let is_sent = out.send(None, &Message::FlowMod(deletion));
         if is_sent {
             self.installed.remove(&cookie);
+            self.mismatches.remove(&cookie);
         }
         is_sent
     }
@@ -328,6 +356,10 @@ impl Tracker for Pipeline {
             State::Idle if self.is_idle(now) => {}
             State::Idle if now >= self.read_at => self.read(out),
             State::Idle => {
+                let forwards = self.installed.range(Stage::Port.cookie(0)..).next().is_some();
+                if forwards && self.has_meters {
+                    out.ask(Query::CopyMeter, MultipartRequestBody::MeterConfig(meters::COPIES));
+                }
                 if out.ask(Query::Count, MultipartRequestBody::Aggregate(ours())) {
                     (self.state, self.count_at) = (State::Counting, now + COUNT_EVERY);
                 }
@@ -359,12 +391,14 @@ impl Tracker for Pipeline {
             (Query::Meters, MultipartReplyBody::MeterFeatures(features)) => {
                 self.has_meters = packet_flags(features, meters::FLOODS).is_some();
             }
+            (Query::CopyMeter, MultipartReplyBody::MeterConfig(found)) => {
+                self.queue.extend(found.is_empty().then_some(Change::Meters));
+            }
             (Query::Count, MultipartReplyBody::Aggregate(stats)) => {
                 self.is_in_doubt |= stats.flow_count as usize != self.installed.len();
             }
             (Query::Flows(flows), MultipartReplyBody::Flow(part)) => flows.extend(
-                part.iter()
-                    .map(|flow| (flow.cookie, digest(|state| flow.instructions.hash(state)))),
+                part.iter().map(|flow| (flow.cookie, content(0, &flow.instructions, self.version))),
             ),
             _ => return false,
         }
@@ -373,13 +407,9 @@ impl Tracker for Pipeline {
 
     fn conclude(&mut self, query: Query, now: Duration) {
         match query {
-            Query::Meters => return,
+            Query::Meters | Query::CopyMeter => return,
             Query::Count => self.failures = self.failures.saturating_sub(1),
-            Query::Flows(mut flows) => {
-                // A modified flow keeps its cookie. It counts as missing, so it is replaced.
-                flows.retain(|cookie, has| {
-                    self.installed.get(cookie).is_none_or(|had| had == has || *had == UNKNOWN)
-                });
+            Query::Flows(flows) => {
                 self.read_at = now + READ_EVERY + READ_EVERY_PER_FLOW * flows.len() as u32;
                 self.count_at = now + COUNT_EVERY;
                 (self.installed, self.sections) = (flows, None);
@@ -390,7 +420,7 @@ impl Tracker for Pipeline {
 
     fn abandon(&mut self, query: Query, now: Duration) {
         match query {
-            Query::Meters => {}
+            Query::Meters | Query::CopyMeter => {}
             Query::Count => self.state = State::Idle,
             Query::Flows(_) => self.state = State::Unknown(now + READ_AGAIN_AFTER),
         }

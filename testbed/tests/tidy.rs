@@ -104,6 +104,9 @@ const PURE: [&str; 31] = [
     "testbed/src/bench/handover/table.rs",
 ];
 
+/// A test that writes `docs/layout.md` from private data.
+const WRITES_A_PAGE: &str = "tables/src/tests/layout.rs";
+
 /// What pure code may not name: the outside world, and chance.
 const IMPURE: [&str; 16] = [
     "tokio",
@@ -242,7 +245,9 @@ fn there_is_one_provider_of_cryptography() {
 #[test]
 fn pure_code_names_nothing_of_the_world() {
     let mut files = 0;
-    for (path, text) in sources().filter(|(path, _)| PURE.iter().any(|p| path.starts_with(p))) {
+    let is_pure =
+        |path: &Path| PURE.iter().any(|p| path.starts_with(p)) && path != Path::new(WRITES_A_PAGE);
+    for (path, text) in sources().filter(|(path, _)| is_pure(path)) {
         assert_eq!(named(&text, &IMPURE), [""; 0], "{}", path.display());
         if !path.starts_with(HOT) {
             assert_eq!(named(&text, &UNORDERED), [""; 0], "{}", path.display());

@@ -14,7 +14,7 @@ mod target;
 mod tracking;
 
 pub use expiry::Expiry;
-pub(crate) use normal::digest;
+pub(crate) use normal::content;
 pub(crate) use objects::Objects;
 pub use state::{Kind, State, Status};
 pub use target::{Claim, Declarations, Declared, Target};

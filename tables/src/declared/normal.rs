@@ -65,7 +65,7 @@ pub(super) fn place(table: TableId, priority: u16, fields: &Match) -> u64 {
 }
 
 /// Returns the digest of what a flow does, and of its importance.
-pub(super) fn content(importance: u16, instructions: &[Instruction], version: Version) -> u64 {
+pub(crate) fn content(importance: u16, instructions: &[Instruction], version: Version) -> u64 {
     let importance = if version < Version::V1_4 { 0 } else { importance };
     digest(|state| {
         importance.hash(state);
@@ -213,7 +213,7 @@ fn hash_actions(actions: &[Action], state: &mut SipHasher13) {
     }
 }
 
-pub(crate) fn digest(hash: impl FnOnce(&mut SipHasher13)) -> u64 {
+fn digest(hash: impl FnOnce(&mut SipHasher13)) -> u64 {
     let mut state = SipHasher13::new();
     hash(&mut state);
     state.finish()

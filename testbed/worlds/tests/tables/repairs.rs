@@ -89,3 +89,22 @@ fn an_emptied_or_restarted_switch_is_filled_again_with_its_rules_first() {
         );
     }
 }
+
+#[test]
+fn each_deleted_meter_comes_back() {
+    let mut cluster = installed(denying(&[23]));
+    for meter in cluster.switch.meters() {
+        cluster.send_as_outsider(Message::MeterMod(MeterMod::delete(meter.meter_id))).unwrap();
+        cluster.run_for(2 * LONG);
+        assert_eq!(cluster.switch.meters().len(), 2, "{meter:?}");
+    }
+}
+
+#[test]
+fn a_flow_that_is_modified_before_the_first_reading_is_repaired() {
+    let mut cluster = installed(denying(&[23]));
+    let modification = at_place_of(&rule(&cluster), FlowModCommand::ModifyStrict);
+    ofctl(&mut cluster, modification.with_actions([Action::output(PortNo(1))]));
+    cluster.run_for(3 * LONG);
+    assert!(dump(&cluster.switch) == installation(denying(&[23])).objects);
+}
