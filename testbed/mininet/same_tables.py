@@ -68,7 +68,9 @@ def compare(trial: Trial, newest: str) -> Counter:
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
-    await_tables(trial.switches, released, "the loss of all objects")
+    # A site that has become reactive has unused meters left, which nobody restores.
+    used = {it for it in released if it[1] != "meters" or trial.file["forwarding"] == "switched"}
+    await_tables(trial.switches, used, "the loss of all objects")
     return counts + Counter(kind for _, kind, _ in released)
 
 
