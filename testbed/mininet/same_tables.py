@@ -57,6 +57,9 @@ def compare(trial: Trial, newest: str) -> Counter:
     reconnect_quickly()
     trial.edit()
     trial.move_a_switch()
+    # The node that is upgraded last keeps all switches: with OpenFlow 1.5, a move to the release would rewrite the flows of services.
+    for switch in trial.switches:
+        trial.cluster.ask("migrate", switch, "--to", "3")
     trial.announce()
     counts = Counter(["sites", trial.file["forwarding"], *add_services(trial)])
     released, since = settled(trial.switches), time.monotonic()
@@ -94,7 +97,7 @@ def add_services(trial: Trial) -> list[str]:
 
 def upgrade(cluster: Cluster, newest: str) -> None:
     cluster.baton = newest
-    for node in list(cluster.processes):
+    for node in (1, 2, 3):
         cluster.processes[node].terminate()
         cluster.processes[node].wait()
         cluster.start_node(node)
