@@ -18,8 +18,8 @@ use crate::removal::removal;
 use crate::stage::Stage;
 use openflow::{
     BandEffect, ErrorCode, ErrorMessage, FlowMod, FlowRemoved, FlowRemovedReason, FlowStatsRequest,
-    Message, MeterBand, MeterFlags, MeterId, MeterMod, MultipartReplyBody, MultipartRequestBody,
-    Version, ofctl,
+    Message, MeterBand, MeterFlags, MeterId, MeterMod, MeterModCommand, MultipartReplyBody,
+    MultipartRequestBody, Version, ofctl,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -83,18 +83,19 @@ enum Change {
     /// What follows waits until the switch has taken what came before.
     Wait,
     Delete(u64),
-    Meters,
+    /// Adds or modifies a meter, with its packets a second.
+    Meter(MeterModCommand, (MeterId, u32)),
 }
 
 /// A query of the pipeline's tracker.
 #[derive(Clone, Debug)]
 pub(crate) enum Query {
-    Meters,
+    MeterFeatures,
     /// The digests of the flows that the reply has shown so far, by cookie.
     Flows(BTreeMap<u64, u64>),
     Count,
-    /// The meter of copies: deleting it deletes no flow, so no count shows that.
-    CopyMeter,
+    /// A meter that is wanted. The switch reports neither its change nor its deletion.
+    Meter((MeterId, u32)),
 }
 
 /// Messages that are sent before a barrier.
@@ -250,7 +251,7 @@ impl Pipeline {
     }
 
     fn read(&mut self, out: &mut Requests<'_, Self>) {
-        if out.ask(Query::Meters, MultipartRequestBody::MeterFeatures)
+        if out.ask(Query::MeterFeatures, MultipartRequestBody::MeterFeatures)
             && out.ask(Query::Flows(BTreeMap::new()), MultipartRequestBody::Flow(ours()))
         {
             self.queue.clear();
@@ -269,7 +270,9 @@ impl Pipeline {
             let is_sent = match &change {
                 Change::Wait if out.changes() > 0 => break,
                 Change::Wait => true,
-                Change::Meters => self.add_meters(out),
+                Change::Meter(command, wanted) => {
+                    out.send(None, &Message::MeterMod(meter(*command, *wanted)))
+                }
                 Change::Add(section, index) => self.add(&section[*index], now, out),
                 Change::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
                 Change::Delete(cookie) => self.delete(*cookie, out),
@@ -291,7 +294,8 @@ impl Pipeline {
             return true;
         }
         if stage >= Some(Stage::Port) && self.has_meters && !self.has_sent_meters {
-            self.add_meters(out);
+            let add = |wanted| Message::MeterMod(meter(MeterModCommand::Add, wanted));
+            self.has_sent_meters = self.meters.iter().all(|wanted| out.send(None, &add(*wanted)));
         }
         let message = Message::FlowMod(flow.clone());
         // Only a flood to a thousand ports is too long for a message.
@@ -303,11 +307,6 @@ impl Pipeline {
         let is_sent = out.send(Some(flow.cookie), &message);
         self.installed.extend(is_sent.then_some((flow.cookie, AS_WANTED)));
         is_sent
-    }
-
-    fn add_meters(&mut self, out: &mut Requests<'_, Self>) -> bool {
-        self.has_sent_meters = self.meters.iter().all(|it| out.send(None, &add_meter(*it)));
-        self.has_sent_meters
     }
 
     fn delete(&mut self, cookie: u64, out: &mut Requests<'_, Self>) -> bool {
@@ -357,8 +356,8 @@ impl Tracker for Pipeline {
             State::Idle if now >= self.read_at => self.read(out),
             State::Idle => {
                 let forwards = self.installed.range(Stage::Port.cookie(0)..).next().is_some();
-                if forwards && self.has_meters {
-                    out.ask(Query::CopyMeter, MultipartRequestBody::MeterConfig(meters::COPIES));
+                for wanted in self.meters.iter().filter(|_| forwards && self.has_meters) {
+                    out.ask(Query::Meter(*wanted), MultipartRequestBody::MeterConfig(wanted.0));
                 }
                 if out.ask(Query::Count, MultipartRequestBody::Aggregate(ours())) {
                     (self.state, self.count_at) = (State::Counting, now + COUNT_EVERY);
@@ -388,11 +387,19 @@ impl Tracker for Pipeline {
 
     fn learn(&mut self, query: &mut Query, part: &MultipartReplyBody) -> bool {
         match (query, part) {
-            (Query::Meters, MultipartReplyBody::MeterFeatures(features)) => {
+            (Query::MeterFeatures, MultipartReplyBody::MeterFeatures(features)) => {
                 self.has_meters = packet_flags(features, meters::FLOODS).is_some();
             }
-            (Query::CopyMeter, MultipartReplyBody::MeterConfig(found)) => {
-                self.queue.extend(found.is_empty().then_some(Change::Meters));
+            (&mut Query::Meter(wanted), MultipartReplyBody::MeterConfig(found)) => {
+                let MeterMod { flags, bands, .. } = meter(MeterModCommand::Add, wanted);
+                let command = match found.first() {
+                    None => MeterModCommand::Add,
+                    Some(found) if found.flags.contains(flags) && found.bands == bands => {
+                        return true;
+                    }
+                    Some(_) => MeterModCommand::Modify,
+                };
+                self.queue.push_back(Change::Meter(command, wanted));
             }
             (Query::Count, MultipartReplyBody::Aggregate(stats)) => {
                 self.is_in_doubt |= stats.flow_count as usize != self.installed.len();
@@ -407,7 +414,7 @@ impl Tracker for Pipeline {
 
     fn conclude(&mut self, query: Query, now: Duration) {
         match query {
-            Query::Meters | Query::CopyMeter => return,
+            Query::MeterFeatures | Query::Meter(_) => return,
             Query::Count => self.failures = self.failures.saturating_sub(1),
             Query::Flows(flows) => {
                 self.read_at = now + READ_EVERY + READ_EVERY_PER_FLOW * flows.len() as u32;
@@ -420,7 +427,7 @@ impl Tracker for Pipeline {
 
     fn abandon(&mut self, query: Query, now: Duration) {
         match query {
-            Query::Meters | Query::CopyMeter => {}
+            Query::MeterFeatures | Query::Meter(_) => {}
             Query::Count => self.state = State::Idle,
             Query::Flows(_) => self.state = State::Unknown(now + READ_AGAIN_AFTER),
         }
@@ -432,9 +439,9 @@ fn ours() -> FlowStatsRequest {
     FlowStatsRequest { cookie, cookie_mask, ..FlowStatsRequest::all() }
 }
 
-fn add_meter((id, rate): (MeterId, u32)) -> Message {
+fn meter(command: MeterModCommand, (meter_id, rate): (MeterId, u32)) -> MeterMod {
     let band = MeterBand { rate, burst_size: rate / 2, effect: BandEffect::Drop };
-    Message::MeterMod(MeterMod::add(id, MeterFlags::PKTPS | MeterFlags::BURST, vec![band]))
+    MeterMod { command, flags: MeterFlags::PKTPS | MeterFlags::BURST, meter_id, bands: vec![band] }
 }
 
 fn pause(failures: u32) -> Duration {

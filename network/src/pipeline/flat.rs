@@ -3,7 +3,7 @@
 //! Successive lists take different bands of priorities. The new one is installed from its first rule on before the old one is deleted
 //! from its last rule on, so at every moment the higher band holds the start of one list, and the other list is whole.
 
-use crate::declared::{Declared, RULES_PRIORITY, Setup};
+use crate::declared::{Claim, Declared, RULES_PRIORITY, Setup};
 use crate::packet::ethernet::{EXPERIMENTAL, IPV6, LLDP};
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
@@ -63,7 +63,9 @@ impl Switch<'_> {
         for (priority, (cubes, allows, _)) in levels {
             for (index, cube) in cubes.iter().enumerate() {
                 let name = format!("{RULE_FLOWS}{count}/{priority}/{index}");
-                flows.push(Declared::new(&name, self.flow(cube, priority, allows)));
+                // A rule takes its place back: with OpenFlow 1.0, any `mod-flows` gives it a foreign cookie.
+                let flow = Declared::new(&name, self.flow(cube, priority, allows));
+                flows.push(flow.with_claim(Claim::Held));
             }
         }
         if self.table() != TableId(0) && !self.setup.flows.misses.contains(&TableId(0)) {

@@ -1,7 +1,9 @@
 //! The table-miss flow of reactive forwarding, and the meter of an overloaded switch.
 
 use super::*;
-use network::{Mode, PolicyChange};
+use network::declared::{Setup, Target};
+use network::pipeline::flat;
+use network::{Mode, Policy, PolicyChange, Vlans};
 use openflow::{Action, Instruction, PortNo};
 use worlds::sim::pipeline::dump;
 
@@ -123,4 +125,22 @@ fn an_overloaded_pipeline_gets_no_further_meter() {
     cluster.is_overloaded = true;
     cluster.run_for(SOON);
     assert_eq!(cluster.take_writes().len(), 0);
+}
+
+#[test]
+fn a_plain_rule_takes_its_place_back_from_a_foreign_flow() {
+    let policy = Policy::default().after(switched([DPID], denying(&[23]))).into();
+    let setup = &Setup { policy, ..Setup::default() };
+    let switch = flat::Switch { dpid: DPID, version: Version::V1_3, setup, vlans: Vlans::none() };
+    let mut cluster = reactive(Switch::new(DPID, 2));
+    cluster.declare(Target::new(1, switch.rules().0, [], []));
+    cluster.run_for(SECOND);
+    let drops = |cluster: &Scripted| {
+        cluster.switch.flows().iter().find(|flow| flow.instructions.is_empty()).cloned()
+    };
+    let allow = at_place_of(&drops(&cluster).unwrap(), FlowModCommand::Add);
+    ofctl(&mut cluster, allow.with_actions([Action::output(PortNo(1))]).with_cookie(0));
+    assert_eq!(drops(&cluster), None);
+    cluster.run_for(SOON);
+    assert!(drops(&cluster).is_some(), "{:?}", cluster.declared_states());
 }

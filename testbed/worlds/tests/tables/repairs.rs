@@ -1,7 +1,7 @@
 //! What others do to the pipeline is undone.
 
 use super::*;
-use openflow::{Action, Instruction, MeterId, MeterMod, PortNo};
+use openflow::{Action, Instruction, MeterConfig, MeterId, MeterMod, MeterModCommand, PortNo};
 use worlds::sim::pipeline::{dump, forwards};
 
 /// Returns the flow that drops the packets of a rule.
@@ -39,7 +39,6 @@ fn a_replaced_flow_is_back_soon() {
 #[test]
 fn a_modified_flow_is_back_after_the_next_reading() {
     let mut cluster = installed(denying(&[23]));
-    // A switch may describe a flow in other words than it was given, so the first reading shows what is right.
     cluster.run_for(LONG);
     let modification = at_place_of(&rule(&cluster), FlowModCommand::ModifyStrict);
     ofctl(&mut cluster, modification.with_actions([Action::output(PortNo(1))]));
@@ -87,6 +86,20 @@ fn an_emptied_or_restarted_switch_is_filled_again_with_its_rules_first() {
         assert!(
             writes.iter().all(|write| rules.is_in_force(&write.flows) || !forwards(&write.flows))
         );
+    }
+}
+
+#[test]
+fn each_modified_meter_gets_its_rate_back() {
+    let mut cluster = installed(denying(&[23]));
+    let wanted = cluster.switch.meters();
+    assert_eq!(wanted.len(), 2);
+    for MeterConfig { flags, meter_id, mut bands } in wanted.clone() {
+        bands[0].rate = 1;
+        let change = MeterMod { command: MeterModCommand::Modify, flags, meter_id, bands };
+        cluster.send_as_outsider(Message::MeterMod(change)).unwrap();
+        cluster.run_for(SOON);
+        assert_eq!(cluster.switch.meters(), wanted);
     }
 }
 
