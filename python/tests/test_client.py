@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import msgspec
 import pytest
 from fake import Reply, fake, problem
@@ -84,10 +86,12 @@ def test_flows_are_declared_and_withdrawn(client: Client) -> None:
     assert client.declared("s3", linearizable=True)[0].objects == []
 
 
-def test_a_file_is_applied_as_text_or_as_a_dictionary(client: Client, lab: Lab) -> None:
+def test_a_file_is_applied_as_text_or_as_a_dictionary(client: Client, lab: Lab, tmp_path: Path) -> None:
     text = f"switches:\n  s9:\n    flows: ['{TELNET},actions=drop']\n"
     planned = client.apply(text, dry_run=True)
     assert planned.differences[0].added == [f"flow {TELNET}"]
+    (tmp_path / "site.yaml").write_text(text)
+    assert client.apply(tmp_path / "site.yaml", dry_run=True) == planned
     with pytest.raises(InvalidRequestError, match=r"unknown field `rule`.* at line 4 "):
         client.apply(text + "rule: []")
     older = problem(404, "there is no /v1/apply; every path is in /v1/openapi.json")

@@ -369,7 +369,7 @@ class Client:
 
     def apply(
         self,
-        file: str | bytes | Mapping[str, object],
+        file: str | bytes | Path | Mapping[str, object],
         *,
         prune: bool = False,
         wait: float = 60.0,
@@ -379,7 +379,7 @@ class Client:
         """Changes what differs between a file and the cluster. A mistake anywhere in it changes nothing.
 
         Args:
-            file: The text of a file for `baton apply`, in YAML or JSON, or the same as a dictionary.
+            file: The text of a file for `baton apply`, in YAML or JSON, or the same as a dictionary, or its `Path`.
             prune: Also remove what the file omits from its switches and sections.
             wait: Seconds that the file's services have to come into force; 0 does not wait.
             reason: Reason for the audit trail.
@@ -387,7 +387,8 @@ class Client:
 
         """
         query = {"prune": prune, "wait_ms": _ms(wait), "actor": self._actor, "reason": reason, "dry_run": dry_run}
-        body = file.encode() if isinstance(file, str) else file
+        text = file.read_bytes() if isinstance(file, Path) else file
+        body = text.encode() if isinstance(text, str) else text
         return self._nodes.change("POST", "/v1/apply", ApplyReply, body, APPLY_S, query)
 
     def _change(

@@ -2,13 +2,14 @@
 
 use super::rest::call_with;
 use super::*;
+use crate::operations::{Attributed, Operations};
 use baton_app::Outcome;
 use baton_app::service::{Network, Plan, Service};
 use baton_pki::issuer::Subject;
 use baton_pki::issuer::fixtures::{issue, node, pki};
 use baton_pki::tls::{ClientMaterial, Identity, Role};
 use baton_proto::{APPLY_FAILURE, MAX_BULK_REQUEST};
-use migration::ownership::Ownership;
+use migration::ownership::{AppWrite, Ownership};
 use serde_json::json;
 use tonic::Status;
 
@@ -122,6 +123,26 @@ async fn two_files_at_once_give_the_state_of_one() {
     let names: Vec<_> = objects.map(|(_, name)| name).collect();
     assert!(names == ["tcp"; 8] || names == ["udp"; 8], "{names:?}");
     assert!(state.apps().is_empty(), "the lock is gone");
+}
+
+#[tokio::test]
+async fn a_file_whose_caller_has_stopped_waiting_for_its_turn_is_never_applied() {
+    let bench = Bench::with_switch().await;
+    let operations = Operations::new(bench.node.clone());
+    let apply = |text| {
+        operations.apply(Attributed::of(tonic::Request::new(request(text))), false, |_| Ok(()))
+    };
+    let lock = |value: Option<&str>| {
+        let (app, key, value) = ("baton-apply".into(), "lock".into(), value.map(Into::into));
+        Op::SetApp { write: AppWrite { app, key, value, expects: None }, reason: String::new() }
+    };
+    bench.propose(lock(Some("1"))).await;
+    assert!(timeout(Duration::from_millis(100), apply(FLOWS)).await.is_err(), "it must wait");
+    bench.propose(lock(None)).await;
+    // A node takes its files in turn, so the first is over when this one is.
+    apply("switches: {a: {flows: ['udp,actions=drop']}}").await.unwrap();
+    let contents = contents(&bench);
+    assert!(contents.contains("udp") && !contents.contains("tcp"), "{contents}");
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use crate::operations::Operations;
 use baton_node::cluster::proposal::unavailable;
 use baton_pki::utc::unix_ms;
 use migration::ownership::{AppWrite, Command, Op, Refusal};
+use std::sync::Weak;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -20,11 +21,17 @@ pub(super) struct Lock<'a> {
 }
 
 impl<'a> Lock<'a> {
-    /// Waits until no other apply runs.
-    pub(super) async fn take(operations: &'a Operations) -> Result<Self, Status> {
+    /// Waits until no other apply runs. It gives up with its `caller`, whose file could otherwise replace a later one.
+    pub(super) async fn take(
+        operations: &'a Operations,
+        caller: &Weak<()>,
+    ) -> Result<Self, Status> {
         let mut lock = Self { operations, revision: 0, since: Instant::now() };
         loop {
             lock.read().await?;
+            if caller.strong_count() == 0 {
+                return Err(Status::cancelled("its caller left while another apply ran"));
+            }
             if (lock.revision == 0 || lock.since.elapsed() > EXPIRY) && lock.claim().await? {
                 return Ok(lock);
             }

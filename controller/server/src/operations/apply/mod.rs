@@ -25,7 +25,7 @@ use lock::Lock;
 use migration::ownership::{Op, Refusal};
 use plan::Plan;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::MetadataValue;
@@ -36,6 +36,8 @@ struct Job {
     operations: Operations,
     file: File,
     requester: Requester,
+    /// Lives as long as the caller waits for the reply.
+    caller: Weak<()>,
     is_tenant: bool,
     prune: bool,
     dry_run: bool,
@@ -53,6 +55,8 @@ impl Operations {
         let (text, operations) = (std::mem::take(&mut call.request.text), self.clone());
         // A node holds one parsed file at a time, which limits its memory.
         let turn = Arc::clone(&self.applying).lock_owned().await;
+        let waiting = Arc::new(());
+        let caller = Arc::downgrade(&waiting);
         // A caller that goes away must not leave half a file.
         let task = tokio::spawn(async move {
             let _turn = turn;
@@ -64,7 +68,7 @@ impl Operations {
                 permit(&file)?;
                 let apps = Vec::from_iter(file.apps.iter().flat_map(|it| it.keys().cloned()));
                 let operations = operations.clone();
-                let job = Job { operations, file, requester, is_tenant, prune, dry_run };
+                let job = Job { operations, file, requester, caller, is_tenant, prune, dry_run };
                 Ok((Arc::new(job).run().await?, apps))
             };
             operations.audited(&call, run).await
@@ -116,7 +120,8 @@ impl Job {
         if self.dry_run {
             return Ok(Plan::of(&self).await?.reply);
         }
-        let mut lock = Lock::take(&self.operations).await.map_err(failed(NOT_APPLIED))?;
+        let lock = Lock::take(&self.operations, &self.caller).await;
+        let mut lock = lock.map_err(failed(NOT_APPLIED))?;
         let (mut begun, mut tries) = (None, 1..MAX_TRIES);
         let outcome = loop {
             match self.commit(&mut lock, &mut begun).await {
