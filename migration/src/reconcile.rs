@@ -148,6 +148,10 @@ impl Reconciler {
     /// Takes note that a hand-over ended with this role, granted with this token.
     pub fn assume(&mut self, role: Role, token: Token) {
         (self.seen, self.granted, self.asking) = (Some(role), Some(token), None);
+        // The failures before a granted role are not in a row with those after it.
+        if self.support.roles {
+            self.failures = Failures::default();
+        }
         self.wanted = match role {
             Role::Master => Wanted::Master(token),
             Role::Slave => Wanted::Slave(token),

@@ -231,9 +231,10 @@ def started(_):
     net.cluster.start = start_all
     with net:
         wait_until("links and hosts", lambda: not lost(net["h1"], "10.0.0.2", 1) and "2 2" in seen.read_text().splitlines())
-        net.cluster.ask("flow", "remove", "s1", "--all")
-        wait_until("the flow to go", lambda: "tp_dst=23" not in net["s1"].dpctl("dump-flows"))
-        assert "tp_dst=23" in net["s2"].dpctl("dump-flows")
+        assert net.cluster.ask("flow", "remove", "s1", "--all")["names"] == []
+        for switch in ("s1", "s2"):
+            rows = net.cluster.ask("switch", "dump", switch)["rows"]
+            assert [(it["whose"], it["application"]) for it in rows if "tp_dst=23" in it["what"]] == [("application", "viewer")], rows
     for program in programs:
         program.kill()
     return "ok"

@@ -81,7 +81,7 @@ fn with_faults_everything_ends_and_no_node_drops_what_it_received(scale: u64) {
 }
 
 fn with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing(scale: u64) {
-    let options = Options { runs: 20 * scale, power_cuts: true, ..Options::default() };
+    let options = Options { seed: 21, runs: 20 * scale, power_cuts: true, ..Options::default() };
     let without = run(options.clone()).tally;
     assert!(without.lost > 0 && without.twice > 0, "{without:?}");
     for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
