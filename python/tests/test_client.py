@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import msgspec
 import pytest
@@ -10,6 +10,9 @@ from fake import Reply, fake, problem
 from lab import Lab, until
 
 from baton import Client, Declaration, InvalidRequestError, MigrationAbortedError, NotFoundError, RefusedError
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 TELNET = "priority=100,tcp,tp_dst=23"
 
