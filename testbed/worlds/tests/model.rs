@@ -44,7 +44,7 @@ const STATES: [(Protocol, usize, usize); 9] = [
 ];
 const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_990];
 const ONE: [usize; 9] =
-    [549_599, 550_742, 689_430, 861_494, 838_942, 964_871, 382_618, 382_398, 449_560];
+    [543_686, 544_807, 684_627, 852_795, 834_387, 961_448, 378_517, 378_291, 445_858];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -185,7 +185,7 @@ fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
 #[ignore = "test-all: slow"]
 fn a_race_of_two_survives_a_lost_session() {
     let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-    assert_good(&lost, 718_693);
+    assert_good(&lost, 704_635);
 }
 
 #[test]
