@@ -1,5 +1,6 @@
 //! Holds frames in the state of their switch, so they follow it to another node, and asks the new port for its host.
 
+use crate::window::Window;
 use crate::{Mover, Phase, SEEN, id_in, key_of};
 use baton_app::service::{AS_OWN, arp_probe};
 use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
@@ -21,6 +22,8 @@ struct Held {
     /// Frames that may be released now, and when that was computed.
     room: usize,
     counted_ms: u64,
+    #[serde(default)]
+    window: Window,
 }
 
 /// The numbers of the frames for one host.
@@ -66,6 +69,9 @@ impl Application for Holder {
         }
         let (id, mut held): (_, Held) =
             (packet.metadata as u32, switch.get(HELD)?.unwrap_or_default());
+        if held.window.take_receipt(packet) {
+            return release(switch, held).map(|()| Verdict::Consume);
+        }
         let frame = [&(packet.in_port.0 as u16).to_be_bytes(), &packet.data[..]].concat();
         if held.bytes + frame.len() + KEY_BYTES > MAX_BYTES {
             held.dropped += 1;
@@ -104,7 +110,7 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
         if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
             continue;
         }
-        while queue.first < queue.end && held.room > 0 {
+        while queue.first < queue.end && held.room > 0 && held.window.admit(switch)? {
             let key = format!("{id}/{}", queue.first);
             if let Some((port, frame)) = switch.get_bytes(&key).and_then(<[u8]>::split_first_chunk)
             {
@@ -174,7 +180,8 @@ fn probe(switch: &mut Switch<'_>) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use baton_app::kit::Network;
+    use crate::window::{FRAMES, TIMEOUT_MS};
+    use baton_app::kit::{Answer, Network};
     use baton_app::openflow::PortNo;
     use baton_app::protocol::{Event, OwnedPacket};
     use std::time::Duration;
@@ -184,15 +191,66 @@ mod tests {
         network.event(Event::Packet(packet)).unwrap().sent.len()
     }
 
+    /// Returns the frames of an answer, and the packet-in of its receipt.
+    fn split(answer: Answer) -> (Vec<Vec<u8>>, Option<OwnedPacket>) {
+        let (frames, mut receipts): (Vec<_>, Vec<_>) =
+            answer.sent.into_iter().partition(|(actions, _)| actions.contains("resubmit"));
+        let receipt = receipts.pop().map(|(_, data)| OwnedPacket {
+            metadata: METADATA,
+            ..OwnedPacket::new(PortNo::CONTROLLER, data)
+        });
+        (frames.into_iter().map(|(_, frame)| frame.to_vec()).collect(), receipt)
+    }
+
     #[test]
     fn held_frames_survive_a_crash_and_leave_once_and_in_order() -> Outcome {
         let mut network = Network::new(|| Holder)?;
         let frames = || (0..500_u16).map(|number| number.to_be_bytes().to_vec());
         assert_eq!(frames().map(|frame| feed(&mut network, frame)).sum::<usize>(), 0);
         network.kill_owner()?;
-        let ticks =
-            (0..5).flat_map(|_| network.pass(Duration::from_millis(UNKNOWN_MS)).unwrap().sent);
-        assert!(ticks.map(|(_, frame)| frame).eq(frames()));
+        let mut sent = Vec::new();
+        for _ in 0..5 {
+            let mut answer = Some(network.pass(Duration::from_millis(UNKNOWN_MS))?);
+            while let Some((frames, receipt)) = answer.map(split) {
+                sent.extend(frames);
+                answer = receipt.map(|packet| network.event(Event::Packet(packet))).transpose()?;
+            }
+        }
+        assert!(sent.into_iter().eq(frames()));
+        Ok(())
+    }
+
+    #[test]
+    fn a_slow_switch_gets_more_frames_only_after_its_receipt_or_a_timeout() -> Outcome {
+        let mut network = Network::new(|| Holder)?;
+        assert_eq!((0..500).map(|_| feed(&mut network, vec![0; 60])).sum::<usize>(), 0);
+        let (frames, receipt) = split(network.pass(Duration::from_millis(UNKNOWN_MS))?);
+        assert_eq!(frames.len(), FRAMES);
+        assert_eq!(network.pass(Duration::from_millis(TIMEOUT_MS - 1))?.sent, []);
+
+        let receipt = receipt.ok_or("no receipt was asked for")?;
+        let from_a_host = OwnedPacket { in_port: PortNo(1), ..receipt.clone() };
+        for (packet, count) in [(from_a_host, 0), (receipt.clone(), FRAMES), (receipt, 0)] {
+            assert_eq!(split(network.event(Event::Packet(packet))?).0.len(), count);
+        }
+        assert_eq!(split(network.pass(Duration::from_millis(TIMEOUT_MS))?).0.len(), FRAMES);
+        Ok(())
+    }
+
+    #[test]
+    fn frames_that_release_0_3_has_held_are_released() -> Outcome {
+        struct Released;
+        impl Application for Released {
+            fn gained(&mut self, switch: &mut Switch<'_>) -> Outcome {
+                let held = br#"{"queues":{"7":{"first":0,"end":1,"since_ms":0}},"bytes":27,"dropped":0,"room":0,"counted_ms":0}"#;
+                switch.set_bytes(HELD, held);
+                switch.set_bytes("7/0", &[0, 1, 42]);
+                Ok(())
+            }
+        }
+        let mut network = Network::new(|| Released)?;
+        network.upgrade(|| Holder)?;
+        assert_eq!(split(network.pass(Duration::from_millis(UNKNOWN_MS))?).0, [[42]]);
         Ok(())
     }
 

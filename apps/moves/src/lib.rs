@@ -10,6 +10,7 @@
 
 mod hold;
 mod start;
+mod window;
 
 use baton_app::openflow::{Dpid, MacAddr, PortNo};
 use baton_app::service::layout::{priorities, registers};

@@ -16,7 +16,9 @@ def run(is_short):
         sender, host, denied, outsider = (site[name] for name in ("h19", "h1", "h20", "h10"))
         rack, ports = [site[f"h{number}"] for number in range(1, 10)], itertools.count(30)
         access = {"ports": [f"port={port},tag=10" for port in range(1, 10)]}
-        site.apply({"switches": {"s1": access, "s2": {}, "s3": access, "s101": {}}, "rules": [{"deny": f"icmp,nw_src={denied.IP()},nw_dst={host.IP()}"}]})
+        # The second rule matches the service's receipts, which must return all the same.
+        rules = [{"deny": f"icmp,nw_src={denied.IP()},nw_dst={host.IP()}"}, {"deny": "dl_type=0x88b6"}]
+        site.apply({"switches": {"s1": access, "s2": {}, "s3": access, "s101": {}}, "rules": rules})
         wait_until("the VLAN", lambda: lost(outsider, host.IP(), 1) and not lost(sender, host.IP(), 1))
         site.meet([*rack, sender])
         site.follow_page()

@@ -104,11 +104,11 @@ impl Apps {
     }
 }
 
-/// Refuses a new packet that the rules deny. One that goes through the flow tables is judged there.
+/// Refuses a new packet that leaves the switch against the rules. One that goes through the flow tables is judged there.
 fn check_rules(rules: &ParsedList, command: &Command) -> Result<(), String> {
     let Command::Send { actions, data: Some(data) } = command else { return Ok(()) };
     let leaves = |action: &Action| match action {
-        Action::Output { port, .. } => *port != PortNo::TABLE,
+        Action::Output { port, .. } => !matches!(*port, PortNo::TABLE | PortNo::CONTROLLER),
         action => matches!(action, Action::Group(_)),
     };
     match actions.iter().any(leaves).then(|| rules.denies(data)).flatten() {
