@@ -2,17 +2,39 @@
 # The example `backbone` with virtual switches and with Open vSwitch: the median migration times agree within 20 %, with each other
 # and with the sum of hops and commits, and no packet-in is lost. An unoptimised build adds about 25 ms to that sum, and gets 35 %.
 #
-# scenario(short, alone, tls)
+# With --short it has less load, and the nodes are further apart. It then judges the lower quartile of the migrations' times over
+# their sums, because a slow machine only adds time.
+#
+# scenario(short, alone, tls): --short
+# scenario(long, alone, tls)
 set -euo pipefail
 [ -e /run/sandbox ] || exec "$(dirname "$0")/../sandbox.sh" "$0" "$@"
 . "$(dirname "$0")/../common.sh"
 cd "$(mktemp -d)"
 
+# Prints the lower quartile of measured over predicted times in a folder of results.
+quartile() {
+    python3 -c 'import csv, statistics, sys
+done = [row for row in csv.DictReader(sys.stdin) if row["predicted_us"]]
+print(statistics.quantiles(int(row["total_us"]) / int(row["predicted_us"]) for row in done)[0])' <"$1/migrations.csv"
+}
+
 # An unoptimised build spends 10 ms of a move on the standbys' copies, which is neither a hop nor a commit.
 { "$BATON" experiment example backbone; echo "delivery: best-effort"; } >backbone.yaml
+if [ "${1-}" = --short ]; then
+    sed -i 's/rate: 300/rate: 50/; s/^duration: .*/duration: 8s/' backbone.yaml
+    echo "delays: [{ from: nodes, to: nodes, delay: 35ms }]" >>backbone.yaml
+fi
 "$BATON" experiment run backbone.yaml -o json >virtual.json
 "$BATON" experiment run backbone.yaml --mininet -o json >real.json
 jq -sce 'map(.cases[0] | {median_ms: .total.p50_ms, predicted_ms: .predicted_p50_ms, migrations, packet_ins, lost, repeated})' virtual.json real.json | tee both.json
+jq -e 'all(.lost + .repeated == 0)' both.json
+
 [[ $BATON == */debug/* ]] && share=0.35 || share=0.2
-jq -e --argjson share $share 'def near(a; b; share): (a / b - 1 | fabs) <= share;
-    all(near(.median_ms; .predicted_ms; $share) and .lost + .repeated == 0) and near(.[0].median_ms; .[1].median_ms; 0.2)' both.json
+near='def near(a; b; share): (a / b - 1 | fabs) <= share;'
+if [ "${1-}" = --short ]; then
+    { quartile backbone-results; quartile backbone-results-2; } | tee quartiles.json
+    jq -se "$near all(. >= 0.95 and . <= 1 + $share) and near(.[0]; .[1]; 0.2)" quartiles.json
+else
+    jq -e "$near all(near(.median_ms; .predicted_ms; $share)) and near(.[0].median_ms; .[1].median_ms; 0.2)" both.json
+fi
