@@ -2,19 +2,28 @@
 
 use super::common::*;
 use baton_proto::admin::MigrateRequest;
-use migration::ownership::KEPT_MIGRATIONS;
+use migration::ownership::{KEPT_CHANGES, KEPT_MIGRATIONS};
 use std::fs;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
+async fn the_history_has_every_migration_once_although_the_list_of_a_switch_is_cut() {
+    assert_history(KEPT_CHANGES + 5).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: a thousand migrations"]
 async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
+    assert_history(KEPT_MIGRATIONS + 5).await;
+}
+
+async fn assert_history(all: usize) {
     let dir = tempfile::tempdir().unwrap();
     let history = format!("[history]\ndir = {:?}\n", dir.path());
     let mut lab = start_with(1, Options { nodes: 2, ..configured(&history) }).await;
     assert_eq!(expect(&lab.cluster, "switch history s1", DONE).await.stderr, "");
     let addresses = [lab.cluster.admin_address(1).to_string()];
     let mut client = baton_proto::client::connect(&addresses, None, LONG).await.unwrap();
-    let all = KEPT_MIGRATIONS + 5;
     for _ in 0..all {
         let (dpid, protocol, rule) = ("1".to_owned(), "erc".to_owned(), "first".to_owned());
         let request = MigrateRequest {
@@ -29,11 +38,9 @@ async fn the_history_has_every_migration_once_although_the_lists_are_cut() {
         while updates.message().await.unwrap().is_some() {}
     }
     let listed = expect(&lab.cluster, "migration list", DONE).await;
-    assert!(
-        listed.json["omitted"] == 5 && listed.stderr.contains("5 older ones are missing"),
-        "{}",
-        listed.stderr
-    );
+    let omitted = all.saturating_sub(KEPT_MIGRATIONS);
+    let is_told = listed.stderr.contains(&format!("{omitted} older ones are missing"));
+    assert!(listed.json["omitted"] == omitted && is_told == (omitted > 0), "{}", listed.stderr);
     let changes = expect(&lab.cluster, "switch history s1", DONE).await;
     assert!(
         changes.json["is_cut"] == true && changes.stderr.contains("last 64"),

@@ -21,20 +21,20 @@ const V0_1: Release = Release { version: "0.1", commit: released::FIRST, level: 
 const V0_2: Release = Release { version: "0.2", commit: released::SECOND, level: 2, switches: 8 };
 const V0_3: Release = Release { version: "0.3", commit: released::THIRD, level: 3, switches: 8 };
 
-/// Makes one test for each release from each of these functions.
+/// Makes one test for each release from each of these functions. The attributes are the tiers for older releases, and for the last.
 macro_rules! for_each_release {
-    ($($(#[$tier:meta])* $test:ident,)*) => {$(
+    ($($(#[$older:meta] #[$last:meta])? $test:ident,)*) => {$(
         mod $test {
             #[tokio::test(flavor = "multi_thread")]
-            $(#[$tier])*
+            $(#[$older])?
             async fn from_0_1() { super::$test(super::V0_1).await }
 
             #[tokio::test(flavor = "multi_thread")]
-            $(#[$tier])*
+            $(#[$older])?
             async fn from_0_2() { super::$test(super::V0_2).await }
 
             #[tokio::test(flavor = "multi_thread")]
-            $(#[$tier])*
+            $(#[$last])?
             async fn from_0_3() { super::$test(super::V0_3).await }
         }
     )*};
@@ -44,9 +44,12 @@ for_each_release! {
     data_opens_whole,
     a_snapshot_founds_a_cluster,
     #[ignore = "test-all: needs released programs"]
+    #[ignore = "test-all: needs released programs"]
     nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
+    #[ignore = "long: needs released programs"]
     #[ignore = "test-all: needs released programs"]
     an_upgrade_is_abandoned_half_way_and_survives_the_death_of_a_leader,
+    #[ignore = "long: needs released programs"]
     #[ignore = "test-all: needs released programs"]
     a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had,
 }

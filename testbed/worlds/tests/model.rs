@@ -114,6 +114,11 @@ fn one_fault_of_any_kind_loses_nothing_under_direct() {
 #[ignore = "test-all: slow"]
 fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
     assert_one_fault(&[Protocol::ErcPrecopy]);
+}
+
+#[test]
+#[ignore = "long: many states"]
+fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
     assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 579_949);
 }
 
@@ -149,12 +154,12 @@ fn every_loser_of_a_race_of_three_ends_a_slave() {
     assert_good(&Scenario::new(Protocol::Erc, 3, 0), 177_464);
 }
 
-/// The short form of the next test.
+/// The short form of the races with a packet-in and a fault.
 #[test]
 #[ignore = "test-all: slow"]
 fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
     let kinds = [FaultKind::Killed, FaultKind::WordsLost, FaultKind::Cancelled];
-    for protocol in [Protocol::Erc, Protocol::Elasticon] {
+    for protocol in [Protocol::Erc, Protocol::Elasticon, Protocol::ErcPrecopy] {
         assert_holds(&Scenario::new(protocol, 2, 0).with(1, &kinds));
     }
 }
@@ -171,7 +176,7 @@ fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
     let killed = Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::Killed]);
     let found = check(&Scenario { flaw: Some(Flaw::BackupIsIgnored), ..killed }, 1);
