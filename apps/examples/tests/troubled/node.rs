@@ -7,6 +7,10 @@ use std::process::ExitCode;
 struct Troubled;
 
 impl Application for Troubled {
+    fn gained(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        self.tick(switch)
+    }
+
     fn changed(&mut self, switch: &mut Switch<'_>) -> Outcome {
         while switch.cluster_get("hangs")? == Some(std::process::id()) {
             std::thread::park();
