@@ -87,6 +87,7 @@ struct All {
 
 /// Returns the report of a change, with the first of `verbs`, or of a dry run, with the second.
 pub(super) fn outcome([did, would]: [&str; 2], dry_run: bool, objects: &str) -> String {
+    let objects = if objects.is_empty() { "nothing" } else { objects };
     if dry_run {
         format!("{would}: {objects}\nnothing was changed\n")
     } else {

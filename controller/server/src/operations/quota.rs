@@ -46,15 +46,7 @@ impl Usage {
         changes: &[Declaration],
         actor: &str,
     ) -> Result<Room, Status> {
-        let (mut added, mut freed, mut declared) = (0, 0, 0);
-        for Declaration { kind, name, spec, .. } in changes {
-            let before = all.get(&dpid).and_then(|it| it.objects.get(&(*kind, name.clone())));
-            declared += usize::from(spec.is_some());
-            if before.map(|it| &it.spec) != spec.as_ref() {
-                freed += before.map_or(0, |it| size(name, &it.spec, &it.actor));
-                added += spec.as_ref().map_or(0, |spec| size(name, spec, actor));
-            }
-        }
+        let declared = changes.iter().filter(|change| change.spec.is_some()).count();
         let count: usize = all.values().map(|it| it.objects.len()).sum();
         if count + declared > MAX_OBJECTS {
             return Err(Status::failed_precondition(format!(
@@ -62,7 +54,7 @@ impl Usage {
             )));
         }
         let used: usize = all.iter().map(|(dpid, it)| self.of(*dpid, it)).sum();
-        let (growth, free) = (added as i64 - freed as i64, quota.saturating_sub(used));
+        let (growth, free) = (growth(all, dpid, changes, actor), quota.saturating_sub(used));
         if growth <= free as i64 {
             return Ok(Room { growth, free: free as u64 });
         }
@@ -82,6 +74,19 @@ impl Usage {
         }
         *bytes
     }
+}
+
+/// Returns the bytes that changes add to the use of the quota.
+pub(super) fn growth(all: &BySwitch, dpid: Dpid, changes: &[Declaration], actor: &str) -> i64 {
+    let (mut added, mut freed) = (0, 0);
+    for Declaration { kind, name, spec, .. } in changes {
+        let before = all.get(&dpid).and_then(|it| it.objects.get(&(*kind, name.clone())));
+        if before.map(|it| &it.spec) != spec.as_ref() {
+            freed += before.map_or(0, |it| size(name, &it.spec, &it.actor));
+            added += spec.as_ref().map_or(0, |spec| size(name, spec, actor));
+        }
+    }
+    added as i64 - freed as i64
 }
 
 /// Returns at least the bytes that an object takes in a snapshot.

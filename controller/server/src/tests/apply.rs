@@ -68,6 +68,36 @@ async fn rules_are_flows_until_the_upgrade_to_level_3_ends() {
     assert_eq!([upgraded.added, upgraded.removed], [["rule deny udp"], [rule]]);
 }
 
+#[tokio::test]
+async fn the_quota_counts_the_result_whichever_switch_frees_the_room() {
+    let mut bench = Bench::with_switch().await;
+    bench.restart_port(Node { declared_bytes: 1_500, ..bench.node.clone() }).await;
+    let flows = Vec::from_iter((1..=10).map(|port| format!("udp,tp_dst={port},actions=drop")));
+    for (s1, s2, fits) in [(10, 0, true), (0, 10, true), (10, 0, true), (10, 10, false)] {
+        let file =
+            json!({"switches": {"s1": {"flows": flows[..s1]}, "s2": {"flows": flows[..s2]}}});
+        let pruning = proto::ApplyRequest { prune: true, ..request(&file.to_string()) };
+        let reply = bench.client().await.apply(pruning).await;
+        assert_eq!(reply.is_ok(), fits, "{s1} and {s2} flows: {reply:?}");
+    }
+}
+
+#[tokio::test]
+async fn objects_that_do_not_fit_the_declared_ones_give_a_warning() {
+    let bench = Bench::with_switch().await;
+    for (objects, expected) in [
+        ("flows: [{name: b, flow: 'tcp,actions=group:1'}]", &["flow \"b\" uses group 1"][..]),
+        ("groups: [{name: g, group: 'group_id=1,type=all'}]", &[]),
+        ("flows: [{name: a, flow: 'tcp,actions=meter:2,1'}]", &["\"a\" and \"b\"", "meter 2"]),
+    ] {
+        let reply = apply(&bench, &format!("switches: {{a: {{{objects}}}}}")).await.unwrap();
+        assert_eq!(reply.warnings.len(), expected.len(), "{reply:?}");
+        for (warning, part) in reply.warnings.iter().zip(expected) {
+            assert!(warning.contains(part), "{warning}");
+        }
+    }
+}
+
 /// A service that cannot work with gateways.
 struct NoGateways;
 

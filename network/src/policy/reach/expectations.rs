@@ -124,6 +124,7 @@ impl<'a> Checker<'a> {
                 ControlFlow::Break(Stop::Found(_)) if may_be_apart => is_settled = false,
                 outcome => {
                     outcome?;
+                    is_settled = is_settled && !(self.must_pass && self.may_drop(&packets));
                     continue;
                 }
             }
@@ -135,6 +136,13 @@ impl<'a> Checker<'a> {
             }
         }
         ControlFlow::Continue(is_settled)
+    }
+
+    /// Returns whether a declared flow of some switch may drop some of these packets.
+    fn may_drop(&self, packets: &Cube) -> bool {
+        let flows = self.site.switches.values().flat_map(|switch| &switch.flows.0.rules);
+        let drops = flows.filter(|flow| !flow.verdict.allows());
+        drops.flat_map(|flow| &flow.selector.variants).any(|variant| variant.overlaps(packets))
     }
 
     /// Returns the packets from, or to, the network of each gateway.

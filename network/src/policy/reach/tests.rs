@@ -135,3 +135,12 @@ fn a_deny_between_unknown_hosts_may_rest_on_vlans_unless_they_are_routed() {
     assert_eq!(outcome(&["deny tcp=22"], &both), "Holds");
     assert!(outcome(&["deny tcp=23"], &both).ends_with("no rule denies it"));
 }
+
+#[test]
+fn an_allow_between_unknown_hosts_is_not_settled_if_a_flow_may_drop_it() {
+    let mut bench = bench(&[], &["allow from=10.8.0.9,to=10.9.0.9,udp=53"]);
+    bench.flows = &["tcp,actions=drop"];
+    assert_eq!(bench.outcome(), "Holds");
+    bench.flows = &["udp,actions=drop"];
+    assert_eq!(bench.outcome(), "UnknownHosts");
+}

@@ -9,6 +9,7 @@
 //! A [`Plan`] tries its steps on a copy of the state. The [`Lock`] keeps other applies away until the last step. It does not
 //! hold back single operations, so a step that depends on a revision names it. A dry run only parses and plans.
 
+mod conflicts;
 mod difference;
 mod lock;
 mod plan;

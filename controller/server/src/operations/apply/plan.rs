@@ -1,12 +1,12 @@
 //! The commands that make the cluster like a file, tried on a copy of its state.
 
 use super::difference::{self, compare};
-use super::{Job, NOT_APPLIED, failed};
+use super::{Job, NOT_APPLIED, conflicts, failed};
 use crate::convert::declared_of;
 use crate::operations::declared::check_sizes;
 use crate::operations::file::{Connections, Desired, rule_flows};
 use crate::operations::policy::{Proposal, read_change};
-use crate::operations::quota::Usage;
+use crate::operations::quota::{Usage, growth};
 use crate::operations::written::Changes;
 use crate::operations::{batches, offload, placement};
 use baton_app::SECTION;
@@ -58,8 +58,16 @@ impl Plan {
 
     fn add_network(&mut self) -> Result<(), Status> {
         let job = Arc::clone(&self.job);
+        let mut changed = Vec::new();
         for (&dpid, wanted) in &job.file.switches {
-            self.add_switch(dpid, wanted.clone())?;
+            changed.extend(self.compare_switch(dpid, wanted.clone())?.map(|read| (dpid, read)));
+        }
+        // Switches that free room come first, so the quota refuses only a result that exceeds it.
+        changed.sort_by_cached_key(|(dpid, read)| {
+            growth(self.before.declared(), *dpid, &read.changes, &job.requester.actor) > 0
+        });
+        for (dpid, changes) in changed {
+            self.add_switch(dpid, changes)?;
         }
         self.add_policy()?;
         self.describe_rules();
@@ -77,8 +85,12 @@ impl Plan {
         Ok(())
     }
 
-    /// Plans the objects of a switch. Below level 3, its rules are flows among them.
-    fn add_switch(&mut self, dpid: Dpid, mut wanted: Desired) -> Result<(), Status> {
+    /// Returns the changes of a switch's objects, if it has any. Below level 3, its rules are flows among them.
+    fn compare_switch(
+        &mut self,
+        dpid: Dpid,
+        mut wanted: Desired,
+    ) -> Result<Option<Changes>, Status> {
         let job = Arc::clone(&self.job);
         let declared = self.before.declared().get(&dpid).cloned().unwrap_or_default();
         let mut known: Vec<_> =
@@ -107,11 +119,14 @@ impl Plan {
             difference::of_objects(wanted, known, |name| job.prune || replaced.contains(name));
         self.report("switches", Difference { dpid: Some(dpid.to_string()), ..difference });
         if changes.is_empty() {
-            return Ok(());
+            return Ok(None);
         }
-        let what = &format!("nothing was declared for switch {}", Named(dpid));
-        let Changes { changes, timeouts, warnings } =
-            job.operations.read_changes(dpid, changes).map_err(failed(what))?;
+        job.operations.read_changes(dpid, changes).map(Some).map_err(failed(&not_declared(dpid)))
+    }
+
+    fn add_switch(&mut self, dpid: Dpid, changes: Changes) -> Result<(), Status> {
+        let (job, what) = (Arc::clone(&self.job), &not_declared(dpid));
+        let Changes { changes, timeouts, warnings } = changes;
         self.reply.warnings.extend(warnings);
         self.changes_ports |= changes.iter().any(|it| it.kind == ObjectKind::Port);
         let (quota, actor) = (job.operations.node.declared_bytes, &job.requester.actor);
@@ -125,6 +140,10 @@ impl Plan {
             let revision = self.after.declared().get(&dpid).map_or(0, |it| it.revision);
             let (expects, reason) = (removes.then_some(revision), job.requester.reason.clone());
             self.push(what, [Op::declare(dpid, expects, batch, &timeouts, reason)])?;
+        }
+        if let Some(declared) = self.after.declared().get(&dpid) {
+            let named = |warning| format!("switch {}: {warning}", Named(dpid));
+            self.reply.warnings.extend(conflicts::warnings(declared).map(named));
         }
         Ok(())
     }
@@ -278,6 +297,10 @@ impl Plan {
     fn has_policy(&self) -> bool {
         self.before.level() >= Level::THIRD
     }
+}
+
+fn not_declared(dpid: Dpid) -> String {
+    format!("nothing was declared for switch {}", Named(dpid))
 }
 
 fn list_of(state: &Ownership, dpid: Dpid) -> Arc<RuleList> {

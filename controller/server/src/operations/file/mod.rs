@@ -66,7 +66,10 @@ pub(crate) type Connections = BTreeMap<String, (Pair, bool)>;
 
 /// The file, as it is written.
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "the contents of a file: a map with keys such as `switches`"
+)]
 struct RawFile {
     #[serde(default)]
     switches: Switches,

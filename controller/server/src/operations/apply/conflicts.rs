@@ -1,0 +1,55 @@
+//! Warns of objects of one switch that do not fit together. They are no errors, because an export of any state must apply.
+
+use crate::operations::clip;
+use migration::ownership::{Declarations, ObjectKind};
+use network::declared::{Spec, Written};
+use openflow::{Action, Instruction};
+use std::collections::BTreeMap;
+
+/// Returns a warning for the first two objects in one place, and one for the first use of an undeclared group or meter.
+pub(super) fn warnings(declared: &Declarations) -> impl Iterator<Item = String> {
+    let (mut places, mut users, mut clash) = (BTreeMap::new(), BTreeMap::new(), None);
+    for ((kind, name), object) in &declared.objects {
+        let Ok(written) = Written::read(*kind, &object.spec) else { continue };
+        let first = *places.entry((*kind, written.usual_name())).or_insert(name);
+        if first != name && clash.is_none() {
+            let [first, name] = [first, name].map(|name| clip(name));
+            clash = Some(format!(
+                "the {kind}s {first:?} and {name:?} have the same place, so only the first is installed; delete one"
+            ));
+        }
+        for used in used_by(written.spec()) {
+            users.entry(used).or_insert((kind, name));
+        }
+    }
+    users.retain(|(kind, number), _| !places.contains_key(&(*kind, number.to_string())));
+    let missing = users.pop_first().map(|((used, number), (kind, name))| {
+        format!(
+            "{kind} {:?} uses {used} {number}, which is not declared; declare it, unless another program keeps it",
+            clip(name)
+        )
+    });
+    clash.into_iter().chain(missing)
+}
+
+fn used_by(spec: &Spec) -> Vec<(ObjectKind, u32)> {
+    let of_action = |action: &Action| match action {
+        Action::Group(group) => Some((ObjectKind::Group, group.0)),
+        Action::Meter(meter) => Some((ObjectKind::Meter, meter.0)),
+        _ => None,
+    };
+    let of_instruction = |instruction: &Instruction| match instruction {
+        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
+            actions.iter().filter_map(of_action).collect()
+        }
+        Instruction::Meter(meter) => vec![(ObjectKind::Meter, meter.0)],
+        _ => Vec::new(),
+    };
+    match spec {
+        Spec::Flow(flow) => flow.instructions.iter().flat_map(of_instruction).collect(),
+        Spec::Group(group) => {
+            group.buckets.iter().flat_map(|bucket| &bucket.actions).filter_map(of_action).collect()
+        }
+        Spec::Meter(_) | Spec::Port(_) => Vec::new(),
+    }
+}
