@@ -134,7 +134,7 @@ layout! {
         CONNECTIONS: Span<u32> = span(0xb000_0000, 0xb7ff_ffff);
     }
 
-    /// Meters have no cookie either. Do not use these numbers.
+    /// Meters have no cookie either. A declared meter with one of these numbers is not installed.
     meters {
         /// The overload meter, on the table-miss flow.
         OVERLOAD: MeterId = MeterId(0xba70);

@@ -24,7 +24,7 @@ pub mod standard;
 #[cfg(test)]
 mod tests;
 
-pub use declared::{Claim, Declarations, Declared, Expiry, Kind, State, Status, Target};
+pub use declared::{Claim, Declarations, Declared, Expiry, Kind, State, Status, Target, Traces};
 pub use exchange::Sender;
 pub use meter::{MeterChange, MeterStatus};
 pub use miss::miss;

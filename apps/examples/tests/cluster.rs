@@ -5,6 +5,7 @@
 use baton_app::openflow::{FlowMod, MacAddr, Match, PortNo, key};
 use baton_lab::harness::cluster::Options;
 use baton_lab::harness::{LONG, LONG_LEASES, Lab, ensure, wait_until};
+use tables::Owner;
 
 async fn start(delivery: &str) -> Lab {
     let baton = Some(env!("CARGO_BIN_EXE_numbering").into());
@@ -130,4 +131,32 @@ async fn only_the_flows_of_an_application_that_has_left_the_chain_are_foreign() 
     assert_eq!([&kept["whose"], &kept["application"]], ["application", "troubled"]);
     let refusal = lab.cluster.call(&["flow", "remove", "s1", "in_port=1,priority=5"]).await;
     assert!(refusal.unwrap_err().to_string().contains("belongs to the application troubled"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_declared_flow_replaces_that_of_an_application_and_stays_in_a_move() {
+    let lab = start("at-least-once").await;
+    let writer = || {
+        lab.switches[0].look(|switch| {
+            let flow = switch.flows().iter().find(|flow| flow.priority == 0x8000)?;
+            Some(Owner::of(flow.cookie))
+        })
+    };
+    let until_written = async |owner| {
+        let is_written = async || ensure(writer() == Some(owner), writer());
+        wait_until("the flow", LONG, is_written).await.unwrap();
+    };
+    until_written(Owner::Application).await;
+    lab.cluster
+        .call(&["flow", "add", "s1", "in_port=1,dl_type=0x88b6,actions=drop"])
+        .await
+        .unwrap();
+    until_written(Owner::Declared).await;
+    lab.cluster.call(&["migrate", "s1", "--auto"]).await.unwrap();
+    let is_reported = async || {
+        let apps = lab.cluster.call(&["app", "list"]).await.map_err(|error| error.to_string())?;
+        ensure(apps.to_string().contains("a declared flow has the place of"), apps)
+    };
+    wait_until("the error", LONG, is_reported).await.unwrap();
+    assert_eq!(writer(), Some(Owner::Declared));
 }

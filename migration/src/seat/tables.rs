@@ -12,7 +12,7 @@ use network::declared::{Kind, Reconciler, Sender, Setup, State, Status, Target};
 use openflow::{FlowMod, Message, TableId, Version, Xid};
 use std::sync::Arc;
 use std::time::Duration;
-use tables::{Needs, Pipeline, PipelineUse, Report};
+use tables::{Needs, Pipeline, PipelineUse, Report, Traces};
 
 /// The reconciler of one switch, and what it is asked for.
 #[derive(Clone, Debug)]
@@ -164,6 +164,10 @@ impl Tables {
         // Whoever asks after the barrier sees what has become of them.
         let mut all = flows.iter().cloned().map(Message::FlowMod).chain([Message::BarrierRequest]);
         all.all(|message| sender.send(&message).is_some())
+    }
+
+    pub(super) fn inherit(&mut self, traces: Traces, now: Duration) {
+        self.reconciler.inherit(traces, now);
     }
 
     /// Begins anew at a switch that may have lost everything.

@@ -13,6 +13,7 @@
 
 use super::normal::Form;
 use super::spec::{Key, Spec};
+use super::traces::Trace;
 use super::{Expiry, State};
 use crate::exchange::backoff;
 use openflow::{ErrorCode, ErrorMessage, Message, Version};
@@ -30,6 +31,8 @@ pub(super) struct Entry {
     pub(super) rank: u32,
     /// Whether it replaces a foreign object in its place.
     pub(super) claims: bool,
+    /// The content of an earlier declaration with its number, which it replaces too.
+    pub(super) former: Option<Form>,
     /// The last list of declared objects that contained it.
     pub(super) listed: u64,
     expiry: Option<Expiry>,
@@ -112,6 +115,7 @@ impl Entry {
             spec,
             form,
             claims,
+            former: None,
             listed: 0,
             expiry: None,
             report_at: None,
@@ -131,7 +135,7 @@ impl Entry {
     /// Records a changed declaration.
     pub(super) fn declare(&mut self, spec: Spec, form: Form, query: u32) {
         let shown = self.shown();
-        self.rank = spec.rank();
+        (self.rank, self.former) = (spec.rank(), Some(shown));
         (self.spec, self.form) = (spec, form);
         (self.reported, self.failure, self.resent) = (None, None, false);
         (self.not_before, self.failures, self.changed_in) = (Duration::ZERO, 0, query);
@@ -201,6 +205,10 @@ impl Entry {
     /// Returns how the switch describes it, as far as is known.
     pub(super) fn shown(&self) -> Form {
         self.reported.unwrap_or(self.form)
+    }
+
+    pub(super) fn trace(&self) -> Trace {
+        Trace { name: Arc::clone(&self.name), rank: self.rank, form: Some(self.shown()) }
     }
 
     /// Returns the message that installs it now.
@@ -360,7 +368,7 @@ impl Entry {
                 self.before = Some(form);
                 if self.not_before > now {
                     return false;
-                } else if self.may_be_foreign() {
+                } else if self.may_be_foreign() && self.former != Some(form) {
                     self.fail(Failure::Taken, now);
                 } else if form.place == self.form.place {
                     self.stage = Stage::Due;

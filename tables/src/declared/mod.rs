@@ -11,6 +11,7 @@ mod removals;
 mod spec;
 mod state;
 mod target;
+mod traces;
 mod tracking;
 
 pub use expiry::Expiry;
@@ -18,4 +19,5 @@ pub(crate) use normal::content;
 pub(crate) use objects::Objects;
 pub use state::{Kind, State, Status};
 pub use target::{Claim, Declarations, Declared, Target};
+pub use traces::Traces;
 pub(crate) use tracking::Tracking;

@@ -3,6 +3,7 @@
 use super::entry::{Entry, Stage};
 use super::removals::Removals;
 use super::spec::{Key, Spec, flow_deletion, used_by_group};
+use super::traces::Traces;
 use super::{Claim, Declarations, Declared, Kind, State, Status, normal};
 use crate::cookie;
 use openflow::{FlowMod, FlowStats, GroupMod, Match, Message, MeterMod, TableId, Version};
@@ -78,22 +79,47 @@ impl Objects {
         self.entries.is_empty() && self.removals.is_empty() && self.strays.is_empty()
     }
 
-    /// Forgets what was to be deleted.
-    pub(crate) fn drop_deletions(&mut self) {
-        self.removals = Removals::default();
+    /// Leaves the deletions to another node.
+    pub(crate) fn disclaim_deletions(&mut self) {
+        self.removals.disclaim();
         self.strays.clear();
     }
 
+    /// Returns the groups and meters that are declared, or not deleted yet.
+    pub(crate) fn traces(&self, now: Duration) -> Traces {
+        let mut removals = self.removals.clone();
+        removals.expire(now);
+        let declared = self.entries.range(..Key::Flow(0)).map(|(key, entry)| (*key, entry.trace()));
+        Traces(declared.chain(removals.traces()).collect())
+    }
+
+    /// Takes in the traces of an earlier session.
+    pub(crate) fn inherit(&mut self, traces: Traces, now: Duration) {
+        for (key, trace) in traces.0 {
+            match self.entries.get_mut(&key) {
+                Some(entry) => entry.former = trace.form,
+                None => self.removals.add(key, trace, false, now),
+            }
+        }
+    }
+
     /// Adopts `new`; `query` is the last one sent. Returns whether flows may remain that only a comparison can find.
-    pub(super) fn declare(&mut self, old: &Declarations, new: &Declarations, query: u32) -> bool {
+    pub(super) fn declare(
+        &mut self,
+        old: &Declarations,
+        new: &Declarations,
+        query: u32,
+        now: Duration,
+    ) -> bool {
+        self.removals.expire(now);
         self.removals.recheck();
         if !Arc::ptr_eq(&old.meters, &new.meters) {
             let key = |meter: &MeterMod| Key::Meter(meter.meter_id);
-            self.declare_numbered(Kind::Meter, &new.meters, key, Spec::Meter, query);
+            self.declare_numbered(Kind::Meter, &new.meters, key, Spec::Meter, query, now);
         }
         if !Arc::ptr_eq(&old.groups, &new.groups) {
             let key = |group: &GroupMod| Key::Group(group.group_id);
-            self.declare_numbered(Kind::Group, &new.groups, key, Spec::Group, query);
+            self.declare_numbered(Kind::Group, &new.groups, key, Spec::Group, query, now);
             self.rank_groups();
         }
         !Arc::ptr_eq(&old.flows, &new.flows) && self.declare_flows(&new.flows, query)
@@ -106,6 +132,7 @@ impl Objects {
         key: impl Fn(&T) -> Key,
         spec: impl Fn(Arc<T>) -> Spec,
         query: u32,
+        now: Duration,
     ) {
         self.begin_list(kind);
         let mut retired = BTreeMap::new();
@@ -119,9 +146,9 @@ impl Objects {
         }
         retired.retain(|key, _| !self.is_listed(*key));
         for (key, entry) in self.end_list(kind) {
-            self.removals.add(key, &entry.name, entry.rank, entry.claims);
+            self.removals.add(key, entry.trace(), entry.claims, now);
         }
-        self.removals.list(kind, &retired);
+        self.removals.list(kind, &retired, now);
     }
 
     fn declare_flows(&mut self, flows: &[Declared<FlowMod>], query: u32) -> bool {
@@ -168,11 +195,11 @@ impl Objects {
 
     /// Adds one object of a list; returns whether it can be installed.
     fn admit<T>(&mut self, key: Key, object: &Declared<T>, spec: Spec, query: u32) -> bool {
-        if self.is_listed(key) {
+        if self.is_listed(key) || spec.is_reserved() {
             self.reject(key.kind(), &object.name, State::Taken);
             return false;
         }
-        let was_ours = self.removals.keep(key);
+        let (was_ours, former) = self.removals.keep(key);
         let claims = was_ours || object.claim == Claim::Held;
         let known = self.entries.get_mut(&key);
         if let Some(entry) = known.filter(|entry| entry.spec.is(&spec)) {
@@ -194,6 +221,7 @@ impl Objects {
         let entry = entry.or_insert_with(|| Entry::new(&object.name, spec, form, claims));
         entry.listed = self.lists;
         entry.claims |= claims;
+        entry.former = former.or(entry.former);
         entry.set_expiry(object.expiry);
         true
     }

@@ -135,7 +135,7 @@ impl Query {
         let form = normal::group(group.group_id.0, group.kind, &group.buckets, version);
         self.see(objects, key, Observed { form, age: (0, 0) });
         // Groups are removed in chain order, so they do not block each other.
-        if !objects.removals.contains(key) {
+        if !objects.removals.deletes(key) {
             objects.removals.see_used(used_by_group(&group.buckets), self.number);
         }
     }
@@ -154,7 +154,7 @@ impl Query {
             if !is_in_place(key) {
                 objects.find_stray(flow, form.place);
             }
-        } else if !owner.is_baton() {
+        } else if owner == Owner::Foreign {
             let place = normal::place(flow.table_id, flow.priority, &flow.fields);
             self.taken.extend(objects.at(place));
         }
@@ -162,7 +162,7 @@ impl Query {
 
     fn see(&mut self, objects: &mut Objects, key: Key, observed: Observed) {
         self.objects += 1;
-        objects.removals.see(key, self.number);
+        objects.removals.see(key, observed.form, self.number);
         if let Some(entry) = objects.entries.get_mut(&key) {
             entry.see(self.number, observed);
         }

@@ -8,7 +8,9 @@
 //!
 //! Deleting one deletes the flows that use it (OpenFlow 1.3.5 §6.7), and those may be foreign.
 
+use super::normal::Form;
 use super::spec::Key;
+use super::traces::Trace;
 use super::{Kind, State, Status};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,11 +24,13 @@ pub(super) struct Removals {
 
 #[derive(Clone, Debug)]
 struct Removal {
-    name: Arc<str>,
+    trace: Trace,
+    /// Whether any object with its number is Baton's. Otherwise only one with the content of the trace is.
+    is_ours: bool,
+    /// When this node learnt that it is no longer declared.
+    since: Duration,
     /// Whether the log still lists it, and awaits its removal.
     is_listed: bool,
-    /// Depth of the group chain below it; the highest is deleted first.
-    rank: u32,
     stage: Stage,
     not_before: Duration,
     attempts: u32,
@@ -51,15 +55,18 @@ enum Stage {
 
 /// Pause before something that was in use, or stayed, is looked at again.
 const PAUSE: Duration = Duration::from_secs(10);
+/// Time after which a standby assumes that the owner has deleted an object. It outlasts the detection of a failed owner.
+const INHERITED_FOR: Duration = Duration::from_secs(120);
 
 impl Removals {
-    /// Adds an object that is no longer declared; it is deleted only if it is `ours`.
-    pub(super) fn add(&mut self, key: Key, name: &Arc<str>, rank: u32, ours: bool) {
+    /// Adds an object that is no longer declared.
+    pub(super) fn add(&mut self, key: Key, trace: Trace, is_ours: bool, now: Duration) {
         self.objects.entry(key).or_insert_with(|| Removal {
-            name: Arc::clone(name),
+            trace,
+            is_ours,
+            since: now,
             is_listed: false,
-            rank,
-            stage: if ours { Stage::Unseen } else { Stage::Gone },
+            stage: Stage::Unseen,
             not_before: Duration::ZERO,
             attempts: 0,
             seen_in: 0,
@@ -68,9 +75,9 @@ impl Removals {
     }
 
     /// Records which objects of a kind the log lists as retired.
-    pub(super) fn list(&mut self, kind: Kind, listed: &BTreeMap<Key, Arc<str>>) {
+    pub(super) fn list(&mut self, kind: Kind, listed: &BTreeMap<Key, Arc<str>>, now: Duration) {
         for (key, name) in listed {
-            self.add(*key, name, 0, true);
+            self.add(*key, Trace { name: Arc::clone(name), rank: 0, form: None }, true, now);
         }
         for (key, removal) in self.objects.iter_mut().filter(|(key, _)| key.kind() == kind) {
             removal.is_listed = listed.contains_key(key);
@@ -85,9 +92,26 @@ impl Removals {
         }
     }
 
-    /// Cancels the removal of an object that is declared again; returns whether one was pending.
-    pub(super) fn keep(&mut self, key: Key) -> bool {
-        self.objects.remove(&key).is_some()
+    /// Cancels the removal of an object that is declared again; returns whether its number is ours, and its last content.
+    pub(super) fn keep(&mut self, key: Key) -> (bool, Option<Form>) {
+        let removal = self.objects.remove(&key);
+        removal.map_or((false, None), |removal| (removal.is_ours, removal.trace.form))
+    }
+
+    /// Leaves the deletions to another node, after which another program may take the numbers.
+    pub(super) fn disclaim(&mut self) {
+        self.objects.values_mut().for_each(|removal| removal.is_ours = false);
+    }
+
+    /// Forgets the objects that another node has had the time to delete.
+    pub(super) fn expire(&mut self, now: Duration) {
+        self.objects.retain(|_, removal| removal.is_ours || now < removal.since + INHERITED_FOR);
+    }
+
+    /// Returns the objects that may still be at the switch.
+    pub(super) fn traces(&self) -> impl Iterator<Item = (Key, Trace)> {
+        let pending = self.objects.iter().filter(|(_, removal)| removal.stage != Stage::Gone);
+        pending.map(|(key, removal)| (*key, removal.trace.clone()))
     }
 
     /// Forgets what was known of the switch.
@@ -109,9 +133,11 @@ impl Removals {
         self.objects.values().any(|removal| removal.is(Stage::There, now))
     }
 
-    pub(super) fn see(&mut self, key: Key, query: u32) {
-        if let Some(removal) = self.objects.get_mut(&key) {
-            removal.seen_in = query;
+    pub(super) fn see(&mut self, key: Key, form: Form, query: u32) {
+        if let Some(removal) = self.objects.get_mut(&key)
+            && (removal.is_ours || removal.trace.form == Some(form))
+        {
+            (removal.seen_in, removal.is_ours) = (query, true);
         }
     }
 
@@ -127,8 +153,9 @@ impl Removals {
         }
     }
 
-    pub(super) fn contains(&self, key: Key) -> bool {
-        self.objects.contains_key(&key)
+    /// Returns whether the object with this number will be deleted.
+    pub(super) fn deletes(&self, key: Key) -> bool {
+        self.objects.get(&key).is_some_and(|removal| removal.is_ours)
     }
 
     /// Evaluates a list of all objects of a kind.
@@ -161,7 +188,8 @@ impl Removals {
             let is_unknown = removal.is(Stage::Unseen, now) && no_stats[key.kind() as usize]
                 || removal.is(Stage::There, now) && no_stats[Kind::Flow as usize];
             if is_unknown {
-                removal.stage = if removal.attempts == 0 { Stage::Due } else { Stage::Gone };
+                let is_due = removal.is_ours && removal.attempts == 0;
+                removal.stage = if is_due { Stage::Due } else { Stage::Gone };
             }
         }
         self.drop_gone();
@@ -170,7 +198,7 @@ impl Removals {
     /// Returns the objects to delete now: groups before meters, and the head of a chain first.
     pub(super) fn due(&self, now: Duration) -> Vec<Key> {
         let due = || self.objects.iter().filter(|(_, removal)| removal.is(Stage::Due, now));
-        let class = |(key, removal): &(&Key, &Removal)| (key.kind(), removal.rank);
+        let class = |(key, removal): &(&Key, &Removal)| (key.kind(), removal.trace.rank);
         let first = due().map(|it| class(&it)).max();
         due().filter(|it| Some(class(it)) == first).map(|(key, _)| *key).collect()
     }
@@ -203,7 +231,7 @@ impl Removals {
     pub(super) fn states(&self) -> impl Iterator<Item = Status> {
         self.objects.iter().filter(|(_, removal)| removal.is_listed).map(|(key, removal)| Status {
             kind: key.kind(),
-            name: Arc::clone(&removal.name),
+            name: Arc::clone(&removal.trace.name),
             state: match removal.stage {
                 Stage::Gone => State::Removed,
                 Stage::Unseen if removal.used_in > 0 => State::InUse,

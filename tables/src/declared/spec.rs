@@ -2,6 +2,7 @@
 
 use super::Kind;
 use super::normal::{self, Form};
+use crate::layout::{meters, priorities, registers};
 use crate::{cookie, standard};
 use bytes::Bytes;
 use openflow::{
@@ -113,6 +114,20 @@ impl Spec {
                 } else {
                     flow
                 })
+            }
+        }
+    }
+
+    /// Returns whether it has the number of one of Baton's meters, or may have the place of the flow that leads to the rules.
+    pub(super) fn is_reserved(&self) -> bool {
+        match self {
+            Spec::Meter(meter) => {
+                [meters::OVERLOAD, meters::COPIES, meters::FLOODS].contains(&meter.meter_id)
+            }
+            Spec::Group(_) => false,
+            Spec::Flow(flow) => {
+                (flow.table_id, flow.priority) == (TableId(0), priorities::RULES.last)
+                    && matches!(flow.fields.fields(), [field] if field.id() == registers::STATE.id())
             }
         }
     }

@@ -63,7 +63,7 @@ pub enum State {
     Refused(ErrorMessage),
     /// The switch took it without an error, and does not have it. It is tried again after growing pauses.
     Vanished,
-    /// Its place is occupied by a foreign object (unless it is [held](super::Claim::Held)), or by one with an earlier name.
+    /// Its place is occupied by a foreign object (unless it is [held](super::Claim::Held)), by one of Baton's own, or by one with an earlier name.
     Taken,
     /// The switch's OpenFlow version cannot express it.
     Unsupported,

@@ -200,3 +200,55 @@ fn a_deleted_meter_or_group_is_repaired_with_its_flows_although_the_switch_repor
         assert_eq!((switch.meters().len(), switch.groups().len(), switch.flows().len()), (2, 1, 2));
     }
 }
+
+/// Returns a standby of a switch that has group 1 and meter 1 from its owner.
+fn standby() -> Lab {
+    let mut lab = Lab::new();
+    let groups = [Declared::new("g", group(1, out_of(3)))];
+    lab.declare_all([flow("a", by_group(1, 1))], groups, [Declared::new("m", meter(1, 5))]);
+    lab.pass(1);
+    lab.change_owner();
+    lab.reconciler.stand_by();
+    lab
+}
+
+#[test]
+fn a_successor_deletes_what_was_withdrawn_just_before_unless_its_content_has_changed() {
+    let replaced = [GroupMod::delete(GroupId(1)), group(1, out_of(4))].map(Message::GroupMod);
+    for (seconds, foreign, left) in
+        [(1, &[][..], (0, 0)), (1, &replaced, (1, 0)), (200, &[], (1, 1))]
+    {
+        let mut lab = standby();
+        lab.declare_all([], [], []);
+        lab.reconciler.stand_by();
+        lab.send_foreign(foreign.iter().cloned());
+        lab.pass(seconds);
+        lab.reconciler.owned(lab.now);
+        lab.pass(2);
+        assert_eq!((lab.switch.groups().len(), lab.switch.meters().len()), left, "{seconds} s");
+    }
+}
+
+#[test]
+fn a_new_session_deletes_and_replaces_what_was_withdrawn_while_the_switch_was_away() {
+    let mut lab = standby();
+    let traces = lab.reconciler.traces(lab.now);
+    lab.declare_all([], [Declared::new("other", group(1, out_of(4)))], []);
+    lab.pass(200);
+    lab.change_owner();
+    lab.reconciler.inherit(traces, lab.now);
+    lab.pass(2);
+    assert_eq!((lab.state("other"), lab.switch.meters().len()), (State::Installed, 0));
+    assert_eq!(lab.switch.groups()[0].buckets[0].actions, [out_of(4)]);
+}
+
+#[test]
+fn no_declaration_takes_a_meter_of_the_pipeline_or_the_entry_of_its_rules() {
+    let mut lab = Lab::new();
+    let entry =
+        openflow::ofctl::parse_flow("priority=59999,reg15=0/0x2000,actions=1", &()).unwrap();
+    let floods = Declared::new("m", meter(crate::layout::meters::FLOODS.0, 1));
+    lab.declare_all([flow("a", entry)], [], [floods.with_claim(Claim::Held)]);
+    lab.pass(20);
+    assert_eq!((lab.state("a"), lab.state("m"), lab.order()), (State::Taken, State::Taken, vec![]));
+}

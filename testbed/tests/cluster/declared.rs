@@ -58,6 +58,22 @@ async fn a_declared_flow_survives_deletion_migration_restart_and_the_death_of_it
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_in_the_next_session() {
+    let lab = start(1).await;
+    let switch = &lab.switches[0];
+    let groups = || switch.look(|switch| switch.groups().len());
+    expect(&lab.cluster, "group add s1 group_id=1,type=all,bucket=output:1", DONE).await;
+    until("the group", async || ensure(groups() == 1, groups())).await;
+    (1..=3).for_each(|node| switch.mute(node, true));
+    expect(&lab.cluster, "group delete s1 1", DONE).await;
+    assert_eq!(groups(), 1);
+    (1..=3).for_each(|node| switch.cut(node));
+    (1..=3).for_each(|node| switch.mute(node, false));
+    until("no group", async || ensure(groups() == 0, groups())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn two_people_who_apply_files_at_once_both_get_what_they_declare() {
     let lab = start(1).await;
     let dir = tempfile::tempdir().unwrap();

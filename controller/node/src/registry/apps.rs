@@ -1,5 +1,6 @@
 //! The connections of users' applications to this node.
 
+use super::left::Left;
 use super::{Command, Registry};
 use crate::config;
 use baton_app::protocol::{Input, Reply};
@@ -24,7 +25,7 @@ use tonic::Status;
 pub struct Apps {
     pub(crate) slots: Vec<Slot>,
     /// The state that ended sessions have left.
-    left: Mutex<BTreeMap<Dpid, Replica>>,
+    pub(crate) left: Left<Replica>,
     /// What the program adds to the node.
     pub extensions: Extensions,
     /// Whether any application is not idle. Sessions have no chain otherwise.
@@ -95,8 +96,6 @@ pub(crate) struct Replies {
     pub(crate) busy: Duration,
 }
 
-/// Switches whose state outlasts their session.
-const MAX_LEFT: usize = 16_384;
 /// Keys of a switch's state that are shown, and bytes of each value.
 const SHOWN: (usize, usize) = (1_000, 1_000);
 
@@ -128,7 +127,7 @@ impl Apps {
             services.map(|(name, _)| (name, Presence::Idle)).chain(chain).map(slot).collect();
         Self {
             slots,
-            left: Mutex::default(),
+            left: Left::default(),
             extensions,
             is_on: (!config.apps.chain.is_empty()).into(),
         }
@@ -181,18 +180,6 @@ impl Apps {
             apps: self.slots.iter().filter_map(app).collect(),
             ..Default::default()
         }
-    }
-
-    pub(crate) fn keep(&self, dpid: Dpid, state: Replica) {
-        let mut left = self.left.lock();
-        if left.len() == MAX_LEFT {
-            left.pop_first();
-        }
-        left.insert(dpid, state);
-    }
-
-    pub(crate) fn take(&self, dpid: Dpid) -> Replica {
-        self.left.lock().remove(&dpid).unwrap_or_default()
     }
 }
 

@@ -5,6 +5,7 @@ mod busy;
 mod ceiling;
 mod guest;
 mod hosts;
+mod left;
 mod mailbox;
 mod query;
 mod report;
@@ -18,6 +19,7 @@ pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
+use left::Left;
 pub(crate) use mailbox::{Mail, Mailbox};
 pub(crate) use query::refused_with;
 pub use query::{
@@ -41,6 +43,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
+use tables::Traces;
 use tokio::sync::{Notify, oneshot};
 
 /// Every live session of this node, by switch.
@@ -57,6 +60,8 @@ pub struct Registry {
     pub busy: busy::Busy,
     /// Users' applications.
     pub apps: Apps,
+    /// The groups and meters of switches that have disconnected.
+    pub(crate) traces: Left<Traces>,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
 }

@@ -50,7 +50,7 @@ impl Driver<'_> {
         let apps = &self.io.node.registry.apps;
         self.state.apps.obstacle = *self.state.shared.app_obstacle.lock();
         if apps.is_on() || self.state.apps.obstacle.is_some() {
-            let state = apps.take(self.state.dpid);
+            let state = apps.left.take(self.state.dpid);
             let names = self.link_apps();
             seat.start_apps(self, names, state);
         }
@@ -142,7 +142,7 @@ impl Driver<'_> {
     pub(super) fn leave_apps(&mut self, seat: &Seat<Forwarding>) {
         self.state.apps.send();
         if let Some(state) = seat.app_state().filter(|state| state.version().is_some()) {
-            self.io.node.registry.apps.keep(self.state.dpid, state.clone());
+            self.io.node.registry.apps.left.keep(self.state.dpid, state.clone());
         }
     }
 

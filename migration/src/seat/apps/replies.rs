@@ -7,7 +7,7 @@ use crate::seat::cx::Cx;
 use crate::seat::{Io, Right, SeatEvent};
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{State, Verdict, limits};
-use network::declared::cookie;
+use network::declared::{Reconciler, cookie};
 use network::rules::ParsedList;
 use openflow::{
     Action, BufferId, FlowModCommand, Message, PacketIn, PacketOut, PortNo, Version, ofctl,
@@ -20,6 +20,8 @@ pub(crate) struct Occasion<'a> {
     pub(crate) packet: Option<&'a PacketIn>,
     /// The rules of the switch.
     pub(crate) rules: Option<&'a ParsedList>,
+    /// Knows the places of declared flows.
+    pub(crate) tables: &'a Reconciler,
     pub(crate) right: Right,
 }
 
@@ -62,7 +64,7 @@ impl Apps {
         app: usize,
         reply: Reply,
         is_first: bool,
-        Occasion { packet, rules, right }: Occasion<'_>,
+        Occasion { packet, rules, tables, right }: Occasion<'_>,
     ) -> Result<(), String> {
         let Presence::Up { manifest, .. } = self.chain.presence(app) else { return Ok(()) };
         let (name, empty) = (&self.names[app], State::default());
@@ -95,6 +97,12 @@ impl Apps {
         self.replica.change(name, manifest.version, reply.changes);
         for effect in effects {
             match effect {
+                Effect::Switch(Message::FlowMod(flow))
+                    if flow.command == FlowModCommand::Add && tables.has_place_of(&flow) =>
+                {
+                    let why = format!("a declared flow has the place of {}", ofctl::flow(&flow));
+                    cx.out.report(SeatEvent::AppFailed(app, &why));
+                }
                 Effect::Switch(message) => drop(cx.sending(right).command(&message)),
                 Effect::Log(op) => cx.out.propose(op),
                 Effect::TickSoon => drop(self.hurried.insert(app)),

@@ -195,7 +195,8 @@ impl<A: App> Seat<A> {
         let Some(apps) = &mut self.apps else { return Verdict::Pass };
         let rules = self.tables.setup().policy.rules_of(self.view.dpid).map(AsRef::as_ref);
         self.exit.bundles.is_filling = self.delivery.bundles();
-        let verdict = apps.carry_out(cx!(self, out), job, Occasion { packet, rules, right });
+        let occasion = Occasion { packet, rules, tables: self.tables.reconciler(), right };
+        let verdict = apps.carry_out(cx!(self, out), job, occasion);
         self.exit.bundles.is_filling = false;
         if apps.is_hurried() {
             self.wake(out);
