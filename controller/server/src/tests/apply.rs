@@ -71,7 +71,7 @@ async fn rules_are_flows_until_the_upgrade_to_level_3_ends() {
 #[tokio::test]
 async fn the_quota_counts_the_result_whichever_switch_frees_the_room() {
     let mut bench = Bench::with_switch().await;
-    bench.restart_port(Node { declared_bytes: 1_500, ..bench.node.clone() }).await;
+    bench.restart_port(Node { declared_bytes: 1_000, ..bench.node.clone() }).await;
     let flows = Vec::from_iter((1..=10).map(|port| format!("udp,tp_dst={port},actions=drop")));
     for (s1, s2, fits) in [(10, 0, true), (0, 10, true), (10, 0, true), (10, 10, false)] {
         let file =
