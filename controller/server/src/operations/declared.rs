@@ -101,14 +101,7 @@ impl Operations {
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes)?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
-        let room = match self.check_quota(dpid, &changes, &requester.actor) {
-            Ok(room) => room,
-            Err(_) => {
-                // The local state may be stale.
-                self.catch_up().await?;
-                self.check_quota(dpid, &changes, &requester.actor)?
-            }
-        };
+        let room = self.check_quota(dpid, &changes, &requester.actor).await?;
         let checked = self.lookup(|state| {
             state.check_declare(dpid, expects, &changes)?;
             Ok(state.declared().get(&dpid).map_or(0, |declared| declared.revision))
@@ -123,7 +116,7 @@ impl Operations {
                 let count = batch.len();
                 let declared = async {
                     if done > 0 && only_adds {
-                        self.check_quota(dpid, &batch, &requester.actor)?;
+                        self.check_quota(dpid, &batch, &requester.actor).await?;
                     }
                     let op = Op::declare(dpid, expects, batch, &timeouts, requester.reason.clone());
                     self.declare_batch(requester.clone(), op).await

@@ -25,14 +25,22 @@ pub(super) struct Room {
 
 impl Operations {
     /// Refuses changes that make the declared objects grow beyond the quota. No object may appear twice in `changes`.
-    pub(super) fn check_quota(
+    pub(super) async fn check_quota(
         &self,
         dpid: Dpid,
         changes: &[Declaration],
         actor: &str,
     ) -> Result<Room, Status> {
-        let all = self.node.consensus.read(|state| state.declared().clone());
-        self.usage.check(&all, self.node.declared_bytes, dpid, changes, actor)
+        let check = || {
+            let all = self.node.consensus.read(|state| state.declared().clone());
+            self.usage.check(&all, self.node.declared_bytes, dpid, changes, actor)
+        };
+        if let Ok(room) = check() {
+            return Ok(room);
+        }
+        // The local state may lack a change that has freed the room.
+        self.catch_up().await?;
+        check()
     }
 }
 

@@ -80,6 +80,8 @@ impl<'a> Checker<'a> {
     fn check(&mut self, expectation: &ParsedRule) -> ControlFlow<Stop, bool> {
         let (site, mut has_checked) = (self.site, false);
         let (ends, anywhere) = (site.ends(), self.anywhere(expectation));
+        let may_be_dropped = self.must_pass
+            && expectation.selector.variants.iter().any(|packets| self.may_drop(packets));
         let may_send = |(host, _): &&End<'_>| {
             let names = site.switches.get(&host.place.0).map_or(&() as &dyn Ports, |it| &*it.names);
             expectation.selector.ports_at(names).is_none_or(|ports| ports.contains(&host.place.1))
@@ -101,7 +103,7 @@ impl<'a> Checker<'a> {
                 }
             }
             if let Some(checks) = &anywhere {
-                has_checked |= self.check_unplaced(variant, checks)?;
+                has_checked |= self.check_unplaced(variant, checks)? && !may_be_dropped;
             }
         }
         ControlFlow::Continue(has_checked)
@@ -124,7 +126,6 @@ impl<'a> Checker<'a> {
                 ControlFlow::Break(Stop::Found(_)) if may_be_apart => is_settled = false,
                 outcome => {
                     outcome?;
-                    is_settled = is_settled && !(self.must_pass && self.may_drop(&packets));
                     continue;
                 }
             }
@@ -139,10 +140,12 @@ impl<'a> Checker<'a> {
     }
 
     /// Returns whether a declared flow of some switch may drop some of these packets.
-    fn may_drop(&self, packets: &Cube) -> bool {
+    fn may_drop(&self, packets: &Variant) -> bool {
         let flows = self.site.switches.values().flat_map(|switch| &switch.flows.0.rules);
         let drops = flows.filter(|flow| !flow.verdict.allows());
-        drops.flat_map(|flow| &flow.selector.variants).any(|variant| variant.overlaps(packets))
+        drops
+            .flat_map(|flow| &flow.selector.variants)
+            .any(|dropped| packets.overlaps(&dropped.base))
     }
 
     /// Returns the packets from, or to, the network of each gateway.

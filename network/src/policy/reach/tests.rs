@@ -138,7 +138,8 @@ fn a_deny_between_unknown_hosts_may_rest_on_vlans_unless_they_are_routed() {
 
 #[test]
 fn an_allow_between_unknown_hosts_is_not_settled_if_a_flow_may_drop_it() {
-    let mut bench = bench(&[], &["allow from=10.8.0.9,to=10.9.0.9,udp=53"]);
+    let mut bench = bench(&[], &["allow udp=53"]);
+    bench.hosts.clear();
     bench.flows = &["tcp,actions=drop"];
     assert_eq!(bench.outcome(), "Holds");
     bench.flows = &["udp,actions=drop"];

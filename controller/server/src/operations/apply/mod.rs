@@ -163,7 +163,7 @@ impl Job {
             {
                 // Other requests may have taken the room.
                 let room = self.operations.check_quota(*dpid, changes, &self.requester.actor);
-                room.map_err(failed(&what))?;
+                room.await.map_err(failed(&what))?;
             }
             let is_change = !matches!(op, Op::Stage(_));
             match self.operations.propose(self.requester.clone(), op).await {
