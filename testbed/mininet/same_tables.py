@@ -92,6 +92,14 @@ def add_services(trial: Trial) -> list[str]:
     path = trial.cluster.place() / "services.json"
     path.write_text(json.dumps({"apps": apps}))
     trial.cluster.ask("apply", "-f", str(path))
+
+    def has_every_backend() -> bool:
+        trial.announce()
+        services = trial.cluster.ask("app", "list")["services"]
+        return all(service["is_in_force"] and "not been seen" not in str(service["notes"]) for service in services)
+
+    # A backend that the leader learns of later would change a group.
+    wait_until("every backend", has_every_backend)
     return list(apps)
 
 

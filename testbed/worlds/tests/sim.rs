@@ -74,6 +74,14 @@ fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
     assert!(outcome.trace.lines().iter().any(is_abort), "another seed is needed");
 }
 
+/// In this run an owner restarts before its failure is detected.
+#[test]
+fn a_restarted_owner_leaves_the_switch_to_a_node_that_has_the_state() {
+    let apps = Scenario { workload: Workload::Apps, power_cuts: true, ..Scenario::default() };
+    let outcome = sim::run(&Scenario { seed: 29, delivery: Delivery::AtLeastOnce, ..apps });
+    assert_eq!(outcome.violations, [""; 0]);
+}
+
 /// Makes a short test and a longer one from each of these functions, which take a factor for their numbers of seeds.
 macro_rules! short_and_full {
     ($($test:ident,)*) => {$(

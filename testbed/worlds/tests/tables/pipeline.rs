@@ -91,6 +91,24 @@ fn a_new_owner_rewrites_no_flow() {
 }
 
 #[test]
+fn an_owner_that_returns_reads_what_others_have_changed_meanwhile() {
+    let mut cluster = installed(denying(&[23]));
+    let first = cluster.owner();
+    cluster.migrate();
+    cluster.run_for(SECOND);
+    cluster.change_policy(switched([DPID], denying(&[80])));
+    cluster.run_for(SECOND);
+    cluster.take_writes();
+    let has_returned = (0..2).any(|_| {
+        cluster.migrate();
+        cluster.run_for(SECOND);
+        cluster.owner() == first
+    });
+    assert!(has_returned);
+    assert_eq!(additions(&cluster.take_writes()), [""; 0]);
+}
+
+#[test]
 fn a_new_list_is_added_and_confirmed_before_it_is_chosen_and_the_old_one_goes_last() {
     let (old, new) = (installation(denying(&[23, 25])), installation(denying(&[23, 80])));
     let mut cluster = installed(denying(&[23, 25]));
