@@ -91,8 +91,8 @@ fn a_new_owner_rewrites_no_flow() {
 }
 
 #[test]
-fn an_owner_that_returns_reads_what_others_have_changed_meanwhile() {
-    let mut cluster = installed(denying(&[23]));
+fn an_owner_that_returns_reads_what_others_have_added_meanwhile() {
+    let mut cluster = installed(RuleList::default());
     let first = cluster.owner();
     cluster.migrate();
     cluster.run_for(SECOND);
