@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The examples `erc` and `meta` give the ratios of docs/experiments.md, and lose no packet-in.
 #
-# With --short they have fewer moves, less load and three times the delays, so that a slow machine hardly changes the ratios.
+# With --short they have fewer moves, less load and five times the delays, so that a slow machine hardly changes the ratios.
 #
 # scenario(short, alone, tls): --short
 # scenario(long, alone, tls)
@@ -13,8 +13,8 @@ cd "$(mktemp -d)"
 edits= most=2.3
 if [ "${1-}" = --short ]; then
     edits='s/^repetitions: .*/repetitions: 1/; s/^duration: 30s/duration: 12s/; s/^duration: 8s/duration: 4s/
-        s/delay: 10ms/delay: 30ms/; s/rate: [0-9]*/rate: 50/'
-    # The percentile rests on one or two slow moves.
+        s/delay: 10ms/delay: 50ms/; s/share: 0.1/share: 0.25/; s/rate: [0-9]*/rate: 50/'
+    # With that share, the seed makes four of the first 13 moves slow. The percentile is the time of one of them.
     most=3
 fi
 
