@@ -250,7 +250,7 @@ def try_upgrade():
             wait_until("a healthy cluster", lambda: cluster.call("wait", "--for", "healthy")[0] == 0)
             if node == 1:
                 declare(cluster, file)
-        wait_until("level 3", lambda: cluster.ask("status")["level"] == 3)
+        wait_until("level 4", lambda: cluster.ask("status")["level"] == 4)
         assert cluster.ask("forwarding") == {"forwarding": "reactive"}
         gone, ping = {"restarts": ping.stop()}, Ping(sender, receiver.IP())
         apply(cluster, {**file, "rules": LISTS[1]})

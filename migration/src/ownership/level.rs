@@ -25,8 +25,10 @@ impl Level {
     pub const SECOND: Self = Self(2);
     /// Release 0.3.
     pub const THIRD: Self = Self(3);
+    /// Release 0.4.
+    pub const FOURTH: Self = Self(4);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self::THIRD;
+    pub const NEWEST: Self = Self::FOURTH;
 }
 
 impl Default for Level {

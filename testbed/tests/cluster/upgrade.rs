@@ -129,10 +129,6 @@ async fn nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost(release: R
     same_digest(&lab.cluster).await;
     assert!(nothing_lost(&lab).await.answered > 1_000);
 
-    if release.level == u64::from(Level::NEWEST.0) {
-        // The level has not risen, so a node can go back.
-        return replace(&mut lab, 3, &old).await;
-    }
     // An older release refuses data of a later level, and changes nothing.
     lab.cluster.stop(3).await.unwrap();
     lab.cluster.install(3, &old).unwrap();
