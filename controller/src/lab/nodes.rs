@@ -116,7 +116,7 @@ impl Lab {
         let (mut members, diallers, mut proxies) =
             (plan.addresses(PEER), Diallers::default(), Vec::new());
         let mut controllers = vec![plan.addresses(OPENFLOW); plan.switches.into()];
-        if let Some(distances) = network.map(Distances::new) {
+        if let Some(distances) = network.map(Distances::without_capacities) {
             proxies.push(distances.proxy_nodes(&members, &diallers).await?);
             proxies.extend(distances.proxy_switches(&plan.addresses(OPENFLOW)).await?);
             controllers =
@@ -131,8 +131,12 @@ impl Lab {
         for node in 1..=plan.nodes {
             let node_dir = lab.node_dir(node);
             let file = node_dir.join("node.toml");
+            let mut text = plan.configuration(node, &node_dir, &members);
+            if let Some(capacity) = network.and_then(|network| network.capacity_of(node.into())) {
+                let _ = writeln!(text, "\n[lab]\ncapacity = {capacity}");
+            }
             fs::create_dir(&node_dir)
-                .and_then(|()| fs::write(&file, plan.configuration(node, &node_dir, &members)))
+                .and_then(|()| fs::write(&file, text))
                 .map_err(|error| LabError::Folder(file, error))?;
             let child = lab.start_node(node)?;
             lab.nodes.push(child);

@@ -137,7 +137,7 @@ fn record(experiment: &Experiment, kind: Kind) -> Value {
         "duration_s": experiment.duration.as_secs_f64(),
         "repetitions": experiment.repetitions,
         "cases": experiment.cases.iter().map(|case| &case.name).collect::<Vec<_>>(),
-        "node_settings": settings::text(experiment, Path::new("history"), None),
+        "node_settings": settings::text(experiment, None, Path::new("history"), None),
         "network": experiment.network.describe(),
     })
 }

@@ -94,7 +94,12 @@ impl Lab {
         kind: Kind,
         logs: &Path,
     ) -> Result<Self, Failure> {
-        let (network, distances) = (&experiment.network, Distances::new(&experiment.network));
+        let network = &experiment.network;
+        // `lab.capacity` is an application, and a node with a guest runs none.
+        let distances = match run.case.guest {
+            Some(_) => Distances::new(network),
+            None => Distances::without_capacities(network),
+        };
         let (nodes, baton) = (
             network.nodes.len() as u64,
             Some(std::env::current_exe().context("find this program")?),
@@ -119,8 +124,10 @@ impl Lab {
                 programs.push(program);
                 guest = Some(address);
             }
-            let (file, text) =
-                (cluster.configuration(node), settings::text(experiment, &history, guest));
+            let (file, text) = (
+                cluster.configuration(node),
+                settings::text(experiment, network.capacity_of(node), &history, guest),
+            );
             File::options()
                 .append(true)
                 .open(&file)

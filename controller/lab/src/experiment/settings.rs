@@ -22,7 +22,7 @@ pub(super) fn check(experiment: &Experiment) -> Result<(), String> {
     }
     let text = format!(
         "{}[node]\nid = 1\ndata_dir = 'data'\n",
-        text(experiment, Path::new("history"), None)
+        text(experiment, experiment.network.capacity_of(1), Path::new("history"), None)
     );
     Config::parse("settings", &text, []).map(drop).map_err(|error| error.to_string())
 }
@@ -49,7 +49,12 @@ pub(super) fn with_apps(
 }
 
 /// Returns what a node has beyond its addresses.
-pub(super) fn text(experiment: &Experiment, history: &Path, guest: Option<SocketAddr>) -> String {
+pub(super) fn text(
+    experiment: &Experiment,
+    capacity: Option<u32>,
+    history: &Path,
+    guest: Option<SocketAddr>,
+) -> String {
     // The balancer looks back over a minute by default, which a short run does not have.
     let balance_ms = (experiment.duration.as_millis() as i64 / 10).clamp(1_000, 60_000);
     let defaults = [
@@ -58,9 +63,11 @@ pub(super) fn text(experiment: &Experiment, history: &Path, guest: Option<Socket
         ("timing", "balance_ms", Value::from(balance_ms)),
         ("history", "dir", Value::from(history.display().to_string())),
     ];
+    let capacity = capacity.filter(|_| guest.is_none());
+    let capacity = capacity.map(|per_second| ("lab", "capacity", Value::from(per_second)));
     let guest = guest.map(|address| ("guest", "address", Value::from(address.to_string())));
     let mut all = experiment.settings.clone();
-    for (section, key, value) in defaults.into_iter().chain(guest) {
+    for (section, key, value) in defaults.into_iter().chain(guest).chain(capacity) {
         if let Value::Table(section) = all.entry(section).or_insert_with(|| Table::new().into()) {
             section.entry(key).or_insert(value);
         }

@@ -19,7 +19,14 @@ pub struct Distances {
 }
 
 impl Distances {
-    /// Returns the delays and capacities of a network.
+    /// Returns the delays of a network whose nodes keep to their capacities themselves.
+    pub fn without_capacities(network: &Network) -> Self {
+        let mut network = network.clone();
+        network.nodes.iter_mut().for_each(|node| node.capacity = None);
+        Self::new(&network)
+    }
+
+    /// Returns the delays and capacities of a network. The proxies charge every packet-in, also the copies for standbys.
     pub fn new(network: &Network) -> Self {
         let capacities: Vec<_> =
             network.nodes.iter().map(|it| it.capacity.map(Capacity::new)).collect();

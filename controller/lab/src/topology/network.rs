@@ -97,6 +97,12 @@ impl Network {
         }
     }
 
+    /// Returns `lab.capacity` of a node. All nodes need the same applications, so if one has a capacity, all have.
+    pub fn capacity_of(&self, node: u64) -> Option<u32> {
+        let has_any = self.nodes.iter().any(|node| node.capacity.is_some());
+        has_any.then(|| self.nodes[node as usize - 1].capacity.unwrap_or(u32::MAX))
+    }
+
     /// Returns the switch at which a place is.
     pub fn site(&self, place: Place) -> usize {
         match place {

@@ -1,5 +1,6 @@
 //! Looks after users' applications: starts their programs, ends those that hang, and tells them what all switches share.
 
+mod capacity;
 mod program;
 pub mod services;
 pub mod view;
@@ -53,6 +54,10 @@ const ERROR_ALARM: Duration = Duration::from_secs(30);
 
 /// Runs for the life of the process. It sleeps while there is no application, and no service has a section.
 pub(crate) async fn run(mut node: Supervisor) {
+    if let Some(per_second) = node.config.apps.capacity {
+        let server = capacity::run(per_second, Arc::clone(&node.registry));
+        node.consensus.tasks().spawn("capacity", server);
+    }
     let program = |name: &str| {
         node.config
             .apps

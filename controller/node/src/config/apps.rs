@@ -4,6 +4,7 @@ use super::ConfigError;
 use super::home::expand;
 use baton_app::limits::{MAX_NAME, is_name};
 use serde::{Deserialize, Serialize};
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -39,6 +40,8 @@ pub struct Apps {
     pub python: PathBuf,
     /// The certificate folder of the programs.
     pub tls: Option<PathBuf>,
+    /// Packet-ins a second that the node answers at most, in an experiment.
+    pub capacity: Option<NonZeroU32>,
 }
 
 /// One application.
@@ -55,7 +58,10 @@ const MAX_APPS: usize = 12;
 const MIN_TIMEOUT_MS: u64 = 300;
 
 impl Apps {
-    pub(super) fn of(section: AppsSection) -> Result<Self, ConfigError> {
+    /// The application that `lab.capacity` puts first in the chain.
+    pub(crate) const CAPACITY: &str = "lab-capacity";
+
+    pub(super) fn of(section: AppsSection, capacity: u32) -> Result<Self, ConfigError> {
         if section.timeout_ms < MIN_TIMEOUT_MS {
             return Err(ConfigError::new(
                 "apps.timeout_ms",
@@ -70,7 +76,11 @@ impl Apps {
             timeout: Duration::from_millis(section.timeout_ms),
             python: path("apps.python", Path::new(&section.python))?,
             tls: section.tls.map(|tls| path("apps.tls", &tls)).transpose()?,
+            capacity: NonZeroU32::new(capacity),
         };
+        if capacity > 0 {
+            apps.chain.push(App { name: Self::CAPACITY.to_owned(), program: None });
+        }
         for entry in &section.chain {
             apps.add(entry).map_err(|problem| ConfigError::new("apps.chain", problem))?;
         }

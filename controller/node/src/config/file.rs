@@ -274,6 +274,8 @@ impl Default for OpenflowSection {
 pub struct LabSection {
     /// Lets migrations run by protocols that lose packet-ins.
     pub unsafe_protocols: bool,
+    /// Packet-ins a second that the node answers at most; 0 for no limit.
+    pub capacity: u32,
 }
 
 /// `[log]`

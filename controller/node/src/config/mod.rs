@@ -303,7 +303,7 @@ impl TryFrom<File> for Config {
                 )
             })?,
             guest: Guest::of(&file.guest, &listen)?,
-            apps: Apps::of(file.apps)?,
+            apps: Apps::of(file.apps, file.lab.capacity)?,
             backup: Backup::of(file.backup)?,
             history: file.history.checked()?,
             unsafe_protocols: file.lab.unsafe_protocols,
