@@ -19,9 +19,9 @@ use crate::store::{
 use crate::support::Support;
 use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{election, pace, renewal, timing};
+use crate::{election, pace, renewal, timing, voting};
 use migration::NodeId;
-use migration::ownership::{Command, Ownership, Reply};
+use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{Fatal, InitializeError, RaftError};
@@ -43,7 +43,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    handles: [JoinHandle<()>; 4],
+    handles: [JoinHandle<()>; 5],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -108,6 +108,8 @@ impl Consensus {
             leader: watch::Sender::default(),
             tenure: Mutex::default(),
             support: Mutex::new(Support::new(clock::Instant::now())),
+            changing: Default::default(),
+            voters_since: Mutex::new((vec![], clock::Instant::now())),
             runs: Mutex::default(),
             address: config.address,
             leader_seen_at: Mutex::default(),
@@ -126,6 +128,7 @@ impl Consensus {
             tasks.spawn("heartbeats", pace::run(core.clone())),
             tasks.spawn("elections", election::run(core.clone(), resumed)),
             tasks.spawn("lease timing", timing::run(core.clone())),
+            tasks.spawn("votes", voting::run(core.clone())),
         ];
         let running = Arc::new(Mutex::new(Some(Running { handles, writer, lock })));
         let service = Service::server(core.clone(), config.vouch);
@@ -144,8 +147,10 @@ impl Consensus {
 
     /// Adds a node, which catches up before it votes.
     pub async fn add_node(&self, newcomer: Newcomer) -> Result<Admitted, ProposeError> {
+        let node = newcomer.node.0;
         match self.core.ask(Ask::AddNode(newcomer)).await? {
-            Answer::Changed => Ok(Admitted::Voter),
+            Answer::Voters(voters) if !voters.contains(&node) => Ok(Admitted::Follower),
+            Answer::Changed | Answer::Voters(_) => Ok(Admitted::Voter),
             Answer::CatchingUp(behind) => Ok(Admitted::CatchingUp { behind }),
             other => Err(unexpected(&other)),
         }
@@ -153,7 +158,34 @@ impl Consensus {
 
     /// Removes a node permanently, or only checks the removal. Its id must not be reused.
     pub async fn remove_node(&self, node: NodeId, dry_run: bool) -> Result<(), ProposeError> {
-        self.core.ask(Ask::RemoveNode { node, dry_run }).await.map(drop)
+        self.remove_member(node, dry_run).await.map(drop)
+    }
+
+    /// Does the same as [`Self::remove_node`], and returns who votes afterwards.
+    pub async fn remove_member(
+        &self,
+        node: NodeId,
+        dry_run: bool,
+    ) -> Result<Vec<NodeId>, ProposeError> {
+        let voters = match self.core.ask(Ask::RemoveNode { node, dry_run }).await? {
+            Answer::Voters(voters) => voters,
+            _ => self.core.configs().pop().unwrap_or_default(),
+        };
+        Ok(voters.into_iter().map(NodeId).filter(|voter| *voter != node).collect())
+    }
+
+    /// Makes `node` the leader, or only checks that it is in contact.
+    pub async fn move_leadership(&self, node: NodeId, dry_run: bool) -> Result<(), ProposeError> {
+        let (needs, level) = (Level::FOURTH, self.read(Ownership::level));
+        if level < needs {
+            return Err(ProposeError::Refused(Refusal::NeedsLevel { needs, level }.to_string()));
+        }
+        self.core.ask(Ask::Lead { node, dry_run }).await.map(drop)
+    }
+
+    /// Waits while this node, which the log knows to have left, has a vote that another can take.
+    pub async fn vote_moved(&self) {
+        self.core.vote_moved().await;
     }
 
     /// Returns whether this node's disk holds something of a cluster.

@@ -45,6 +45,10 @@ pub(crate) struct Core {
     pub(crate) in_flight: Semaphore,
     pub(crate) leader: watch::Sender<Leader>,
     pub(crate) tenure: Mutex<Option<Tenure>>,
+    /// Held while the membership changes, so that no change rests on an outdated one.
+    pub(crate) changing: tokio::sync::Mutex<()>,
+    /// The sets of voters, and since when this node knows them.
+    pub(crate) voters_since: Mutex<(Vec<BTreeSet<u64>>, Instant)>,
     pub(crate) support: Mutex<Support>,
     /// Set when a peer reports a cluster level that this build does not support.
     pub(crate) too_old: watch::Sender<Option<String>>,
@@ -135,6 +139,7 @@ impl Core {
         let now = Instant::now();
         let server = self.server();
         self.supports_itself(&server, now);
+        self.voters_since(server.membership_config.get_joint_config());
         let mine = self.leadership(&server);
         {
             let mut tenure = self.tenure();
@@ -202,14 +207,13 @@ impl Core {
             return Renewed::NotLeader(None);
         }
         let voters = voters_of(&server.membership_config);
-        let own = self.support().of_others(leader);
         // In this order: the timing then includes every change that a predecessor has made.
         let (is_settled, timing) = (self.has_applied_own(leader), self.timing());
         let lapse = if is_settled { timing.detection() } else { Duration::MAX };
         let mut tenure = self.tenure();
         self.enter(&mut tenure, leader, now);
         let Some(tenure) = tenure.as_mut() else { return Renewed::NotLeader(None) };
-        let others = tenure.others_until(self.node, own, &voters);
+        let others = self.others_until(tenure, &voters);
         let is_holder = tenure.admits(claimant, others, now, lapse);
         let echo = ask.echo.filter(|_| is_holder && ask.promise == Some(leader));
         tenure.renewed(from, now, echo.and_then(|stamp| self.lease.instant(stamp)));
@@ -241,6 +245,8 @@ impl Core {
         let members: BTreeMap<_, _> = membership.nodes().map(member).collect();
         let others = || members.keys().copied().filter(|&node| node != self.node);
         let moved_to = self.moved_to().map(ToOwned::to_owned);
+        let mut unreachable = self.peers.unreachable();
+        unreachable.retain(|node, _| members.contains_key(node));
         let tenure = self.tenure();
         let silence = |tenure: &Tenure| self.silence(tenure, others(), membership, now);
         Status {
@@ -253,7 +259,7 @@ impl Core {
             snapshot: metrics.snapshot.map(|id| id.index),
             contact: tenure.as_ref().map(|t| t.contact(others(), now)).unwrap_or_default(),
             silence: tenure.as_ref().map(silence).unwrap_or_default(),
-            unreachable: self.peers.unreachable(),
+            unreachable,
             unled_for: self.unled_for(),
             moved_to,
             waits_for: self.waits_for().clone(),
@@ -323,9 +329,23 @@ impl Core {
         membership: &StoredMembership,
         now: Instant,
     ) -> BTreeMap<NodeId, Duration> {
+        tenure.silence(nodes, self.others_until(tenure, membership.get_joint_config()), now)
+    }
+
+    /// Returns the latest instant that a lease of any predecessor can rest on.
+    fn others_until(&self, tenure: &Tenure, voters: &[BTreeSet<u64>]) -> Instant {
         let own = self.support().of_others(tenure.leader());
-        let others = tenure.others_until(self.node, own, &voters_of(membership));
-        tenure.silence(nodes, others, now)
+        // A majority of earlier voters need not share a member with a majority of these.
+        let changed = self.voters_since(voters).min(tenure.since());
+        tenure.others_until(self.node, own, voters).max(changed)
+    }
+
+    fn voters_since(&self, voters: &[BTreeSet<u64>]) -> Instant {
+        let mut known = self.voters_since.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.0 != voters {
+            *known = (voters.to_vec(), Instant::now());
+        }
+        known.1
     }
 
     /// As the leader, grants leases to all members again.

@@ -41,6 +41,8 @@ mod tasks;
 mod tenure;
 mod timing;
 mod types;
+mod votes;
+mod voting;
 mod wire;
 
 /// The server side of `client`. Log filters name this path.
@@ -68,9 +70,9 @@ pub use net::service::Service;
 pub use propose::{MAX_COMMAND_BYTES, ProposeError};
 pub use status::{Leader, Member, Status};
 pub use store::{
-    Archive, ArchiveError, Damage, Flaw, IdentityError, Observer, Origin, RESERVE_BYTES,
-    RestoreError, Revision, StateChange, StoreError, check_members, check_restore, free_bytes,
-    restore,
+    Archive, ArchiveError, Damage, Flaw, Founder, IdentityError, NamedDir, Observer, Origin,
+    RESERVE_BYTES, RestoreError, Revision, StateChange, StoreError, check_members, check_restore,
+    free_bytes, restore,
 };
 pub use tasks::Tasks;
 pub use wire::Newcomer;

@@ -1,8 +1,8 @@
 //! Changes of the membership, as the leader carries them out.
 //!
 //! ```text
-//!  unknown ---- learner: gets the log, has no vote ---- voter ---- unknown, for ever
-//!             (catches up, and is in contact)       (in one step with the voter it replaces)
+//!  unknown ---- learner: gets the log ---- member, with or without a vote ---- unknown, for ever
+//!             (catches up, and is in contact)       (`votes` decides)
 //! ```
 //!
 //! Every step is idempotent. A majority of the new voters must be in contact, or no further change could commit.
@@ -10,13 +10,13 @@
 use crate::core::Core;
 use crate::propose::write_refusal;
 use crate::status::Member;
+use crate::votes::{Candidate, Condition, Voters};
 use crate::wire::{Answer, Newcomer, Refusal};
 use migration::NodeId;
-use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{BasicNode, ChangeMembers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 /// How far a newcomer has come.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -28,49 +28,82 @@ pub enum Admitted {
         /// Entries of the log that it does not have yet.
         behind: u64,
     },
+    /// It has caught up, and serves without a vote: enough others have one.
+    Follower,
 }
-
-type Voters = BTreeSet<u64>;
 
 impl Core {
     /// Adds a node, which catches up before it votes.
     pub(crate) async fn add_node(&self, newcomer: Newcomer) -> Result<Answer, Refusal> {
         let Newcomer { node, address, replaces, dry_run, .. } = newcomer.clone();
         self.must_lead()?;
-        let configs = self.configs();
-        let mut target: Voters = configs.last().cloned().unwrap_or_default();
-        target.insert(node.0);
-        if let Some(replaced) = replaces {
-            target.remove(&replaced.0);
-        }
         self.check_newcomer(&newcomer)?;
-        let known = self.status().members.get(&node).map(|member| member.address.clone());
-        if configs == [target.clone()] && known.as_ref() == Some(&address) {
-            return Ok(Answer::Changed);
+        let members = self.status().members;
+        let known = members.get(&node).map(|member| &member.address);
+        let replaces = replaces.filter(|replaced| members.contains_key(replaced));
+        let target = self.voters_after(Some(node), replaces);
+        let votes = target.contains(&node.0) && self.configs() == [target.clone()];
+        if votes && known == Some(&address) && replaces.is_none() {
+            return Ok(self.changed(target));
         }
-        self.keeps_quorum(&target, Some(node))?;
+        // Where votes move, a plain join needs no new voters: they can follow later.
+        let needs_quorum = replaces.is_some() || !self.moves_votes();
+        if needs_quorum {
+            self.keeps_quorum(&target, Some(node))?;
+        }
         if dry_run {
-            return Ok(Answer::Changed);
+            return Ok(self.changed(target));
         }
-        let member = BasicNode::new(&address);
-        match known {
-            None => {
-                self.raft.add_learner(node.0, member, false).await.map_err(write_refusal)?;
-            }
-            Some(known) if known != address => {
+        if known != Some(&address) {
+            if let Some(known) = known {
                 tracing::info!(%node, known, address, "a member has another address");
-                let moved = ChangeMembers::SetNodes(BTreeMap::from([(node.0, member)]));
-                self.raft.change_membership(moved, true).await.map_err(write_refusal)?;
             }
-            Some(_) => {}
+            let _changing = self.changing.lock().await;
+            let member = BTreeMap::from([(node.0, BasicNode::new(&address))]);
+            let change = match known {
+                Some(_) => ChangeMembers::SetNodes(member),
+                None => ChangeMembers::AddNodes(member),
+            };
+            self.raft.change_membership(change, true).await.map_err(write_refusal)?;
         }
         if let Some(behind) = self.catches_up(node).await {
             return Ok(Answer::CatchingUp(behind));
         }
-        self.keeps_quorum(&target, Some(node))?;
-        let voters = ChangeMembers::ReplaceAllVoters(target);
-        self.raft.change_membership(voters, false).await.map_err(write_refusal)?;
-        Ok(Answer::Changed)
+        let _changing = self.changing.lock().await;
+        let target = self.voters_after(Some(node), replaces);
+        match self.keeps_quorum(&target, Some(node)) {
+            Ok(()) => self.change(target, replaces).await,
+            Err(refusal) if needs_quorum => Err(refusal),
+            Err(_) => Ok(self.changed(self.electorate().voters())),
+        }
+    }
+
+    /// Returns who should vote once `added` has caught up and `removed` is gone.
+    fn voters_after(&self, added: Option<NodeId>, removed: Option<NodeId>) -> Voters {
+        let mut electorate = self.electorate();
+        electorate.0.retain(|id, _| Some(NodeId(*id)) != removed);
+        if !self.moves_votes() {
+            return electorate.voters().into_iter().chain(added.map(|node| node.0)).collect();
+        }
+        if let Some(added) = added {
+            let new = Candidate { votes: false, condition: Condition::Ready, region: None };
+            electorate.0.entry(added.0).or_insert(new).condition = Condition::Ready;
+        }
+        electorate.choose(&[self.node.0])
+    }
+
+    /// Sets the voters, and then drops `removed` from the members.
+    async fn change(&self, voters: Voters, removed: Option<NodeId>) -> Result<Answer, Refusal> {
+        self.set_voters(&voters).await?;
+        if let Some(node) = removed.filter(|node| self.status().members.contains_key(node)) {
+            let change = ChangeMembers::RemoveNodes(BTreeSet::from([node.0]));
+            self.raft.change_membership(change, true).await.map_err(write_refusal)?;
+        }
+        Ok(self.changed(voters))
+    }
+
+    fn changed(&self, voters: Voters) -> Answer {
+        if self.moves_votes() { Answer::Voters(voters) } else { Answer::Changed }
     }
 
     /// Refuses a newcomer whose id or address is in use, or that has lost its votes.
@@ -78,9 +111,11 @@ impl Core {
         let Newcomer { node, address, replaces, remembers, .. } = newcomer;
         let status = self.status();
         let member = status.members.get(node);
-        if member.is_some_and(|member| member.voter) && *remembers == Some(false) {
+        // A member that has served may have voted, although it has no vote now.
+        let has_served = self.state.read().state.nodes().contains_key(node);
+        if member.is_some_and(|member| member.voter || has_served) && *remembers == Some(false) {
             return Err(Refusal::Never(format!(
-                "node {node} votes in this cluster already, and an empty disk cannot stand in for what it \
+                "node {node} is in this cluster already, and an empty disk cannot stand in for what it \
                  voted for: choose a new number, and --replace {node}"
             )));
         }
@@ -115,52 +150,35 @@ impl Core {
 
     /// Removes a node permanently.
     pub(crate) async fn remove_node(&self, node: NodeId, dry_run: bool) -> Result<Answer, Refusal> {
+        let _changing = self.changing.lock().await;
         self.must_lead()?;
-        let configs = self.configs();
-        let votes = configs.iter().any(|voters| voters.contains(&node.0));
-        if !votes && !self.status().members.contains_key(&node) {
+        if !self.status().members.contains_key(&node) {
             return Ok(Answer::Changed);
         }
-        let mut target: Voters = configs.last().cloned().unwrap_or_default();
-        target.remove(&node.0);
+        // A new leader does not know yet who could take the vote.
+        let is_new =
+            |led_for| led_for < 2 * self.timing().renewal().min(self.configured.request / 4);
+        let is_unsure =
+            |member: &Candidate| !member.votes && member.condition == Condition::Doubtful;
+        if self.status().leader_for.is_none_or(is_new)
+            && self.electorate().0.values().any(is_unsure)
+        {
+            return Err(Refusal::NotLeader(None));
+        }
+        let target = self.voters_after(None, Some(node));
         self.keeps_quorum(&target, None)?;
         if dry_run {
-            return Ok(Answer::Changed);
+            return Ok(self.changed(target));
         }
         if node == self.node {
             self.resign().await;
             // The caller retries at the new leader.
             return Err(Refusal::NotLeader(self.leader.borrow().node.filter(|&it| it != node)));
         }
-        let change = if votes {
-            ChangeMembers::ReplaceAllVoters(target)
-        } else {
-            ChangeMembers::RemoveNodes(BTreeSet::from([node.0]))
-        };
-        self.raft.change_membership(change, false).await.map_err(write_refusal)?;
-        Ok(Answer::Changed)
+        self.change(target, Some(node)).await
     }
 
-    /// Hands leadership to the voter in contact that has most of the log.
-    pub(crate) async fn resign(&self) {
-        let metrics = self.raft.metrics().borrow_watched().clone();
-        let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
-        let candidate = metrics.replication.into_iter().flatten();
-        let best = candidate
-            .filter(|(node, _)| *node != self.node.0 && voters.contains(node))
-            .max_by_key(|(node, matched)| (self.in_contact(NodeId(*node)), *matched));
-        let Some((heir, _)) = best else { return };
-        tracing::info!(heir, "handing leadership over");
-        if self.raft.trigger().transfer_leader(heir).await.is_err() {
-            return;
-        }
-        let mut leader = self.leader.subscribe();
-        let another = leader.wait_for(|leader| leader.node.is_some() && !leader.is_me);
-        let _ =
-            timeout(self.timing().election_min + 2 * self.worst_delays().commit(), another).await;
-    }
-
-    fn must_lead(&self) -> Result<(), Refusal> {
+    pub(crate) fn must_lead(&self) -> Result<(), Refusal> {
         let leader = *self.leader.borrow();
         if leader.is_me { Ok(()) } else { Err(Refusal::NotLeader(leader.node)) }
     }
@@ -190,7 +208,7 @@ impl Core {
     }
 
     /// Returns whether a member was in contact recently. A new leader assumes so, unless it knows better.
-    fn in_contact(&self, node: NodeId) -> bool {
+    pub(crate) fn in_contact(&self, node: NodeId) -> bool {
         let status = self.status();
         self.is_recent(node, &status.contact)
             && self.is_recent(node, &status.silence)
@@ -207,22 +225,13 @@ impl Core {
     async fn catches_up(&self, node: NodeId) -> Option<u64> {
         let started = Instant::now();
         loop {
-            let metrics = self.raft.metrics().borrow_watched().clone();
-            let matched = metrics.replication.as_ref().and_then(|all| all.get(&node.0));
-            let matched = matched.and_then(|id| id.as_ref()).map_or(0, |id| id.index);
-            let behind = metrics.last_log_index.unwrap_or_default().saturating_sub(matched);
-            let counts = self.tenure().as_ref().is_some_and(|tenure| tenure.counts(node));
-            if matched > 0 && behind <= MAX_LAG && counts && self.in_contact(node) {
-                return None;
-            }
+            let behind = self.lag(node).or_else(|| (!self.in_contact(node)).then_some(1))?;
             if started.elapsed() >= self.configured.request / 2 {
-                return Some(behind.max(1));
+                return Some(behind);
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Entries that a new voter may lack: they are on their way.
-const MAX_LAG: u64 = 100;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

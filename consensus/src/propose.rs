@@ -118,7 +118,11 @@ impl Core {
             Ok(answer) => answer,
             Err(status) if client::never_sent(&status) => Err(nobody()),
             // Another node answers at this address, and said so before it looked at the request.
-            Err(status) if status.code() == Code::FailedPrecondition => Err(nobody()),
+            Err(status)
+                if matches!(status.code(), Code::FailedPrecondition | Code::Unimplemented) =>
+            {
+                Err(nobody())
+            }
             Err(status) => Err(Refusal::Unknown(format!("node {leader}: {}", status.message()))),
         }
     }
@@ -129,6 +133,7 @@ impl Core {
             Ask::Propose(command) => self.write(Proposal(command)).await,
             Ask::ReadIndex => self.read_index().await,
             Ask::AddNode(newcomer) => self.add_node(newcomer).await,
+            Ask::Lead { node, dry_run } => self.lead(node, dry_run).await,
             Ask::RemoveNode { node, dry_run } => self.remove_node(node, dry_run).await,
         }
     }

@@ -140,6 +140,9 @@ impl Renewer {
         let Timing { election_max, heartbeat, .. } = self.core.timing();
         let (period, silence) = (self.core.timing().renewal(), self.core.leader_silence());
         let voters = self.core.configs().pop().unwrap_or_default();
+        if !voters.contains(&self.core.node.0) {
+            return period;
+        }
         let before = |id: &&u64| Some(NodeId(**id)) != leader.node && **id < self.core.node.0;
         let rank = u32::try_from(voters.iter().filter(before).count()).unwrap_or(u32::MAX);
         // Voters grant no vote for half of `election_max` after the last heartbeat.

@@ -44,7 +44,7 @@ pub struct Status {
 pub struct Member {
     /// Peer address (`host:port`).
     pub address: String,
-    /// Whether it votes; otherwise it is still catching up.
+    /// Whether it votes.
     pub voter: bool,
 }
 

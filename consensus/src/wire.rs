@@ -19,6 +19,8 @@ pub(crate) enum Ask {
     AddNode(Newcomer),
     /// Remove a node, or only check the removal.
     RemoveNode { node: NodeId, dry_run: bool },
+    /// Make a node the leader, or only check that; from the fourth level on.
+    Lead { node: NodeId, dry_run: bool },
 }
 
 /// A node to add to the cluster.
@@ -44,6 +46,8 @@ pub(crate) enum Answer {
     Changed,
     /// The newcomer lacks this many entries of the log.
     CatchingUp(u64),
+    /// The membership has changed, and these vote; from the fourth level on.
+    Voters(crate::votes::Voters),
 }
 
 /// Why an [`Ask`] was not answered.

@@ -70,7 +70,7 @@ const DEPENDENCIES: [(&str, &str); 25] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 31] = [
+const PURE: [&str; 33] = [
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
@@ -80,6 +80,8 @@ const PURE: [&str; 31] = [
     "guest/src",
     "balance/src",
     "names/src",
+    "consensus/src/votes.rs",
+    "controller/node/src/cluster/named/founding.rs",
     "openflow/src",
     "vswitch/src",
     "tables/src",

@@ -251,6 +251,7 @@ fn rpc_error(status: &Status) -> RpcError {
         Code::Unavailable
         | Code::FailedPrecondition
         | Code::InvalidArgument
+        | Code::Unimplemented
         | Code::PermissionDenied => Unreachable::from_string(status).into(),
         _ => NetworkError::from_string(status).into(),
     }

@@ -29,20 +29,11 @@ impl Identity {
     /// Reads the identity, or gives a new directory the configured one.
     pub(crate) fn open(config: &Config) -> Result<Self, IdentityError> {
         let path = config.data_dir.join("identity");
-        let io = |source| IdentityError::Io { path: path.clone(), source };
-        let stored = file::read(&path).map_err(io)?;
         let founder = config.members.contains_key(&config.node);
         let founded = if founder { cluster_id("", &config.members) } else { 0 };
-        let Some(stored) = stored else {
-            // The identity is written first, so it must have been lost.
-            if config.data_dir.join("log").exists() || config.data_dir.join("snapshot").exists() {
-                return Err(IdentityError::Unreadable(path));
-            }
+        let Some((node, cluster)) = Self::read(&config.data_dir)? else {
             let cluster = if config.asks_first { 0 } else { founded };
             return Self::write(path, config.node, cluster, founded);
-        };
-        let Some((node, cluster)) = parse(&stored) else {
-            return Err(IdentityError::Unreadable(path));
         };
         if node != config.node {
             return Err(IdentityError::OtherNode { path, stored: node, configured: config.node });
@@ -59,7 +50,25 @@ impl Identity {
         Ok(Some(cluster))
     }
 
-    fn write(
+    /// Returns the number of the node in `dir`, if it belongs to a cluster.
+    pub(super) fn member_in(dir: &Path) -> Result<Option<NodeId>, IdentityError> {
+        Ok(Self::read(dir)?.filter(|(_, cluster)| *cluster != 0).map(|(node, _)| node))
+    }
+
+    fn read(dir: &Path) -> Result<Option<(NodeId, u64)>, IdentityError> {
+        let path = dir.join("identity");
+        match file::read(&path) {
+            Ok(Some(stored)) => parse(&stored).map(Some).ok_or(IdentityError::Unreadable(path)),
+            // The identity is written first, so it must have been lost.
+            Ok(None) if dir.join("log").exists() || dir.join("snapshot").exists() => {
+                Err(IdentityError::Unreadable(path))
+            }
+            Ok(None) => Ok(None),
+            Err(source) => Err(IdentityError::Io { path, source }),
+        }
+    }
+
+    pub(super) fn write(
         path: PathBuf,
         node: NodeId,
         cluster: u64,

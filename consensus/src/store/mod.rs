@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! DATA_DIR/identity       which node of which cluster this is
+//! DATA_DIR/name           its lasting name, if it has one        (named)
 //! DATA_DIR/lock           held by the running process
 //! DATA_DIR/release        which releases can read what is here   (level)
 //! DATA_DIR/log/           vote, log and marks, in sled           (disk, written by one thread: writer)
@@ -21,6 +22,7 @@ mod level;
 mod log;
 mod machine;
 mod mark;
+mod named;
 mod record;
 mod restore;
 mod snapshot;
@@ -37,6 +39,9 @@ pub(crate) use level::DataLevel;
 pub(crate) use log::Log;
 pub use machine::{Observer, Revision, StateChange};
 pub(crate) use machine::{Replica, SharedState};
+#[cfg(test)]
+pub(crate) use named::NameRecord;
+pub use named::{Founder, NamedDir};
 pub use record::{Damage, Flaw};
 pub use restore::{RestoreError, check as check_restore, check_members, restore};
 pub(crate) use snapshot::SnapshotFile;

@@ -29,7 +29,7 @@ pub struct Health {
     pub lease_valid: bool,
     /// Members of the cluster.
     pub members: Vec<NodeId>,
-    /// Members that are catching up and do not vote yet.
+    /// Members without a vote.
     pub learners: Vec<NodeId>,
     /// Members that this node cannot reach, with the reason.
     pub unreachable: BTreeMap<NodeId, String>,
@@ -139,7 +139,7 @@ pub enum Problem {
     /// A removal was interrupted.
     #[error("node {0} has lost its vote, but its removal was broken off: baton node remove {0}")]
     HalfRemoved(NodeId),
-    /// A member has no vote yet.
+    /// A new member has not caught up yet.
     #[error(
         "node {0} is to join, but has not caught up; if it never comes back: baton node remove {0} --force-dead"
     )]
@@ -235,11 +235,10 @@ pub fn judge(
             Life::Down => problems.push(Problem::NodeDown(node)),
         }
     }
-    problems.extend(health.learners.iter().map(|&node| Problem::Learner(node)));
-    let voter = |member: &&NodeId| !health.learners.contains(member);
-    let voters = health.members.iter().filter(voter);
-    let unknown = voters.filter(|member| !state.nodes().contains_key(member));
-    problems.extend(unknown.map(|&node| Problem::NeverRegistered(node)));
+    for &node in health.members.iter().filter(|member| !state.nodes().contains_key(member)) {
+        let votes = !health.learners.contains(&node);
+        problems.push(if votes { Problem::NeverRegistered(node) } else { Problem::Learner(node) });
+    }
     problems.extend(state.broken_rules().into_iter().map(Problem::BrokenRule));
     problems.extend(alarms.into_iter().map(|(subject, text)| Problem::Alarm(subject, text)));
     let is_cut_off = health.leader.is_none() || !health.lease_valid;

@@ -5,8 +5,8 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Column, Format, dash};
 use super::{actor, connect, drain, read_failure, request, request_within};
 use baton_proto::admin::{
-    AddNodeReply, AddNodeRequest, CordonNodeRequest, ListNodesRequest, Node, RemoveNodeRequest,
-    SetLogLevelRequest, ShowNodeReply, ShowNodeRequest, UncordonNodeRequest,
+    AddNodeReply, AddNodeRequest, CordonNodeRequest, LeadNodeRequest, ListNodesRequest, Node,
+    RemoveNodeRequest, SetLogLevelRequest, ShowNodeReply, ShowNodeRequest, UncordonNodeRequest,
 };
 use baton_proto::client::Client;
 use migration::NodeId;
@@ -41,12 +41,18 @@ pub(super) async fn execute(
             let message = CordonNodeRequest { node: node.0, reason, actor: actor(), dry_run };
             let answer = client.cordon_node(request(common, message)).await;
             let done = "is given no switch until it is uncordoned";
-            show_cordon(common, node, dry_run, done, answer)
+            show_change(common, node, dry_run, done, answer)
         }
         NodeVerb::Uncordon { node, options: ChangeOptions { reason, dry_run } } => {
             let message = UncordonNodeRequest { node: node.0, reason, actor: actor(), dry_run };
             let answer = client.uncordon_node(request(common, message)).await;
-            show_cordon(common, node, dry_run, "may be given switches", answer)
+            show_change(common, node, dry_run, "may be given switches", answer)
+        }
+        NodeVerb::Lead { node, options: ChangeOptions { reason, dry_run } } => {
+            let message = LeadNodeRequest { node: node.0, reason, actor: actor(), dry_run };
+            let limit = common.timeout_or(REQUEST_TIMEOUT);
+            let answer = client.lead_node(request_within(limit, message)).await;
+            show_change(common, node, dry_run, "leads", answer)
         }
         NodeVerb::LogLevel { node, level, options: ChangeOptions { reason, dry_run } } => {
             let message =
@@ -81,8 +87,8 @@ async fn log_level(
     out::show(common.output, &reply, |reply| format!("node {} logs {}\n", reply.node, reply.level))
 }
 
-/// Prints the result of `cordon` or `uncordon`.
-fn show_cordon(
+/// Prints the result of `cordon`, `uncordon` or `lead`.
+fn show_change(
     common: &Common,
     node: NodeId,
     dry_run: bool,
@@ -95,7 +101,7 @@ fn show_cordon(
     out::show(common.output, &reply, |_| format!("{would}node {node} {done}\n"))
 }
 
-/// Adds a node: repeats the request until the node votes, or the time limit expires.
+/// Adds a node: repeats the request until the node has caught up, or the time limit expires.
 async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), Failure> {
     let limit = common.timeout.unwrap_or(JOIN_TIMEOUT);
     let deadline = Instant::now() + limit;
@@ -122,7 +128,7 @@ async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), 
             Err(status) => return Err(membership(args.node, what, &status)),
         };
         if reply.behind == 0 {
-            return out::show(common.output, &reply, |_| added(args));
+            return out::show(common.output, &reply, |reply| added(args, reply));
         }
         let update = format!(
             "node {} at {}: {} entries of the log are missing",
@@ -138,8 +144,9 @@ async fn add(mut client: Client, common: &Common, args: &NodeAdd) -> Result<(), 
     }
 }
 
-fn added(args: &NodeAdd) -> String {
-    let would = if args.dry_run { "could become a voter" } else { "is a voter" };
+fn added(args: &NodeAdd, reply: &AddNodeReply) -> String {
+    let what = if reply.voter == Some(false) { "a member without a vote" } else { "a voter" };
+    let would = format!("{} {what}", if args.dry_run { "could become" } else { "is" });
     match args.replace {
         Some(replaced) => format!("node {} {would}, in the place of node {replaced}\n", args.node),
         None => format!("node {} {would}\n", args.node),
@@ -148,7 +155,7 @@ fn added(args: &NodeAdd) -> String {
 
 fn not_voter_yet(args: &NodeAdd, reply: &AddNodeReply) -> Failure {
     let node = args.node;
-    let what = format!("node {node} is a member without a vote");
+    let what = format!("node {node} is a member, but has not caught up");
     let why = format!("it lacks {} entries of the log, or is not in contact", reply.behind);
     Failure::new(Exit::StillRunning, what, why)
         .hint(format!(
@@ -212,13 +219,15 @@ fn describe(reply: &ShowNodeReply) -> String {
         "node       {}: {}, {}\nswitches   owns {}, connected to {}\n",
         node.id, node.state, node.raft, node.owned, node.connected
     );
-    for (name, address) in [
+    for (name, value) in [
         ("openflow", &node.openflow),
         ("peer", &node.peer),
         ("admin", &node.admin),
         ("http", &node.http),
+        ("votes", &votes(node)),
+        ("name", &node.name),
     ] {
-        text += &format!("{name:<10} {}\n", dash(address));
+        text += &format!("{name:<10} {}\n", dash(value));
     }
     if let Some(cordon) = &reply.cordon {
         let (at, reason) = (out::moment(cordon.at_ms), out::because(&cordon.reason));
@@ -244,8 +253,22 @@ pub(super) fn table(nodes: &[Node], format: Format) -> String {
         ("+PEER", |it| it.peer.clone()),
         ("+ADMIN", |it| it.admin.clone()),
         ("+HTTP", |it| it.http.clone()),
+        // These show by default once they tell the nodes apart.
+        (
+            if nodes.iter().any(|node| node.voter == Some(false)) { "VOTES" } else { "+VOTES" },
+            votes,
+        ),
+        (if nodes.iter().all(|node| node.name.is_empty()) { "+NAME" } else { "NAME" }, |node| {
+            dash(&node.name)
+        }),
     ];
     out::columns(format, nodes, columns)
+}
+
+fn votes(node: &Node) -> String {
+    // Older releases do not say: there, every follower votes.
+    let votes = node.voter.unwrap_or_else(|| ["leader", "follower"].contains(&&*node.raft));
+    if votes { "yes" } else { "no" }.to_owned()
 }
 
 /// Returns a node's state, and the progress of its drain.

@@ -47,9 +47,7 @@ fn with_dir(text: &str, dir: &Path) -> String {
 
 fn make(format: Format, issue: PkiIssue) -> Result<(), Failure> {
     let (subject, options) = match issue {
-        PkiIssue::Node { node, host, options } => {
-            (Subject::new(Identity::Node(node), host), options)
-        }
+        PkiIssue::Node { node, host, options } => (Subject::new(node, host), options),
         PkiIssue::Switch { name, dpid: dpids, options } => {
             (Subject::new(Identity::Switch { name, dpids }, vec![]), options)
         }
@@ -62,7 +60,7 @@ fn make(format: Format, issue: PkiIssue) -> Result<(), Failure> {
     let change = Pki::open(&dir).and_then(|pki| pki.issue(&subject, Validity::days(days)));
     let command = match subject.identity() {
         Identity::Switch { .. } => Some(set_ssl(&dir.join(subject.folder()))),
-        Identity::Node(_) | Identity::Person { .. } => None,
+        Identity::Node(_) | Identity::NamedNode(_) | Identity::Person { .. } => None,
     };
     commit(format, "no certificate was issued", change, dry_run, command)
 }
@@ -306,6 +304,7 @@ impl Entry {
         let (kind, node, role, dpids) = match info.identity() {
             _ if info.is_authority => ("authority", None, None, vec![]),
             Ok(Identity::Node(id)) => ("node", Some(id.0), None, vec![]),
+            Ok(Identity::NamedNode(_)) => ("node", None, None, vec![]),
             Ok(Identity::Switch { dpids, .. }) => ("switch", None, None, dpids),
             Ok(Identity::Person { role, .. }) => ("person", None, Some(role.name()), vec![]),
             Err(_) => ("unknown", None, None, vec![]),

@@ -40,6 +40,10 @@ pub(super) fn run(args: Run, program: crate::Builder) -> Result<(), Failure> {
     if source.is_none() {
         welcome(&config);
     }
+    if join.is_some() && config.by_name.is_some() {
+        let why = "a node with node.name joins by itself, through cluster.seeds";
+        return Err(Failure::new(Exit::Usage, "--join", why).hint("nothing was started"));
+    }
     if join.is_some() {
         // A joining node must not found a cluster of its own.
         config.members.clear();
@@ -49,8 +53,8 @@ pub(super) fn run(args: Run, program: crate::Builder) -> Result<(), Failure> {
     }
     let _logging = logging::start(&config.log, io::stderr().is_terminal() && out::colours_wanted());
     raise_file_limit();
-    let failed =
-        |why: String| Failure::new(Exit::Failed, format!("node {} has stopped", config.node), why);
+    let node = config.by_name.as_ref().map_or(config.node.to_string(), |own| own.name.clone());
+    let failed = |why: String| Failure::new(Exit::Failed, format!("node {node} has stopped"), why);
     let threads = |name: &str| {
         let mut builder = Builder::new_multi_thread();
         builder.thread_name(name).enable_all();
@@ -78,10 +82,7 @@ pub(super) fn run(args: Run, program: crate::Builder) -> Result<(), Failure> {
         Err(RunError::Consensus(error)) if error.is_denied() => {
             let (dir, user) = (config.data_dir.display(), rustix::process::getuid().as_raw());
             Err(failed(error.to_string())
-                .hint(format!(
-                    "name a folder of your own: data_dir = \"~/baton/node{}\"",
-                    config.node
-                ))
+                .hint(format!("name a folder of your own: data_dir = \"~/baton/node{node}\""))
                 .hint(format!(
                     "or give this user that one: sudo mkdir -p {dir} && sudo chown -R {user} {dir}"
                 )))

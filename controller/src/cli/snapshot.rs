@@ -56,6 +56,13 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
     if !args.members.is_empty() {
         config.members = args.members.iter().cloned().collect();
     }
+    if let Some(own) = &config.by_name {
+        config.node = archive.state.number_of(&own.name).ok_or_else(|| {
+            let why = format!("the snapshot has no node with the name {}", own.name);
+            Failure::new(Exit::Refused, "nothing was restored", why)
+                .hint("restore a node that it has; this one then joins with an empty disk")
+        })?;
+    }
     let own = format!("{}={}", config.node, config.advertised.peer);
     let config = baton_node::node::consensus_config(&config);
     let record = RestoreResult {

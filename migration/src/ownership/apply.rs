@@ -138,6 +138,8 @@ impl Entry<'_> {
             Op::Drain { node, order, leaves } => self.drain(node, order, leaves),
             Op::EndDrain { node, id } => self.end_drain(node, id),
             Op::Leave { node, boot } => self.leave(node, boot),
+            Op::Name(nodes) => self.name(nodes),
+            Op::Enrol { naming, above } => self.enrol(naming, above),
             Op::Retire { node, reason } => self.retire(node, reason),
             Op::Label { dpid, tenant } => self.label(dpid, tenant),
             Op::Pin { dpid, certificate } => self.pin(dpid, certificate),

@@ -123,6 +123,8 @@ impl Op {
             Self::Drain { node, order, leaves: _ } => {
                 ("node drain", format!("node {node}"), &order.reason)
             }
+            Self::Name(_) => ("name", String::new(), ""),
+            Self::Enrol { naming, .. } => ("node enrol", format!("node {}", naming.name), ""),
             Self::Retire { node, reason } => ("node remove", format!("node {node}"), reason),
             Self::Label { dpid, tenant } => {
                 ("switch label", format!("switch {dpid} tenant={tenant}"), "")

@@ -308,6 +308,15 @@ pub enum Op {
     },
     /// Each of these is carried out as by itself. One that is refused does not affect the others.
     AdvanceEach(Vec<super::Advance>),
+    /// Gives names to nodes that have their numbers.
+    Name(std::collections::BTreeMap<NodeId, super::Naming>),
+    /// Gives an empty disk a new number, and retires the former number of its name.
+    Enrol {
+        /// The name and the disk.
+        naming: super::Naming,
+        /// The highest number among the members, which need not have registered.
+        above: NodeId,
+    },
 }
 
 /// A request to move a switch.
@@ -649,6 +658,17 @@ pub enum Refusal {
         /// The revision that the write expected.
         asked: u64,
     },
+    /// A name and a number belong to each other.
+    #[error("node {node} has the name {name}, and no other node can have either while it is up")]
+    NameTaken {
+        /// The name.
+        name: String,
+        /// The number.
+        node: NodeId,
+    },
+    /// The cluster has too many names, or has used the highest number.
+    #[error("the cluster has no number left for another name: remove the nodes that are gone")]
+    NoNumber,
 }
 
 /// What kind of refusal it is, for exit codes and status codes.
@@ -695,6 +715,8 @@ impl Refusal {
             | Self::MayReturn(_)
             | Self::Retired(_)
             | Self::TooManyRetired
+            | Self::NameTaken { .. }
+            | Self::NoNumber
             | Self::BadTenant(_)
             | Self::BadCertificate
             | Self::TooManyPins

@@ -22,6 +22,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub(super) struct Later {
     pub(super) level: Level,
+    pub(super) names: BTreeMap<super::NodeId, super::Naming>,
     pub(super) timing: super::LeaseTiming,
     pub(super) alarms: BTreeMap<super::Alarm, super::Details>,
     /// The newest token of each switch that was forgotten.
@@ -81,6 +82,7 @@ const SWITCHING: u32 = 13;
 const PROTECTIONS: u32 = 14;
 const SETTINGS: u32 = 15;
 const APPS: u32 = 16;
+const NAMES: u32 = 20;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -93,6 +95,7 @@ impl Later {
         put(&mut sections, CONNECTIONS, &self.connections)?;
         put(&mut sections, CONSTRAINTS, &self.constraints)?;
         put(&mut sections, GROUPS, &self.groups)?;
+        put(&mut sections, NAMES, &self.names)?;
         put(&mut sections, TIMING, &self.timing)?;
         put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
         put(&mut sections, POLICY, &self.policy)?;
@@ -118,6 +121,7 @@ impl Later {
             connections: take(&mut sections, CONNECTIONS)?,
             constraints: take(&mut sections, CONSTRAINTS)?,
             groups: take(&mut sections, GROUPS)?,
+            names: take(&mut sections, NAMES)?,
             timing: take(&mut sections, TIMING)?,
             policy: take(&mut sections, POLICY)?,
             uploads: take(&mut sections, UPLOADS)?,
@@ -238,6 +242,7 @@ mod tests {
             .with::<timeouts::Section>("timeouts")
             .with::<super::super::Balancer>("balancer")
             .with::<super::super::LeaseTiming>("timing")
+            .with::<super::super::Naming>("naming")
             .with::<network::Policy>("policy")
             .with::<network::PolicyChange>("policy-change")
             .with::<super::super::policy::Upload>("upload")

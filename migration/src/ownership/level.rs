@@ -89,6 +89,7 @@ impl Op {
             Self::Set { .. } | Self::SetApp { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
             Self::SetLargeApp { .. } | Self::AdvanceEach(_) => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
+            Self::Name(_) | Self::Enrol { .. } => Level::FOURTH,
             Self::Alarms(change) => change.level(),
         }
     }

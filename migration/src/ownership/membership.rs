@@ -201,6 +201,7 @@ impl Entry<'_> {
         let note = self.note(reason);
         self.state.retired.insert(node, note);
         self.state.nodes.remove(&node);
+        self.state.later.names.remove(&node);
         self.changes.nodes.insert(node);
         self.bereave(&[node], Cause::OwnerLeft);
         Ok(Done::Applied)

@@ -29,6 +29,7 @@ mod interference;
 mod level;
 mod membership;
 mod migration;
+mod naming;
 mod node;
 mod placement;
 mod policy;
@@ -71,6 +72,7 @@ pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KE
 pub use level::Level;
 pub use migration::{AbortReason, Migration, MigrationId, Rule, State};
 pub use names::{MAX_TENANT, is_tenant};
+pub use naming::Naming;
 pub use network::Link;
 pub use network::declared::Kind as ObjectKind;
 pub use node::{Addresses, Life, Node, NodeState, Note};

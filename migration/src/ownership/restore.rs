@@ -24,6 +24,7 @@ impl Ownership {
     #[must_use]
     pub fn restored(mut self, members: &BTreeSet<NodeId>) -> Self {
         self.nodes.retain(|node, _| members.contains(node));
+        self.later.names.retain(|node, _| members.contains(node));
         for node in self.nodes.values_mut() {
             (node.life, node.drain) = (Life::Down, None);
         }

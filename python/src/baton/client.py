@@ -145,6 +145,10 @@ class Client:
         """Allows a node to receive switches again, and cancels its drain."""
         return self._change("POST", f"/v1/nodes/{node:d}/uncordon", NodeDetails, reason, dry_run)
 
+    def lead(self, node: int, *, reason: str = "", dry_run: bool = False) -> NodeDetails:
+        """Makes a node the leader; it gets a vote if it has none."""
+        return self._change("POST", f"/v1/nodes/{node:d}/lead", NodeDetails, reason, dry_run)
+
     def drain(
         self, node: int, *, parallel: int = 4, deadline: float = 60.0, reason: str = "", dry_run: bool = False
     ) -> DrainPlan:

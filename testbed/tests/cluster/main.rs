@@ -39,6 +39,7 @@ mod ofctl;
 mod pages;
 mod panics;
 mod placement;
+mod pool;
 mod private;
 mod protocols;
 mod published;

@@ -68,7 +68,9 @@ impl Principal {
     pub(crate) fn authenticated(identity: &Identity, address: SocketAddr) -> Self {
         let actor = match identity {
             Identity::Person { name, .. } => name.clone(),
-            Identity::Node(_) | Identity::Switch { .. } => identity.to_string(),
+            Identity::Node(_) | Identity::NamedNode(_) | Identity::Switch { .. } => {
+                identity.to_string()
+            }
         };
         let is_admin = matches!(identity, Identity::Person { role: Role::Admin, .. });
         Self { actor, address, certified: true, is_admin }

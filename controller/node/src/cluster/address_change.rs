@@ -84,7 +84,7 @@ async fn announce(node: &Member, here: &str) -> Result<(), Status> {
     Err(refusal)
 }
 
-/// Refuses to change a voter's address, unless that member asks and answers at the new one.
+/// Refuses to change a member's address, unless that member asks and answers at the new one.
 pub(crate) async fn check(
     consensus: &Consensus,
     security: &Security,
@@ -93,12 +93,12 @@ pub(crate) async fn check(
 ) -> Result<(), Status> {
     let node = NodeId(request.node);
     let members = consensus.status().members;
-    let Some(member) = members.get(&node).filter(|it| it.voter && it.address != request.address)
-    else {
+    let last_boot = consensus.read(|state| state.nodes().get(&node).map(|record| record.boot));
+    let member = members.get(&node).filter(|member| member.voter || last_boot.is_some());
+    let Some(member) = member.filter(|member| member.address != request.address) else {
         return Ok(());
     };
     let (known, address) = (&member.address, &request.address);
-    let last_boot = consensus.read(|state| state.nodes().get(&node).map(|it| it.boot));
     let has_data = request.cluster == consensus.cluster() && Some(request.last_boot) == last_boot;
     if !is_certified && !has_data {
         return Err(Status::permission_denied(format!(

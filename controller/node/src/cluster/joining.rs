@@ -1,4 +1,4 @@
-//! Joining a running cluster: the node repeats its request to any member until it is a voter.
+//! Joining a running cluster: the node repeats its request to any member until it has caught up.
 //!
 //! ```text
 //!  newcomer                       any member                      leader
@@ -7,7 +7,7 @@
 //!     |---- Join(node, address) ----->|---- add, as a learner ------>|
 //!     |<------------- the log, or a snapshot and the rest of it ----|
 //!     |<--- behind by 1,200 entries --|<-----------------------------|
-//!     |---- Join ... ---------------->|---- caught up: a voter ------>|
+//!     |---- Join ... ---------------->|---- caught up: a member ----->|
 //! ```
 //!
 //! Each step is idempotent, so the node retries after it or the leader crashes. An empty disk may belong to a node that lost its
@@ -22,7 +22,9 @@ use baton_proto::connector;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::{JoinRequest, StandingReply, StandingRequest};
 use migration::NodeId;
+use migration::ownership::{Level, Ownership};
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tonic::transport::{Channel, Endpoint};
@@ -37,11 +39,11 @@ pub struct Join {
     pub replaces: Option<NodeId>,
 }
 
-/// Retries until this node is a voter; fails only on a permanent error.
+/// Retries until this node is a member; fails only on a permanent error.
 pub(crate) async fn join(node: &Member, options: &Join) -> Result<(), String> {
     let mut last_progress = String::new();
-    let mut replaced = options.replaces.is_none() || votes(&node.log);
-    while !(replaced && votes(&node.log)) {
+    let mut replaced = options.replaces.is_none() || has_registered(&node.log);
+    while !(replaced && is_admitted(&node.log)) {
         for address in &options.members {
             let needs_permission = node.log.consensus.is_held_back();
             let progress = match request_join(node, options, address).await {
@@ -77,21 +79,46 @@ pub(crate) async fn wait_until_added(node: &Member) {
     node.log.consensus.wait_for(Some(format!(
         "waiting to be let in: type at a member: baton node add {id} {address}; or, for a new cluster of this node alone, add to its configuration: [cluster] members = {{ {id} = \"{address}\" }}"
     )));
-    while !votes(&node.log) {
+    while !is_admitted(&node.log) {
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
     node.log.consensus.wait_for(None);
 }
 
-/// Returns whether this node votes, as far as its own log says.
-pub(crate) fn votes(log: &Log) -> bool {
-    log.consensus.status().members.get(&log.id).is_some_and(|member| member.voter)
+/// Returns whether this node's own log has it as a member. Below the fourth level, that takes a vote.
+fn is_admitted(log: &Log) -> bool {
+    let level = log.consensus.read(Ownership::level);
+    let members = log.consensus.status().members;
+    members.get(&log.id).is_some_and(|member| member.voter || level >= Level::FOURTH)
+}
+
+fn has_registered(log: &Log) -> bool {
+    log.consensus.read(|state| state.nodes().contains_key(&log.id))
+}
+
+/// Returns whether this node may register, and so be given switches.
+pub(crate) fn may_serve(node: &Member) -> bool {
+    let log = &node.log;
+    let Some(own) = log.consensus.status().members.remove(&log.id) else { return false };
+    let has_lease = log.lease.is_valid();
+    log.consensus.read(|state| {
+        let has_registered = state.nodes().contains_key(&log.id);
+        // The others refuse a certificate with a name from a node that has registered without one.
+        let lacks_name = node.enrolled.is_some() && state.name_of(log.id).is_none();
+        // A node gets its first lease once it has caught up.
+        let follows = state.level() >= Level::FOURTH && has_lease;
+        (own.voter || follows) && (has_registered || !lacks_name)
+    })
 }
 
 /// Asks the other nodes whether this one was removed. A removed node has no leader, so its own log cannot show that.
 pub(crate) async fn was_removed(node: &Member) -> bool {
     let mut asked = JoinSet::new();
-    for (other, address) in others(node) {
+    // In a large cluster without a leader, all would otherwise dial all.
+    let mut others = Vec::from_iter(others(node));
+    let random = RandomState::new();
+    others.sort_by_key(|other| random.hash_one(other));
+    for (other, address) in others.into_iter().take(MAX_ASKED) {
         let (security, id) = (node.security.clone(), node.log.id);
         asked.spawn(async move { standing(&security, id, other, &address).await });
     }
@@ -179,6 +206,7 @@ fn request(node: &Member) -> JoinRequest {
         node: node.log.id.0,
         address: node.address.clone(),
         release: Some(Release::own().into()),
+        name: node.enrolled.as_ref().map(|own| own.naming.name.clone()),
         ..JoinRequest::default()
     }
 }
@@ -201,25 +229,36 @@ pub(crate) async fn dial(
     address: &str,
     answer_within: Duration,
 ) -> Result<PeerClient<Channel>, Status> {
+    connect(security, node, address, answer_within).await.map(PeerClient::new)
+}
+
+pub(super) async fn connect(
+    security: &Security,
+    node: Option<NodeId>,
+    address: &str,
+    answer_within: Duration,
+) -> Result<Channel, Status> {
     let unreachable = |error| Status::unavailable(connector::why(&error));
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unreachable)?;
     let endpoint =
         endpoint.connect_timeout(CONNECT_TIMEOUT.min(answer_within)).timeout(answer_within);
     let security = security.clone();
     let channel = connector::connect(&endpoint, move || security.dial(node)).await;
-    Ok(PeerClient::new(channel.map_err(unreachable)?))
+    channel.map_err(unreachable)
 }
 
-fn is_permanent(status: &Status) -> bool {
+pub(super) fn is_permanent(status: &Status) -> bool {
     use Code::{FailedPrecondition, InvalidArgument, NotFound, PermissionDenied};
     [FailedPrecondition, InvalidArgument, NotFound, PermissionDenied].contains(&status.code())
 }
 
+/// Nodes that are asked at once whether this one was removed.
+const MAX_ASKED: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for the handshakes of TCP and TLS between distant sites.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Joining takes three entries of the log, and waits for the new node to catch up.
-const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
+pub(super) const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[cfg(test)]
 mod tests {

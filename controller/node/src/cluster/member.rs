@@ -1,6 +1,7 @@
 //! The context for founding a cluster, joining one, and changing this node's address.
 
 use crate::cluster::log::Log;
+use crate::cluster::named::Enrolled;
 use crate::transport::security::Security;
 use migration::NodeId;
 use std::collections::BTreeMap;
@@ -16,4 +17,6 @@ pub(crate) struct Member {
     /// The configured initial members.
     pub(crate) founders: BTreeMap<NodeId, String>,
     pub(crate) data_dir: PathBuf,
+    /// Set if the node is configured by name.
+    pub(crate) enrolled: Option<Enrolled>,
 }

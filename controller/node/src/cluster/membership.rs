@@ -1,6 +1,6 @@
 //! Adds and removes members in idempotent steps, so that an interrupted request can be repeated.
 //!
-//! - Add: refused for a number that was ever removed; then a learner, then a voter; then the node that it replaces is retired.
+//! - Add: refused for a number that was ever removed; then a learner, which catches up; then the node that it replaces is retired.
 //! - Remove: refused while the node serves a switch; then it is no member; then it is retired.
 
 use crate::cluster::proposal::{Requester, propose, refused, unavailable};
@@ -40,6 +40,9 @@ impl Membership {
             (Self::NonMember | Self::Learner, Admitted::Voter) => Some("it is a voter"),
             (Self::NonMember, Admitted::CatchingUp { .. }) => {
                 Some("it is a member without a vote, and catches up")
+            }
+            (Self::NonMember | Self::Learner, Admitted::Follower) => {
+                Some("it is a member without a vote")
             }
             (Self::Voter, _) | (Self::Learner, Admitted::CatchingUp { .. }) => None,
         }
@@ -82,7 +85,9 @@ pub async fn add(
         state.check_remove(replaced, true).map_err(|refusal| refused(&refusal))
     })?;
     let admitted = consensus.add_node(newcomer).await.map_err(failed)?;
-    if let (Admitted::Voter, Some(replaced), false) = (admitted, replaces, dry_run) {
+    if let (Admitted::Voter | Admitted::Follower, Some(replaced), false) =
+        (admitted, replaces, dry_run)
+    {
         let reason = match requester.reason.as_str() {
             "" => format!("replaced by node {node}"),
             reason => reason.to_owned(),
@@ -100,11 +105,23 @@ pub async fn remove(
     dry_run: bool,
     requester: Requester,
 ) -> Result<(), Status> {
+    remove_member(consensus, node, dead, dry_run, requester).await.map(drop)
+}
+
+/// Does the same as [`remove`], and returns who votes afterwards.
+pub async fn remove_member(
+    consensus: &Consensus,
+    node: NodeId,
+    dead: bool,
+    dry_run: bool,
+    requester: Requester,
+) -> Result<Vec<NodeId>, Status> {
     consensus.read_linearizable().await.map_err(failed)?;
     let is_member = consensus.status().members.contains_key(&node);
     let is_retired = consensus.read(|state| {
         let is_retired = state.retired().contains_key(&node);
-        if !is_member && !is_retired && !state.nodes().contains_key(&node) {
+        let is_known = state.nodes().contains_key(&node) || state.names().contains_key(&node);
+        if !is_member && !is_retired && !is_known {
             return Err(refused(&Refusal::UnknownNode(node)));
         }
         // An interrupted request has already removed its vote, so it cannot return.
@@ -113,11 +130,31 @@ pub async fn remove(
         state.check_remove(node, dead).map_err(|refusal| refused(&refusal))?;
         Ok(is_retired)
     })?;
-    consensus.remove_node(node, dry_run).await.map_err(failed)?;
-    if dry_run || is_retired {
-        return Ok(());
+    let voters = consensus.remove_member(node, dry_run).await.map_err(failed)?;
+    if !dry_run && !is_retired {
+        retire(consensus, node, requester).await?;
     }
-    retire(consensus, node, requester).await
+    Ok(voters)
+}
+
+/// Makes a node the leader.
+pub async fn lead(consensus: &Consensus, node: NodeId, dry_run: bool) -> Result<(), Status> {
+    consensus.move_leadership(node, dry_run).await.map_err(failed)
+}
+
+/// Refuses a newcomer whose number was not given to its `name`, or to another if it has none.
+pub(crate) async fn check_name(
+    consensus: &Consensus,
+    node: NodeId,
+    name: Option<&str>,
+) -> Result<(), Status> {
+    consensus.read_linearizable().await.map_err(failed)?;
+    consensus.read(|state| match state.name_of(node) {
+        known if known == name || state.nodes().contains_key(&node) => Ok(()),
+        Some(known) => Err(refused(&Refusal::NameTaken { name: known.to_owned(), node })),
+        None if state.retired().contains_key(&node) => Err(refused(&Refusal::Retired(node))),
+        None => Err(refused(&Refusal::UnknownNode(node))),
+    })
 }
 
 async fn retire(consensus: &Consensus, node: NodeId, requester: Requester) -> Result<(), Status> {

@@ -10,6 +10,7 @@ pub(crate) mod keys;
 pub(crate) mod log;
 pub(crate) mod member;
 pub mod membership;
+pub(crate) mod named;
 pub(crate) mod peers;
 pub mod proposal;
 pub mod query;

@@ -18,7 +18,7 @@ use crate::registry::{
 };
 use crate::transport::grpc::Caller;
 use crate::transport::security::Security;
-use baton_pki::tls::Identity;
+use baton_pki::tls::{Identity, Roster};
 use baton_proto::admin::{AppState, ListAppsReply, ListAppsRequest, Session, ShowAppStateRequest};
 use baton_proto::connector;
 use baton_proto::peer::Busy;
@@ -55,6 +55,7 @@ pub(crate) struct Peers {
     metrics: Metrics,
     audit: Audit,
     security: Security,
+    roster: Roster,
     discovery: Arc<Discovery>,
     releases: Releases,
     /// Runs the streams, apart from the switch sessions.
@@ -74,7 +75,7 @@ const MAX_WAITING: usize = 4_096;
 /// Largest message between nodes, in bytes; application state comes in smaller pieces.
 const MAX_MESSAGE: usize = 1 << 20;
 /// Longest address of a node, in bytes.
-const MAX_ADDRESS: usize = 300;
+pub(super) const MAX_ADDRESS: usize = 300;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
@@ -95,6 +96,7 @@ impl Peers {
             registry,
             metrics,
             audit,
+            roster: security.roster(),
             security,
             discovery,
             releases: Releases::default(),
@@ -201,7 +203,7 @@ impl Peers {
     /// Handles one envelope. `caller` is the node named in the connection's certificate, if any.
     fn receive(
         &self,
-        caller: Option<NodeId>,
+        caller: Option<&Identity>,
         who: Option<&Principal>,
         stream: &Stream,
         envelope: &Envelope,
@@ -229,7 +231,7 @@ impl Peers {
     /// Stores a key; returns false if the sender is an impostor.
     fn receive_key(
         &self,
-        caller: Option<NodeId>,
+        caller: Option<&Identity>,
         who: Option<&Principal>,
         key: &DiscoveryKey,
     ) -> bool {
@@ -246,19 +248,21 @@ impl Peers {
     /// Returns whether `caller` claims to be another node, and counts and audits that.
     fn is_impostor(
         &self,
-        caller: Option<NodeId>,
+        caller: Option<&Identity>,
         who: Option<&Principal>,
         from: NodeId,
         object: impl FnOnce() -> String,
     ) -> bool {
-        let Some(caller) = caller.filter(|caller| *caller != from) else { return false };
+        let Some(caller) = caller.filter(|caller| !self.roster.allows(caller, from)) else {
+            return false;
+        };
         tracing::warn!(target: log_target::PEERS, %caller, %from, "dropped a message in the name of another node");
         let why = format!("it was said in the name of node {from}");
         self.refuse_impostor(who, "hand-over", object(), &why);
         true
     }
 
-    fn receive_message(&self, caller: Option<NodeId>, who: Option<&Principal>, bytes: &[u8]) {
+    fn receive_message(&self, caller: Option<&Identity>, who: Option<&Principal>, bytes: &[u8]) {
         let message = match HandOver::decode(bytes) {
             Ok(message) => message,
             Err(error) => {
@@ -378,11 +382,8 @@ fn envelope_of(records: &[Arc<HostRecord>]) -> Envelope {
 }
 
 /// Returns the node whose certificate was shown; none in plain text.
-fn node_of<T>(request: &Request<T>) -> Option<NodeId> {
-    match request.extensions().get::<Caller>()?.identity {
-        Some(Identity::Node(node)) => Some(node),
-        _ => None,
-    }
+fn node_of<T>(request: &Request<T>) -> Option<Identity> {
+    request.extensions().get::<Caller>()?.identity.clone()
 }
 
 /// The receiving side.
@@ -415,7 +416,7 @@ impl Peer for Inbound {
         tokio::spawn(async move {
             let stream = peers.releases.stream();
             while let Some(Ok(envelope)) = envelopes.next().await {
-                peers.receive(caller, who.as_ref(), &stream, &envelope);
+                peers.receive(caller.as_ref(), who.as_ref(), &stream, &envelope);
             }
             drop(alive);
         });
@@ -432,25 +433,23 @@ impl Peer for Inbound {
                 "a node joins with a number from 1 and HOST:PORT",
             ));
         }
-        if let Some(caller) = caller.filter(|caller| *caller != NodeId(node)) {
+        if let Some(caller) =
+            caller.as_ref().filter(|caller| !self.0.roster.allows(caller, NodeId(node)))
+        {
             tracing::warn!(target: log_target::PEERS, %caller, %node, "refused a join request in the name of another node");
             let why = format!(
-                "the certificate of node {caller} lets in node {caller}, not node {node}; nothing has changed: use the folder of node {node}"
+                "the certificate of {caller} lets in {caller}, not node {node}; nothing has changed: use the folder of node {node}"
             );
             self.0.refuse_impostor(who.as_ref(), "node join", format!("node {node}"), &why);
             return Err(Status::permission_denied(why));
         }
-        let release = Release::from_wire(release.as_ref());
         let level = self.0.consensus.read(Ownership::level);
-        if release.supports < level {
-            return Err(Status::failed_precondition(format!(
-                "the cluster is at level {level}, and Baton {}, which node {node} runs, supports levels up to {}: nothing has \
-                 changed; next: start it with Baton {} or later",
-                release.version,
-                release.supports,
-                Release::own().version
-            )));
-        }
+        Release::from_wire(release.as_ref()).check_joins(node, level)?;
+        let name = match &caller {
+            Some(Identity::NamedNode(name)) => Some(name.as_str()),
+            _ => request.name.as_deref(),
+        };
+        membership::check_name(&self.0.consensus, NodeId(node), name).await?;
         if remembers {
             let is_certified = caller.is_some();
             address_change::check(&self.0.consensus, &self.0.security, is_certified, &request)
@@ -473,7 +472,7 @@ impl Peer for Inbound {
             self.0.audit.done(&who, "node join", object, "", outcome);
         }
         let behind = match admitted {
-            Admitted::Voter => 0,
+            Admitted::Voter | Admitted::Follower => 0,
             Admitted::CatchingUp { behind } => behind,
         };
         Ok(Response::new(JoinReply { behind }))
@@ -590,11 +589,11 @@ mod tests {
         let payload = HandOver { dpid, migration, from: NodeId(3), body }.encode();
         let message = Envelope { payload, ..Envelope::default() };
         let stream = peers.releases.stream();
-        for caller in [None, Some(NodeId(3))] {
+        for caller in [None, Some(&Identity::Node(NodeId(3)))] {
             peers.receive(caller, None, &stream, &message);
             assert!(!impostors(&peers), "{caller:?}");
         }
-        peers.receive(Some(NodeId(2)), None, &stream, &message);
+        peers.receive(Some(&Identity::Node(NodeId(2))), None, &stream, &message);
         assert!(impostors(&peers));
     }
 
@@ -607,10 +606,10 @@ mod tests {
             Envelope { discovery_key: Some(three.announcement()), release, ..Envelope::default() };
         let stream = peers.releases.stream();
         let knows_three = || format!("{:?}", peers.discovery.keys()).contains("Signer(3)");
-        peers.receive(Some(NodeId(2)), None, &stream, &key);
+        peers.receive(Some(&Identity::Node(NodeId(2))), None, &stream, &key);
         assert!(impostors(&peers) && !knows_three());
         assert_eq!(peers.releases.of(NodeId(3)), None);
-        peers.receive(Some(NodeId(3)), None, &stream, &key);
+        peers.receive(Some(&Identity::Node(NodeId(3))), None, &stream, &key);
         assert!(knows_three());
         assert_eq!(peers.releases.of(NodeId(3)), Some(Release::own()));
     }

@@ -23,10 +23,12 @@ use migration::ownership::{Level, Op, Ownership};
 use network::{Mode, PolicyChange};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::Notify;
+use tonic::Status;
 
 /// A release, as announced to other nodes.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -46,6 +48,20 @@ impl Release {
     /// Returns the first release, which sends no announcement.
     pub fn first() -> Self {
         Self { version: "0.1.0".to_owned(), supports: Level::FIRST }
+    }
+
+    /// Refuses a `node` of this release that would join a cluster at `level`, if it is too old.
+    pub(crate) fn check_joins(&self, node: impl Display, level: Level) -> Result<(), Status> {
+        if self.supports >= level {
+            return Ok(());
+        }
+        Err(Status::failed_precondition(format!(
+            "the cluster is at level {level}, and Baton {}, which node {node} runs, supports levels up to {}: nothing has \
+             changed; next: start it with Baton {} or later",
+            self.version,
+            self.supports,
+            Self::own().version
+        )))
     }
 
     /// Decodes an announcement, or its absence.

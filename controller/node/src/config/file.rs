@@ -83,8 +83,12 @@ impl File {
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeSection {
-    /// Number of this node.
+    /// Number of this node; 0 if it has a name.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub id: u64,
+    /// Its lasting name, in place of a number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// Directory of all persistent data.
     pub data_dir: PathBuf,
 }
@@ -133,6 +137,16 @@ pub struct TlsSection {
 pub struct ClusterSection {
     /// Initial members: node id (TOML's keys are strings) and peer address.
     pub members: BTreeMap<String, String>,
+    /// Peer addresses at which an empty node with a name looks for the cluster.
+    #[serde(skip_serializing_if = "is_default")]
+    pub seeds: Vec<String>,
+    /// How many seeds, from the first on, found the cluster.
+    #[serde(skip_serializing_if = "is_default")]
+    pub founders: usize,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// `[timing]`, in milliseconds

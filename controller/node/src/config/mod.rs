@@ -13,6 +13,7 @@ mod home;
 mod level;
 mod mistakes;
 mod names;
+mod seeds;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ pub use history::History;
 pub use home::{expand, folder};
 pub use level::directives;
 pub use names::{Named, bridge, in_decimal, switch};
+pub use seeds::ByName;
 pub use tables::FlowTables;
 
 use migration::NodeId;
@@ -43,8 +45,10 @@ use std::time::Duration;
 /// Configuration of a node, checked.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
-    /// This node.
+    /// This node; 0 until a node with a name has found its number.
     pub node: NodeId,
+    /// Set if the node is configured by name.
+    pub by_name: Option<ByName>,
     /// Directory of all persistent data.
     pub data_dir: PathBuf,
     /// Addresses to bind.
@@ -271,7 +275,13 @@ impl TryFrom<File> for Config {
     type Error = ConfigError;
 
     fn try_from(file: File) -> Result<Self, ConfigError> {
-        let node = node_id("node.id", &file.node.id.to_string())?;
+        let (node, by_name) = (NodeId(file.node.id), ByName::of(&file)?);
+        if node.0 == 0 && by_name.is_none() {
+            return Err(ConfigError::new(
+                "node.id",
+                "expected a number from 1, or node.name in its place",
+            ));
+        }
         if file.node.data_dir.as_os_str().is_empty() {
             return Err(ConfigError::new("node.data_dir", "empty; name a directory"));
         }
@@ -284,6 +294,7 @@ impl TryFrom<File> for Config {
         };
         Ok(Self {
             node,
+            by_name,
             data_dir: file.node.data_dir,
             listen,
             tls,
@@ -625,4 +636,4 @@ fn versions(written: &[String]) -> Result<Vec<Version>, ConfigError> {
 }
 
 const MAX_MS: u64 = 3_600_000;
-const MAX_MEMBERS: usize = 9;
+const MAX_MEMBERS: usize = 128;

@@ -132,9 +132,12 @@ fn plain_text_beyond_loopback_needs_an_opt_in() {
 #[test]
 fn a_missing_key_is_named() {
     let missing = "missing; `baton config example` shows every key";
-    for (key, line) in [("node.id", "id = 2\n"), ("node.data_dir", "data_dir = \"d\"\n")] {
+    let unnamed = "expected a number from 1, or node.name in its place";
+    for (key, line, why) in
+        [("node.id", "id = 2\n", unnamed), ("node.data_dir", "data_dir = \"d\"\n", missing)]
+    {
         let error = parse(&MINIMAL.replace(line, "")).unwrap_err();
-        assert_eq!(error, format!("node.toml: {key}: {missing}"));
+        assert_eq!(error, format!("node.toml: {key}: {why}"));
     }
     assert_eq!(parse("").unwrap_err(), format!("node.toml: node: {missing}"));
 }
@@ -144,7 +147,7 @@ fn an_unknown_key_suggests_the_nearest() {
     for (section, line, expected) in [
         ("node", "ids = 1", "node.ids: no such key; did you mean \"id\"?"),
         ("listen", "open_flow = 1", "listen.open_flow: no such key; did you mean \"openflow\"?"),
-        ("cluster", "join = 1", "cluster.join: no such key; known here: members"),
+        ("cluster", "join = 1", "cluster.join: no such key; known here: members, seeds, founders"),
         ("timing", "lease = 1", "timing.lease: no such key; did you mean \"lease_ms\"?"),
         ("limits", "session = 1", "limits.session: no such key; did you mean \"sessions\"?"),
         ("openflow", "version = 1", "openflow.version: no such key; did you mean \"versions\"?"),

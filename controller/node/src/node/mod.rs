@@ -2,6 +2,7 @@
 
 mod api;
 mod disk_wait;
+mod number;
 mod reload;
 mod service;
 mod shutdown;
@@ -20,6 +21,7 @@ use crate::cluster::joining::{self, Join};
 use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
+use crate::cluster::named::{Enrolments, update_roster};
 use crate::cluster::peers::Peers;
 use crate::cluster::releases::{self, Releases};
 use crate::config::{Config, Port};
@@ -115,6 +117,14 @@ pub enum RunError {
         "{0}; nothing that the node acknowledged is lost: start it again, and report this bug with its log"
     )]
     Panicked(String),
+    /// The data directory belongs to a node of another name.
+    #[error("{} belongs to node {stored}: correct node.name, or use another data directory", dir.display())]
+    OtherName {
+        /// The directory.
+        dir: std::path::PathBuf,
+        /// The name in it.
+        stored: String,
+    },
 }
 
 /// Runs a node until it is stopped. With `join`, it first joins a running cluster.
@@ -132,7 +142,7 @@ pub fn run(
 }
 
 async fn serve(
-    config: Config,
+    mut config: Config,
     source: Option<Source>,
     join: Option<Join>,
     threads: &Threads,
@@ -145,9 +155,19 @@ async fn serve(
     if !disk_wait::wait_for_space(&config, &*api, signals.next()).await? {
         return Ok(());
     }
-    let listen = &config.listen;
+    let listen = config.listen;
     let openflow = bind("switches", listen.openflow).await?;
     let peer = bind("other nodes", listen.peer).await?;
+    let enrolled = match &config.by_name {
+        Some(own) => tokio::select! {
+            enrolled = number::obtain(&config, own, &security, &peer, threads) => Some(enrolled?),
+            () = signals.next() => return Ok(()),
+        },
+        None => None,
+    };
+    if let Some(enrolled) = &enrolled {
+        (config.node, config.members) = (enrolled.node, enrolled.members());
+    }
     let admin_listener = bind("the admin API", listen.admin).await?;
     let http_listener = bind("metrics and health", listen.http).await?;
 
@@ -164,7 +184,7 @@ async fn serve(
         observer(Arc::clone(&registry), metrics.clone(), monitor.clone(), Arc::clone(&api));
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
-        vouch: grpc::authenticator(metrics.clone(), audit.clone()),
+        vouch: grpc::authenticator(security.roster(), metrics.clone(), audit.clone()),
         tasks: tasks.clone(),
         ..consensus_config(&config)
     };
@@ -196,6 +216,7 @@ async fn serve(
         security: security.clone(),
         address: config.advertised.peer.clone(),
         founders: config.members.clone(),
+        enrolled,
         data_dir: config.data_dir.clone(),
     };
 
@@ -230,6 +251,7 @@ async fn serve(
     let peer_server = grpc::server(MAX_PEER_STREAMS)
         .add_service(raft)
         .add_service(handover)
+        .add_service(Enrolments::service(member.clone(), metrics.clone(), audit.clone()))
         .serve_with_incoming(others);
     servers.spawn_on(named(&tasks, "the peer server", peer_server), &threads.log);
     let admin_server = api.serve_admin(admin_listener, handles.clone(), stopping);
@@ -306,6 +328,7 @@ async fn serve(
     if let Some(settings) = config.backup.clone() {
         tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
     }
+    tasks.spawn("names of nodes", update_roster(log.clone(), security.roster()));
     tasks.spawn("certificate expiry", expiry::run(security.clone(), alarms.clone()));
     tasks.spawn("cluster level", releases::run(log.clone(), releases.clone()));
     tasks.spawn("timing alarm", crate::tasks::timing::run(log.clone(), alarms.clone()));
@@ -477,6 +500,14 @@ async fn enter_cluster(
     releases: Releases,
     mode: Mode,
 ) -> String {
+    if let Some(enrolled) = &node.enrolled {
+        let _ = may_serve.send(());
+        if enrolled.has_founded {
+            releases.start_in(mode);
+        }
+        let Err(refusal) = enrolled.enter(&node).await else { return std::future::pending().await };
+        return refusal;
+    }
     let refused = if join.is_none() && node.log.consensus.has_data() {
         let refused = bootstrap::check_for_rival(&node).await;
         if refused.is_ok() {

@@ -4,6 +4,7 @@
 //! 2. It transfers leadership.
 //! 3. It gives up its lease, so that no further message reaches a switch.
 //! 4. It records in the log that it leaves, so that failure detection is not needed.
+//! 5. It waits until its vote has moved, so that the next node can stop at once.
 
 use crate::clock::millis;
 use crate::cluster::log::Log;
@@ -30,7 +31,8 @@ pub(crate) async fn run(log: &Log, monitor: &Monitor, within: Duration) {
     let limit = LEAVE_TIMEOUT + 2 * log.consensus.worst_delays().commit();
     match timeout(limit, log.propose(Op::Leave { node: log.id, boot })).await {
         Ok(Ok(_)) => {
-            tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves")
+            tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves");
+            let _ = timeout(limit, log.consensus.vote_moved()).await;
         }
         Ok(Err(error)) => {
             tracing::warn!(target: log_target::DEPARTURE, %error, "the shutdown may not be in the log: the cluster has to detect it")

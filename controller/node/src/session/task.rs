@@ -502,7 +502,10 @@ impl Session {
     fn name(&self) -> Option<&String> {
         match &self.holder {
             Some(tls::Identity::Switch { name, .. }) => Some(name),
-            Some(tls::Identity::Node(_) | tls::Identity::Person { .. }) | None => None,
+            Some(
+                tls::Identity::Node(_) | tls::Identity::NamedNode(_) | tls::Identity::Person { .. },
+            )
+            | None => None,
         }
     }
 

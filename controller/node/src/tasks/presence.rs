@@ -107,9 +107,9 @@ impl Registration {
 /// Registers this incarnation, unless the log has it as up.
 async fn register_if_needed(reporter: &Reporter, registration: &mut Registration) -> Presence {
     let log = &reporter.member.log;
-    // A stopping node reports nothing. A non-voter cannot serve, nor can a node that receives no log entries.
+    // A stopping node reports nothing. A newcomer cannot serve, nor can a node that receives no log entries.
     let has_moved = log.consensus.status().moved_to.is_some();
-    if log.is_leaving() || !joining::votes(log) || has_moved {
+    if log.is_leaving() || !joining::may_serve(&reporter.member) || has_moved {
         return Presence::Unknown;
     }
     let boot = log.boot();

@@ -38,8 +38,8 @@ fn unreached(status: &Status, leader_timeout: Duration) -> BTreeMap<NodeId, Stri
         let text = |why: &String| format!("gets no log: {why}; {remedy}");
         return status.unreachable.iter().map(|(&id, why)| (id, text(why))).collect();
     }
-    let votes = status.members.get(&status.node).is_some_and(|member| member.voter);
-    let leader = status.leader.node.filter(|_| votes && status.unled_for >= leader_timeout);
+    let is_member = status.members.contains_key(&status.node);
+    let leader = status.leader.node.filter(|_| is_member && status.unled_for >= leader_timeout);
     let text = leader.map(|leader| {
         let at = status.members.get(&status.node).map_or("", |member| &member.address);
         format!("gets no log: node {leader}, the leader, does not reach it at {at}; open the way from the leader to it")

@@ -3,7 +3,7 @@
 use crate::config::{self, Config, Port};
 use crate::log_target;
 use baton_pki::certificate::CertificateInfo;
-use baton_pki::tls::{ClientSettings, MaterialError, ServerSettings, Tls};
+use baton_pki::tls::{ClientSettings, MaterialError, Roster, ServerSettings, Tls};
 use migration::NodeId;
 
 /// The TLS settings of a node's ports; cheap to clone.
@@ -18,7 +18,11 @@ pub struct Security {
 impl Security {
     /// Reads the node's certificates, if it has any.
     pub fn load(config: &Config) -> Result<Self, MaterialError> {
-        let tls = config.tls.dir.as_ref().map(|dir| Tls::load(dir, config.node)).transpose()?;
+        let load = |dir| match &config.by_name {
+            Some(own) => Tls::load_named(dir, &own.name),
+            None => Tls::load(dir, config.node),
+        };
+        let tls = config.tls.dir.as_deref().map(load).transpose()?;
         for (port, address) in config.listen.all() {
             if config.tls.is_plain(port) && !address.ip().is_loopback() {
                 tracing::warn!(target: log_target::SECURITY, %port, %address, "the port accepts plain text from the network, as set in tls.plain");
@@ -45,6 +49,16 @@ impl Security {
     /// Returns the TLS settings for dialling another node, whose id may be unknown.
     pub fn dial(&self, node: Option<NodeId>) -> Option<ClientSettings> {
         self.of(Port::Peer).map(|tls| tls.call(node))
+    }
+
+    /// Refuses a certificate with another number than the node's.
+    pub(crate) fn check_number(&self, number: Option<NodeId>) -> Result<(), MaterialError> {
+        self.tls.as_ref().map_or(Ok(()), |tls| tls.check_number(number))
+    }
+
+    /// Returns the names that the certificates of other nodes are checked against.
+    pub(crate) fn roster(&self) -> Roster {
+        self.tls.as_ref().map(Tls::roster).cloned().unwrap_or_default()
     }
 
     /// Describes the certificates in use, including those of trusted CAs.

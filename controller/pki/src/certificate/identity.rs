@@ -3,7 +3,7 @@
 //! Baton's certificates carry it as URIs among their subject alternative names:
 //!
 //! ```text
-//! baton://node/1
+//! baton://node/1       or baton://node/ctl-a
 //! baton://switch/s1    baton://dpid/0000000000000001 …
 //! baton://person/ann   baton://role/operator          baton://tenant/blue
 //! ```
@@ -37,6 +37,8 @@ pub enum Identity {
         /// The only tenant whose switches they see and change; every switch if there is none.
         tenant: Option<String>,
     },
+    /// A controller node by its lasting name, whichever number it has.
+    NamedNode(String),
 }
 
 /// Permissions of a person, in ascending order.
@@ -73,6 +75,11 @@ pub fn identity_of(der: &[u8]) -> Result<Identity, IdentityError> {
 }
 
 impl Identity {
+    /// Returns whether it is a node, by number or by name.
+    pub fn is_node(&self) -> bool {
+        matches!(self, Self::Node(_) | Self::NamedNode(_))
+    }
+
     /// Returns whether it may use this datapath id. A switch certificate without datapath ids may use any.
     pub fn may_be(&self, dpid: Dpid) -> bool {
         let Self::Switch { dpids, .. } = self else { return false };
@@ -83,6 +90,7 @@ impl Identity {
     pub fn folder(&self) -> String {
         match self {
             Self::Node(id) => format!("node-{id}"),
+            Self::NamedNode(name) => format!("node-{name}"),
             Self::Switch { name, .. } => format!("switch-{name}"),
             Self::Person { name, .. } => format!("person-{name}"),
         }
@@ -91,6 +99,7 @@ impl Identity {
     /// Returns the URIs that encode this identity.
     pub fn uris(&self) -> Vec<String> {
         let words = match self {
+            Self::NamedNode(name) => vec![format!("node/{name}")],
             Self::Node(id) => vec![format!("node/{id}")],
             Self::Switch { name, dpids } => {
                 let dpids = dpids.iter().map(|dpid| format!("dpid/{dpid}"));
@@ -109,6 +118,7 @@ impl Identity {
 impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::NamedNode(name) => write!(f, "node {name}"),
             Self::Node(id) => write!(f, "node {id}"),
             Self::Switch { name, .. } => write!(f, "switch {name}"),
             Self::Person { name, role, tenant: None } => write!(f, "{role} {name}"),
@@ -140,7 +150,9 @@ impl CertificateInfo {
         let [nodes, switches, dpids, people, roles, tenants] = KINDS.map(of);
         let (is_bound, is_tenants) = (!dpids.is_empty(), !tenants.is_empty());
         let identity = match (&nodes[..], &switches[..], &people[..], &roles[..]) {
-            ([id], [], [], []) if !is_bound && !is_tenants => node(id).map(Identity::Node),
+            ([id], [], [], []) if !is_bound && !is_tenants => {
+                node(id).map(Identity::Node).or_else(|| node_name(id).ok().map(Identity::NamedNode))
+            }
             ([], [switch], [], []) if !is_tenants => name(switch).ok().and_then(|name| {
                 let dpids = dpids.iter().map(|text| dpid(text)).collect::<Option<_>>()?;
                 Some(Identity::Switch { name, dpids })
@@ -213,6 +225,14 @@ pub fn name(text: &str) -> Result<String, &'static str> {
     Ok(text.to_owned())
 }
 
+/// Reads the lasting name of a node. It begins with a letter, so that it is no number.
+pub fn node_name(text: &str) -> Result<String, &'static str> {
+    if !text.starts_with(|first: char| first.is_ascii_lowercase()) {
+        return Err("expected a name that begins with one of a-z");
+    }
+    name(text)
+}
+
 fn node(text: &str) -> Option<NodeId> {
     text.parse().ok().filter(|id| *id > 0).map(NodeId)
 }
@@ -271,6 +291,7 @@ mod tests {
         });
         let others = [
             Identity::Node(NodeId(7)),
+            Identity::NamedNode(name()),
             Identity::Switch { name: name(), dpids },
             Identity::Switch { name: name(), dpids: vec![] },
         ];

@@ -9,6 +9,6 @@ pub(crate) mod secret;
 mod serial;
 
 pub use crate::compat::certificate::*;
-pub use identity::{Identity, IdentityError, Role, RoleError, identity_of, name};
+pub use identity::{Identity, IdentityError, Role, RoleError, identity_of, name, node_name};
 pub use info::CertificateInfo;
 pub use serial::{Serial, SerialError};

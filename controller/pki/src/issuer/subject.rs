@@ -15,7 +15,7 @@ impl Subject {
     /// Returns a subject; `hosts` are the names and addresses under which a node is dialled.
     pub fn new(identity: Identity, hosts: Vec<String>) -> Self {
         let hosts = match &identity {
-            Identity::Node(_) => hosts,
+            Identity::Node(_) | Identity::NamedNode(_) => hosts,
             Identity::Switch { name, .. } => vec![name.clone()],
             Identity::Person { .. } => vec![],
         };
@@ -39,7 +39,7 @@ impl Subject {
 
     pub(super) fn common_name(&self) -> String {
         match &self.identity {
-            Identity::Node(_) => self.folder(),
+            Identity::Node(_) | Identity::NamedNode(_) => self.folder(),
             Identity::Switch { name, .. } | Identity::Person { name, .. } => name.clone(),
         }
     }
@@ -51,7 +51,7 @@ impl Subject {
     /// Returns the CA that signs its certificate.
     pub(super) fn authority(&self) -> Authority {
         match self.identity {
-            Identity::Node(_) => Authority::Node,
+            Identity::Node(_) | Identity::NamedNode(_) => Authority::Node,
             Identity::Switch { .. } => Authority::Switch,
             Identity::Person { .. } => Authority::Admin,
         }
@@ -61,7 +61,7 @@ impl Subject {
     pub(super) fn needs_crl_of(&self, authority: Authority) -> bool {
         match self.identity {
             Identity::Switch { .. } => false,
-            Identity::Node(_) | Identity::Person { .. } => {
+            Identity::Node(_) | Identity::NamedNode(_) | Identity::Person { .. } => {
                 self.trusts().iter().any(|(it, _)| *it == authority)
             }
         }
@@ -70,7 +70,7 @@ impl Subject {
     /// Returns the CAs that it trusts, each with its file name.
     pub(super) fn trusts(&self) -> &'static [(Authority, &'static str)] {
         match self.identity {
-            Identity::Node(_) => &[
+            Identity::Node(_) | Identity::NamedNode(_) => &[
                 (Authority::Node, NODE_CA),
                 (Authority::Switch, SWITCH_CA),
                 (Authority::Admin, ADMIN_CA),

@@ -57,7 +57,7 @@ fn failed(error: &io::Error, revoked: Option<Identity>) -> Refused {
 /// Returns whether the identity is of the port's kind. The port's CA should have signed no other kind.
 fn is_for(port: Port, identity: &Identity) -> bool {
     match port {
-        Port::Peer => matches!(identity, Identity::Node(_)),
+        Port::Peer => identity.is_node(),
         Port::Admin => matches!(identity, Identity::Person { .. }),
         Port::Openflow => matches!(identity, Identity::Switch { .. }),
         Port::Http => false,

@@ -24,8 +24,9 @@ use std::sync::Arc;
 
 /// A node's folder: its identity and its trusted CAs.
 pub struct Material {
-    /// The node.
+    /// The node; 0 if its certificate has its name.
     pub node: NodeId,
+    pub(super) identity: Identity,
     /// Expiry time of its certificate, in milliseconds since 1970.
     pub not_after_ms: u64,
     /// Its own certificate and those of the trusted CAs.
@@ -47,6 +48,7 @@ impl Material {
         let own = Credentials::read(dir)?;
         let node = match own.identity {
             Identity::Node(node) => node,
+            Identity::NamedNode(_) => NodeId(0),
             found => {
                 let expected = "a node".to_owned();
                 return Err(Problem::Another { found, expected }.at(&dir.join(CERTIFICATE)));
@@ -60,6 +62,7 @@ impl Material {
         let certificates = own.key.cert.first().into_iter().chain(trusted);
         let material = Self {
             node,
+            identity: own.identity,
             certificates: certificates.filter_map(|der| CertificateInfo::of(der).ok()).collect(),
             not_after_ms: own.not_after_ms,
             own: own.key,
@@ -79,7 +82,7 @@ impl Material {
             self.own.cert.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
         let now = UnixTime::now();
         self.peers.verify_client_cert(own, rest, now)?;
-        let verifier = NodeVerifier { chain: self.nodes.clone(), expected: Some(self.node) };
+        let verifier = NodeVerifier { chain: self.nodes.clone(), expected: None };
         let anywhere = ServerName::from(IpAddr::from(Ipv4Addr::UNSPECIFIED));
         verifier.verify_server_cert(own, rest, &anywhere, &[], now).map(drop)
     }

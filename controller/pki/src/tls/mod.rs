@@ -18,6 +18,7 @@ mod explain;
 mod material;
 mod revocation;
 mod revoked_client;
+mod roster;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,7 @@ pub use config::H2;
 pub use error::{MaterialError, Problem};
 pub use explain::{explain, handshake};
 pub use material::Material;
+pub use roster::Roster;
 pub use stream::{ClientSettings, Secured, ServerSettings};
 pub use verifier::WrongServer;
 
@@ -58,7 +60,9 @@ pub struct Tls(Arc<Shared>);
 
 struct Shared {
     dir: PathBuf,
-    node: NodeId,
+    /// Whose certificate the folder may hold.
+    owners: Vec<Identity>,
+    roster: Roster,
     in_use: watch::Sender<Arc<InUse>>,
 }
 
@@ -73,15 +77,45 @@ struct InUse {
 impl Tls {
     /// Reads the folder of `node`.
     pub fn load(dir: &Path, node: NodeId) -> Result<Self, MaterialError> {
-        let in_use = watch::Sender::new(Arc::new(InUse::load(dir, node)?));
-        Ok(Self(Arc::new(Shared { dir: dir.to_owned(), node, in_use })))
+        Self::load_for(dir, vec![Identity::Node(node)])
+    }
+
+    /// Reads the folder of a node with a name. A certificate with a number is left to [`Self::check_number`].
+    pub fn load_named(dir: &Path, name: &str) -> Result<Self, MaterialError> {
+        let mut owners = vec![Identity::NamedNode(name.to_owned())];
+        if let numbered @ Identity::Node(_) = Material::load(dir)?.identity {
+            owners.push(numbered);
+        }
+        Self::load_for(dir, owners)
+    }
+
+    fn load_for(dir: &Path, owners: Vec<Identity>) -> Result<Self, MaterialError> {
+        let in_use = watch::Sender::new(Arc::new(InUse::load(dir, &owners)?));
+        let (dir, roster) = (dir.to_owned(), Roster::default());
+        Ok(Self(Arc::new(Shared { dir, owners, roster, in_use })))
+    }
+
+    /// Refuses a certificate with another number than the node's, which has none while its disk is empty.
+    pub fn check_number(&self, number: Option<NodeId>) -> Result<(), MaterialError> {
+        match self.in_use().material.identity.clone() {
+            found @ Identity::Node(node) if Some(node) != number => {
+                let expected = self.0.owners[0].to_string();
+                Err(Problem::Another { found, expected }.at(&self.0.dir.join(CERTIFICATE)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the names that the certificates of other nodes are checked against.
+    pub fn roster(&self) -> &Roster {
+        &self.0.roster
     }
 
     /// Reloads the folder for new handshakes. Live connections continue unless their certificate is [no longer
     /// trusted](Secured). An invalid folder changes nothing.
     pub fn reload(&self) -> Result<(), MaterialError> {
-        let Shared { dir, node, in_use } = &*self.0;
-        let read = InUse::load(dir, *node).inspect_err(|error| {
+        let Shared { dir, owners, in_use, .. } = &*self.0;
+        let read = InUse::load(dir, owners).inspect_err(|error| {
             let until = moment(self.not_after_ms());
             tracing::warn!(target: log_target::TLS, %error, %until, "the certificates were not changed: the old ones stay in use");
         })?;
@@ -123,7 +157,8 @@ impl Tls {
     /// Returns the settings for connecting to node `server`, which is `None` if its id is unknown, as when joining.
     pub fn peers_client(&self, server: Option<NodeId>) -> Arc<ClientConfig> {
         let in_use = self.in_use();
-        let verifier = NodeVerifier { chain: in_use.material.nodes.clone(), expected: server };
+        let expected = server.map(|node| (node, self.roster().clone()));
+        let verifier = NodeVerifier { chain: in_use.material.nodes.clone(), expected };
         Arc::new(config::client(in_use.material.own.clone(), verifier))
     }
 
@@ -150,16 +185,16 @@ impl Tls {
 /// Omits the private key.
 impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Shared { dir, node, .. } = &*self.0;
-        f.debug_struct("Tls").field("dir", dir).field("node", node).finish_non_exhaustive()
+        let Shared { dir, owners, .. } = &*self.0;
+        f.debug_struct("Tls").field("dir", dir).field("owners", owners).finish_non_exhaustive()
     }
 }
 
 impl InUse {
-    fn load(dir: &Path, node: NodeId) -> Result<Self, MaterialError> {
+    fn load(dir: &Path, owners: &[Identity]) -> Result<Self, MaterialError> {
         let material = Material::load(dir)?;
-        if material.node != node {
-            let (found, expected) = (Identity::Node(material.node), format!("node {node}"));
+        if !owners.contains(&material.identity) {
+            let (found, expected) = (material.identity, owners[0].to_string());
             return Err(Problem::Another { found, expected }.at(&dir.join(CERTIFICATE)));
         }
         Ok(Self {

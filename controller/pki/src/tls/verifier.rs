@@ -3,6 +3,7 @@
 //! The node CA signs only nodes, so the id in a certificate identifies the node at any address. Checking host names would add
 //! nothing, and would break forwarded ports.
 
+use super::Roster;
 use crate::certificate::{CertificateInfo, Identity};
 use names::NodeId;
 use rustls::client::WebPkiServerVerifier;
@@ -16,8 +17,8 @@ use std::sync::Arc;
 pub(super) struct NodeVerifier {
     /// Checks all but the identity: signatures, time, purpose, revocation.
     pub(super) chain: Arc<WebPkiServerVerifier>,
-    /// The node that was dialled; `None` if any will do.
-    pub(super) expected: Option<NodeId>,
+    /// The node that was dialled, and where to find its name; `None` if any will do.
+    pub(super) expected: Option<(NodeId, Roster)>,
 }
 
 /// The server is not the node that was dialled.
@@ -44,14 +45,18 @@ impl ServerCertVerifier for NodeVerifier {
         let own = info.hosts.iter().find_map(|host| ServerName::try_from(host.as_str()).ok());
         let own = own.ok_or(CertificateError::NotValidForName)?;
         self.chain.verify_server_cert(end_entity, intermediates, &own, ocsp_response, now)?;
+        let is_meant = |owner: &Identity| match &self.expected {
+            Some((node, roster)) => roster.allows(owner, *node),
+            None => owner.is_node(),
+        };
         let found = match info.identity() {
-            Ok(Identity::Node(id)) if self.expected.is_none_or(|it| it == id) => {
+            Ok(owner) if is_meant(&owner) => {
                 return Ok(ServerCertVerified::assertion());
             }
             Ok(another) => another.to_string(),
             Err(_) => "somebody without a name".to_owned(),
         };
-        let wrong = WrongServer { expected: self.expected, found };
+        let wrong = WrongServer { expected: self.expected.as_ref().map(|(node, _)| *node), found };
         Err(CertificateError::Other(OtherError(Arc::new(wrong))).into())
     }
 

@@ -140,7 +140,7 @@ fn article(role: Role) -> &'static str {
 const SERVE: (&str, Role, &str) = ("Serve", Role::Operator, "app connect");
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 49] = [
+const METHODS: [(&str, Role, &str); 50] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -168,6 +168,7 @@ const METHODS: [(&str, Role, &str); 49] = [
     ("ListAudit", Role::Viewer, "audit list"),
     ("Watch", Role::Viewer, "events"),
     ("CordonNode", Role::Operator, "node cordon"),
+    ("LeadNode", Role::Operator, "node lead"),
     ("UncordonNode", Role::Operator, "node uncordon"),
     ("DrainNode", Role::Operator, "node drain"),
     ("SetLogLevel", Role::Operator, "node log-level"),

@@ -75,6 +75,10 @@ impl Admin for Service {
         self.0.add_node(Attributed::of(request)).await.map(Response::new)
     }
 
+    async fn lead_node(&self, request: Request<LeadNodeRequest>) -> Reply<ShowNodeReply> {
+        self.0.lead_node(Attributed::of(request)).await.map(Response::new)
+    }
+
     async fn remove_node(&self, request: Request<RemoveNodeRequest>) -> Reply<RemoveNodeReply> {
         self.0.remove_node(Attributed::of(request)).await.map(Response::new)
     }

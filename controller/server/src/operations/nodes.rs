@@ -96,10 +96,10 @@ impl Operations {
                 self.audit_success(&call, outcome);
             }
             let behind = match admitted {
-                Admitted::Voter => 0,
+                Admitted::Voter | Admitted::Follower => 0,
                 Admitted::CatchingUp { behind } => behind,
             };
-            Ok(proto::AddNodeReply { behind })
+            Ok(proto::AddNodeReply { behind, voter: Some(admitted == Admitted::Voter) })
         };
         self.audited(&call, run).await
     }
@@ -112,10 +112,29 @@ impl Operations {
         let run = async {
             let proto::RemoveNodeRequest { node, force_dead, dry_run, .. } = call.request;
             let (node, requester) = (NodeId(node), self.requester(&call)?);
-            membership::remove(&self.node.consensus, node, force_dead, dry_run, requester).await?;
-            let members = self.node.consensus.status().members.into_iter();
-            let voters = members.filter(|(id, member)| member.voter && *id != node);
-            Ok(proto::RemoveNodeReply { voters: voters.map(|(id, _)| id.0).collect() })
+            let consensus = &self.node.consensus;
+            let voters = membership::remove_member(consensus, node, force_dead, dry_run, requester);
+            Ok(proto::RemoveNodeReply { voters: voters.await?.iter().map(|id| id.0).collect() })
+        };
+        self.audited(&call, run).await
+    }
+
+    /// Makes a node the leader.
+    pub(crate) async fn lead_node(
+        &self,
+        call: Attributed<proto::LeadNodeRequest>,
+    ) -> Result<proto::ShowNodeReply, Status> {
+        let run = async {
+            let (node, dry_run) = (NodeId(call.request.node), call.request.dry_run);
+            self.requester(&call)?;
+            self.catch_up().await?;
+            self.lookup(|state| known(state, node)).await?;
+            membership::lead(&self.node.consensus, node, dry_run).await?;
+            if !dry_run {
+                self.audit_success(&call, "it leads");
+                self.catch_up().await?;
+            }
+            self.node_reply(node).await
         };
         self.audited(&call, run).await
     }
@@ -154,11 +173,16 @@ impl Operations {
         for &node in state.switches().values().flat_map(|switch| switch.connected.keys()) {
             *connected.entry(node).or_default() += 1;
         }
-        let ids: BTreeSet<NodeId> =
-            health.members.iter().chain(state.nodes().keys()).copied().collect();
+        let ids: BTreeSet<NodeId> = health
+            .members
+            .iter()
+            .chain(state.nodes().keys())
+            .chain(state.names().keys())
+            .copied()
+            .collect();
         let raft = |id| match () {
             () if health.leader == Some(id) => "leader",
-            () if health.learners.contains(&id) => "learner",
+            () if health.learners.contains(&id) && !state.nodes().contains_key(&id) => "learner",
             () if health.members.contains(&id) => "follower",
             () => "none",
         };
@@ -176,7 +200,9 @@ impl Operations {
             }
             proto::Node {
                 awaited: self.node.monitor.awaited(id, state).len() as u64,
+                name: state.name_of(id).unwrap_or_default().to_owned(),
                 raft: raft(id).to_owned(),
+                voter: Some(health.members.contains(&id) && !health.learners.contains(&id)),
                 owned: state.owned_by(id) as u64,
                 connected: connected.get(&id).copied().unwrap_or_default(),
                 drain: record.and_then(Node::running_drain).map(|drain| drain_of(id, drain, state)),

@@ -110,6 +110,7 @@ change_requests! {
     UncordonNodeRequest: "node uncordon", |it| node(it.node), it.dry_run;
     DrainNodeRequest: "node drain", |it| node(it.node), it.dry_run;
     AddNodeRequest: "node add", |it| newcomer(it), it.dry_run;
+    LeadNodeRequest: "node lead", |it| node(it.node), it.dry_run;
     RemoveNodeRequest: "node remove", |it| node(it.node), it.dry_run;
     SetLogLevelRequest: "node log-level", |it| node(it.node), it.dry_run;
     ChangeSettingsRequest: "set", |it| it.dpid.as_deref().map(switch).unwrap_or_default(), it.dry_run;

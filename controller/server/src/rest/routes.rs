@@ -54,6 +54,7 @@ routes! {
         get "/v1/nodes/{node}" ShowNode, show_node;
         delete "/v1/nodes/{node}" RemoveNode, remove_node;
         post "/v1/nodes/{node}/cordon" CordonNode, cordon_node;
+        post "/v1/nodes/{node}/lead" LeadNode, lead_node;
         post "/v1/nodes/{node}/uncordon" UncordonNode, uncordon_node;
         post "/v1/nodes/{node}/drain" DrainNode, drain_node;
         put "/v1/nodes/{node}/log-level" SetLogLevel, set_log_level;

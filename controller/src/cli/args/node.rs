@@ -63,6 +63,16 @@ pub(in crate::cli) enum NodeVerb {
         #[command(flatten)]
         options: ChangeOptions,
     },
+    /// Make a node the leader; it gets a vote if it has none
+    #[command(after_help = "Examples:
+  baton node lead 2 --reason 'node 1 has a slow disk'")]
+    Lead {
+        /// Node id
+        #[arg(value_parser = node)]
+        node: NodeId,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
     /// Add a running, empty node to the cluster
     #[command(after_help = "Examples:
   baton node add 4 10.0.0.4:6654

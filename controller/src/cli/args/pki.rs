@@ -1,11 +1,10 @@
 //! Subcommands of `baton pki`.
 
 use super::values::{dpid, node};
-use baton_pki::certificate::{Role, Serial};
+use baton_pki::certificate::{Identity, Role, Serial, node_name};
 use baton_pki::issuer::Authority;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use migration::NodeId;
 use migration::ownership::{Refusal, is_tenant};
 use openflow::Dpid;
 use rustls::pki_types::ServerName;
@@ -92,9 +91,9 @@ pub(in crate::cli) enum PkiIssue {
     #[command(after_help = "Examples:
   baton pki issue node 1 --host 10.0.0.1 --host ctl1.example.org")]
     Node {
-        /// Node id
-        #[arg(value_parser = node)]
-        node: NodeId,
+        /// Node id, or the node's lasting name
+        #[arg(value_parser = node_identity)]
+        node: Identity,
         /// Host name or IP address at which the node is reached
         #[arg(long, value_name = "NAME_OR_IP", required = true, value_parser = host)]
         host: Vec<String>,
@@ -229,6 +228,14 @@ fn revoked(text: &str) -> Result<Revoked, String> {
     let folder = folder(text).ok().filter(|folder| folder != "ca").map(Revoked::Folder);
     let serial = || text.parse().map(Revoked::Serial).map_err(|error| error.to_string());
     folder.map_or_else(serial, Ok)
+}
+
+fn node_identity(text: &str) -> Result<Identity, &'static str> {
+    if text.starts_with(char::is_alphabetic) {
+        node_name(text).map(Identity::NamedNode)
+    } else {
+        node(text).map(Identity::Node)
+    }
 }
 
 fn host(text: &str) -> Result<String, &'static str> {

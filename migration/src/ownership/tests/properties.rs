@@ -181,6 +181,8 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Cordon { .. }
         | Op::Uncordon { .. }
         | Op::Retire { .. }
+        | Op::Name(_)
+        | Op::Enrol { .. }
         | Op::Label { .. }
         | Op::Pin { .. }
         | Op::Note(_)

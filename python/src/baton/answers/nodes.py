@@ -45,7 +45,7 @@ class Node(Answer):
     state: str
     """up, cordoned, draining, left (stopped in order), down, unknown (never registered), or unreachable."""
     raft: str
-    """leader, follower, learner (no vote yet), or none for a node that is no member."""
+    """leader, follower, learner (still catching up), or none for a node that is no member."""
     owned: int
     """Switches that it owns."""
     connected: int
@@ -69,6 +69,10 @@ class Node(Answer):
     """Highest cluster level that this release supports, or 0 if the answering node does not know."""
     awaited: int = 0
     """Switches that it had before its restart, and that are expected to connect to it again."""
+    name: str = ""
+    """Its lasting name, or empty if it has only a number."""
+    voter: Optional[bool] = None
+    """Whether it votes; None from releases before 0.4, where every follower does."""
 
 
 class Cordon(Answer):

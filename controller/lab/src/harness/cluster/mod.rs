@@ -57,13 +57,13 @@ pub struct Cluster {
     pki: Option<Pki>,
     /// Dropped after the nodes that write to it; `None` once it is kept.
     directory: Option<TempDir>,
-    _ports: PortBlock,
+    _ports: Vec<PortBlock>,
 }
 
 /// The parameters of a cluster.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Number of first members, at most 9.
+    /// Number of first members.
     pub nodes: u64,
     /// Number of nodes that may join later, numbered on from there; switches are told of them anyway.
     pub joiners: u64,
@@ -146,11 +146,14 @@ impl Cluster {
         let place = options.place.unwrap_or_else(std::env::temp_dir);
         let directory = tempfile::Builder::new().prefix("baton-").tempdir_in(place);
         let directory = directory.context("make a temporary directory")?;
-        let mut ports = PortBlock::reserve().context("reserve ports")?;
+        let blocks = ((options.nodes + options.joiners) as usize).div_ceil(NODES_PER_BLOCK);
+        let ports: Result<Vec<_>, _> = (0..blocks).map(|_| PortBlock::reserve()).collect();
+        let mut ports = ports.context("reserve ports")?;
         let mut nodes = BTreeMap::new();
         for id in 1..=options.nodes + options.joiners {
             let folder = directory.path().join(format!("node{id}"));
-            nodes.insert(id, Node::new(id, &folder, &mut ports)?);
+            let block = &mut ports[nodes.len() / NODES_PER_BLOCK];
+            nodes.insert(id, Node::new(id, &folder, block)?);
         }
         nodes.values_mut().take(options.nodes as usize).for_each(|node| node.is_member = true);
         let pki = match options.tls {
@@ -552,6 +555,9 @@ impl Listen {
         Some(Self { openflow: next()?, peer: next()?, admin: next()?, http: next()? })
     }
 }
+
+/// A node listens on four ports.
+const NODES_PER_BLOCK: usize = PortBlock::SIZE / 4;
 
 /// Configuration that keeps leases and leaders stable when a busy machine stalls for half a second.
 pub const LONG_LEASES: &str =

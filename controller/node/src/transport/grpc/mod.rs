@@ -22,7 +22,7 @@ use crate::audit::{Audit, Principal};
 use crate::log_target;
 use crate::metrics::Metrics;
 use crate::transport::security::Security;
-use baton_pki::tls::Identity;
+use baton_pki::tls::Roster;
 use baton_proto::connector::connect_lazy;
 use migration::NodeId;
 use std::time::Duration;
@@ -56,13 +56,17 @@ pub(crate) fn dial(security: &Security) -> consensus::Dial {
 }
 
 /// Returns the check of a Raft message's sender: with TLS, it must match the connection's certificate.
-pub(crate) fn authenticator(metrics: Metrics, audit: Audit) -> consensus::Authenticator {
+pub(crate) fn authenticator(
+    roster: Roster,
+    metrics: Metrics,
+    audit: Audit,
+) -> consensus::Authenticator {
     consensus::Authenticator::new(move |connection, sender: NodeId| {
         let Some(caller) = connection.get::<Caller>() else { return false };
         match &caller.identity {
             // Plain text has no authentication.
             None => true,
-            Some(Identity::Node(node)) if *node == sender => true,
+            Some(owner) if roster.allows(owner, sender) => true,
             Some(other) => {
                 tracing::warn!(target: log_target::GRPC, caller = %other, %sender, "refused a Raft message that impersonates another node");
                 metrics.impostor_refused();

@@ -264,8 +264,10 @@ async fn a_raft_sender_must_match_its_certificate() {
     let audit = Audit::new(NodeId(1), metrics.clone());
     let members = std::collections::BTreeMap::from([(NodeId(1), "127.0.0.1:1".to_owned())]);
     let config = consensus::Config::new(NodeId(1), data.path().to_owned(), members);
-    let config =
-        consensus::Config { vouch: authenticator(metrics.clone(), audit.clone()), ..config };
+    let config = consensus::Config {
+        vouch: authenticator(Default::default(), metrics.clone(), audit.clone()),
+        ..config
+    };
     let (_consensus, raft) =
         consensus::Consensus::start(config, Box::new(|_, _, _| {})).await.unwrap();
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -1,0 +1,198 @@
+//! An empty node's search for its cluster. It has no number yet, so only its peer port is open.
+
+use super::founding::{self, Greeting, Next};
+use super::{Enrolled, RETRY_INTERVAL, from_wire, to_wire};
+use crate::cluster::joining::{self, CONNECT_TIMEOUT, REPLY_TIMEOUT};
+use crate::cluster::releases::Release;
+use crate::config::ByName;
+use crate::log_target;
+use crate::transport::security::Security;
+use baton_proto::peer::seed_client::SeedClient;
+use baton_proto::peer::seed_server::{Seed, SeedServer};
+use baton_proto::peer::{EnrolReply, EnrolRequest, GreetReply, GreetRequest, peer_server};
+use consensus::Founder;
+use migration::NodeId;
+use parking_lot::Mutex;
+use std::convert::Infallible;
+use std::future::{Ready, ready};
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+use tonic::body::Body;
+use tonic::codegen::{Service, http};
+use tonic::server::NamedService;
+use tonic::service::Routes;
+use tonic::{Code, Request, Response, Status};
+
+/// The search; a cheap handle.
+#[derive(Clone)]
+pub(crate) struct Search {
+    own: Founder,
+    security: Security,
+    proposal: Arc<Mutex<Vec<Founder>>>,
+    calls: Calls,
+}
+
+impl Search {
+    pub(crate) fn new(own: Founder, security: Security) -> Self {
+        Self { own, security, proposal: Arc::default(), calls: Calls::default() }
+    }
+
+    /// Returns the services of the peer port.
+    pub(crate) fn routes(&self) -> Routes {
+        Routes::new(SeedServer::new(self.clone())).add_service(self.calls.clone())
+    }
+
+    /// Returns this node's place and the id of its cluster; fails if a cluster refuses it for good.
+    pub(crate) async fn run(&self, config: &ByName) -> Result<(Enrolled, u64), String> {
+        let (began, mut reported) = (Instant::now(), String::new());
+        loop {
+            let greetings = self.greet_all(&config.seeds).await;
+            let (disk, is_called) = (self.own.naming.disk, self.calls.are_recent());
+            self.proposal.lock().clear();
+            let what = match founding::next(disk, config.founders, &greetings, is_called) {
+                Next::Found(node, founders) => {
+                    let cluster = founding::cluster_id(&founders);
+                    return Ok((self.enrolled(node, founders, vec![]), cluster));
+                }
+                Next::Join(members) => {
+                    let seeds = members.into_iter().map(|seed| config.seeds[seed].clone());
+                    match self.enrol_at_any(seeds.collect()).await {
+                        Ok(enrolled) => return Ok(enrolled),
+                        Err(status) if joining::is_permanent(&status) => {
+                            return Err(status.message().to_owned());
+                        }
+                        Err(status) => format!("a number: {}", status.message()),
+                    }
+                }
+                Next::Propose(founders) => {
+                    if began.elapsed() >= FIRST_CALL_TIMEOUT {
+                        *self.proposal.lock() = founders;
+                    }
+                    "all founders to agree; each needs the same seeds and founders".to_owned()
+                }
+                Next::Wait(what) => what,
+            };
+            if what != reported {
+                tracing::info!(target: log_target::FOUNDING, "waiting for {what}");
+                reported = what;
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    async fn greet_all(&self, seeds: &[String]) -> Vec<Greeting> {
+        let mut asked = JoinSet::new();
+        for (position, seed) in seeds.iter().cloned().enumerate() {
+            let security = self.security.clone();
+            asked.spawn(async move { (position, greet(&security, &seed).await) });
+        }
+        let mut answers = asked.join_all().await;
+        answers.sort_by_key(|(position, _)| *position);
+        answers.into_iter().map(|(_, greeting)| greeting).collect()
+    }
+
+    async fn enrol_at_any(&self, mut members: Vec<String>) -> Result<(Enrolled, u64), Status> {
+        let mut reasons = Vec::new();
+        for _ in 0..members.len() {
+            let status = match self.enrol_at(&members[0]).await {
+                Ok(EnrolReply { node, cluster }) => {
+                    return Ok((self.enrolled(NodeId(node), vec![], members), cluster));
+                }
+                Err(status) if status.code() == Code::Unimplemented => {
+                    Status::unavailable("its release knows no names; upgrade the cluster")
+                }
+                Err(status) => status,
+            };
+            let why = format!("{}: {}", members[0], status.message());
+            if joining::is_permanent(&status) {
+                return Err(Status::new(status.code(), why));
+            }
+            reasons.push(why);
+            members.rotate_left(1);
+        }
+        Err(Status::unavailable(reasons.join("; ")))
+    }
+
+    async fn enrol_at(&self, member: &str) -> Result<EnrolReply, Status> {
+        let channel = joining::connect(&self.security, None, member, REPLY_TIMEOUT).await?;
+        let (applicant, release) = (Some(to_wire(&self.own)), Some(Release::own().into()));
+        Ok(SeedClient::new(channel).enrol(EnrolRequest { applicant, release }).await?.into_inner())
+    }
+
+    fn enrolled(&self, node: NodeId, founders: Vec<Founder>, seeds: Vec<String>) -> Enrolled {
+        let (naming, has_founded) = (self.own.naming.clone(), !founders.is_empty());
+        Enrolled { node, naming, founders, has_founded, seeds }
+    }
+}
+
+async fn greet(security: &Security, seed: &str) -> Greeting {
+    let asked = async {
+        let channel = joining::connect(security, None, seed, CONNECT_TIMEOUT).await?;
+        SeedClient::new(channel).greet(GreetRequest {}).await.map(Response::into_inner)
+    };
+    match asked.await {
+        Ok(GreetReply { applicant, founders }) => {
+            let founders = founders.into_iter().map(from_wire).collect();
+            match applicant {
+                Some(own) => Greeting::Empty { own: from_wire(own), proposal: founders },
+                None => Greeting::Member { founders },
+            }
+        }
+        // An older release.
+        Err(status) if status.code() == Code::Unimplemented => {
+            Greeting::Member { founders: vec![] }
+        }
+        Err(status) => Greeting::Silent(format!("{seed}: {}", status.message())),
+    }
+}
+
+#[tonic::async_trait]
+impl Seed for Search {
+    async fn greet(&self, _: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
+        let founders = self.proposal.lock().iter().map(to_wire).collect();
+        Ok(Response::new(GreetReply { applicant: Some(to_wire(&self.own)), founders }))
+    }
+
+    async fn enrol(&self, _: Request<EnrolRequest>) -> Result<Response<EnrolReply>, Status> {
+        Err(Status::unavailable(NO_CLUSTER))
+    }
+}
+
+/// Refuses the requests that members get, and records when a node last took this address for a member of its cluster.
+#[derive(Clone, Default)]
+struct Calls(Arc<Mutex<Option<Instant>>>);
+
+impl Calls {
+    fn are_recent(&self) -> bool {
+        self.0.lock().is_some_and(|at| at.elapsed() < NEXT_CALL_TIMEOUT)
+    }
+}
+
+impl NamedService for Calls {
+    const NAME: &'static str = peer_server::SERVICE_NAME;
+}
+
+impl Service<http::Request<Body>> for Calls {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = Ready<Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        if request.uri().path().ends_with("/HandOver") {
+            *self.0.lock() = Some(Instant::now());
+        }
+        ready(Ok(Status::unavailable(NO_CLUSTER).into_http()))
+    }
+}
+
+pub(super) const NO_CLUSTER: &str = "it belongs to no cluster yet";
+/// How long a founder listens before it proposes. Members call every 200 ms, and TCP repeats a lost SYN after a second.
+const FIRST_CALL_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Time without a call after which the calling cluster counts as gone.
+const NEXT_CALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,0 +1,116 @@
+//! A member's answers to empty nodes that have a name.
+
+use super::search::NO_CLUSTER;
+use super::{from_wire, to_wire};
+use crate::audit::{Audit, Principal};
+use crate::cluster::member::Member;
+use crate::cluster::membership;
+use crate::cluster::peers::MAX_ADDRESS;
+use crate::cluster::proposal::{Requester, propose, unavailable};
+use crate::cluster::releases::Release;
+use crate::config::is_host_port;
+use crate::metrics::Metrics;
+use crate::transport::grpc::Caller;
+use baton_pki::certificate::{Identity, node_name};
+use baton_proto::peer::seed_server::{Seed, SeedServer};
+use baton_proto::peer::{EnrolReply, EnrolRequest, GreetReply, GreetRequest};
+use consensus::Founder;
+use migration::NodeId;
+use migration::ownership::{Op, Ownership};
+use tonic::{Request, Response, Status};
+
+/// The service that gives numbers.
+pub(crate) struct Enrolments {
+    member: Member,
+    metrics: Metrics,
+    audit: Audit,
+}
+
+impl Enrolments {
+    pub(crate) fn service(member: Member, metrics: Metrics, audit: Audit) -> SeedServer<Self> {
+        SeedServer::new(Self { member, metrics, audit })
+    }
+
+    /// Refuses a caller whose certificate does not have this name.
+    fn authenticate(&self, caller: &Caller, name: &str) -> Result<(), Status> {
+        let owner = match &caller.identity {
+            Some(Identity::NamedNode(own)) if own == name => return Ok(()),
+            Some(owner) => owner,
+            None => return Ok(()),
+        };
+        let why = format!("the certificate of {owner} does not let in node {name}");
+        self.metrics.impostor_refused();
+        self.audit.refused(&Principal::from(caller), "node enrol", format!("node {name}"), &why);
+        Err(Status::permission_denied(why))
+    }
+
+    /// Gives the applicant a number, and removes its former self. Each step can be repeated.
+    async fn number(&self, applicant: Founder, requester: Requester) -> Result<NodeId, Status> {
+        let (log, Founder { naming, address }) = (&self.member.log, applicant);
+        let consensus = &log.consensus;
+        // A founder registers only after the log has the names of all founders.
+        if !log.lease.is_valid() || !consensus.read(|state| state.nodes().contains_key(&log.id)) {
+            return Err(Status::unavailable("it is not in contact with a majority"));
+        }
+        membership::check_address(&address).await?;
+        let node = loop {
+            consensus.read_linearizable().await.map_err(unavailable)?;
+            let members = consensus.status().members;
+            let is_another = |id: &NodeId| {
+                consensus.read(|state| {
+                    state.name_of(*id) != Some(&naming.name) && !state.retired().contains_key(id)
+                })
+            };
+            if let Some((id, _)) =
+                members.iter().find(|(id, member)| member.address == address && is_another(id))
+            {
+                return Err(Status::unavailable(format!(
+                    "{address} is node {id}'s address; if that is gone: baton node remove {id} --force-dead"
+                )));
+            }
+            let above = members.into_keys().next_back().unwrap_or_default();
+            let op = Op::Enrol { naming: naming.clone(), above };
+            match consensus.read(|state| state.check_level(&op).and(state.check_enrol(&naming))) {
+                Ok(Some(node)) => break node,
+                Ok(None) => drop(propose(consensus, requester.clone(), op).await?),
+                Err(refusal) => return Err(Status::unavailable(refusal.to_string())),
+            }
+        };
+        for member in consensus.status().members.into_keys() {
+            if consensus.read(|state| state.retired().contains_key(&member)) {
+                consensus.remove_node(member, false).await.map_err(unavailable)?;
+            }
+        }
+        Ok(node)
+    }
+}
+
+#[tonic::async_trait]
+impl Seed for Enrolments {
+    async fn greet(&self, _: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
+        if !self.member.log.consensus.has_data() {
+            return Err(Status::unavailable(NO_CLUSTER));
+        }
+        let founders = self.member.enrolled.iter().flat_map(|own| &own.founders);
+        Ok(Response::new(GreetReply { applicant: None, founders: founders.map(to_wire).collect() }))
+    }
+
+    async fn enrol(&self, request: Request<EnrolRequest>) -> Result<Response<EnrolReply>, Status> {
+        let (_, extensions, EnrolRequest { applicant, release }) = request.into_parts();
+        let applicant = from_wire(applicant.unwrap_or_default());
+        let name = node_name(&applicant.naming.name).map_err(Status::invalid_argument)?;
+        if applicant.address.len() > MAX_ADDRESS || !is_host_port(&applicant.address) {
+            return Err(Status::invalid_argument("a node joins with a name and HOST:PORT"));
+        }
+        let (caller, log) = (extensions.get::<Caller>(), &self.member.log);
+        caller.map(|caller| self.authenticate(caller, &name)).transpose()?;
+        let level = log.consensus.read(Ownership::level);
+        Release::from_wire(release.as_ref()).check_joins(&name, level)?;
+        let origin = caller.map(|caller| Principal::from(caller).origin(log.id));
+        let requester = Requester { actor: format!("node {name}"), origin, ..Requester::default() };
+        // Each of these refusals may end while the applicant waits.
+        let node = self.number(applicant, requester).await;
+        let node = node.map_err(|status| Status::unavailable(status.message()))?;
+        Ok(Response::new(EnrolReply { node: node.0, cluster: log.consensus.cluster() }))
+    }
+}

@@ -1,0 +1,149 @@
+//! Nodes without a vote, lasting names, and one configuration for all nodes.
+
+use super::common::*;
+use serde_json::Value;
+use std::fs;
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn votes_follow_the_living_nodes_and_the_others_serve() {
+    let mut lab = start_with(2, Options { nodes: 6, ..long_leases() }).await;
+    let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
+    let spare = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
+    lab.set_rate(20);
+    place(&lab, &lab.switches[0], spare).await;
+    lab.answers(5).await.unwrap();
+    lab.cluster.baton_at(spare, &["status"]).await.unwrap().done().unwrap();
+
+    expect(&lab.cluster, "node lead 9", NOT_FOUND).await;
+    let led = expect(&lab.cluster, &format!("node lead {spare}"), DONE).await;
+    assert_eq!(led.json["node"]["raft"], "leader", "{led}");
+    let voters = until_voters(&lab.cluster, |voters| voters.len() == 5).await;
+
+    let far = lab.cluster.ids().find(|node| !voters.contains(node)).unwrap();
+    let file = lab.cluster.directory().unwrap().join("regions.yaml");
+    fs::write(&file, format!("placement: {{nodes: [{{id: {far}, region: far}}]}}")).unwrap();
+    expect(&lab.cluster, &format!("apply -f {}", file.display()), DONE).await;
+    until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
+
+    lab.cluster.kill(far).await.unwrap();
+    let voters =
+        until_voters(&lab.cluster, |voters| voters.len() == 5 && !voters.contains(&far)).await;
+    expect(&lab.cluster, &format!("node lead {far}"), REFUSED).await;
+    // Three of the five stop with no pause between them, the leader first.
+    let others = voters.into_iter().filter(|&node| node != spare).take(2);
+    for node in [spare].into_iter().chain(others) {
+        lab.cluster.stop(node).await.unwrap();
+    }
+    expect(&lab.cluster, &format!("node uncordon {far}"), DONE).await;
+    lab.answers(5).await.unwrap();
+    assert_eq!(lab.report(LONG).await.lost, 0);
+
+    lab.cluster.form().await.unwrap();
+    until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn one_configuration_founds_joins_and_replaces_a_lost_disk() {
+    let mut cluster = prepare_cluster(Options { nodes: 4, ..secured() }).await;
+    for machine in cluster.ids() {
+        configure_by_name(&cluster, machine, 3);
+        certify_name(&cluster, machine).await;
+    }
+    for machine in [4, 3, 2] {
+        cluster.run(machine).unwrap();
+    }
+    until_logged(&cluster, 2, "waiting for the first 3 seeds").await;
+    cluster.form().await.unwrap();
+    until_names(&cluster, "1=n1 2=n2 3=n3 4=n4").await;
+    until_voters(&cluster, |voters| voters.len() == 3).await;
+
+    expect(&cluster, "node lead 1", DONE).await;
+    lose_disk(&mut cluster, 1).await;
+    cluster.stop(4).await.unwrap();
+    cluster.form().await.unwrap();
+    until_names(&cluster, "2=n2 3=n3 4=n4 5=n1").await;
+    expect(&cluster, "node lead 5", DONE).await;
+    same_digest(&cluster).await;
+
+    // With every seed empty, the last node still keeps them from founding another cluster.
+    for machine in 1..=3 {
+        lose_disk(&mut cluster, machine).await;
+    }
+    cluster.run_all().unwrap();
+    until_logged(&cluster, 1, "the cluster that calls this address").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_node_with_a_number_takes_a_name_that_no_other_node_gets() {
+    let mut cluster = start_cluster(Options { nodes: 1, joiners: 2, ..secured() }).await;
+    cluster.stop(1).await.unwrap();
+    configure_by_name(&cluster, 1, 1);
+    cluster.form().await.unwrap();
+    until_names(&cluster, "1=n1").await;
+    cluster.stop(1).await.unwrap();
+    certify_name(&cluster, 1).await;
+    cluster.run_joining(2, 1, None).unwrap();
+    cluster.form().await.unwrap();
+
+    configure_by_name(&cluster, 3, 1);
+    cluster.run(3).unwrap();
+    assert!(!cluster.ended(3).await.unwrap(), "its certificate has a number, and it has none");
+    edit(&cluster, 3, |text| text.replace("\"n3\"", "\"n1\"").replace("node-3", "node-n1"));
+    cluster.run(3).unwrap();
+    assert!(!cluster.ended(3).await.unwrap());
+    assert!(cluster.log_tail(3).contains("belongs to node n3"), "{}", cluster.log_tail(3));
+    lose_disk(&mut cluster, 3).await;
+    cluster.run(3).unwrap();
+    until_logged(&cluster, 3, "node 1 has the name n1").await;
+    until_names(&cluster, "1=n1 2=").await;
+}
+
+/// Gives a machine the name `nN`, and the first `founders` machines as its seeds.
+fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
+    let seeds: Vec<_> = (1..=founders).map(|seed| cluster.peer(seed).to_string()).collect();
+    edit(cluster, machine, |text| {
+        let text = text.replace(&format!("id = {machine}"), &format!("name = \"n{machine}\""));
+        let kept = text.lines().filter(|line| *line != "[cluster]" && !line.starts_with("members"));
+        let kept = kept.collect::<Vec<_>>().join("\n");
+        format!("{kept}\n[cluster]\nseeds = {seeds:?}\nfounders = {founders}\n")
+    });
+}
+
+async fn certify_name(cluster: &Cluster, machine: u64) {
+    let name = format!("n{machine}");
+    cluster.pki().unwrap().call(&["issue", "node", &name, "--host", "127.0.0.1"]).await.unwrap();
+    edit(cluster, machine, |text| {
+        text.replace(&format!("node-{machine}"), &format!("node-{name}"))
+    });
+}
+
+fn edit(cluster: &Cluster, machine: u64, change: impl FnOnce(String) -> String) {
+    let path = cluster.configuration(machine);
+    fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
+}
+
+async fn lose_disk(cluster: &mut Cluster, machine: u64) {
+    cluster.kill(machine).await.unwrap();
+    fs::remove_dir_all(cluster.data(machine)).unwrap();
+    fs::remove_file(cluster.log(machine)).unwrap();
+}
+
+/// Waits until the nodes are these, each as `NUMBER=NAME`.
+async fn until_names(cluster: &Cluster, wanted: &str) {
+    let named = |node: &Value| format!("{}={}", node["id"], node["name"].as_str().unwrap());
+    until_json(cluster, "node list", wanted, |list| {
+        items(&list["nodes"]).map(named).eq(wanted.split(' '))
+    })
+    .await;
+}
+
+async fn until_voters(cluster: &Cluster, wanted: impl Fn(&[u64]) -> bool) -> Vec<u64> {
+    let voters = |list: &Value| -> Vec<u64> {
+        let voters = items(&list["nodes"]).filter(|node| node["voter"] == true);
+        voters.filter_map(|node| node["id"].as_u64()).collect()
+    };
+    voters(&until_json(cluster, "node list", "the voters", |list| wanted(&voters(list))).await)
+}
