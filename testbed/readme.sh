@@ -46,7 +46,7 @@ run cluster.md
 for page in migrations switches upgrades configuration; do run $page.md; done
 run durability.md 'Comparing replicas'
 run maintenance.md 'Drain a node'
-run membership.md 'Remove a node'
+for chapter in 'Who votes' 'Remove a node'; do run membership.md "$chapter"; done
 for chapter in 'Make them' 'Replace them' 'Revoke them'; do run certificates.md "$chapter"; done
 run install.md Completion
 echo "$ran commands of the documentation work"

@@ -1,10 +1,11 @@
 //! Round trips and sync times, as each node measures them.
 //!
 //! A follower times its renewals, which the leader answers from memory, and every node times its log's syncs. Each renewal
-//! carries the follower's figures and each answer those of all nodes, so that any node can lead with them.
+//! carries the follower's figures and the answers those of all nodes, so that any node can lead with them.
 
 use crate::clock::Instant;
 use crate::proto;
+use crate::votes::MAX_VOTERS;
 use migration::NodeId;
 use migration::ownership::LeaseTiming;
 use std::collections::{BTreeMap, VecDeque};
@@ -63,6 +64,24 @@ pub(crate) struct Inputs {
     pub(crate) agreed: LeaseTiming,
     pub(crate) round_trips: RoundTrips,
     pub(crate) reports: Reports,
+    /// When each follower of a large cluster last got the figures of all.
+    shared_at: BTreeMap<NodeId, Instant>,
+}
+
+impl Inputs {
+    /// Returns whether an answer to `node` carries the figures of all. Their cost grows with the square of the nodes.
+    pub(crate) fn shares_with(&mut self, node: NodeId, now: Instant) -> bool {
+        if self.reports.0.len() < MAX_VOTERS {
+            return true;
+        }
+        let is_recent = |at: &Instant| now - *at < SHARE_INTERVAL;
+        if self.shared_at.get(&node).is_some_and(is_recent) {
+            return false;
+        }
+        self.shared_at.retain(|_, at| is_recent(at));
+        self.shared_at.insert(node, now);
+        true
+    }
 }
 
 /// The figures of the other nodes.
@@ -178,6 +197,8 @@ fn nth_longest(durations: impl Iterator<Item = Duration>, n: usize) -> Duration 
 
 /// How long a round trip or a report counts.
 const WINDOW: Duration = Duration::from_secs(10);
+/// How often a follower of a large cluster gets the figures of all.
+const SHARE_INTERVAL: Duration = Duration::from_secs(1);
 /// Round trips that are kept.
 const MAX_SAMPLES: usize = 64;
 /// The usual round trip or sync is the median of so many.

@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::bench::fleet::{drain, idle, policy, ranking};
+use testbed::bench::fleet::{drain, idle, policy, pool, ranking};
 use testbed::harness::{Failure, Form};
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
@@ -57,6 +57,11 @@ async fn main() -> ExitCode {
         Verb::Bench(bench::Verb::Idle(options)) => {
             finish(options.common.output, interruptible(idle::run(&options)).await, |_| true)
         }
+        Verb::Bench(bench::Verb::Pool(options)) => finish(
+            options.common.output,
+            interruptible(pool::run(&options)).await,
+            pool::Outcome::is_good,
+        ),
         Verb::Bench(bench::Verb::Ranking(options)) => {
             finish(options.common.output, interruptible(ranking::run(&options)).await, |_| true)
         }

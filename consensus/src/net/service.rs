@@ -61,6 +61,9 @@ impl Service {
         if let (Renewed::Granted { .. }, Some(delays)) = (renewed, &envelope.delays) {
             let delays = Delays::from_wire(delays);
             self.core.inputs().reports.record(NodeId(from), delays, Instant::now());
+            if !self.core.inputs().shares_with(NodeId(from), Instant::now()) {
+                return Ok(answer);
+            }
             let all = self.core.delays().into_iter();
             answer.delays = all.map(|(node, delays)| delays.to_wire(node)).collect();
         }

@@ -1,7 +1,7 @@
 //! `testbed bench`: experiments.
 
 use crate::bench::environment::{self, Environment};
-use crate::bench::fleet::{drain, idle, policy, ranking};
+use crate::bench::fleet::{drain, idle, policy, pool, ranking};
 use crate::bench::handover::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::handover::study::{self, Study, Wanted};
 use crate::bench::handover::{Cell, Outcome, Request, figure, table};
@@ -23,6 +23,8 @@ pub enum Verb {
     Flood(Box<flood::Options>),
     /// Measures what a cluster costs while nothing happens, beside the first release
     Idle(idle::Options),
+    /// Watch many nodes and switches: whether they stay healthy, and what they cost
+    Pool(pool::Options),
     /// Measures drains of many switches under load
     Drain(drain::Options),
     /// Compares ways to decide where switches are

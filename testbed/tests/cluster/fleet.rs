@@ -1,13 +1,18 @@
 //! The experiments with many switches, each in a short form.
 
 use super::common::*;
-use testbed::bench::fleet::{Common, drain, idle, policy, ranking};
+use testbed::bench::fleet::{Common, drain, idle, policy, pool, ranking};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
 async fn idle_nodes_wake_less_than_a_third_as_often_as_those_of_the_first_release() {
     admit_alone().await;
-    let options = idle::Options { switches: 0, seconds: 3, common: Common::default() };
+    let options = idle::Options {
+        switches: 0,
+        seconds: 3,
+        against: released::FIRST.to_owned(),
+        common: Common::default(),
+    };
     let costs = idle::run(&options).await.unwrap();
     assert!(costs.now.wake_ups_per_s * 3.0 < costs.released.wake_ups_per_s, "{costs:?}");
 }
@@ -60,4 +65,24 @@ async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
     let tried = policy::run(&options).await.unwrap();
     assert!(tried[0].moves == 0 && tried[1].distance < tried[0].distance, "{tried:?}");
     assert!(tried.iter().all(|it| it.report.is_exactly_once()), "{tried:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: judges timing"]
+async fn a_pool_of_8_nodes_and_40_switches_stays_healthy() {
+    stays_healthy(8, 40, 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: takes minutes"]
+async fn a_pool_of_32_nodes_and_2000_switches_stays_healthy() {
+    stays_healthy(32, 2_000, 40).await;
+}
+
+async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
+    admit_alone().await;
+    let (controllers, long_leases, common) = (3, true, Common::default());
+    let options = pool::Options { nodes, switches, controllers, seconds, long_leases, common };
+    let outcome = pool::run(&options).await.unwrap();
+    assert!(outcome.is_good(), "{outcome:?}");
 }

@@ -446,7 +446,7 @@ async fn an_authority_is_rolled_over_while_the_cluster_runs() {
     let year = Validity::days(365);
     let all_connect = async |when: &str| {
         for (a, b) in [(&one, &two), (&two, &one)] {
-            let dialled = Some(b.0.node);
+            let dialled = Some(b.in_use().material.node);
             assert!(
                 authenticate(b.peers_server(), a.peers_client(dialled)).await.is_ok(),
                 "{when}"

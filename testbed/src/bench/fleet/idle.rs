@@ -1,4 +1,4 @@
-//! `testbed bench idle`: what three nodes cost while nothing happens, beside the first release.
+//! `testbed bench idle`: what three nodes cost while nothing happens, beside an earlier release.
 
 use super::{Common, start};
 use crate::harness::{Context, Failure, Lab, released};
@@ -16,6 +16,9 @@ pub struct Options {
     /// How long each program is watched
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     pub seconds: u64,
+    /// Commit of the release to compare with
+    #[arg(long, value_name = "COMMIT", default_value = released::FIRST)]
+    pub against: String,
     /// The rest.
     #[command(flatten)]
     pub common: Common,
@@ -26,11 +29,11 @@ pub struct Options {
 pub struct Outcome {
     /// This one.
     pub now: Cost,
-    /// The first release.
+    /// The earlier release.
     pub released: Cost,
 }
 
-/// What three nodes cost together.
+/// What some nodes cost together.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Cost {
     /// How often a thread goes to sleep, and so wakes, in a second.
@@ -41,26 +44,31 @@ pub struct Cost {
 
 /// Measures one program after the other.
 pub async fn run(options: &Options) -> Result<Outcome, Failure> {
-    let released = cost(options, Some(released::baton(released::FIRST).await?)).await?;
+    let released = cost(options, Some(released::baton(&options.against).await?)).await?;
     let now = cost(options, options.common.baton.clone()).await?;
     options.common.output.say(format!(
-        "{:.0} wake-ups a second and {:.1} % of a processor: {:.2} and {:.2} of the first release",
+        "{:.0} wake-ups a second and {:.1} % of a processor: {:.2} and {:.2} of release {}",
         now.wake_ups_per_s,
         now.processor * 100.0,
         now.wake_ups_per_s / released.wake_ups_per_s,
         now.processor / released.processor,
+        options.against,
     ));
     Ok(Outcome { now, released })
 }
 
 async fn cost(options: &Options, baton: Option<PathBuf>) -> Result<Cost, Failure> {
     let lab = start(baton, 3, options.switches, "").await?;
-    let watched = Duration::from_secs(options.seconds);
+    watch(&lab, &[1, 2, 3], Duration::from_secs(options.seconds)).await
+}
+
+/// Returns what `nodes` cost during `watched`, which begins after half as long.
+pub(super) async fn watch(lab: &Lab, nodes: &[u64], watched: Duration) -> Result<Cost, Failure> {
     // What follows from the start is over by then.
     tokio::time::sleep(watched / 2).await;
-    let (before, began) = (threads(&lab)?, Instant::now());
+    let (before, began) = (threads(lab, nodes)?, Instant::now());
     tokio::time::sleep(watched).await;
-    let (after, seconds) = (threads(&lab)?, began.elapsed().as_secs_f64());
+    let (after, seconds) = (threads(lab, nodes)?, began.elapsed().as_secs_f64());
     let rate = |place: usize| {
         let earlier =
             |thread| before.iter().find(|(it, _)| it == thread).map_or(0, |(_, it)| it[place]);
@@ -71,7 +79,7 @@ async fn cost(options: &Options, baton: Option<PathBuf>) -> Result<Cost, Failure
 }
 
 /// Returns each thread of the nodes with how often it has slept, and the nanoseconds that it has run (proc(5)).
-fn threads(lab: &Lab) -> Result<Vec<(PathBuf, [u64; 2])>, Failure> {
+fn threads(lab: &Lab, nodes: &[u64]) -> Result<Vec<(PathBuf, [u64; 2])>, Failure> {
     let counts = |thread: PathBuf| {
         let [status, times] =
             ["status", "schedstat"].map(|it| fs::read_to_string(thread.join(it)).ok());
@@ -81,7 +89,7 @@ fn threads(lab: &Lab) -> Result<Vec<(PathBuf, [u64; 2])>, Failure> {
         Some((thread, [sleeps?, times?.split(' ').next()?.parse().ok()?]))
     };
     let mut all = Vec::new();
-    for node in lab.cluster.ids() {
+    for &node in nodes {
         let folder = format!("/proc/{}/task", lab.cluster.process(node)?.pid());
         let threads = fs::read_dir(&folder).context(&folder)?;
         all.extend(threads.filter_map(|thread| counts(thread.ok()?.path())));

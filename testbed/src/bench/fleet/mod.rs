@@ -3,6 +3,7 @@
 pub mod drain;
 pub mod idle;
 pub mod policy;
+pub mod pool;
 pub mod ranking;
 
 use crate::harness::{Failure, Form, Lab, cluster};
