@@ -13,12 +13,13 @@ use std::process::Command;
 
 /// The only dependencies of each crate, ours first. A new one is a decision: change it here and say why.
 #[rustfmt::skip]
-const DEPENDENCIES: [(&str, &str); 25] = [
+const DEPENDENCIES: [(&str, &str); 26] = [
     // `serde` is optional, and prints messages for `baton decode`. Only the benchmark uses `criterion`.
     ("openflow", "bitflags bytes criterion serde smallvec thiserror"),
     // `uzers` reads the user database, which rustix does not.
     ("platform", "rustix tokio uzers"),
     ("names", "serde"),
+    ("ovsdb", "openflow names serde_json thiserror"),
     ("vswitch", "openflow bytes"),
     // The hashes are pure: they have no seed, or the caller supplies it.
     ("tables", "openflow bytes serde siphasher"),
@@ -44,7 +45,7 @@ const DEPENDENCIES: [(&str, &str); 25] = [
         tokio-rustls tokio tonic-prost tonic"),
     // With `tracing-appender`, no heartbeat waits for a slow reader of the log. `mediatype` reads `Accept`.
     // The locks of `parking_lot` have no poisoning, and `prometheus-client` builds it anyway.
-    ("controller/node", "openflow tables network migration guest balance consensus platform baton-app baton-pki
+    ("controller/node", "openflow ovsdb tables network migration guest balance consensus platform baton-app baton-pki
         baton-proto aws-lc-rs bytes getrandom mediatype parking_lot procfs-core prometheus-client prost rustls serde
         serde_json strsim thiserror tokio-rustls tokio-stream tokio toml tonic-prost tonic tracing-appender
         tracing-subscriber tracing"),
@@ -58,7 +59,7 @@ const DEPENDENCIES: [(&str, &str); 25] = [
         clap csv futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
         serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
-    ("controller", "openflow network migration balance consensus vswitch baton-app baton-pki baton-proto
+    ("controller", "openflow ovsdb network migration balance consensus vswitch baton-app baton-pki baton-proto
         baton-addresses baton-chains baton-moves baton-multicast baton-schedules
         baton-node baton-server baton-lab axum bytes clap clap_complete clap_mangen comfy-table platform prost
         rustix rustls serde serde_json serde_norway tar thiserror tokio-stream tokio toml tonic
@@ -70,7 +71,7 @@ const DEPENDENCIES: [(&str, &str); 25] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 31] = [
+const PURE: [&str; 32] = [
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
@@ -80,6 +81,7 @@ const PURE: [&str; 31] = [
     "guest/src",
     "balance/src",
     "names/src",
+    "ovsdb/src",
     "openflow/src",
     "vswitch/src",
     "tables/src",

@@ -19,6 +19,7 @@ mod log_target;
 pub mod logging;
 pub mod metrics;
 pub mod node;
+mod ovsdb;
 pub mod registry;
 pub mod session;
 pub mod tasks;

@@ -26,6 +26,7 @@ pub(crate) const MOVES: &str = "controller::rounds::moves";
 pub(crate) const MOVING: &str = "controller::cluster::moving";
 pub(crate) const NODE: &str = "controller::node";
 pub(crate) const OUTBOX: &str = "controller::session::outbox";
+pub(crate) const OVSDB: &str = "controller::ovsdb";
 pub(crate) const PEERS: &str = "controller::cluster::peers";
 pub(crate) const PRESENCE: &str = "controller::rounds::presence";
 pub(crate) const REFUSED: &str = "controller::entrance::door::refused";

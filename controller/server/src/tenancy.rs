@@ -116,6 +116,8 @@ impl Scoped for proto::StatusReply {
         self.notes.clear();
         self.alarms.clear();
         self.guests.clear();
+        self.remedies.clear();
+        self.bridges.retain(|bridge| visible(&bridge.dpid));
         self.orphans.retain(|dpid| visible(dpid));
         self.unreachable.retain(|dpid| visible(dpid));
         self.migrations.retain(|it| visible(&it.dpid));

@@ -1,7 +1,8 @@
 //! `baton doctor`: finds what is wrong, and says what to do about it. It changes nothing.
 //!
-//! It asks one node for the state of the cluster, and then each node that is up for its own view, its clock and its disk. It
-//! connects only to addresses that the user or the cluster names, and runs `ovs-vsctl` to read the bridges of this machine.
+//! It asks one node for the state of the cluster, and then each node that is up for its own view, its clock, its disk and
+//! the bridges that it manages. It connects only to addresses that the user or the cluster names, and runs `ovs-vsctl` to read the
+//! bridges of this machine.
 
 mod bridges;
 mod checks;
@@ -26,17 +27,24 @@ pub(super) async fn doctor(common: &Common) -> Result<(), Failure> {
     let mut findings = checks::cluster(&status, &answers);
     findings.extend(own_certificate(common));
     let mut not_checked = Vec::new();
-    match Bridges::read() {
-        Ok(bridges) => {
+    let mut bridges = Bridges::default();
+    match bridges::read_local() {
+        Ok(database) => {
             let switches = switch::all(&mut client, common).await?;
-            findings.extend(bridges.check(&status.nodes, &switches, common.tls.is_some()));
+            let cluster = bridges::cluster(&status.nodes, &switches, common.tls.is_some());
+            bridges.add_local(&database, &cluster);
         }
         Err(why) => not_checked.extend(why),
     }
+    let views = answers.into_iter().filter_map(|answer| answer.answer.ok());
+    let managed = views.flat_map(|(view, _)| view.bridges).chain(status.bridges);
+    managed.for_each(|bridge| bridges.add(bridge));
+    findings.extend(bridges.findings());
     let report = Report {
         answered_by: status.answered_by,
         nodes: status.nodes.len(),
         switches: status.switches,
+        bridges: bridges.count(),
         findings,
         not_checked,
         timing: status.timing,
@@ -70,8 +78,8 @@ async fn ask(
     ask_down: bool,
 ) -> Result<(StatusReply, Skew), Failure> {
     let sent_ms = unix_ms();
-    let status =
-        status::ask(client, common, StatusRequest { ask_down, ..StatusRequest::default() }).await?;
+    let request = StatusRequest { ask_down, bridges: true, ..StatusRequest::default() };
+    let status = status::ask(client, common, request).await?;
     let skew = Skew::of(status.at_ms, sent_ms, unix_ms());
     Ok((status, skew))
 }
@@ -106,6 +114,8 @@ struct Report {
     answered_by: u64,
     nodes: usize,
     switches: u64,
+    /// Bridges whose settings were read.
+    bridges: usize,
     findings: Vec<Finding>,
     /// Skipped checks, with the reason.
     not_checked: Vec<String>,

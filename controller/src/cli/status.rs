@@ -37,7 +37,7 @@ pub(super) async fn watch(mut client: Client, common: &Common) -> Result<(), Fai
 
 async fn poll(client: &mut Client, common: &Common) -> Result<StatusReply, Failure> {
     let digest = common.output != Format::Table;
-    ask(client, common, StatusRequest { digest, ask_down: true, brief: false }).await
+    ask(client, common, StatusRequest { digest, ask_down: true, ..StatusRequest::default() }).await
 }
 
 /// Returns a node's view of the cluster.

@@ -96,7 +96,10 @@ impl Bundle {
     /// Adds what a node answers, and returns the nodes. A node without a majority answers too.
     async fn ask(&mut self, mut client: Client, common: &Common) -> Vec<Node> {
         let linearizable = false;
-        let asked = request(common, StatusRequest { digest: true, ask_down: true, brief: false });
+        let asked = request(
+            common,
+            StatusRequest { digest: true, ask_down: true, brief: false, bridges: true },
+        );
         let status = self.add_reply("status.json", client.status(asked).await);
         let asked = request(common, ListNodesRequest { linearizable });
         let nodes = self.add_reply("nodes.json", client.list_nodes(asked).await);

@@ -102,15 +102,18 @@ class Client:
 
     # What happens.
 
-    def status(self, *, digest: bool = False, ask_down: bool = False) -> Status:
+    def status(self, *, digest: bool = False, ask_down: bool = False, bridges: bool = False) -> Status:
         """Returns the health of the cluster.
 
         Args:
             digest: Also compute the digest of the state.
             ask_down: Also ask nodes that are down for the reason.
+            bridges: Also list the bridges that the answering node sees as an OVSDB manager.
 
         """
-        return self._nodes.read("/v1/status", Status, query={"digest": digest, "ask_down": ask_down})
+        # Releases before 0.4 do not know `bridges`.
+        query = {"digest": digest, "ask_down": ask_down, **({"bridges": True} if bridges else {})}
+        return self._nodes.read("/v1/status", Status, query=query)
 
     def watch(self, since: int | None = None, *, loads: bool = False, patience: float = 30.0) -> Watch:
         """Follows everything that happens, at whichever node is there.

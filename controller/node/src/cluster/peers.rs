@@ -26,8 +26,8 @@ use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::peer_server::{Peer, PeerServer};
 use baton_proto::peer::{
     Ack, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply, GuestRequest, JoinReply,
-    JoinRequest, Loads, LoadsRequest, SessionRequest, StandingReply, StandingRequest, SwitchAnswer,
-    SwitchQuestion,
+    JoinRequest, Loads, LoadsRequest, OvsdbReply, OvsdbRequest, SessionRequest, StandingReply,
+    StandingRequest, SwitchAnswer, SwitchQuestion,
 };
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
@@ -518,6 +518,10 @@ impl Peer for Inbound {
 
     async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {
         Ok(Response::new(GuestReply { guest: self.0.registry.own_guest(self.0.me) }))
+    }
+
+    async fn show_ovsdb(&self, _: Request<OvsdbRequest>) -> Result<Response<OvsdbReply>, Status> {
+        Ok(Response::new(OvsdbReply { address: self.0.registry.databases.address.get().cloned() }))
     }
 
     async fn show_apps(

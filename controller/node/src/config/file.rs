@@ -36,6 +36,9 @@ pub struct File {
     /// `[openflow]`
     #[serde(default)]
     pub openflow: OpenflowSection,
+    /// `[ovsdb]`
+    #[serde(default)]
+    pub ovsdb: super::ovsdb::OvsdbSection,
     /// `[guest]`
     #[serde(default)]
     pub guest: GuestSection,

@@ -13,6 +13,7 @@ mod home;
 mod level;
 mod mistakes;
 mod names;
+mod ovsdb;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ pub use history::History;
 pub use home::{expand, folder};
 pub use level::directives;
 pub use names::{Named, bridge, in_decimal, switch};
+pub use ovsdb::Ovsdb;
 pub use tables::FlowTables;
 
 use migration::NodeId;
@@ -73,6 +75,8 @@ pub struct Config {
     pub forwarding: network::Mode,
     /// The controller that answers packet-ins in place of built-in forwarding.
     pub guest: Guest,
+    /// The port for OVSDB, if the node is a manager.
+    pub ovsdb: Option<Ovsdb>,
     /// Users' applications.
     pub apps: Apps,
     /// Periodic snapshots, if the node saves any.
@@ -285,6 +289,7 @@ impl TryFrom<File> for Config {
         Ok(Self {
             node,
             data_dir: file.node.data_dir,
+            ovsdb: Ovsdb::of(&file.ovsdb, &listen, &tls)?,
             listen,
             tls,
             advertised: listen.advertised(&own),

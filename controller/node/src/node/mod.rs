@@ -158,6 +158,8 @@ async fn serve(
     let alarms = Alarms::new(metrics.clone());
     let registry =
         Arc::new(Registry::with(config.guest.address, Apps::new(&config, api.extensions())));
+    let manager = crate::ovsdb::bind(&config, &registry)
+        .map_err(|(address, error)| RunError::Listen { what: "OVSDB", address, error })?;
     let warm_up = config.guest.address.map(|_| config.guest.patience.warm_up);
     let monitor = Monitor::new(warm_up.unwrap_or_default());
     let (observer, feed) =
@@ -336,7 +338,11 @@ async fn serve(
         load,
         topology,
     };
-    let sessions = session::listen(openflow, Arc::new(dependencies), threads.sessions.clone());
+    let dependencies = Arc::new(dependencies);
+    if let Some((socket, settings)) = manager {
+        crate::ovsdb::start(socket, settings, Arc::clone(&dependencies), &threads.doors);
+    }
+    let sessions = session::listen(openflow, dependencies, threads.sessions.clone());
     threads.doors.spawn(tasks.named("switch listener", async {
         if serves.await.is_ok() {
             sessions.await;

@@ -3,6 +3,7 @@
 mod apps;
 mod busy;
 mod ceiling;
+mod databases;
 mod guest;
 mod hosts;
 mod left;
@@ -16,6 +17,7 @@ pub use apps::{Apps, Attachment, Extensions};
 pub(crate) use apps::{Link, Replies};
 pub(crate) use busy::NodeLoad;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
+pub use databases::Databases;
 pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
@@ -56,6 +58,8 @@ pub struct Registry {
     pub(crate) unplugged: Unplugged,
     /// Host locations.
     pub hosts: Hosts,
+    /// Switches that have dialled this node as their manager.
+    pub databases: Databases,
     /// The load of each node.
     pub busy: busy::Busy,
     /// Users' applications.

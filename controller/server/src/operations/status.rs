@@ -20,7 +20,7 @@ use tonic::Status;
 impl Operations {
     /// Returns the cluster's status, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
-        let StatusRequest { digest, ask_down, brief } = request;
+        let StatusRequest { digest, ask_down, brief, bridges } = request;
         let health = Health::of(&self.node.consensus);
         let minimal = StatusReply {
             answered_by: self.node.id.0,
@@ -35,6 +35,7 @@ impl Operations {
         }
         let (guests, guest_notes) = self.guests().await;
         let why = if ask_down { self.why_down().await } else { BTreeMap::new() };
+        let bridges = if bridges { self.node.registry.databases.report() } else { Vec::new() };
         let reply = self.node.consensus.read_applied(|state, applied| {
             let alarms = self.alarms(state);
             let (verdict, problems) = self.judge(&health, state, &alarms);
@@ -64,6 +65,7 @@ impl Operations {
                 remedies: problems.iter().filter_map(remedies::of).chain(risks).collect(),
                 balancer: balancer_of(state),
                 guests,
+                bridges,
                 ..minimal
             }
         });

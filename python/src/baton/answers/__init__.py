@@ -17,7 +17,7 @@ from .declared import (
 from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
-from .status import Alarm, Balancer, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
+from .status import Alarm, Balancer, Bridge, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
 from .switches import (
     Change,
     Counted,
@@ -46,6 +46,7 @@ __all__ = [
     "AuditTrail",
     "Balancer",
     "Candidate",
+    "Bridge",
     "Change",
     "Cordon",
     "Counted",

@@ -77,6 +77,17 @@ class Remedy(Answer):
     next: str
 
 
+class Bridge(Answer):
+    """A switch of the cluster, as its OVSDB manager sees it."""
+
+    dpid: str
+    name: str
+    host: str
+    """The address that its OVSDB connection comes from."""
+    findings: list[Remedy]
+    """Its settings that void a guarantee."""
+
+
 class Status(Answer):
     """The cluster on one screen."""
 
@@ -119,6 +130,8 @@ class Status(Answer):
     """What to do about some of the problems, and about each lack of redundancy."""
     serves_apply: bool = False
     """Whether the answering node can apply files; false from releases before 0.4."""
+    bridges: list[Bridge] = msgspec.field(default_factory=list)
+    """The bridges that the answering node manages, if asked for."""
 
 
 class LinkCount(Answer):
