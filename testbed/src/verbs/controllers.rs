@@ -17,7 +17,7 @@ pub struct Options {
         long,
         value_delimiter = ',',
         value_name = "NAME,…",
-        default_value = "baton,ovs-testcontroller,os-ken"
+        default_value = "baton,baton-cluster,ovs-testcontroller,os-ken"
     )]
     pub only: Vec<Known>,
     /// A further controller, as NAME=COMMAND, or NAME@VERSION=COMMAND if it speaks one version only; the command says
@@ -72,7 +72,7 @@ pub struct Options {
 /// A controller that needs no command.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, clap::ValueEnum)]
 pub enum Known {
-    /// Three nodes of ours.
+    /// One node of our cluster, without standbys.
     Baton,
     /// The same, with switches and nodes in TLS.
     BatonTls,
@@ -80,6 +80,8 @@ pub enum Known {
     OvsTestcontroller,
     /// A learning switch in Python.
     OsKen,
+    /// All nodes on one processor, with copies and checkpoints for the standbys.
+    BatonCluster,
 }
 
 /// Runs it.
@@ -106,6 +108,7 @@ fn request(options: &Options) -> Result<Request, Failure> {
         Known::Baton => rivals::baton(),
         Known::BatonTls => rivals::baton_in_tls(),
         Known::OvsTestcontroller => rivals::ovs(),
+        Known::BatonCluster => rivals::baton_with_standbys(),
         Known::OsKen => rivals::os_ken(),
     });
     let subjects: Vec<Subject> = known.chain(options.rival.iter().cloned()).collect();

@@ -2,6 +2,7 @@ use super::common::*;
 use migration::ownership::Protocol;
 use testbed::bench::environment::Environment;
 use testbed::bench::handover::{Cell, Conditions, Delays, Outcome, Request, figure, run, table};
+use testbed::bench::load::{self, Mode, Plan, Shape, Version};
 
 /// A dozen moves, a half of them without delays, under 500 packet-ins a second.
 fn request() -> Request {
@@ -42,4 +43,25 @@ async fn a_tiny_bench_loses_nothing_and_no_hop_escapes_its_delay() {
     assert_eq!((delayed.probes_us.len(), rest.totals_us.len()), (6, 6));
     assert_eq!(delayed.beyond.map(|beyond| beyond.computed_us), Some(27_000.0));
     assert!(figure::figures(&outcome).iter().any(|figure| figure.name == "own-phases"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_generator_keeps_standbys_in_step() {
+    let cluster = start_cluster(long_leases()).await;
+    let plan = Plan {
+        controllers: cluster.controllers(),
+        mode: Mode::Latency,
+        version: Version::V1_3,
+        switches: 2,
+        shape: Shape { hosts: 100, ..Shape::default() },
+        seconds: 1,
+        threads: 1,
+        processor: None,
+        tls: None,
+    };
+    let outcome = tokio::task::spawn_blocking(move || load::run(&plan)).await.unwrap().unwrap();
+    // An owner sends a checkpoint for every 32 answers only if its first one has returned.
+    let packet_ins = outcome.copies / 2;
+    assert!(packet_ins >= 200 && outcome.checkpoints >= packet_ins / 64, "{outcome:?}");
+    assert_eq!(cluster.total("baton_delivery_gaps_total").await.unwrap(), 0.0);
 }

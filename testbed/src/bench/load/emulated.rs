@@ -1,7 +1,7 @@
 //! One connection of an emulated switch: bytes in, bytes out, and what they mean for the benchmark.
 
 use super::Version;
-use super::packets::{NO_BUFFER, PORTS};
+use super::packets::{self, CONTROLLER, NO_BUFFER, PORTS};
 
 /// The switch's end of one connection.
 #[derive(Debug)]
@@ -14,6 +14,19 @@ pub(super) struct Emulated {
     is_known: bool,
     /// A message whose end has not come yet.
     partial: Vec<u8>,
+    /// Whether the controller has asked for packet-ins as a slave.
+    wants_copies: bool,
+    pub(super) effects: Effects,
+}
+
+/// What a controller has done that concerns all connections of the switch.
+#[derive(Debug, Default)]
+pub(super) struct Effects {
+    /// The packet-ins of its packet-outs to the controllers, and their number.
+    pub(super) returned: Vec<u8>,
+    pub(super) checkpoints: u64,
+    /// The generation id with which it has become master.
+    pub(super) elected: Option<[u8; 8]>,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -30,12 +43,35 @@ impl Emulated {
     pub(super) fn open(version: Version, dpid: u64, out: &mut Vec<u8>) -> Self {
         out.extend([version.wire(), HELLO, 0, 8, 0, 0, 0, 0]);
         let (role, generation) = (Role::None, [0xff; 8]);
-        Self { version, dpid, role, generation, is_known: false, partial: vec![] }
+        Self {
+            version,
+            dpid,
+            role,
+            generation,
+            is_known: false,
+            partial: vec![],
+            wants_copies: false,
+            effects: Effects::default(),
+        }
     }
 
     /// Returns whether packet-ins go to this controller: it is master, or knows of no roles.
     pub(super) fn is_master(&self) -> bool {
         self.is_known && matches!(self.role, Role::None | Role::Master)
+    }
+
+    /// Returns whether this controller gets packet-ins without being master.
+    pub(super) fn gets_copies(&self) -> bool {
+        self.role == Role::Equal || self.role == Role::Slave && self.wants_copies
+    }
+
+    /// Takes in that another controller has become master (OpenFlow 1.3.5 §6.3.5).
+    pub(super) fn demote(&mut self, generation: [u8; 8]) {
+        self.generation = generation;
+        self.role = match self.role {
+            Role::Master | Role::Slave => Role::Slave,
+            Role::None | Role::Equal => Role::Equal,
+        };
     }
 
     /// Takes in what came, appends what the switch answers to `out`, and returns how many packet-ins that answered.
@@ -72,7 +108,10 @@ impl Emulated {
         let body = &message[HEADER..];
         let kind = message[1];
         match (self.version, kind) {
-            (_, PACKET_OUT) => return self.is_answer(body),
+            (_, PACKET_OUT) => return self.packet_out(body),
+            (Version::V1_3, SET_ASYNC) => {
+                self.wants_copies = word(body, 4).is_some_and(|mask| mask != 0)
+            }
             (Version::V1_0, FLOW_MOD) => return word(body, 56).is_some_and(|it| it != NO_BUFFER),
             (Version::V1_3, FLOW_MOD) => return word(body, 24).is_some_and(|it| it != NO_BUFFER),
             (_, ECHO_REQUEST) => self.reply(message, ECHO_REPLY, body, out),
@@ -97,8 +136,8 @@ impl Emulated {
         false
     }
 
-    /// Returns whether a packet-out is none of the controller's own discovery frames.
-    fn is_answer(&self, body: &[u8]) -> bool {
+    /// Takes in a packet-out; returns whether it is an answer, which checkpoints and discovery frames are not.
+    fn packet_out(&mut self, body: &[u8]) -> bool {
         let (actions_at, data_at) = match self.version {
             Version::V1_0 => (6, 8),
             Version::V1_3 => (8, 16),
@@ -107,6 +146,21 @@ impl Emulated {
             return false;
         };
         let data = data_at + usize::from(u16::from_be_bytes([high, low]));
+        let first_port = word(body, data_at + 4)
+            .filter(|_| data > data_at && body[data_at..].starts_with(&OUTPUT));
+        let is_to_controllers = first_port.is_some_and(|port| match self.version {
+            Version::V1_0 => port >> 16 == CONTROLLER & 0xffff,
+            Version::V1_3 => port == CONTROLLER,
+        });
+        if is_to_controllers {
+            packets::returned(
+                self.version,
+                &mut self.effects.returned,
+                body.get(data..).unwrap_or_default(),
+            );
+            self.effects.checkpoints += 1;
+            return false;
+        }
         let ethertype = body.get(data + 12..data + 14);
         ethertype != Some(&LLDP) && ethertype != Some(&EXPERIMENTAL)
     }
@@ -179,6 +233,9 @@ impl Emulated {
             self.generation.copy_from_slice(&body[8..16]);
         }
         self.role = asked;
+        if body[3] == 2 {
+            self.effects.elected = Some(self.generation);
+        }
         body[3] = match asked {
             Role::None | Role::Equal => 1,
             Role::Master => 2,
@@ -197,6 +254,7 @@ impl Emulated {
             2 => Role::Slave,
             _ => Role::Equal,
         };
+        self.effects.elected = (self.role == Role::Master).then_some(self.generation);
         body[7] = NICIRA_ROLE_REPLY;
         self.reply(message, VENDOR, &body, out);
     }
@@ -246,6 +304,8 @@ const BARRIER_REQUEST: u8 = 20;
 const BARRIER_REPLY: u8 = 21;
 const ROLE_REQUEST: u8 = 24;
 const ROLE_REPLY: u8 = 25;
+const SET_ASYNC: u8 = 28;
+const OUTPUT: [u8; 2] = [0, 0];
 const NICIRA_ROLE_REQUEST: [u8; 8] = [0, 0, 0x23, 0x20, 0, 0, 0, 10];
 const NICIRA_ROLE_REPLY: u8 = 11;
 const DESC: u16 = 0;

@@ -22,6 +22,8 @@ pub(super) struct Measured {
     pub(super) per_second: Vec<u64>,
     pub(super) latency: Option<Percentiles>,
     pub(super) unanswered: u64,
+    pub(super) copies: u64,
+    pub(super) checkpoints: u64,
     pub(super) ready: Duration,
     pub(super) served: bool,
 }
@@ -31,12 +33,16 @@ pub(super) struct Measured {
 pub(super) struct Progress {
     answered: AtomicU64,
     unanswered: AtomicU64,
+    copies: AtomicU64,
+    checkpoints: AtomicU64,
     /// Switches of which a first packet-in was answered.
     pub(super) ready: AtomicUsize,
     /// Connections that have ended before the benchmark.
     pub(super) broken: AtomicUsize,
     /// Whether all switches are ready, and full load is due.
     full: AtomicBool,
+    /// Whether the first second of that load is over.
+    warm: AtomicBool,
     pub(super) over: AtomicBool,
 }
 
@@ -49,8 +55,9 @@ pub(super) fn measure(plan: &Plan) -> Result<Measured, Failure> {
     let seconds = match &served {
         Ok(_) => {
             progress.full.store(true, Ordering::SeqCst);
-            // The first second warms up.
-            (0..=plan.seconds).map(|_| second(&progress)).skip(1).collect()
+            second(&progress);
+            progress.warm.store(true, Ordering::SeqCst);
+            (0..plan.seconds).map(|_| second(&progress)).collect()
         }
         Err(_) => vec![],
     };
@@ -65,6 +72,8 @@ pub(super) fn measure(plan: &Plan) -> Result<Measured, Failure> {
         per_second: seconds,
         latency,
         unanswered: progress.unanswered.load(Ordering::Relaxed),
+        copies: progress.copies.load(Ordering::Relaxed),
+        checkpoints: progress.checkpoints.load(Ordering::Relaxed),
         ready: served?,
         served: progress.broken.load(Ordering::Relaxed) == 0,
     })
@@ -137,6 +146,8 @@ async fn drive(plan: &Plan, dpid: u64, progress: &Progress) -> Recorded {
     let mut switch = Driver::connect(plan, dpid).await?;
     let mut recorded = histogram();
     let ended = switch.run(plan.mode, progress, &mut recorded).await;
+    progress.copies.fetch_add(switch.copies, Ordering::Relaxed);
+    progress.checkpoints.fetch_add(switch.checkpoints, Ordering::Relaxed);
     if ended.is_err() {
         progress.broken.fetch_add(1, Ordering::SeqCst);
     }
@@ -196,6 +207,8 @@ pub(super) struct Driver {
     /// Number of the next packet-in.
     next: usize,
     buffer: Vec<u8>,
+    copies: u64,
+    checkpoints: u64,
 }
 
 impl Driver {
@@ -207,7 +220,7 @@ impl Driver {
             let switch = Emulated::open(plan.version, dpid, &mut out);
             links.push(Link { wire, switch, out, written: 0 });
         }
-        Ok(Self { links, packets, next: 0, buffer: vec![0; READ_CHUNK] })
+        Ok(Self { links, packets, next: 0, buffer: vec![0; READ_CHUNK], copies: 0, checkpoints: 0 })
     }
 
     async fn run(
@@ -259,34 +272,41 @@ impl Driver {
         Ok(())
     }
 
-    /// Queues one packet-in for the master, if there is one.
+    /// Queues one packet-in, if there is a master.
     fn raise(&mut self) -> bool {
-        let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master()) else {
-            return false;
-        };
-        link.out.extend(self.packets.nth(self.next));
-        self.next += 1;
-        true
+        self.raise_bytes(0) > 0
     }
 
-    /// Queues up to `most` packet-ins, one batch at most, if the master's queue is empty. Returns their number.
-    pub(super) fn raise_some(&mut self, most: u64) -> u64 {
-        let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master()) else {
-            return 0;
-        };
-        if !link.out.is_empty() {
+    /// Queues packet-ins of up to so many bytes, and at least one, if there is a master. Returns their number.
+    fn raise_bytes(&mut self, bytes: usize) -> u64 {
+        if !self.links.iter().any(|link| link.switch.is_master()) {
             return 0;
         }
-        let mut raised = 0;
-        while raised < most && link.out.len() < BATCH {
-            let bytes = usize::try_from(most - raised).unwrap_or(usize::MAX).min(1 << 20);
-            let room = (BATCH - link.out.len()).min(bytes.saturating_mul(self.packets.size()));
-            let (batch, number) = self.packets.some(self.next, room);
-            link.out.extend(batch);
-            self.next += number;
-            raised += number as u64;
+        let (batch, number) = self.packets.some(self.next, bytes);
+        self.copies += send_to_all(&mut self.links, batch) * number as u64;
+        self.next += number;
+        number as u64
+    }
+
+    /// Queues up to `most` packet-ins, one batch at most, if all earlier ones are written. Returns their number.
+    pub(super) fn raise_some(&mut self, most: u64) -> u64 {
+        if self.blocked().is_some() {
+            return 0;
+        }
+        let (size, mut raised) = (self.packets.size(), 0);
+        let most = most.min(BATCH.div_ceil(size) as u64);
+        while raised < most {
+            match self.raise_bytes((most - raised) as usize * size) {
+                0 => break,
+                number => raised += number,
+            }
         }
         raised
+    }
+
+    /// Returns a connection that has bytes left to write. The switch drops nothing, so the slowest controller sets its pace.
+    fn blocked(&self) -> Option<&Link> {
+        self.links.iter().find(|link| !link.out.is_empty())
     }
 
     /// Reads and writes for as long as that, or until there was an answer; returns how many there were.
@@ -306,10 +326,19 @@ impl Driver {
     /// Reads what is there and writes what waits, on all connections.
     pub(super) fn turn(&mut self) -> Result<(u64, bool), Failure> {
         let (mut answers, mut moved) = (0, false);
-        for link in &mut self.links {
-            while let Some(number) = link.read(&mut self.buffer)? {
+        for index in 0..self.links.len() {
+            while let Some(number) = self.links[index].read(&mut self.buffer)? {
                 (answers, moved) = (answers + number, true);
             }
+            let effects = std::mem::take(&mut self.links[index].switch.effects);
+            if let Some(generation) = effects.elected {
+                let others = self.links.iter_mut().enumerate().filter(|(other, _)| *other != index);
+                others.for_each(|(_, link)| link.switch.demote(generation));
+            }
+            send_to_all(&mut self.links, &effects.returned);
+            self.checkpoints += effects.checkpoints;
+        }
+        for link in &mut self.links {
             link.flush()?;
         }
         Ok((answers, moved))
@@ -323,20 +352,13 @@ impl Driver {
         }
     }
 
-    /// Keeps the master's connection full.
+    /// Keeps the connections full.
     async fn flood(&mut self, progress: &Progress) -> Result<(), Failure> {
         let standing = Duration::from_millis(1);
         while !progress.over.load(Ordering::Relaxed) {
             let (answers, mut moved) = self.turn()?;
             progress.answered.fetch_add(answers, Ordering::Relaxed);
-            if let Some(link) = self.links.iter_mut().find(|link| link.switch.is_master())
-                && link.out.is_empty()
-            {
-                let (batch, number) = self.packets.some(self.next, BATCH);
-                link.out.extend(batch);
-                self.next += number;
-                moved = true;
-            }
+            moved |= self.blocked().is_none() && self.raise_bytes(BATCH) > 0;
             if moved {
                 tokio::task::yield_now().await;
             } else {
@@ -346,13 +368,13 @@ impl Driver {
         Ok(())
     }
 
-    /// Waits until the master's connection can be read or written.
+    /// Waits until the master's connection can be read, or more can be written.
     pub(super) async fn movable(&self) {
-        match self.links.iter().find(|link| link.switch.is_master()) {
-            Some(link) => {
-                let interest = tokio::io::Interest::READABLE | tokio::io::Interest::WRITABLE;
-                let _ = link.wire.stream().ready(interest).await;
-            }
+        match self.blocked().or(self.links.iter().find(|link| link.switch.is_master())) {
+            Some(link) => tokio::select! {
+                _ = link.wire.stream().writable() => {}
+                () = self.readable() => {}
+            },
             None => self.readable().await,
         }
     }
@@ -374,7 +396,9 @@ impl Driver {
                 }
             }
             if answers > 0 {
-                recorded.saturating_record(at.elapsed().as_nanos() as u64);
+                if progress.warm.load(Ordering::Relaxed) {
+                    recorded.saturating_record(at.elapsed().as_nanos() as u64);
+                }
                 progress.answered.fetch_add(answers, Ordering::Relaxed);
             } else {
                 progress.unanswered.fetch_add(u64::from(raised), Ordering::Relaxed);
@@ -383,6 +407,19 @@ impl Driver {
         }
         Ok(())
     }
+}
+
+/// Queues packet-ins for the master and for all that get copies; returns the number of the latter.
+fn send_to_all(links: &mut [Link], bytes: &[u8]) -> u64 {
+    if let Some(master) = links.iter_mut().find(|link| link.switch.is_master()) {
+        master.out.extend(bytes);
+    }
+    let mut standbys = 0;
+    for link in links.iter_mut().filter(|link| link.switch.gets_copies()) {
+        link.out.extend(bytes);
+        standbys += 1;
+    }
+    standbys
 }
 
 pub(super) fn histogram() -> Histogram<u64> {

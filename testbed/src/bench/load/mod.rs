@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Switches do not use Baton's codec, which keeps the generator cheap and independent. Each connects to all controllers and
-//! raises packet-ins to the master. A controller that requests no role counts as master, as in cbench.
+//! raises packet-ins to the master. A controller that requests no role counts as master, as in cbench. Equals, and slaves that
+//! ask for them, get copies. A packet-out to the controllers, such as a checkpoint, returns to all of these.
 //!
 //! An answer is a packet-out without a discovery frame, or a flow-mod that names the packet's buffer.
 
@@ -103,6 +104,10 @@ pub struct Outcome {
     pub latency_ns: Option<Percentiles>,
     /// Packet-ins that had no answer within a second; in latency mode.
     pub unanswered: u64,
+    /// Packet-ins that went to other controllers than the master, in the whole run.
+    pub copies: u64,
+    /// Packet-outs that returned to the controllers, in the whole run.
+    pub checkpoints: u64,
     /// Seconds from the first connection to the last switch that had a master which answers.
     pub ready_s: f64,
     /// Whether every switch was served to the end.
@@ -126,6 +131,8 @@ pub fn run(plan: &Plan) -> Result<Outcome, Failure> {
         rate,
         latency_ns: measured.latency,
         unanswered: measured.unanswered,
+        copies: measured.copies,
+        checkpoints: measured.checkpoints,
         ready_s: measured.ready.as_secs_f64(),
         served: measured.served,
     })

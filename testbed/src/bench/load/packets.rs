@@ -32,7 +32,7 @@ impl Packets {
         let mut bytes = vec![];
         for host in 0..shape.hosts {
             let buffer = if shape.buffered { host as u32 } else { NO_BUFFER };
-            packet_in(version, &mut bytes, buffer, port_of(host), |frame| {
+            packet_in(version, &mut bytes, buffer, port_of(host), NO_MATCH, |frame| {
                 frame.extend(address(switch, host ^ 1));
                 frame.extend(address(switch, host));
                 frame.extend(IPV4);
@@ -62,7 +62,8 @@ impl Packets {
     }
 
     /// Returns one of them.
-    pub(super) fn nth(&self, n: usize) -> &[u8] {
+    #[cfg(test)]
+    fn nth(&self, n: usize) -> &[u8] {
         let start = n % self.len() * self.each;
         &self.bytes[start..start + self.each]
     }
@@ -78,11 +79,17 @@ fn address(switch: u64, host: usize) -> [u8; 6] {
     [2, a, b, c, d, e]
 }
 
+/// Appends the packet-in that a packet-out to the controllers causes.
+pub(super) fn returned(version: Version, out: &mut Vec<u8>, data: &[u8]) {
+    packet_in(version, out, NO_BUFFER, CONTROLLER, ACTION, |frame| frame.extend(data));
+}
+
 fn packet_in(
     version: Version,
     out: &mut Vec<u8>,
     buffer: u32,
     port: u32,
+    reason: u8,
     fill: impl FnOnce(&mut Vec<u8>),
 ) {
     let mut frame = vec![];
@@ -95,11 +102,11 @@ fn packet_in(
     match version {
         Version::V1_0 => {
             out.extend((port as u16).to_be_bytes());
-            out.extend([NO_MATCH, 0]);
+            out.extend([reason, 0]);
         }
         Version::V1_3 => {
             // Reason, table, cookie; a match on the port, padded.
-            out.extend([NO_MATCH, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+            out.extend([reason, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
             out.extend([0, 1, 0, 12, 0x80, 0, 0, 4]);
             out.extend(port.to_be_bytes());
             out.extend([0; 6]);
@@ -126,6 +133,9 @@ pub(super) const NO_BUFFER: u32 = u32::MAX;
 const MIN_FRAME: usize = 34;
 const PACKET_IN: u8 = 10;
 const NO_MATCH: u8 = 0;
+const ACTION: u8 = 1;
+/// The port of the controllers; OpenFlow 1.0 has its lower half.
+pub(super) const CONTROLLER: u32 = 0xffff_fffd;
 /// The ethertype of IPv4.
 const IPV4: [u8; 2] = [8, 0];
 

@@ -5,6 +5,8 @@
 //!   processor P + 1  the generator                        of Baton: the other nodes, which vote and grant leases
 //! ```
 //!
+//! For `baton-cluster`, all nodes share processor P, and every switch connects to each.
+//!
 //! Each figure is of a controller that was started for it. In every round each controller has its turn under each load,
 //! and another is the first: whatever drifts, drifts for all. What is compared are turns of one round.
 
@@ -16,6 +18,7 @@ pub mod table;
 
 pub use row::{Row, Sample, rows};
 pub use run::run;
+pub(crate) use subject::baton_with_standbys;
 pub use subject::{Contestant, Subject, baton, baton_in_tls, contestants, os_ken, ovs};
 
 use crate::bench::environment::Environment;

@@ -26,6 +26,12 @@ pub struct Sample {
     pub unanswered: u64,
     /// Most memory that its processes had resident, in bytes.
     pub memory_bytes: u64,
+    /// Packet-ins that went to standbys.
+    pub copies: u64,
+    /// Checkpoints that the switches returned.
+    pub checkpoints: u64,
+    /// How often a standby got out of step.
+    pub gaps: u64,
 }
 
 /// What the turns of one controller came to with one number of switches.
@@ -148,6 +154,9 @@ pub(super) mod tests {
             rate,
             latency_ns: (mode == Mode::Latency).then(|| Percentiles::of([ns])),
             unanswered: 0,
+            copies: 0,
+            checkpoints: 0,
+            gaps: 0,
             memory_bytes: (round as u64 + 1) << 20,
         }
     }

@@ -5,7 +5,7 @@ use super::row::{Sample, rows};
 use super::{Contestant, Outcome, Request};
 use crate::bench::environment::Environment;
 use crate::bench::load::{self, Mode, Plan, Shape};
-use crate::harness::{Cluster, Context, Failure, PortBlock, Tls, cluster, credentials};
+use crate::harness::{Cluster, Context, Failure, PortBlock, Tls, cluster, credentials, process};
 use rustls::ClientConfig;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -36,6 +36,9 @@ pub async fn run(request: &Request, tell: impl Fn(String)) -> Result<Outcome, Fa
                 tell(format!(
                     "{round}/{rounds} {switches} {mode:?} {name}: {rate:.0} answers a second"
                 ));
+                if sample.gaps > 0 {
+                    tell(format!("  its standbys were out of step {} times", sample.gaps));
+                }
                 if rate == 0.0 {
                     let nothing = "it answered nothing while it was measured";
                     outcome
@@ -90,7 +93,7 @@ fn turns(request: &Request) -> Vec<Turn<'_>> {
 async fn measure(request: &Request, turn: &Turn<'_>) -> Result<Sample, Failure> {
     let Turn { round, contestant, mode, switches } = *turn;
     let version = contestant.version;
-    let (outcome, memory_bytes) = match &contestant.subject.command {
+    let (outcome, memory_bytes, gaps) = match &contestant.subject.command {
         Some(command) => measure_command(request, turn, command).await?,
         None => measure_baton(request, turn).await?,
     };
@@ -107,14 +110,14 @@ async fn measure(request: &Request, turn: &Turn<'_>) -> Result<Sample, Failure> 
         latency_ns: outcome.latency_ns,
         unanswered: outcome.unanswered,
         memory_bytes,
+        copies: outcome.copies,
+        checkpoints: outcome.checkpoints,
+        gaps,
     })
 }
 
-/// Measures Baton's first node: no switch knows of the others, so that it owns them all.
-async fn measure_baton(
-    request: &Request,
-    turn: &Turn<'_>,
-) -> Result<(load::Outcome, u64), Failure> {
+/// Measures all of Baton's nodes, or only the first, which then owns all switches because they know no other.
+async fn measure_baton(request: &Request, turn: &Turn<'_>) -> Result<Measured, Failure> {
     let options = cluster::Options {
         nodes: request.nodes,
         baton: request.baton.clone(),
@@ -122,38 +125,47 @@ async fn measure_baton(
         tls: if turn.contestant.subject.tls { Tls::Everywhere } else { Tls::Off },
         ..cluster::Options::default()
     };
-    let cluster = Cluster::start_pinned(options, Some(request.processor)).await?;
+    let (cluster, measured) = if turn.contestant.subject.standbys {
+        let mut cluster = Cluster::prepare(options).await?;
+        process::pinned(request.processor, || cluster.run_all())??;
+        cluster.healthy().await?;
+        (cluster, 1..=request.nodes)
+    } else {
+        (Cluster::start_pinned(options, Some(request.processor)).await?, 1..=1)
+    };
     let tls = match turn.contestant.subject.tls {
         true => Some(credentials(&cluster.switch_certificate("generator").await?)?),
         false => None,
     };
-    let outcome = load(request, turn, cluster.openflow(MEASURED), tls).await?;
-    Ok((outcome, memory(cluster.process(MEASURED)?)))
+    let addresses = measured.clone().map(|node| cluster.openflow(node)).collect();
+    let outcome = load(request, turn, addresses, tls).await?;
+    let memory = measured.map(|node| cluster.process(node).map(memory)).sum::<Result<_, _>>()?;
+    Ok((outcome, memory, cluster.total("baton_delivery_gaps_total").await? as u64))
 }
 
 async fn measure_command(
     request: &Request,
     turn: &Turn<'_>,
     command: &str,
-) -> Result<(load::Outcome, u64), Failure> {
+) -> Result<Measured, Failure> {
     let mut ports = PortBlock::reserve().context("reserve ports")?;
     let port = ports.take().ok_or_else(|| Failure("a block without ports".to_owned()))?;
     let directory = tempfile::tempdir().context("a temporary directory")?;
     let command = command.replace("{port}", &port.to_string());
     let mut group = Group::start(&command, request.processor, &directory.path().join("log"))?;
     group.listening(port).await?;
-    let outcome = load(request, turn, (Ipv4Addr::LOCALHOST, port).into(), None).await?;
-    Ok((outcome, group.memory()))
+    let outcome = load(request, turn, vec![(Ipv4Addr::LOCALHOST, port).into()], None).await?;
+    Ok((outcome, group.memory(), 0))
 }
 
 async fn load(
     request: &Request,
     turn: &Turn<'_>,
-    at: SocketAddr,
+    controllers: Vec<SocketAddr>,
     tls: Option<Arc<ClientConfig>>,
 ) -> Result<load::Outcome, Failure> {
     let plan = Plan {
-        controllers: vec![at],
+        controllers,
         mode: turn.mode,
         version: turn.contestant.version,
         switches: turn.switches,
@@ -167,8 +179,8 @@ async fn load(
     loaded.context("the generator")?
 }
 
-/// The node that is measured.
-const MEASURED: u64 = 1;
+/// The generator's result, the controller's memory in bytes, and its gaps of delivery.
+type Measured = (load::Outcome, u64, u64);
 
 #[cfg(test)]
 mod tests {

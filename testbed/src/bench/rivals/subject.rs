@@ -18,6 +18,8 @@ pub struct Subject {
     pub command: Option<String>,
     /// Whether it is measured in TLS; only Baton is.
     pub tls: bool,
+    /// Whether switches connect to all of Baton's nodes, which then share the controller's processor.
+    pub standbys: bool,
 }
 
 /// A controller in one version.
@@ -39,6 +41,11 @@ pub fn baton_in_tls() -> Subject {
     Subject { name: "baton-tls".to_owned(), tls: true, ..baton() }
 }
 
+/// Returns Baton as it is deployed: standbys get copies and checkpoints.
+pub(crate) fn baton_with_standbys() -> Subject {
+    Subject { name: "baton-cluster".to_owned(), standbys: true, ..baton() }
+}
+
 /// Returns Open vSwitch's test controller, which refuses a 17th switch.
 pub fn ovs() -> Subject {
     let command = "ovs-testcontroller -vconsole:err --unixctl=none -O OpenFlow10,OpenFlow13 \
@@ -58,7 +65,14 @@ impl Subject {
     fn both(name: &str, command: &str) -> Self {
         let versions = BTreeSet::from([Version::V1_0, Version::V1_3]);
         let command = Some(command.to_owned());
-        Self { name: name.to_owned(), versions, most_switches: None, command, tls: false }
+        Self {
+            name: name.to_owned(),
+            versions,
+            most_switches: None,
+            command,
+            tls: false,
+            standbys: false,
+        }
     }
 
     /// Returns the program that its command names, if there is no such file to run.

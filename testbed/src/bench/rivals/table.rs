@@ -23,7 +23,8 @@ fn legend(outcome: &Outcome) -> String {
          each switch under way; MiB: most memory resident, of all processes of the controller, but of Baton's node \
          alone that is measured; /baton: times Baton's figure of the same round. Medians of {} rounds of {} s, {} hosts \
          behind each switch. The controller has one processor, the generator the other; Baton: {} nodes with Raft and \
-         leases, the one that owns all switches measured, the others beside the generator. Measured on {} cores ({}), \
+         leases, the one that owns all switches measured, the others beside the generator; baton-cluster: all nodes on the \
+         controller's processor, from OpenFlow 1.3 on with copies and checkpoints. Measured on {} cores ({}), \
          Linux {}, {} build.",
         outcome.rounds,
         outcome.seconds,
