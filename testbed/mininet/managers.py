@@ -43,7 +43,7 @@ class Pool(Cluster):
         return [f"{self.scheme}:127.0.0.1:{6639 + node}" for node in sorted(self.members)]
 
     def set_up(self):
-        sh(*SET_UP.replace("tcp:", f"{self.scheme}:").splitlines())
+        subprocess.check_output(["sh", "-ec", SET_UP.replace("tcp:", f"{self.scheme}:")])
 
     def join(self):
         self.add_node()
