@@ -13,7 +13,18 @@ from pathlib import Path
 import sandbox
 from acceptance import Agent, wait_for_all
 from baton import MAX_NODES, Cluster, start_open_vswitch, wait_until
-from harness import LONG_LEASES, REACTIVE, Line, Net, add_bridge, kill, metric, ofctl, sh, vsctl
+from harness import (
+    LONG_LEASES,
+    REACTIVE,
+    Line,
+    Net,
+    add_bridge,
+    kill,
+    metric,
+    ofctl,
+    sh,
+    vsctl,
+)
 
 PAGE = (Path(__file__).parents[2] / "docs/ovsdb.md").read_text()
 (SECTION,), (SET_UP, TURN_OFF) = (re.findall(f"```{language}\n(.*?)```", PAGE, re.DOTALL) for language in ("toml", "sh"))
@@ -55,11 +66,10 @@ class Pool(Cluster):
         self.ask("node", "add", str(node), f"127.0.0.1:{self.ports[node - 1]['peer']}")
         self.members.add(node)
 
-    def leave(self, node):
+    def terminate(self, node):
         process = self.processes.pop(node)
         process.terminate()
         assert process.wait(30) == 0
-        self.remove(node)
 
     def remove(self, node, *flags):
         self.ask("node", "remove", str(node), *flags)
@@ -130,7 +140,8 @@ def follow(tls):
         pool.join()
         sh(f"{OVS_CTL} --no-ovs-vswitchd --system-id=random start")
         pool.settle([FOREIGN])
-        pool.leave(4)
+        pool.terminate(4)
+        pool.remove(4)
         pool.settle([FOREIGN])
 
         sent = sender.finish()["sent"]
@@ -184,7 +195,8 @@ def try_minority():
         pool.join()
         pool.settle()
         kill(pool, [3])
-        pool.leave(5)
+        pool.terminate(5)
+        pool.remove(5)
         pool.settle()
         kill(pool, [1, 2, 4])
         opened, written = (pool.count(3, text) for text in ("OVSDB connection opened", "changed the switch"))
