@@ -14,6 +14,7 @@ mod level;
 mod mistakes;
 mod names;
 mod seeds;
+mod ovsdb;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,7 @@ pub use home::{expand, folder};
 pub use level::directives;
 pub use names::{Named, bridge, in_decimal, switch};
 pub use seeds::ByName;
+pub use ovsdb::Ovsdb;
 pub use tables::FlowTables;
 
 use migration::NodeId;
@@ -77,6 +79,8 @@ pub struct Config {
     pub forwarding: network::Mode,
     /// The controller that answers packet-ins in place of built-in forwarding.
     pub guest: Guest,
+    /// The port for OVSDB, if the node is a manager.
+    pub ovsdb: Option<Ovsdb>,
     /// Users' applications.
     pub apps: Apps,
     /// Periodic snapshots, if the node saves any.
@@ -296,6 +300,7 @@ impl TryFrom<File> for Config {
             node,
             by_name,
             data_dir: file.node.data_dir,
+            ovsdb: Ovsdb::of(&file.ovsdb, &listen, &tls)?,
             listen,
             tls,
             advertised: listen.advertised(&own),
