@@ -13,8 +13,8 @@ mod home;
 mod level;
 mod mistakes;
 mod names;
-mod seeds;
 mod ovsdb;
+mod seeds;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -31,8 +31,8 @@ pub use history::History;
 pub use home::{expand, folder};
 pub use level::directives;
 pub use names::{Named, bridge, in_decimal, switch};
-pub use seeds::ByName;
 pub use ovsdb::Ovsdb;
+pub use seeds::ByName;
 pub use tables::FlowTables;
 
 use migration::NodeId;

@@ -25,15 +25,22 @@ pub(crate) struct Timers(BTreeMap<Timer, RangeInclusive<Instant>>);
 /// Timers of this length or more may be late by [`SLACK`], so that a thread wakes once for those of many sessions.
 const COARSE: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_millis(100);
-/// How long the routine role check waits for another timer, so that an idle session wakes once for both.
-const LEEWAY: Duration = Duration::from_millis(500);
+/// How long the routine role check waits for another timer, so that an idle session wakes once for both. Two checks must
+/// take less than 5 s: a switch that hears nothing for so long sends an echo request.
+const LEEWAY: Duration = Duration::from_millis(300);
+/// How long the rare tick of a standby waits for a role check.
+const STANDBY_LEEWAY: Duration = Duration::from_secs(1);
 
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
         let due = Instant::now() + after;
         let due = if after < COARSE { due } else { aligned(due.into_std(), SLACK).into() };
-        let is_routine = after >= COARSE && timer == Timer::Seat(migration::seat::Timer::Look);
-        self.0.insert(timer, due..=if is_routine { due + LEEWAY } else { due });
+        let leeway = match timer {
+            Timer::Seat(migration::seat::Timer::Look) if after >= COARSE => LEEWAY,
+            Timer::Seat(migration::seat::Timer::Tick) if after > 2 * COARSE => STANDBY_LEEWAY,
+            _ => Duration::ZERO,
+        };
+        self.0.insert(timer, due..=due + leeway);
     }
 
     pub(crate) fn clear(&mut self, timer: Timer) {
@@ -59,11 +66,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_routine_role_check_waits_for_another_timer() {
+    fn only_routine_timers_wait_for_another_timer() {
         let look = Timer::Seat(migration::seat::Timer::Look);
-        for (after, together) in [(COARSE, 2), (COARSE / 2, 1)] {
+        let tick = Timer::Seat(migration::seat::Timer::Tick);
+        for (timer, after, together) in
+            [(look, COARSE, 2), (look, COARSE / 2, 1), (tick, 4 * COARSE, 2), (tick, COARSE, 1)]
+        {
             let mut timers = Timers::default();
-            timers.set(look, after);
+            timers.set(timer, after);
             timers.set(Timer::Guest, after + SLACK * 2);
             let woken = timers.next().unwrap();
             assert_eq!(std::iter::from_fn(|| timers.expired(woken)).count(), together);
