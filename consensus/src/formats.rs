@@ -14,7 +14,7 @@ use std::path::Path;
 fn formats() {
     let stored = Formats::default()
         .with::<Entry>("log entry")
-        .with::<crate::store::NameRecord>("name")
+        .with::<crate::named::NameRecord>("name")
         .with::<Vote>("vote")
         .with::<LogId>("place in the log")
         .with::<SnapshotMeta>("snapshot description");

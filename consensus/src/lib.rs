@@ -29,6 +29,7 @@ mod formats;
 mod lease;
 mod membership;
 mod metrics;
+mod named;
 mod pace;
 mod propose;
 mod recovery;
@@ -66,13 +67,14 @@ pub use digest::digest;
 pub use lease::{Lease, Moment};
 pub use membership::Admitted;
 pub use metrics::{Counter, Histogram, HistogramSnapshot, Metrics};
+pub use named::{Founder, NamedDir};
 pub use net::service::Service;
 pub use propose::{MAX_COMMAND_BYTES, ProposeError};
 pub use status::{Leader, Member, Status};
 pub use store::{
-    Archive, ArchiveError, Damage, Flaw, Founder, IdentityError, NamedDir, Observer, Origin,
-    RESERVE_BYTES, RestoreError, Revision, StateChange, StoreError, check_members, check_restore,
-    free_bytes, restore,
+    Archive, ArchiveError, Damage, Flaw, IdentityError, Observer, Origin, RESERVE_BYTES,
+    RestoreError, Revision, StateChange, StoreError, check_members, check_restore, free_bytes,
+    restore,
 };
 pub use tasks::Tasks;
 pub use wire::Newcomer;

@@ -24,6 +24,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::future::Future;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Response, Status};
 
@@ -54,6 +55,7 @@ impl Network {
             peers,
             confirmations: self.confirmations.clone(),
             stream: Mutex::default(),
+            beat_at: None,
         }
     }
 }
@@ -85,6 +87,8 @@ pub(crate) struct Client {
     confirmations: Confirmations,
     /// For heartbeats. The mutex is never locked: it only makes the client `Sync`, as openraft requires.
     stream: Mutex<Option<RequestStream>>,
+    /// When the last heartbeat was sent.
+    beat_at: Option<Instant>,
 }
 
 impl Client {
@@ -107,9 +111,14 @@ impl Client {
     ) -> Result<Appended<'static>, RpcError> {
         let mut answers = Vec::new();
         while let Some(request) = requests.next().await {
+            if let Some(pause) =
+                self.beat_at.and_then(|at| NON_VOTER_BEAT.checked_sub(at.elapsed()))
+            {
+                let _ = tokio::time::timeout(pause, self.peers.until_voter(self.target)).await;
+            }
             let peer = self.peer(self.lane)?;
             let kept = self.stream.get_mut().unwrap_or_else(PoisonError::into_inner);
-            let sent = Instant::now();
+            let sent = *self.beat_at.insert(Instant::now());
             let answered = RequestStream::ask(kept.take(), peer, Topic::Heartbeats, &request).await;
             let (answer, stream) = answered.map_err(|status| rpc_error(&status))?;
             let answer: StreamAppendResult<TypeConfig> =
@@ -257,4 +266,6 @@ fn rpc_error(status: &Status) -> RpcError {
     }
 }
 
+/// Time between heartbeats to a member without a vote, which has no election timeout.
+const NON_VOTER_BEAT: Duration = Duration::from_millis(500);
 const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;

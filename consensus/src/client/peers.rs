@@ -13,7 +13,7 @@ use crate::wire;
 use migration::NodeId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -48,6 +48,8 @@ struct Inner {
     addresses: Mutex<BTreeMap<NodeId, String>>,
     /// Where they are as this node's own configuration has it.
     configured: BTreeMap<NodeId, String>,
+    /// The members without a vote.
+    non_voters: watch::Sender<BTreeSet<u64>>,
     reach: Mutex<Reachability>,
     /// Distinguishes this process from all others with this node id.
     run: u64,
@@ -80,6 +82,7 @@ impl Peers {
             channels: Mutex::default(),
             addresses: Mutex::default(),
             configured: config.members.clone(),
+            non_voters: watch::Sender::default(),
             reach: Mutex::default(),
             run: new_run(),
             leased: AtomicBool::new(false),
@@ -117,6 +120,17 @@ impl Peers {
     /// Records where the members are now.
     pub(crate) fn locate(&self, members: impl Iterator<Item = (NodeId, String)>) {
         *self.addresses() = members.collect();
+    }
+
+    /// Records which members have no vote.
+    pub(crate) fn set_non_voters(&self, nodes: BTreeSet<u64>) {
+        self.0.non_voters.send_if_modified(|known| std::mem::replace(known, nodes) != *known);
+    }
+
+    /// Waits while `node` is a member without a vote.
+    pub(super) async fn until_voter(&self, node: NodeId) {
+        // The sender lives as long as `self`.
+        let _ = self.0.non_voters.subscribe().wait_for(|nodes| !nodes.contains(&node.0)).await;
     }
 
     /// Returns where a member is now: openraft's clients outlive a change of its address.

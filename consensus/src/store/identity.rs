@@ -51,7 +51,7 @@ impl Identity {
     }
 
     /// Returns the number of the node in `dir`, if it belongs to a cluster.
-    pub(super) fn member_in(dir: &Path) -> Result<Option<NodeId>, IdentityError> {
+    pub(crate) fn member_in(dir: &Path) -> Result<Option<NodeId>, IdentityError> {
         Ok(Self::read(dir)?.filter(|(_, cluster)| *cluster != 0).map(|(node, _)| node))
     }
 
@@ -68,7 +68,7 @@ impl Identity {
         }
     }
 
-    pub(super) fn write(
+    pub(crate) fn write(
         path: PathBuf,
         node: NodeId,
         cluster: u64,

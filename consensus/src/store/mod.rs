@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! DATA_DIR/identity       which node of which cluster this is
-//! DATA_DIR/name           its lasting name, if it has one        (named)
+//! DATA_DIR/name           its lasting name, if it has one        (crate::named)
 //! DATA_DIR/lock           held by the running process
 //! DATA_DIR/release        which releases can read what is here   (level)
 //! DATA_DIR/log/           vote, log and marks, in sled           (disk, written by one thread: writer)
@@ -16,19 +16,18 @@
 
 mod archive;
 mod disk;
-mod file;
+pub(crate) mod file;
 mod identity;
 mod level;
 mod log;
 mod machine;
 mod mark;
-mod named;
 mod record;
 mod restore;
 mod snapshot;
 mod space;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod writer;
 
 pub use archive::{Archive, ArchiveError, Origin};
@@ -39,9 +38,6 @@ pub(crate) use level::DataLevel;
 pub(crate) use log::Log;
 pub use machine::{Observer, Revision, StateChange};
 pub(crate) use machine::{Replica, SharedState};
-#[cfg(test)]
-pub(crate) use named::NameRecord;
-pub use named::{Founder, NamedDir};
 pub use record::{Damage, Flaw};
 pub use restore::{RestoreError, check as check_restore, check_members, restore};
 pub(crate) use snapshot::SnapshotFile;

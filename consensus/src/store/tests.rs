@@ -37,7 +37,7 @@ fn openrafts_suite_passes() {
 }
 
 /// Checks that `whole` is accepted, and is refused with any bit flipped or at any shorter length.
-pub(super) fn assert_damage_is_refused(whole: &[u8], refused: impl Fn(&[u8]) -> bool) {
+pub(crate) fn assert_damage_is_refused(whole: &[u8], refused: impl Fn(&[u8]) -> bool) {
     for bit in 0..whole.len() * 8 {
         let mut flipped = whole.to_vec();
         flipped[bit / 8] ^= 1 << (bit % 8);

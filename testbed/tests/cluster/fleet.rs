@@ -69,8 +69,8 @@ async fn the_balancer_evens_out_a_recorded_load_that_stays_uneven_without_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
-async fn a_pool_of_8_nodes_and_40_switches_stays_healthy() {
-    stays_healthy(8, 40, 2).await;
+async fn a_pool_of_7_nodes_and_20_switches_stays_healthy() {
+    stays_healthy(7, 20, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

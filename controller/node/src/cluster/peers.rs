@@ -77,6 +77,10 @@ const MAX_MESSAGE: usize = 1 << 20;
 /// Longest address of a node, in bytes.
 pub(super) const MAX_ADDRESS: usize = 300;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time between pings on an idle stream, for each [`FEW_PEERS`] other nodes; and the time for the answer.
+const KEEP_ALIVE: Duration = Duration::from_secs(2);
+/// With more other nodes than these, a node sends each of them less.
+const FEW_PEERS: usize = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 impl Peers {
@@ -142,7 +146,14 @@ impl Peers {
     pub(crate) fn broadcast_load(&self, strain: NodeLoad) {
         self.registry.busy.note(self.me, strain);
         let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
-        for to in self.recipients() {
+        let mut recipients = self.recipients();
+        // Where many idle nodes stall, reports from all to all would keep them stalling.
+        let stall = Busy { node: busy.node, stall_ms: busy.stall_ms, ..Busy::default() };
+        if recipients.len() > FEW_PEERS && busy == stall {
+            let leader = self.consensus.leader().borrow().node;
+            recipients.retain(|&node| Some(node) == leader);
+        }
+        for to in recipients {
             // The next report follows soon.
             drop(self.link(to).try_send(Outgoing::Busy(busy)));
         }
@@ -329,10 +340,11 @@ async fn stream_to(
     address: &str,
     messages: &mut mpsc::Receiver<Outgoing>,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    let slowness = peers.links.lock().len().div_ceil(FEW_PEERS).max(1) as u32;
     let endpoint = Endpoint::from_shared(format!("http://{address}"))?
         .connect_timeout(CONNECT_TIMEOUT)
-        .http2_keep_alive_interval(Duration::from_secs(2))
-        .keep_alive_timeout(Duration::from_secs(2))
+        .http2_keep_alive_interval(KEEP_ALIVE * slowness)
+        .keep_alive_timeout(KEEP_ALIVE)
         .keep_alive_while_idle(true);
     let security = peers.security.clone();
     let channel = connector::connect(&endpoint, move || security.dial(Some(to))).await?;

@@ -2,7 +2,7 @@
 
 use super::Common;
 use super::idle::{Cost, watch};
-use crate::harness::{Cluster, Failure, LONG, LONG_LEASES, Lab, Report, cluster, ensure, switches};
+use crate::harness::{Cluster, Failure, LONG, Lab, Report, cluster, ensure, switches};
 use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub struct Options {
     /// How long the nodes are watched
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
     pub seconds: u64,
-    /// Leases of three seconds, for a debug build or a busy machine
+    /// Leases and election timeouts of seconds, for a debug build or a busy machine
     #[arg(long)]
     pub long_leases: bool,
     /// The rest.
@@ -97,7 +97,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
 }
 
 async fn start(options: &Options) -> Result<Lab, Failure> {
-    let timing = if options.long_leases { LONG_LEASES } else { "" };
+    let timing = if options.long_leases { SLOW_TIMING } else { "" };
     let extra = format!("{timing}[limits]\nsessions = {}\n", options.switches + Lab::CONNECTING);
     let (baton, joiners) = (options.common.baton.clone(), options.nodes - 3);
     let cluster = cluster::Options { nodes: 3, joiners, baton, extra, ..Default::default() };
@@ -119,6 +119,7 @@ async fn start(options: &Options) -> Result<Lab, Failure> {
             ensure(state.owner.is_some() && state.connected.len() == each, state)
         })
         .await?;
+        options.common.output.say(format!("{} switches have owners", lab.switches.len()));
     }
     for batch in lab.switches.chunks(Lab::CONNECTING as usize) {
         futures_util::future::try_join_all(batch.iter().map(|switch| switch.ready(LONG))).await?;
@@ -128,4 +129,5 @@ async fn start(options: &Options) -> Result<Lab, Failure> {
 
 /// Nodes that join at the same time.
 const JOINING: u64 = 4;
+const SLOW_TIMING: &str = "[timing]\nheartbeat_ms = 200\nlease_ms = 4000\nelection_min_ms = 2000\nelection_max_ms = 3000\n";
 const LAPSES: &str = "baton_leases_lapsed_total";

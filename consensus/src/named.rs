@@ -1,7 +1,7 @@
 //! The data directory of a node that is configured by name, before its log is opened.
 
-use super::{DataLevel, DirLock, Identity, IdentityError, file};
 use crate::consensus::StartError;
+use crate::store::{DataLevel, DirLock, Identity, IdentityError, file};
 use migration::NodeId;
 use migration::ownership::Naming;
 use serde::{Deserialize, Serialize};
