@@ -242,6 +242,7 @@ fn describe(reply: &ShowNodeReply) -> String {
 }
 
 pub(super) fn table(nodes: &[Node], format: Format) -> String {
+    let serves_without_vote = |node: &Node| node.raft == "follower" && node.voter == Some(false);
     let columns: &[Column<Node>] = &[
         ("NODE", |it| it.id.to_string()),
         ("STATE", state),
@@ -254,10 +255,7 @@ pub(super) fn table(nodes: &[Node], format: Format) -> String {
         ("+ADMIN", |it| it.admin.clone()),
         ("+HTTP", |it| it.http.clone()),
         // These show by default once they tell the nodes apart.
-        (
-            if nodes.iter().any(|node| node.voter == Some(false)) { "VOTES" } else { "+VOTES" },
-            votes,
-        ),
+        (if nodes.iter().any(serves_without_vote) { "VOTES" } else { "+VOTES" }, votes),
         (if nodes.iter().all(|node| node.name.is_empty()) { "+NAME" } else { "NAME" }, |node| {
             dash(&node.name)
         }),
