@@ -35,7 +35,7 @@ pub trait Host {
     /// Sends a note to another node's relay; it may be lost.
     fn send_note(&mut self, _to: NodeId, _note: GuestNote) {}
 
-    /// Sends a change of the owner's guest to every other node, as [`GuestNote::Changed`]; it may be lost.
+    /// Sends a change of the owner's guest to the standbys, as [`GuestNote::Changed`]; it may be lost.
     fn send_to_standbys(&mut self, _message: &Message) {}
 
     /// Returns whether the guest has read enough to be sent another packet-in.

@@ -6,6 +6,7 @@
 //!
 //! The clients of 0.1 and 0.2 check a file before they keep it, and refuse newer forms. They get a description in the first form,
 //! and a state of level 2 at most. The rest of the state follows the description inside its record, where they ignore it.
+//! The client of 0.3 reads that rest and refuses later levels, so from level 4 on an empty one comes first.
 //!
 //! It holds no vote, membership or log entry, so it can only start a new cluster ([`restore`](super::restore)).
 
@@ -59,7 +60,8 @@ impl Archive {
     /// Returns the archive as a file that the clients of all releases accept. This release restores all of it.
     pub fn to_compatible_bytes(&self) -> Result<Vec<u8>, String> {
         let [state, rest] = self.state.to_parts().map_err(|error| error.to_string())?;
-        file(Level::FIRST, &(self.header(&state), rest), &state)
+        let rests = if self.state.level() > Level::THIRD { [vec![], rest] } else { [rest, vec![]] };
+        file(Level::FIRST, &(self.header(&state), rests), &state)
     }
 
     fn header(&self, state: &[u8]) -> Header {
@@ -99,8 +101,12 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     let (header, state) =
         rest.split_at_checked(header_len).ok_or_else(|| description(Flaw::Truncated))?;
     let without_rest = |_| record::unseal(MAGIC, header).map(|header| (header, vec![]));
-    let (Header { origin, state_digest, state_len }, rest): (_, Vec<u8>) =
-        record::unseal(MAGIC, header).or_else(without_rest).map_err(description)?;
+    let with_two = record::unseal::<(Header, [Vec<u8>; 2])>(MAGIC, header);
+    let (Header { origin, state_digest, state_len }, rest): (_, Vec<u8>) = with_two
+        .map(|(header, rests)| (header, rests.concat()))
+        .or_else(|_| record::unseal(MAGIC, header))
+        .or_else(without_rest)
+        .map_err(description)?;
     if state.len() as u64 != state_len {
         let what = format!("it has {} bytes, not {state_len}", state.len());
         return Err(("the state", Flaw::Body(what)));

@@ -20,13 +20,14 @@ pub(super) async fn execute(
                 answer.map_err(|status| read_failure("cannot read the settings", view, &status))?;
             out::show(common.output, settings.get_ref(), describe)
         }
-        ClusterVerb::Set { delivery, protocol, options } => {
+        ClusterVerb::Set { delivery, protocol, standbys, options } => {
+            let standbys = standbys.map(|limit| limit.to_string());
             let (delivery, protocol) =
                 (delivery.map(|it| it.to_string()), protocol.map(|it| it.to_string()));
             change(
                 client,
                 common,
-                ChangeSettingsRequest { delivery, protocol, ..Default::default() },
+                ChangeSettingsRequest { delivery, protocol, standbys, ..Default::default() },
                 options,
             )
             .await
@@ -72,5 +73,10 @@ fn describe(settings: &Settings) -> String {
     let switches: String = switches
         .map(|it| format!("          {} at switch {}\n", it.delivery, out::named(&it.dpid)))
         .collect();
-    format!("protocol  {}\ndelivery  {}\n{switches}", settings.protocol, settings.delivery)
+    // An older node does not say it.
+    let standbys = if settings.standbys.is_empty() { "all" } else { &settings.standbys };
+    format!(
+        "protocol  {}\ndelivery  {}\n{switches}standbys  {standbys}\n",
+        settings.protocol, settings.delivery
+    )
 }

@@ -177,8 +177,13 @@ fn describe(reply: &ShowSwitchReply, common: &Common) -> String {
         peers if peers.is_empty() => list(&peers),
         peers => format!("{}, EQUAL: they hear every packet-in, and answer none", list(&peers)),
     };
+    let next = if switch.next_standbys.is_empty() {
+        String::new()
+    } else {
+        format!(" (catching up: {})", list(&switch.next_standbys))
+    };
     let mut text = format!(
-        "switch     {}\nowner      {}\ntoken      {}\nstandbys   {}\nhot peers  {peers}\nmigration  {}\ntenant     {}\npinned to  {}\nforwarding {}\n\n",
+        "switch     {}\nowner      {}\ntoken      {}\nstandbys   {}{next}\nhot peers  {peers}\nmigration  {}\ntenant     {}\npinned to  {}\nforwarding {}\n\n",
         out::named(&switch.dpid),
         or_dash(switch.owner.map(|node| format!("node {node}{role}"))),
         switch.token,
@@ -427,6 +432,7 @@ mod tests {
             owner: Some(1),
             token: 7,
             standbys: vec![2, 3],
+            next_standbys: vec![],
             connected: vec![1, 2, 3],
             equals: equals.to_vec(),
             migration: None,

@@ -29,6 +29,8 @@ pub(super) struct Comparison {
     /// The first and the last change that no comparison has covered.
     changes: Option<(Duration, Duration)>,
     not_before: Duration,
+    /// When the guest last went without copies.
+    paused_at: Duration,
 }
 
 /// Age below which a write may still be on its way from another guest.
@@ -64,10 +66,10 @@ impl Relay {
         if !inventory.is_whole() {
             return;
         }
-        // A guest cannot know what others have learnt before it connected.
+        // A guest cannot know what others have learnt before it connected, or while its node was no standby.
         let should_know = |found: &Found| {
             let key = || Key::Flow(Place::of(&found.flow));
-            !inventory.had_at(found, self.opened_at)
+            !inventory.had_at(found, self.opened_at.max(self.comparison.paused_at))
                 || matches!(&self.in_force, InForce::Other(other) if other.has(&key()))
         };
         let mismatches = self.view.mismatches(inventory, until, should_know);
@@ -82,6 +84,11 @@ impl Relay {
 }
 
 impl Comparison {
+    /// Records that the guest gets no copies now.
+    pub(super) fn pause(&mut self, now: Duration) {
+        (self.found, self.paused_at) = (Disagreement::default(), now);
+    }
+
     pub(super) fn note_change(&mut self, now: Duration) {
         self.changes.get_or_insert((now, now)).1 = now;
     }

@@ -232,6 +232,8 @@ impl Relay {
         // A guest without copies is bound to differ from the switch.
         if host.wants_copies() {
             self.compare(host);
+        } else {
+            self.comparison.pause(host.now());
         }
         Ok(())
     }

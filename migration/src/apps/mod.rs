@@ -1,4 +1,4 @@
-//! Users' applications at one switch: the [`chain`] that asks them, and the [`replica`] of their state that every node keeps.
+//! Users' applications at one switch: the [`chain`] that asks them, and the [`replica`] of their state that the owner and its standbys keep.
 //!
 //! The owner publishes its changes of state in order. With [delivery](crate::delivery) above best effort, they ride in the checkpoint,
 //! so the switch passes them to the standbys together with the answers that caused them, or not at all. Otherwise they go to the other
@@ -23,4 +23,7 @@ pub enum AppNote {
     Nothing,
     /// Source to target: my last answer has led to this version.
     Final(Version),
+    /// An owner that was no standby, to all nodes: send the state that you have, however old. The answer is a copy, or
+    /// [`Self::Nothing`]. From the fourth level of the cluster on.
+    Search,
 }

@@ -54,7 +54,7 @@ pub struct Replica {
 
 /// The pieces so far.
 #[derive(Clone, Debug, Default)]
-struct Assembly {
+pub(crate) struct Assembly {
     next: u32,
     bytes: Vec<u8>,
 }
@@ -77,7 +77,7 @@ impl Piece {
         postcard::from_bytes(bytes).ok()
     }
 
-    fn of(message: &impl Serialize) -> Vec<Self> {
+    pub(crate) fn of(message: &impl Serialize) -> Vec<Self> {
         // Only a type that cannot be serialised fails here.
         let bytes = postcard::to_stdvec(message).unwrap_or_default();
         let count = bytes.len().div_ceil(PIECE_BYTES) as u32;
@@ -90,7 +90,10 @@ impl Piece {
 
 impl Assembly {
     /// Adds a piece; returns the message once it is whole. A missing piece loses the message.
-    fn add<T: DeserializeOwned>(&mut self, Piece { index, count, bytes }: Piece) -> Option<T> {
+    pub(crate) fn add<T: DeserializeOwned>(
+        &mut self,
+        Piece { index, count, bytes }: Piece,
+    ) -> Option<T> {
         if index != self.next {
             *self = Self::default();
         }

@@ -9,13 +9,14 @@
 use balance::NodeId;
 use bytes::{Buf, BufMut};
 use openflow::{Action, Message, PacketIn, PacketOut, PortNo};
+use serde::{Deserialize, Serialize};
 
 /// The name of a checkpoint: 24 bits, which wrap around.
-#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Name(u32);
 
 /// A place in the switch's stream. Packet-ins have no numbers, and equal frames are common.
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Position {
     /// The last checkpoint before it.
     pub after: Name,

@@ -2,6 +2,7 @@
 
 use super::{Gap, Name, Position};
 use crate::gate::Limit;
+use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
 /// Copies of the packet-ins that may be unanswered.
@@ -17,7 +18,11 @@ pub struct Copies<P> {
     dropped: u64,
     /// The entries after `answered`, with their memory; checkpoints have no packet.
     queue: VecDeque<(Stamp, Option<P>, usize)>,
+    /// The packet-ins among them. An application's every answer may have a checkpoint, so those count only by their bytes.
+    packets: usize,
     bytes: usize,
+    /// The last position that a checkpoint has confirmed and that is not among the entries.
+    unknown: Option<Position>,
     limit: Limit,
 }
 
@@ -30,11 +35,39 @@ pub struct Stamp {
     pub position: Position,
 }
 
+/// A standby's copies up to its last checkpoint, for a node whose own begin later.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct Excerpt<P> {
+    answered: Position,
+    entries: Vec<(Position, Option<P>)>,
+}
+
+impl<P> Excerpt<P> {
+    /// Converts each packet-in; returns nothing if one fails.
+    pub(crate) fn try_map<Q>(self, convert: impl Fn(P) -> Option<Q>) -> Option<Excerpt<Q>> {
+        let entries = self.entries.into_iter().map(|(position, packet)| match packet {
+            Some(packet) => Some((position, Some(convert(packet)?))),
+            None => Some((position, None)),
+        });
+        Some(Excerpt { answered: self.answered, entries: entries.collect::<Option<_>>()? })
+    }
+}
+
 impl<P> Copies<P> {
     /// Returns the view of a session that has seen no checkpoint.
     pub fn new(limit: Limit) -> Self {
         let queue = VecDeque::new();
-        Self { head: None, answered: None, is_own: false, dropped: 0, queue, bytes: 0, limit }
+        Self {
+            head: None,
+            answered: None,
+            is_own: false,
+            dropped: 0,
+            queue,
+            packets: 0,
+            bytes: 0,
+            unknown: None,
+            limit,
+        }
     }
 
     /// Forgets the stream. Stamps that were given out stay older than all later ones.
@@ -72,13 +105,15 @@ impl<P> Copies<P> {
 
     /// Keeps the newest entry, which this node does not answer now.
     pub fn keep(&mut self, stamp: Stamp, packet: Option<P>, bytes: usize) -> Result<(), Gap> {
-        if self.queue.len() < self.limit.packets && self.bytes + bytes <= self.limit.bytes {
-            self.bytes += bytes;
+        let packets = self.packets + usize::from(packet.is_some());
+        if packets <= self.limit.packets && self.bytes + bytes <= self.limit.bytes {
+            (self.packets, self.bytes) = (packets, self.bytes + bytes);
             self.queue.push_back((stamp, packet, bytes));
             return Ok(());
         }
         let was_in_step = self.is_in_step();
-        (self.queue, self.bytes, self.dropped) = (VecDeque::new(), 0, stamp.number);
+        (self.queue, self.packets, self.bytes, self.dropped) =
+            (VecDeque::new(), 0, 0, stamp.number);
         if was_in_step { Err(Gap::Overflow) } else { Ok(()) }
     }
 
@@ -94,6 +129,7 @@ impl<P> Copies<P> {
     pub fn confirm(&mut self, position: Position) -> Result<(), Gap> {
         let was_sure = self.is_in_step() && !self.is_own;
         let found = self.find(position);
+        self.unknown = found.is_none().then_some(position);
         self.is_own = false;
         match found {
             Some(stamp) => self.advance(stamp),
@@ -126,6 +162,53 @@ impl<P> Copies<P> {
         self.queue.iter().filter_map(|(stamp, packet, _)| Some((*stamp, packet.as_ref()?)))
     }
 
+    /// Returns the oldest checkpoint among the entries.
+    pub(crate) fn first_checkpoint(&self) -> Option<Name> {
+        let first = self.queue.iter().find(|(_, packet, _)| packet.is_none());
+        first.map(|(stamp, ..)| stamp.position.after)
+    }
+
+    /// Returns the copies for a node whose own begin at checkpoint `first`, if that is among them.
+    pub(crate) fn excerpt(&self, first: Name) -> Option<Excerpt<&P>> {
+        let answered = self.answered.filter(|_| self.is_in_step())?.position;
+        self.find(Position::at(first))?;
+        let last = self.queue.iter().rposition(|(_, packet, _)| packet.is_none())?;
+        let entries = self.queue.range(..=last);
+        let entries = entries.map(|(stamp, packet, _)| (stamp.position, packet.as_ref()));
+        Some(Excerpt { answered, entries: entries.collect() })
+    }
+
+    /// Returns whether these copies need `excerpt`, and have all that comes after it.
+    pub(crate) fn continues(&self, excerpt: &Excerpt<P>) -> bool {
+        !self.is_in_step() && self.end_of(excerpt).is_some()
+    }
+
+    /// Puts `excerpt` before the entries that continue it. All of them get new numbers.
+    pub(crate) fn prepend(&mut self, excerpt: Excerpt<P>, bytes: impl Fn(Option<&P>) -> usize) {
+        let (Some(end), Some(head)) = (self.end_of(&excerpt), self.head) else { return };
+        let (own, confirmed) = (self.queue.split_off(end + 1), self.unknown);
+        let own = own.into_iter().map(|(stamp, packet, _)| (stamp.position, packet));
+        self.reset();
+        let mut number = head.number + 1;
+        self.answered = Some(Stamp { number, position: excerpt.answered });
+        for (position, packet) in excerpt.entries.into_iter().chain(own) {
+            number += 1;
+            let bytes = bytes(packet.as_ref());
+            // An overflow leaves this node out of step, as it was.
+            let _ = self.keep(Stamp { number, position }, packet, bytes);
+        }
+        self.head = Some(Stamp { number, ..head });
+        // This node may have read further than the standby.
+        if let Some(stamp) = confirmed.and_then(|position| self.find(position)) {
+            self.advance(stamp);
+        }
+    }
+
+    fn end_of(&self, excerpt: &Excerpt<P>) -> Option<usize> {
+        let (last, _) = excerpt.entries.last()?;
+        self.queue.iter().position(|(stamp, ..)| stamp.position == *last)
+    }
+
     fn last_number(&self) -> u64 {
         self.head.map_or(self.dropped, |head| head.number)
     }
@@ -136,9 +219,10 @@ impl<P> Copies<P> {
     }
 
     fn advance(&mut self, to: Stamp) {
-        while let Some((.., bytes)) =
+        while let Some((_, packet, bytes)) =
             self.queue.pop_front_if(|(stamp, ..)| stamp.number <= to.number)
         {
+            self.packets -= usize::from(packet.is_some());
             self.bytes -= bytes;
         }
         self.answered = Some(to);
@@ -190,6 +274,29 @@ mod tests {
         let stamp = copies.stamp_checkpoint(9.into());
         assert_eq!(copies.keep(stamp, None, 0).and(copies.confirm(stamp.position)), Ok(()));
         assert_eq!((unanswered(&copies), copies.is_in_step()), (vec![], true));
+    }
+
+    fn checkpoint(copies: &mut Copies<u8>, name: u32, answered: &[u8]) {
+        let stamp = copies.stamp_checkpoint(name.into());
+        assert_eq!(copies.confirm(position(answered)).and(copies.keep(stamp, None, 0)), Ok(()));
+    }
+
+    #[test]
+    fn a_new_node_gets_in_step_by_the_copies_of_a_standby() {
+        let (mut old, _) = standby(&[1, 2, 3, 4]);
+        let mut new = Copies::new(old.limit);
+        assert!(old.excerpt(8.into()).is_none());
+        checkpoint(&mut old, 8, &[]);
+        checkpoint(&mut old, 9, &[1]);
+        let excerpt = old.excerpt(8.into()).unwrap().try_map(|frame| Some(*frame)).unwrap();
+        checkpoint(&mut new, 8, &[]);
+        assert!(!new.continues(&excerpt), "the standby has read further");
+        checkpoint(&mut new, 9, &[1]);
+        let stamp = new.stamp_packet(&[5; 60]).unwrap();
+        assert_eq!(new.keep(stamp, Some(5), 1), Ok(()));
+        checkpoint(&mut new, 10, &[1, 2]);
+        new.prepend(excerpt, |_| 1);
+        assert_eq!((unanswered(&new), new.is_in_step()), (vec![3, 4, 5], true));
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //!        └─> p1 p2 p3 p4 c1 p5 p6 ──> standby    keeps copies; c1 says "up to p2", so it keeps p3 to p6
 //! ```
 //!
-//! The switch sends every node the same stream. A checkpoint names the last answered packet-in by its [`Position`]. The checkpoint's
+//! The switch sends the owner and its standbys the same stream. A checkpoint names the last answered packet-in by its [`Position`]. The checkpoint's
 //! own place in the stream says nothing about answers, but later positions count from it. A node that takes over replays its
 //! [`Copies`]. Nothing goes through the log.
 //!
@@ -17,8 +17,10 @@ mod copies;
 pub mod cursor;
 
 pub use checkpoint::{Checkpoint, Name, Position};
+pub(crate) use copies::Excerpt;
 pub use copies::{Copies, Stamp};
 
+use crate::apps::replica::Piece;
 use crate::protocol::{UnknownName, find};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -36,6 +38,17 @@ pub enum Delivery {
     AtLeastOnce,
     /// None is lost or answered twice.
     ExactlyOnce,
+}
+
+/// What a node that catches up and a standby tell each other.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum CopiesNote {
+    /// To the standby: my copies begin at this checkpoint, if I have seen one.
+    Want(Option<Name>),
+    /// The answer: a piece of the copies before it.
+    Piece(Piece),
+    /// The answer of a standby that does not know what is answered.
+    NotInStep,
 }
 
 /// Why a session gives less than the settings ask for.

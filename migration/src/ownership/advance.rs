@@ -2,14 +2,16 @@
 
 use super::{MigrationId, NodeId, Op, Token};
 use crate::report::Report;
+use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 
-/// What a party proposes in a migration that goes well.
+/// What a party proposes in a migration that goes well, and what a new standby does.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[allow(missing_docs, reason = "the commands of the same names are documented")]
 pub enum Advance {
     Commit { id: MigrationId, token: Token, winner: NodeId },
     Finish { id: MigrationId, winner: NodeId, report: Report },
+    InStep { dpid: Dpid, token: Token, node: NodeId },
 }
 
 impl Advance {
@@ -18,7 +20,7 @@ impl Advance {
         const FIXED: usize = 256;
         const MARK: usize = 33;
         match self {
-            Self::Commit { .. } => FIXED,
+            Self::Commit { .. } | Self::InStep { .. } => FIXED,
             Self::Finish { report, .. } => FIXED + report.marks.len() * MARK,
         }
     }
@@ -29,6 +31,7 @@ impl From<Advance> for Op {
         match step {
             Advance::Commit { id, token, winner } => Self::Commit { id, token, winner },
             Advance::Finish { id, winner, report } => Self::Finish { id, winner, report },
+            Advance::InStep { dpid, token, node } => Self::InStep { dpid, token, node },
         }
     }
 }
@@ -39,6 +42,7 @@ impl Op {
         match self {
             Self::Commit { id, token, winner } => Ok(Advance::Commit { id, token, winner }),
             Self::Finish { id, winner, report } => Ok(Advance::Finish { id, winner, report }),
+            Self::InStep { dpid, token, node } => Ok(Advance::InStep { dpid, token, node }),
             other => Err(Box::new(other)),
         }
     }

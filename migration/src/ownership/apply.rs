@@ -1,6 +1,7 @@
 //! Carrying a command out: guards first, then the change, never half of it.
 
 use super::ranking::Loads;
+use super::standbys::Scope;
 use super::{
     AbortReason, Applied, AuditRecord, Cause, Change, Changes, Command, Done, KEPT_CHANGES,
     KEPT_MIGRATIONS, Link, LinkChange, MAX_CANDIDATES, MAX_LINKS, MAX_SWITCHES, Migration,
@@ -17,6 +18,7 @@ impl Ownership {
     pub fn apply(&mut self, command: Command) -> Applied {
         let deed = command.deed();
         let early = self.check_level(&command.op);
+        let (scope, chose) = (Scope::of(&command.op), self.chooses_standbys());
         let mut entry = Entry {
             state: self,
             actor: command.actor,
@@ -26,6 +28,9 @@ impl Ownership {
             stalling: Vec::new(),
         };
         let result = early.and_then(|()| entry.carry_out(command.op));
+        if result.is_ok() {
+            entry.review_standbys(scope, chose);
+        }
         let changes = entry.changes;
         if let Some(deed) = deed {
             self.trail.append(AuditRecord { outcome: (&result).into(), ..deed });
@@ -83,14 +88,14 @@ impl Ownership {
         }
     }
 
-    /// Returns the node that should own `dpid`: the best of those that take switches, or any live one.
+    /// Returns the node that should own `dpid`: of its heirs, the best that takes switches, or any live one.
     fn best_owner(&self, dpid: Dpid, served: &Loads) -> Option<NodeId> {
-        let connected = self.switches.get(&dpid)?.connected.keys();
+        let heirs = self.heirs(dpid);
         let takes = |node: &&NodeId| self.nodes.get(node).is_some_and(Node::takes_switches);
-        let willing = connected.clone().filter(takes);
+        let willing = heirs.iter().filter(takes);
         willing
             .min_by_key(|&&node| self.rank(dpid, node, served))
-            .or_else(|| connected.into_iter().find(|&&node| self.can_serve(node, dpid)))
+            .or_else(|| heirs.iter().find(|&&node| self.can_serve(node, dpid)))
             .copied()
     }
 
@@ -132,6 +137,7 @@ impl Entry<'_> {
             Op::Abort { id, reason } => self.abort(id, reason),
             Op::Finish { id, winner, report } => self.finish(id, winner, report),
             Op::AdvanceEach(steps) => self.advance_each(steps),
+            Op::InStep { dpid, token, node } => self.in_step(dpid, token, node),
             Op::Links(change) => self.links(&change),
             Op::Cordon { node, reason } => self.cordon(node, reason),
             Op::Uncordon { node } => self.uncordon(node),
@@ -226,6 +232,8 @@ impl Entry<'_> {
 
     fn session_up(&mut self, node: NodeId, sighting: Sighting) {
         let state = &mut *self.state;
+        let stands_by =
+            !state.chooses_standbys() && !state.next_standbys_of(sighting.dpid).contains(&node);
         let switch = state.switches.entry(sighting.dpid).or_insert_with(|| {
             let token = state.later.forgotten.remove(&sighting.dpid).unwrap_or_default();
             Switch { token, ..Switch::default() }
@@ -240,7 +248,7 @@ impl Entry<'_> {
         {
             served.give(dpid, node);
         }
-        if switch.owner != Some(node) && !switch.standbys.contains(&node) {
+        if stands_by && switch.owner != Some(node) && !switch.standbys.contains(&node) {
             switch.standbys.push(node);
         }
         let is_new = switch.owner.is_none();
@@ -311,23 +319,30 @@ impl Entry<'_> {
             }
             return;
         };
-        let candidate = || migration.candidates.iter().copied().find(|&node| serves(node));
+        let mut candidates = migration.candidates.iter().copied().filter(|&node| serves(node));
+        let has_candidate = candidates.clone().next().is_some();
+        // One that is still catching up has not been invited.
+        let candidate = candidates.find(|&node| state.stands_by(node, dpid));
         let source = Some(migration.source).filter(|&node| serves(node));
         match (migration.state == State::Open, migration.winner) {
-            (true, _) if source.is_none() => match candidate() {
+            (true, _) if source.is_none() => match candidate {
                 Some(heir) => self.hand_to(dpid, id, heir, None, cause),
                 None => {
                     let reason = blame(migration.source);
                     self.end_aborted(dpid, id, reason);
+                    if has_candidate {
+                        self.give_to_best(dpid, cause);
+                    }
                 }
             },
-            (true, _) if candidate().is_none() => {
+            (true, _) if !has_candidate => {
                 let reason = blame(migration.candidates[0]);
                 self.end_aborted(dpid, id, reason);
             }
             (false, Some(winner)) if !serves(winner) => {
-                let heir =
-                    candidate().or(source).or_else(|| state.best_owner(dpid, &state.served()));
+                let heir = candidate
+                    .or(source.filter(|&node| state.stands_by(node, dpid)))
+                    .or_else(|| state.best_owner(dpid, &state.served()));
                 match heir {
                     Some(heir) => {
                         let keeper = migration.keeper.and(source).filter(|&source| source != heir);

@@ -317,6 +317,15 @@ pub enum Op {
         /// The highest number among the members, which need not have registered.
         above: NodeId,
     },
+    /// A next standby, or a candidate of a move, has all that it needs to take the switch over.
+    InStep {
+        /// The switch.
+        dpid: Dpid,
+        /// The switch's token, as the node knows it.
+        token: Token,
+        /// The node.
+        node: NodeId,
+    },
 }
 
 /// A request to move a switch.

@@ -37,6 +37,7 @@ pub(super) struct Later {
     pub(super) uploads: Vec<super::policy::Upload>,
     pub(super) switching: BTreeSet<Dpid>,
     pub(super) protections: BTreeMap<String, super::Protection>,
+    pub(super) standbys: super::standbys::Standbys,
     pub(super) settings: super::ClusterSettings,
     pub(super) apps: super::apps::AppMaps,
 }
@@ -82,6 +83,7 @@ const SWITCHING: u32 = 13;
 const PROTECTIONS: u32 = 14;
 const SETTINGS: u32 = 15;
 const APPS: u32 = 16;
+const STANDBYS: u32 = 17;
 const NAMES: u32 = 20;
 
 impl Later {
@@ -102,6 +104,7 @@ impl Later {
         put(&mut sections, UPLOADS, &self.uploads)?;
         put(&mut sections, SWITCHING, &self.switching)?;
         put(&mut sections, PROTECTIONS, &self.protections)?;
+        put(&mut sections, STANDBYS, &self.standbys)?;
         put(&mut sections, SETTINGS, &self.settings)?;
         put(&mut sections, APPS, &self.apps)?;
         Ok(sections)
@@ -127,6 +130,7 @@ impl Later {
             uploads: take(&mut sections, UPLOADS)?,
             switching: take(&mut sections, SWITCHING)?,
             protections: take(&mut sections, PROTECTIONS)?,
+            standbys: take(&mut sections, STANDBYS)?,
             settings: take(&mut sections, SETTINGS)?,
             apps: take(&mut sections, APPS)?,
         };
@@ -247,6 +251,7 @@ mod tests {
             .with::<network::PolicyChange>("policy-change")
             .with::<super::super::policy::Upload>("upload")
             .with::<super::super::Protection>("protection")
+            .with::<super::super::standbys::Standbys>("standbys")
             .with::<super::super::ClusterSettings>("settings")
             .with::<super::super::apps::AppMaps>("apps")
             .with::<balance::Constraints>("constraints")

@@ -80,7 +80,12 @@ impl Entry<'_> {
             return false;
         }
         let serves = |node: &NodeId| state.can_serve(*node, dpid);
-        let heir = migration.candidates.iter().copied().find(serves);
+        let heir = migration
+            .candidates
+            .iter()
+            .copied()
+            .filter(serves)
+            .find(|&node| state.stands_by(node, dpid));
         // It is back, and has heard what a candidate that had not joined yet has not.
         let keeper = Some(source).filter(serves);
         if let Some(heir) = heir {

@@ -9,7 +9,7 @@
 //!   its old program until the level is raised.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Op, Ownership, Protocol, Refusal};
+use super::{Advance, Done, Op, Ownership, Protocol, Refusal, Setting};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -83,6 +83,17 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
+            Self::InStep { .. } => Level::FOURTH,
+            Self::Set { changes, .. }
+                if changes.iter().any(|change| matches!(change, Setting::Standbys(_))) =>
+            {
+                Level::FOURTH
+            }
+            Self::AdvanceEach(steps)
+                if steps.iter().any(|step| matches!(step, Advance::InStep { .. })) =>
+            {
+                Level::FOURTH
+            }
             Self::DeclareExpiring { .. } | Self::Expire { .. } => Level::THIRD,
             Self::Retime(_) | Self::Stage(_) | Self::SetPolicy { .. } => Level::THIRD,
             Self::Switching { .. } | Self::Protect(_) | Self::Detour { .. } => Level::THIRD,

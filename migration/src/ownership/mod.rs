@@ -37,6 +37,7 @@ mod ranking;
 mod restore;
 mod settings;
 mod sighting;
+mod standbys;
 mod switch;
 mod tenancy;
 #[cfg(test)]
@@ -81,6 +82,7 @@ pub use policy::Piece;
 pub use restore::RESTORE_JUMP;
 pub use settings::{ClusterSettings, Setting};
 pub use sighting::{Identity, Sighting};
+pub use standbys::StandbyLimit;
 pub use switch::{Cause, Change, Switch, Token};
 pub use tenancy::MAX_CERTIFICATE;
 pub use timeouts::Timeouts;

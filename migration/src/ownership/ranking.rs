@@ -40,7 +40,7 @@ impl Loads {
 }
 
 /// How good a choice a node is: the least is the best.
-pub(super) type Rank = (usize, bool, usize, Option<usize>, NodeId);
+pub(super) type Rank = (usize, bool, usize, usize, NodeId);
 
 impl Ownership {
     /// Ranks `node` as an owner of `dpid`: by the rules that it would break, then by whether it stalls, then by the switches that it has to serve, then by its
@@ -54,7 +54,7 @@ impl Ownership {
             loads.breaks(dpid, node),
             loads.stalling.contains(&node),
             loads.counts.get(&node).copied().unwrap_or_default(),
-            place,
+            place.unwrap_or(usize::MAX),
             node,
         )
     }

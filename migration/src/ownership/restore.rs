@@ -40,6 +40,7 @@ impl Ownership {
             (group.stage, group.trouble) = (GroupStage::Partly, AbortReason::Restored.to_string());
         }
         self.links.clear();
+        self.later.standbys.next.clear();
         self.later.paths.clear();
         self.later.alarms.clear();
         self.later.uploads.clear();

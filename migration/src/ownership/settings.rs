@@ -1,7 +1,7 @@
 //! Settings that hold for the whole cluster, whichever node leads.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Level, Ownership, Protocol, Refusal};
+use super::{Done, Level, Ownership, Protocol, Refusal, StandbyLimit};
 use crate::delivery::Delivery;
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
@@ -28,6 +28,8 @@ pub enum Setting {
     Delivery(Delivery),
     /// The delivery of a switch; none for that of the cluster.
     SwitchDelivery(Dpid, Option<Delivery>),
+    /// See [`Ownership::standby_limit`].
+    Standbys(StandbyLimit),
 }
 
 impl ClusterSettings {
@@ -45,6 +47,7 @@ impl fmt::Display for Setting {
         match self {
             Self::Protocol(protocol) => write!(f, "protocol={protocol}"),
             Self::Delivery(delivery) => write!(f, "delivery={delivery}"),
+            Self::Standbys(limit) => write!(f, "standbys={limit}"),
             Self::SwitchDelivery(dpid, delivery) => {
                 write!(f, "switch {dpid} delivery={}", delivery.map_or("default", Delivery::name))
             }
@@ -82,15 +85,27 @@ impl Ownership {
                 }
                 Setting::SwitchDelivery(dpid, Some(it)) => drop(settings.switches.insert(dpid, it)),
                 Setting::SwitchDelivery(dpid, None) => drop(settings.switches.remove(&dpid)),
+                Setting::Standbys(_) => {}
             }
         }
         Ok(settings)
+    }
+
+    /// Returns the limit of standbys after these changes.
+    pub fn standby_limit_after(&self, changes: &[Setting]) -> StandbyLimit {
+        changes.iter().fold(self.standby_limit(), |limit, change| match change {
+            Setting::Standbys(next) => *next,
+            _ => limit,
+        })
     }
 }
 
 impl Entry<'_> {
     pub(super) fn set(&mut self, changes: &[Setting]) -> Outcome {
         let after = self.state.settings_after(changes)?;
+        if self.state.level() >= Level::FOURTH {
+            self.state.later.standbys.limit = self.state.standby_limit_after(changes);
+        }
         let before = std::mem::replace(&mut self.state.later.settings, after);
         let after = self.state.settings();
         let differs = |dpid: &&Dpid| before.delivery_of(**dpid) != after.delivery_of(**dpid);

@@ -48,7 +48,8 @@ pub struct Switch {
     pub owner: Option<NodeId>,
     /// Fencing token of the newest change of ownership, or of an aborted attempt at one.
     pub token: Token,
-    /// Connected nodes other than the owner, in the order in which they connected.
+    /// Connected nodes that are in step with the owner. During a move, its parties may follow those of
+    /// [`Ownership::standbys_of`](super::Ownership::standbys_of).
     pub standbys: Vec<NodeId>,
     /// Nodes that are to be `EQUAL` at the switch: hot peers that hear every packet-in, and an owner in a group
     /// that has no master.

@@ -14,6 +14,7 @@ mod placement;
 mod ports;
 mod properties;
 mod restore;
+mod standbys;
 mod tenancy;
 
 use super::*;

@@ -134,13 +134,18 @@ impl<A: App> Seat<A> {
     /// Takes the seat at a switch that has just greeted this node.
     pub fn new(out: &mut impl Io, info: SwitchInfo, app: A, settings: Settings) -> Self {
         let running = out.read(|state| state.switches().get(&info.dpid)?.migration);
+        let is_catching_up = out.read(|state| state.is_catching_up(out.me(), info.dpid));
         out.look_at_clock();
         let mut seat = Self {
             exit: Exit::new(info.version, settings.table, settings.has_guest),
             gate: PacketGate::new(settings.held),
             roles: Roles::new(&info),
             hand_over: HandOvers::new(running),
-            delivery: Checkpoints::new(settings.held, Name::first(out.me(), out.unix_us())),
+            delivery: Checkpoints::new(
+                settings.held,
+                Name::first(out.me(), out.unix_us()),
+                is_catching_up,
+            ),
             app,
             apps: None,
             guest: Guest::default(),

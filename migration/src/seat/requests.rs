@@ -27,6 +27,8 @@ pub(super) enum Request {
     Marker,
     /// A take-over reads the cursor.
     Cursor,
+    /// A node that begins to follow the packet-ins waits until the switch has its masks.
+    Feed,
 }
 
 impl Requests {
@@ -57,7 +59,7 @@ impl Request {
         match self {
             // One marker may take two messages: a flow is added, and then deleted.
             Self::Marker => 2,
-            Self::Role | Self::PartyRole(_) | Self::Barrier(_) | Self::Cursor => 1,
+            Self::Role | Self::PartyRole(_) | Self::Barrier(_) | Self::Cursor | Self::Feed => 1,
         }
     }
 }

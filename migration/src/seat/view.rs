@@ -1,7 +1,8 @@
 //! What a seat knows of its switch and of the cluster. Every part may read it, and only the seat changes it.
 
-use super::{Guarantees, Io, SwitchStatus};
+use super::{Guarantees, Io, SwitchStatus, Timer};
 use crate::delivery::Delivery;
+use crate::engine::Side;
 use crate::gate::Mode;
 use crate::ownership::{Level, Migration, Ownership};
 use crate::{MigrationId, NodeId, Token};
@@ -22,6 +23,8 @@ pub(super) struct View {
     /// Whether this node was not the owner at some time since this session began. An owner whose session begins anew
     /// may face a switch that has restarted.
     pub(super) stood_by: bool,
+    /// When this node learnt of the running migration.
+    running_since: Duration,
     pub(super) ports: PortTable,
     pub(super) topology: Arc<Topology>,
     /// Where hosts are, if nodes tell each other.
@@ -44,8 +47,16 @@ pub(super) struct LogView {
     pub(super) switches: usize,
     /// Nodes that are to be `EQUAL`.
     pub(super) equals: BTreeSet<NodeId>,
-    /// Nodes that are up.
-    pub(super) up: Vec<NodeId>,
+    /// Nodes that are up, and follow the switch's packet-ins and state.
+    pub(super) followers: Vec<NodeId>,
+    /// Nodes that are in step with the owner.
+    pub(super) standbys: Vec<NodeId>,
+    /// Whether this node is to follow.
+    pub(super) follows: bool,
+    /// Whether the log waits for this node to get in step.
+    pub(super) is_catching_up: bool,
+    /// The candidates of the running migration that are not in step yet.
+    late: Vec<NodeId>,
     /// Whether no other node can serve the switch.
     pub(super) is_alone: bool,
     /// Whether an owner has probed the ports.
@@ -61,6 +72,8 @@ pub(super) struct LogView {
 /// Switches of the cluster for each of which routine questions are asked once less often, and the most that they are slowed.
 const SLOWER_EVERY: usize = 500;
 const MAX_SLOWNESS: usize = 10;
+/// The least time that a race waits for candidates that are not in step.
+const MIN_WAIT: Duration = Duration::from_millis(500);
 
 impl View {
     pub(super) fn new(out: &impl Io, info: SwitchInfo) -> Self {
@@ -69,6 +82,7 @@ impl View {
             status: SwitchStatus::of(&info),
             log: LogView::default(),
             stood_by: false,
+            running_since: Duration::ZERO,
             ports: PortTable::new(info.ports, out.now()),
             topology: out.topology(),
             directory: None,
@@ -77,10 +91,34 @@ impl View {
     }
 
     /// Reads the log again. `ours` is the migration that this node is a party of.
-    pub(super) fn follow_log(&mut self, out: &impl Io, ours: Option<MigrationId>) {
+    pub(super) fn follow_log(&mut self, out: &mut impl Io, ours: Option<MigrationId>) {
         self.topology = out.topology();
+        let running = |log: &LogView| log.running.as_ref().map(|(id, _)| *id);
+        let before = running(&self.log);
         self.log = out.read(|state| LogView::of(state, self.dpid, out.me(), ours));
+        if running(&self.log) != before && !self.log.late.is_empty() {
+            out.look_at_clock();
+            self.running_since = out.now();
+        }
         self.stood_by |= self.log.owner != Some(out.me());
+    }
+
+    /// Returns the candidates that a source invites, or nothing while it waits for them to get in step. A race waits for
+    /// the time of a lease at most, which is several round trips, and then begins without the late ones.
+    pub(super) fn invitees(&self, out: &mut impl Io, migration: &Migration) -> Option<Vec<NodeId>> {
+        let mut candidates = migration.candidates.clone();
+        // Where candidates begin, each waits for itself.
+        if self.log.late.is_empty() || migration.protocol.table().starts == Side::Target {
+            return Some(candidates);
+        }
+        out.look_at_clock();
+        let until = self.running_since + out.read(|state| state.timing().lease(MIN_WAIT));
+        if out.now() < until {
+            out.set_timer(Timer::Look, until - out.now());
+            return None;
+        }
+        candidates.retain(|node| self.log.standbys.contains(node));
+        (!candidates.is_empty()).then_some(candidates)
     }
 
     #[inline]
@@ -134,6 +172,8 @@ impl LogView {
         let owner = switch.and_then(|switch| switch.owner);
         let running = switch.and_then(|switch| switch.migration);
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
+        let up = state.nodes().iter().filter(|(_, node)| node.is_up());
+        let candidates = state.migration_of(dpid).into_iter().flat_map(|moving| &moving.candidates);
         Self {
             level: state.level(),
             owner,
@@ -143,7 +183,11 @@ impl LogView {
             is_served: owner.is_some_and(|owner| state.can_serve(owner, dpid)),
             token: switch.map(|switch| switch.token).unwrap_or_default(),
             equals: switch.map(|switch| switch.equals.clone()).unwrap_or_default(),
-            up: state.nodes().iter().filter(|(_, node)| node.is_up()).map(|(id, _)| *id).collect(),
+            followers: up.map(|(id, _)| *id).filter(|node| state.follows(*node, dpid)).collect(),
+            standbys: switch.map(|switch| switch.standbys.clone()).unwrap_or_default(),
+            follows: state.follows(me, dpid),
+            is_catching_up: state.is_catching_up(me, dpid),
+            late: candidates.copied().filter(|node| state.is_catching_up(*node, dpid)).collect(),
             is_alone: switch.is_none_or(|switch| switch.connected.keys().all(|node| *node == me)),
             probed: switch.is_some_and(|switch| switch.probed),
             last: state.migrations().last_key_value().map(|(&id, _)| id),

@@ -81,6 +81,8 @@ pub enum Body {
     WantCheckpoint,
     /// Between nodes with applications. From the third level of the cluster on.
     App(crate::apps::AppNote),
+    /// Between a node that catches up and a standby. From the fourth level of the cluster on.
+    Copies(crate::delivery::CopiesNote),
 }
 
 /// The source's part of a migration's report.
@@ -142,7 +144,10 @@ mod tests {
     #[test]
     fn formats() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/handover");
-        Formats::default().with::<HandOver>("hand-over").check(&folder, Level::NEWEST.0);
+        Formats::default()
+            .with::<HandOver>("hand-over")
+            .with::<crate::delivery::Excerpt<Vec<u8>>>("copies")
+            .check(&folder, Level::NEWEST.0);
     }
 
     #[test]

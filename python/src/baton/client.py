@@ -202,11 +202,14 @@ class Client:
         *,
         delivery: str | None = None,
         protocol: str | None = None,
+        standbys: int | str | None = None,
         reason: str = "",
         dry_run: bool = False,
     ) -> Settings:
         """Changes settings of the cluster, or the delivery of one switch, which may be `default`."""
         body = {"dpid": None if switch is None else dpid_of(switch), "delivery": delivery, "protocol": protocol}
+        if standbys is not None:
+            body["standbys"] = str(standbys)
         return self._change("POST", "/v1/settings", Settings, reason, dry_run, body)
 
     def apps(self) -> list[App]:

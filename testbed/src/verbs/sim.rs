@@ -46,6 +46,9 @@ pub struct Options {
     /// Also changes the round trips between nodes, so that leases and detection grow and shrink.
     #[arg(long)]
     pub distance: bool,
+    /// Adds nodes to the three to five that each seed draws.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=27))]
+    pub more_nodes: u64,
     /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
@@ -84,6 +87,7 @@ impl Default for Options {
             power_cuts,
             everyday,
             distance: scenario.distance,
+            more_nodes: scenario.more_nodes,
             delivery: scenario.delivery,
             only,
             level: level.0,
@@ -238,6 +242,7 @@ impl Options {
             power_cuts,
             everyday,
             distance: self.distance,
+            more_nodes: self.more_nodes,
             delivery: self.delivery,
             only,
             protocol,

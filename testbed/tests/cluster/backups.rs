@@ -105,7 +105,7 @@ async fn the_client_of_each_release_saves_the_whole_state() {
     }
     let declared = expect(&lab.cluster, "flow list", DONE).await.json["switches"].take();
     let mut files = vec![];
-    for release in [released::FIRST, released::SECOND] {
+    for release in [released::FIRST, released::SECOND, released::THIRD] {
         let old = released::baton(release).await.unwrap();
         let file = text(&folder.path().join(release));
         for verb in ["save", "verify"] {

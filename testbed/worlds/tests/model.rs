@@ -2,7 +2,7 @@
 //!
 //! The numbers of states are pinned: a change of protocol, engine or model changes them, and is looked at.
 
-use migration::delivery::Delivery::{AtLeastOnce, BestEffort, ExactlyOnce};
+use migration::delivery::Delivery::{self, AtLeastOnce, BestEffort, ExactlyOnce};
 use migration::gate::Order;
 use migration::ownership::{Level, Protocol, Rule as Choice};
 use migration::protocol::{Fact, Rule, Step, Table};
@@ -459,4 +459,28 @@ fn copies_lose_nothing_in_a_crash_and_bundles_repeat_nothing() {
 fn the_same_holds_for_two_packet_ins_and_for_a_crash_during_the_replay() {
     assert_delivery(2, 1);
     assert_delivery(1, 2);
+}
+
+fn assert_pool(delivery: Delivery, crashes: u8, moves_by: Option<Protocol>, any_order: bool) {
+    let scenario = crashes::Scenario { delivery, packets: 1, crashes };
+    let pool = crashes::Pool { scenario, moves_by, any_order };
+    let ((seen, states), disorder) = (pool.check(), delivery == AtLeastOnce);
+    assert_eq!(seen, crashes::Seen { loss: false, disorder, gap: false, replay: true }, "{pool:?}");
+    eprintln!("{pool:?}: {states} states");
+}
+
+#[test]
+fn a_pool_loses_nothing_in_a_crash() {
+    assert_pool(ExactlyOnce, 1, None, true);
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn a_pool_loses_nothing_with_two_owners_in_a_row_or_around_a_move_to_another_node() {
+    for delivery in [ExactlyOnce, AtLeastOnce] {
+        for protocol in [Protocol::Erc, Protocol::Direct] {
+            assert_pool(delivery, 1, Some(protocol), false);
+        }
+        assert_pool(delivery, 2, None, false);
+    }
 }

@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use migration::delivery::Delivery;
-use migration::ownership::Protocol;
+use migration::ownership::{Level, Protocol};
 use worlds::sim::{self, Activity, Fault, Mutant, Scenario, Tally, Workload};
 
 #[test]
@@ -54,8 +54,13 @@ fn what_is_broken_on_purpose_is_detected() {
 /// In this run a race loses its source, and then the heir that a backup has given its packet-ins to.
 #[test]
 fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
-    let outcome =
-        sim::run(&Scenario { seed: 500_008, faults: 3, trace: true, ..Scenario::default() });
+    let outcome = sim::run(&Scenario {
+        seed: 500_008,
+        level: Level::THIRD,
+        faults: 3,
+        trace: true,
+        ..Scenario::default()
+    });
     assert_eq!(outcome.violations, [""; 0]);
     assert!(
         outcome.trace.lines().iter().any(|line| line.contains("Earlier")),
@@ -68,7 +73,7 @@ fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
 #[ignore = "test-all: slow"]
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
     let scenario = Scenario { seed: 43, migrations: 60, faults: 0, ..Scenario::default() };
-    let outcome = sim::run(&Scenario { trace: true, ..scenario });
+    let outcome = sim::run(&Scenario { trace: true, level: Level::THIRD, ..scenario });
     assert_eq!(outcome.violations, [""; 0]);
     let is_abort = |line: &String| line.contains("the marker came before");
     assert!(outcome.trace.lines().iter().any(is_abort), "another seed is needed");
@@ -102,6 +107,8 @@ short_and_full! {
     with_copies_crashes_neither_lose_nor_double_the_state_of_applications,
     a_move_gives_each_packet_in_to_one_guest_and_changes_no_flow,
     failures_of_nodes_and_guests_leave_the_flows_in_use,
+    two_standbys_among_many_nodes_lose_nothing,
+    the_state_outlasts_a_restart_of_the_switch_among_many_nodes,
 }
 
 fn the_pipeline_never_forwards_without_rules_and_ends_as_wanted(scale: u64) {
@@ -190,6 +197,29 @@ fn failures_of_nodes_and_guests_leave_the_flows_in_use(scale: u64) {
     assert_exercised(&tally, &[(Activity::GuestReplaced, 2 * scale)]);
     let tally = campaign(&Scenario { everyday: true, ..guests }, 2 * scale);
     assert!(tally.faults > 2 * scale, "{tally:?}");
+}
+
+fn two_standbys_among_many_nodes_lose_nothing(scale: u64) {
+    for (workload, delivery) in [
+        (Workload::Answers, Delivery::ExactlyOnce),
+        (Workload::Apps, Delivery::ExactlyOnce),
+        (Workload::Guest, Delivery::AtLeastOnce),
+    ] {
+        let pool = Scenario { more_nodes: 2, workload, delivery, ..Scenario::default() };
+        let moves = campaign(&Scenario { faults: 0, ..pool.clone() }, scale);
+        assert_eq!((moves.lost, moves.gaps), (0, 0), "{moves:?}");
+        // A gap would excuse losses. Only a restart of the switch, or several faults at once, may cause one.
+        let faults = campaign(&pool, 3 * scale);
+        assert!(faults.replayed > 0 && faults.gaps * 5 <= faults.faults, "{faults:?}");
+    }
+}
+
+fn the_state_outlasts_a_restart_of_the_switch_among_many_nodes(scale: u64) {
+    let (workload, only) = (Workload::Apps, Some(Fault::SwitchRestart));
+    let scenario = Scenario { more_nodes: 2, workload, only, faults: 1, ..Scenario::default() };
+    let tally = campaign(&Scenario { delivery: Delivery::AtLeastOnce, ..scenario }, 4 * scale);
+    assert_exercised(&tally, &[(Activity::StateStale, scale)]);
+    assert_eq!(tally.activities.get(&Activity::StateLost), None);
 }
 
 /// Runs a scenario with the first seeds, of which none may go wrong; returns what all have counted.

@@ -42,7 +42,7 @@ impl GuestDriver<'_, '_> {
         self.tell(owner, Level::SECOND, Body::Late(bytes));
     }
 
-    /// Sends the changes that were collected to every other node that has a session with the switch.
+    /// Sends the changes that were collected to every other node that follows the switch.
     pub(super) fn send_changes(&mut self) {
         if self.changes.is_empty() {
             return;
@@ -50,7 +50,9 @@ impl GuestDriver<'_, '_> {
         let (driver, changes) = (&self.ctx.driver, std::mem::take(&mut self.changes));
         let standbys: Vec<_> = driver.read(|state| {
             let connected = state.switches().get(&driver.state.dpid).map(|it| it.connected.keys());
-            connected.into_iter().flatten().copied().filter(|node| *node != driver.me()).collect()
+            let others =
+                connected.into_iter().flatten().copied().filter(|node| *node != driver.me());
+            others.filter(|node| state.follows(*node, driver.state.dpid)).collect()
         });
         for node in standbys {
             self.send_note(node, GuestNote::Changed(changes.clone()));
@@ -133,7 +135,7 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn wants_copies(&self) -> bool {
-        self.ctx.driver.io.node.config.guest.gets_copies
+        self.ctx.driver.io.node.config.guest.gets_copies && self.ctx.seat.follows()
     }
 
     fn answered(&mut self, Answered { given_at, is_copy }: Answered) {

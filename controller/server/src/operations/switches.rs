@@ -68,7 +68,7 @@ impl Operations {
         seats.sort_by_key(|seat| seat.node);
         seats.dedup_by_key(|seat| seat.node);
         let wanted = self.node.consensus.read(|state| state.delivery_of(dpid));
-        let delivery = Some(delivery_of(wanted, switch.owner, &seats));
+        let delivery = Some(delivery_of(wanted, &switch, &seats));
         let (switch, lacks) = (Some(switch), lacks_of(&seats));
         Ok(proto::ShowSwitchReply { answered_by, applied, switch, seats, lacks, delivery })
     }

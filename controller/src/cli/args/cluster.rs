@@ -4,7 +4,7 @@ use super::{ChangeOptions, View};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Subcommand};
 use migration::delivery::Delivery;
-use migration::ownership::{ClusterSettings, Protocol};
+use migration::ownership::{ClusterSettings, Protocol, StandbyLimit};
 
 #[derive(Debug, Subcommand)]
 #[command(defer = true)]
@@ -20,6 +20,7 @@ pub(in crate::cli) enum ClusterVerb {
     #[command(group = ArgGroup::new("setting").required(true).multiple(true))]
     #[command(after_help = "Examples:
   baton cluster set --delivery at-least-once
+  baton cluster set --standbys all
   baton cluster set --protocol erc-precopy")]
     Set {
         /// How often a packet-in is answered if its owner crashes
@@ -30,6 +31,10 @@ pub(in crate::cli) enum ClusterVerb {
         #[arg(long, group = "setting", value_name = "NAME", ignore_case = true)]
         #[arg(value_parser = PossibleValuesParser::new(ClusterSettings::PROTOCOLS.map(Protocol::name)).try_map(|it| it.to_lowercase().parse::<Protocol>()))]
         protocol: Option<Protocol>,
+        /// How many nodes keep copies of a switch's packet-ins and state, besides its owner
+        #[arg(long, group = "setting", value_name = "NUMBER", ignore_case = true)]
+        #[arg(value_parser = PossibleValuesParser::new(StandbyLimit::ALL.map(StandbyLimit::name)).try_map(|name| name.to_lowercase().parse::<StandbyLimit>()))]
+        standbys: Option<StandbyLimit>,
         #[command(flatten)]
         options: ChangeOptions,
     },

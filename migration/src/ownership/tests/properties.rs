@@ -202,6 +202,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Set { .. }
         | Op::SetApp { .. }
         | Op::SetLargeApp { .. }
+        | Op::InStep { .. }
         | Op::AdvanceEach(_)
         | Op::NodesDownAvoiding { .. }
         | Op::Stage(_)

@@ -50,6 +50,7 @@ pub(super) struct Apps {
     asked: Option<NodeId>,
     /// The source whose last changes are missing, and the ticks since.
     awaited: Option<(NodeId, u8)>,
+    peers: state::Peers,
     log_writes: TokenBucket,
     ticked_at: Duration,
     /// The applications that want the seat's next tick.
@@ -86,6 +87,7 @@ impl Apps {
             owes_entry: false,
             asked: None,
             awaited: None,
+            peers: state::Peers::default(),
             log_writes: TokenBucket::new(LOG_WRITES.0, LOG_WRITES.1),
             ticked_at: out.now(),
             hurried: BTreeSet::new(),
@@ -97,6 +99,7 @@ impl Apps {
         self.queue.is_empty()
             && self.chain.is_empty()
             && self.awaited.is_none()
+            && !self.peers.is_searching()
             && !self.is_hurried()
     }
 

@@ -3,21 +3,68 @@
 use super::Apps;
 use crate::apps::AppNote;
 use crate::apps::chain::Presence;
-use crate::apps::replica::{Piece, Replica};
+use crate::apps::replica::{Piece, Replica, Version};
 use crate::delivery::Gap;
 use crate::gate::Mode;
 use crate::ownership::Level;
 use crate::seat::cx::Cx;
+use crate::seat::rest::TICK_EVERY;
 use crate::seat::{Body, Io};
 use crate::{MigrationId, NodeId, Token};
 use baton_app::protocol::Input;
+use std::collections::BTreeSet;
+use std::time::Duration;
 
-/// Ticks for which a target waits for its source's last changes. After the first it asks for a copy.
+/// What a seat knows of the state at other nodes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Peers {
+    /// The nodes that have asked for the state since the last look. The log may not show here yet that they follow.
+    askers: BTreeSet<NodeId>,
+    /// Those that have asked before this node had the state itself.
+    early: BTreeSet<NodeId>,
+    /// The target of this node's last hand-over, and until when it may ask for the last changes.
+    target: Option<(NodeId, Duration)>,
+    /// Whether the owner has said that it runs no application.
+    owner_has_none: bool,
+    search: Option<Search>,
+}
+
+/// An owner's search for the state. A switch that has lost all connections may first return to a node that was no standby.
+#[derive(Clone, Debug)]
+struct Search {
+    /// The nodes that may have it.
+    nodes: Vec<NodeId>,
+    /// Whether the only one of them has begun to send it.
+    is_found: bool,
+    ticks: u8,
+}
+
+/// Ticks for which a target waits for its source's last changes. After the first it asks for a copy. A search takes as long.
 const MAX_WAIT: u8 = 30;
 /// Bytes of changes after which they are published at once.
 const PUBLISH_AT: usize = 32 << 10;
 
+impl Peers {
+    pub(super) fn is_searching(&self) -> bool {
+        self.search.is_some()
+    }
+}
+
+impl Search {
+    /// Asks the nodes that have not answered. One without a session does not hear the question.
+    fn ask(&self, cx: &mut Cx<'_, impl Io>) {
+        if !self.is_found {
+            self.nodes.iter().for_each(|node| send_note(cx, *node, AppNote::Search));
+        }
+    }
+}
+
 impl Apps {
+    /// Returns whether this node could take over with the owner's state.
+    pub(crate) fn has_state(&self) -> bool {
+        (self.replica.is_current() || self.peers.owner_has_none) && self.obstacle().is_none()
+    }
+
     pub(crate) fn replica(&self) -> &Replica {
         &self.replica
     }
@@ -60,8 +107,13 @@ impl Apps {
         }
     }
 
-    /// Begins or ends this node's changes as the gate does, and asks for the state if it is missing.
-    pub(crate) fn follow_gate(&mut self, cx: &mut Cx<'_, impl Io>) -> Result<(), Gap> {
+    /// Begins or ends this node's changes as the gate does, and asks for the state if it is missing and the changes
+    /// after it will come (`has_feed`).
+    pub(crate) fn follow_gate(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        has_feed: bool,
+    ) -> Result<(), Gap> {
         let (mode, log) = (cx.gate.mode(), &cx.view.log);
         let mut is_stale = false;
         // An owner that has restarted leaves the switch to a standby that has the state.
@@ -69,18 +121,31 @@ impl Apps {
             || self.replica.version().is_some()
             || log.is_alone
             || log.level < Level::THIRD;
-        if mode == Mode::Process && !self.leads && !self.replica.awaits() && may_lead {
+        if mode == Mode::Process
+            && !self.leads
+            && !self.replica.awaits()
+            && may_lead
+            && !self.searches(cx)
+        {
+            self.peers.search = None;
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
             // An owner whose session begins anew has missed nothing.
             is_stale = !self.replica.lead(log.token) && cx.view.stood_by && log.token != Token(1);
+            for node in std::mem::take(&mut self.peers.early) {
+                self.send_copy(cx, node, None);
+            }
         } else if mode == Mode::Discard {
+            self.peers.search = None;
             self.stop_leading(cx);
+            if !log.follows {
+                self.stop_following(cx);
+            }
         }
         let owner = log.owner.filter(|owner| *owner != cx.out.me() && log.is_served);
         self.is_admitted |= self.replica.is_current()
             || log.level < Level::THIRD
             || (owner.is_none() && log.is_alone);
-        if self.replica.is_current() || mode != Mode::Discard {
+        if self.replica.is_current() || mode != Mode::Discard || !has_feed {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
         {
@@ -89,9 +154,41 @@ impl Apps {
         if is_stale { Err(Gap::StaleState) } else { Ok(()) }
     }
 
+    /// Returns whether an owner without a state still waits for one. The first call asks all nodes.
+    fn searches(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
+        if self.replica.version().is_some() || self.peers.owner_has_none {
+            return false;
+        }
+        let search = self.peers.search.get_or_insert_with(|| {
+            let nodes = cx.out.read(|state| {
+                let may_exist = state.chooses_standbys() && cx.view.log.token != Token(1);
+                let up = state.nodes().iter().filter(|(_, node)| may_exist && node.is_up());
+                up.map(|(id, _)| *id).filter(|node| *node != cx.out.me()).collect()
+            });
+            let search = Search { nodes, is_found: false, ticks: 0 };
+            search.ask(cx);
+            search
+        });
+        !search.nodes.is_empty() && search.ticks < MAX_WAIT
+    }
+
+    /// Drops the state of a node that is no standby, once others have it.
+    fn stop_following(&mut self, cx: &Cx<'_, impl Io>) {
+        (self.is_admitted, self.peers.owner_has_none) = (true, false);
+        self.replica.doubt();
+        self.peers.target.take_if(|(_, until)| cx.out.now() >= *until);
+        let is_needed = self.peers.target.is_some()
+            || !cx.view.log.is_served
+            || cx.view.log.standbys.is_empty();
+        // A state that an application cannot read stays, so that the log does not choose this node again.
+        if !is_needed && self.obstacle().is_none() {
+            self.replica = Replica::default();
+        }
+    }
+
     /// Takes in a piece of another node's changes. A source hears the target's first ones before the log ends its own part.
     pub(crate) fn follow_entry(&mut self, cx: &mut Cx<'_, impl Io>, piece: Piece) {
-        if self.leads && cx.gate.is_open() {
+        if (self.leads && cx.gate.is_open()) || !cx.view.log.follows {
             return;
         }
         let before = self.replica.version();
@@ -120,6 +217,8 @@ impl Apps {
 
     /// Asks again for what has not come.
     pub(crate) fn look_at_state(&mut self) {
+        self.peers.askers.clear();
+        self.peers.early.clear();
         if !self.leads {
             self.asked = None;
             if !self.replica.is_current() {
@@ -128,8 +227,12 @@ impl Apps {
         }
     }
 
-    /// Counts a tick in which the source's last changes are missing.
+    /// Counts a tick in which the state, or the source's last changes, are missing.
     pub(super) fn wait_for_state(&mut self, cx: &mut Cx<'_, impl Io>) {
+        if let Some(search) = &mut self.peers.search {
+            search.ticks = search.ticks.saturating_add(1);
+            search.ask(cx);
+        }
         let Some((source, ticks)) = self.awaited.as_mut().filter(|_| self.replica.awaits()) else {
             return;
         };
@@ -175,14 +278,17 @@ impl Apps {
     /// Sends the next entry straight to the other nodes. Without checkpoints nothing else carries it.
     pub(crate) fn broadcast_entry(&mut self, cx: &mut Cx<'_, impl Io>) {
         let (entry, me) = (self.take_entry(cx), cx.out.me());
-        for node in cx.view.log.up.iter().filter(|node| **node != me) {
+        let followers = &cx.view.log.followers;
+        let askers = self.peers.askers.iter().filter(|node| !followers.contains(node));
+        for node in followers.iter().chain(askers).filter(|node| **node != me) {
             entry.iter().for_each(|piece| send_note(cx, *node, AppNote::Changes(piece.clone())));
         }
     }
 
     /// Tells the target of a hand-over which version it must have. The caller has published the changes.
-    pub(crate) fn tell_version(&self, cx: &mut Cx<'_, impl Io>, to: NodeId) {
+    pub(crate) fn tell_version(&mut self, cx: &mut Cx<'_, impl Io>, to: NodeId) {
         if let Some(version) = self.replica.version().filter(|_| self.leads) {
+            self.peers.target = Some((to, cx.out.now() + TICK_EVERY * MAX_WAIT.into()));
             send_note(cx, to, AppNote::Final(version));
         }
     }
@@ -199,14 +305,35 @@ impl Apps {
         from: NodeId,
         note: AppNote,
     ) -> bool {
+        let has_handed_over = !self.leads
+            && self.peers.target.is_some_and(|(node, _)| node == from)
+            && cx.view.log.owner != Some(cx.out.me());
         match note {
-            AppNote::Want(has) if self.replica.is_current() => {
-                self.owes_entry = true;
-                for piece in self.replica.copy(has) {
-                    send_note(cx, from, AppNote::Copy(piece));
+            AppNote::Search if self.replica.version().is_none() => {
+                send_note(cx, from, AppNote::Nothing)
+            }
+            AppNote::Search => self.send_copy(cx, from, None),
+            AppNote::Nothing if let Some(search) = &mut self.peers.search => {
+                search.nodes.retain(|node| *node != from)
+            }
+            AppNote::Copy(piece) if let Some(search) = &mut self.peers.search => {
+                if search.nodes.contains(&from) {
+                    *search = Search { nodes: vec![from], is_found: true, ticks: 0 };
+                    self.replica.take_copy(piece);
+                    self.replica.take_offered();
+                    self.replica.doubt();
                 }
             }
-            AppNote::Nothing => self.is_admitted = true,
+            AppNote::Want(has) if self.replica.is_current() || has_handed_over => {
+                self.send_copy(cx, from, has)
+            }
+            AppNote::Nothing => {
+                self.is_admitted = true;
+                self.peers.owner_has_none |= self.asked == Some(from);
+            }
+            AppNote::Want(_) if cx.view.log.level >= Level::FOURTH => {
+                _ = self.peers.early.insert(from)
+            }
             AppNote::Want(_) => {}
             AppNote::Changes(piece) => self.follow_entry(cx, piece),
             _ if self.leads => {}
@@ -220,9 +347,18 @@ impl Apps {
         false
     }
 
+    /// Sends the state, unless the node `has` this version. An entry follows, which proves the copy.
+    fn send_copy(&mut self, cx: &mut Cx<'_, impl Io>, to: NodeId, has: Option<Version>) {
+        self.owes_entry = true;
+        self.peers.askers.insert(to);
+        for piece in self.replica.copy(has) {
+            send_note(cx, to, AppNote::Copy(piece));
+        }
+    }
+
     /// Answers a note at a seat that has no applications.
     pub(crate) fn decline_note(cx: &mut Cx<'_, impl Io>, from: NodeId, note: &AppNote) {
-        if let AppNote::Want(_) = note {
+        if let AppNote::Want(_) | AppNote::Search = note {
             send_note(cx, from, AppNote::Nothing);
         }
     }

@@ -1,5 +1,6 @@
-//! Checkpoints at a seat: the owner sends them, and every node follows them. See [`crate::delivery`].
+//! Checkpoints at a seat: the owner sends them, and its standbys follow them. See [`crate::delivery`].
 
+mod catch_up;
 mod masks;
 mod replay;
 
@@ -14,6 +15,7 @@ use crate::delivery::{
 };
 use crate::gate::Limit;
 use crate::{MigrationId, NodeId};
+use catch_up::{Askers, CatchUp, Feed};
 use openflow::{Message, PacketIn, Role, Version};
 use replay::Recovery;
 use std::time::Duration;
@@ -25,6 +27,9 @@ pub(super) struct Checkpoints {
     mode: Delivery,
     limitation: Option<Limitation>,
     copies: Copies<PacketIn>,
+    feed: Feed,
+    catch_up: CatchUp,
+    askers: Askers,
     /// The name of this node's next checkpoint.
     next: Name,
     /// Packet-ins that this node has answered since its last checkpoint.
@@ -70,11 +75,14 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_se
 const MAX_TRIALS: u8 = 3;
 
 impl Checkpoints {
-    pub(super) fn new(limit: Limit, first: Name) -> Self {
+    pub(super) fn new(limit: Limit, first: Name, is_catching_up: bool) -> Self {
         Self {
             mode: Delivery::BestEffort,
             limitation: None,
             copies: Copies::new(limit),
+            feed: if is_catching_up { Feed::Off } else { Feed::On },
+            catch_up: CatchUp::default(),
+            askers: Askers::new(),
             next: first,
             unconfirmed: 0,
             quiet_until: Duration::ZERO,
@@ -133,7 +141,8 @@ impl Checkpoints {
 
     /// Returns which asynchronous messages this session wants.
     pub(super) fn async_masks(&self, exit: &Exit) -> Message {
-        Message::SetAsync(masks::masks(exit.version, exit.has_guest || self.is_on()))
+        let wants_copies = self.feed != Feed::Off && (exit.has_guest || self.is_on());
+        Message::SetAsync(masks::masks(exit.version, wants_copies))
     }
 
     /// Writes the delivery that this session can give into `status`.
@@ -165,10 +174,9 @@ impl Checkpoints {
         self.mode = log.delivery.min(most);
         self.limitation = limitation.filter(|_| self.mode != log.delivery);
         if was_on != self.is_on() {
-            self.copies.reset();
-            (self.asked, self.given) = (None, [None; 2]);
-            cx.out.send(&self.async_masks(cx.exit));
+            self.forget_stream(cx);
         }
+        self.follow_feed(cx);
         if before == Delivery::ExactlyOnce && self.mode != before && cx.gate.may_write(cx.out) {
             cx.sending(Right::Owner).write(&cursor::delete());
         }
@@ -177,9 +185,16 @@ impl Checkpoints {
         }
     }
 
+    /// Drops the copies, and tells the switch whether to send further ones.
+    fn forget_stream(&mut self, cx: &mut Cx<'_, impl Io>) {
+        self.copies.reset();
+        (self.asked, self.given) = (None, [None; 2]);
+        cx.out.send(&self.async_masks(cx.exit));
+    }
+
     /// Asks the owner for a checkpoint, if this node is not in step: an idle owner sends none.
     pub(super) fn ask_owner(&mut self, cx: &mut Cx<'_, impl Io>) {
-        let owner = cx.view.log.owner.filter(|owner| *owner != cx.out.me());
+        let owner = cx.view.log.owner.filter(|owner| *owner != cx.out.me() && self.has_feed());
         if let Some(owner) = owner.filter(|_| self.is_on() && !self.copies.is_in_step()) {
             self.asked = Some(owner);
             cx.tell(owner, MigrationId::default(), Body::WantCheckpoint);
@@ -295,7 +310,7 @@ impl Checkpoints {
 
     /// Takes in a checkpoint.
     pub(super) fn handle(&mut self, cx: &mut Cx<'_, impl Io>, checkpoint: Checkpoint) -> Due {
-        if !self.is_on() {
+        if !self.is_on() || !self.has_feed() {
             return Due::default();
         }
         let is_own = checkpoint.by == cx.out.me();
@@ -317,6 +332,7 @@ impl Checkpoints {
         if let Err(gap) = result {
             cx.out.report(SeatEvent::Gap(gap));
         }
+        self.share_copies(cx);
         let is_back = |first: &mut Name| is_own && checkpoint.name.is_from(*first);
         Due {
             checkpoint: self.first_of_two.take_if(is_back).is_some() && cx.gate.may_write(cx.out),

@@ -45,13 +45,14 @@ impl HandOvers {
                 }
                 // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
                 if gate == Mode::Process || (gate == Mode::Shadow && cx.gate.marker_waits()) {
-                    return Some(Engine::source(terms, &migration.candidates));
+                    return Some(Engine::source(terms, &cx.view.invitees(cx.out, migration)?));
                 }
             }
             // A second marker would be a second cut.
             State::Open if may_start && self.began_in == Some(id) => {
                 decline(cx, &terms, "its session with the switch began anew".to_owned());
             }
+            State::Open if cx.view.log.is_catching_up => {}
             State::Open if may_start && migration.candidates.contains(&me) => {
                 match cx.out.take_place() {
                     Ok(()) => return Some(Engine::target(terms, me)),

@@ -33,6 +33,7 @@ impl HandOvers {
             | Body::Late(_)
             | Body::Guest(_)
             | Body::WantCheckpoint
+            | Body::Copies(_)
             | Body::App(_)
             | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),

@@ -96,7 +96,7 @@ impl<A: App> Seat<A> {
             self.apps.iter_mut().for_each(|apps| apps.replay_state(false));
         }
         while let Some(apps) = &mut self.apps {
-            let followed = apps.follow_gate(cx!(self, out));
+            let followed = apps.follow_gate(cx!(self, out), self.delivery.has_feed());
             self.note_gap(out, followed);
             self.ask_ahead(out);
             if !self.step(out) {
@@ -217,7 +217,7 @@ impl<A: App> Seat<A> {
 
     pub(super) fn tell_version(&mut self, out: &mut impl Io, to: NodeId) {
         self.publish_state(out);
-        if let Some(apps) = &self.apps {
+        if let Some(apps) = &mut self.apps {
             apps.tell_version(cx!(self, out), to);
         }
     }

@@ -1,6 +1,7 @@
 //! Routes checkpoints. They carry the changes of the applications' state, and end the wait of a take-over.
 
-use crate::delivery::{Checkpoint, Gap};
+use crate::NodeId;
+use crate::delivery::{Checkpoint, CopiesNote, Gap};
 use crate::seat::cx::cx;
 use crate::seat::{Io, Seat, SeatEvent};
 use network::App;
@@ -12,12 +13,18 @@ impl<A: App> Seat<A> {
         if self.exit.bundles.is_open() {
             self.send_checkpoint(out);
         }
+        self.get_in_step(out);
         if self.tables.take_news() {
             self.keep_tables(out);
         }
         if self.pace.rests(self.gate.mode()) && (self.pace.is_busy() || !self.is_calm(out)) {
             self.wake(out);
         }
+    }
+
+    /// Returns whether this node gets the packet-ins that another node answers.
+    pub fn follows(&self) -> bool {
+        self.view.log.follows
     }
 
     /// Takes in that the guest was sent an echo request, behind all of its packet-ins.
@@ -34,6 +41,25 @@ impl<A: App> Seat<A> {
         self.delivery.follow_log(cx!(self, out));
         self.send_due_checkpoint(out);
         self.show_delivery(out);
+    }
+
+    /// Takes the next step towards becoming a standby, if the log waits for that.
+    #[inline]
+    pub(super) fn get_in_step(&mut self, out: &mut impl Io) {
+        if self.view.log.is_catching_up {
+            let has_state = self.apps.as_ref().is_none_or(|apps| apps.has_state());
+            self.delivery.catch_up(cx!(self, out), has_state);
+            self.show_delivery(out);
+        }
+    }
+
+    pub(super) fn open_feed(&mut self, out: &mut impl Io) {
+        self.delivery.open_feed(cx!(self, out));
+    }
+
+    pub(super) fn handle_copies_note(&mut self, out: &mut impl Io, from: NodeId, note: CopiesNote) {
+        self.delivery.handle_note(cx!(self, out), from, note);
+        self.get_in_step(out);
     }
 
     /// Sends a checkpoint if one is due and this node answers.

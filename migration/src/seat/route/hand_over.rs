@@ -18,6 +18,7 @@ impl<A: App> Seat<A> {
                 self.delivery.want();
                 return self.send_due_checkpoint(out);
             }
+            Body::Copies(note) => return self.handle_copies_note(out, message.from, note),
             Body::App(note) => return self.handle_app_note(out, message.from, note),
             Body::Earlier(frames) => return self.take_earlier(out, message.migration, frames),
             Body::Start { .. } => {

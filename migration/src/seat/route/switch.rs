@@ -46,6 +46,7 @@ impl<A: App> Seat<A> {
             (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
+            (Message::BarrierReply, Some(Request::Feed)) => self.open_feed(out),
             (Message::BarrierReply, _) => _ = self.handle_tables(out, xid, message),
             (Message::MultipartReply(reply), request) => match (&reply.body, request) {
                 (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
@@ -159,6 +160,7 @@ impl<A: App> Seat<A> {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
+            Some(Request::Feed) => self.open_feed(out),
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
             None => self.handle_refused_command(out, xid, code),
         }

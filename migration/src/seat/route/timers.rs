@@ -28,10 +28,13 @@ impl<A: App> Seat<A> {
     }
 
     fn look(&mut self, out: &mut impl Io) {
+        out.set_timer(Timer::Look, LOOK_EVERY);
         if self.roles.is_look_due(&self.view.log) {
             self.reconcile(out, reconcile::Event::Tick);
         }
         self.delivery.ask_owner(cx!(self, out));
+        self.delivery.repeat_catch_up();
+        self.get_in_step(out);
         if let Some(apps) = &mut self.apps {
             apps.look_at_state();
         }
@@ -40,7 +43,6 @@ impl<A: App> Seat<A> {
             // What it told another node or the log of a migration may have been lost.
             self.join_running(out);
         }
-        out.set_timer(Timer::Look, LOOK_EVERY);
     }
 
     fn tick(&mut self, out: &mut impl Io) {

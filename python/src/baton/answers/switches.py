@@ -16,7 +16,7 @@ class Switch(Answer):
     token: int
     """Fencing token: the generation id of role requests."""
     standbys: list[int]
-    """Nodes that would take over, the first one first."""
+    """Nodes that keep copies of its packet-ins and state, and would take over."""
     connected: list[int]
     """Nodes that have a session with it."""
     migration: Optional[int]
@@ -29,6 +29,8 @@ class Switch(Answer):
     """Name that its certificate must have."""
     name: Optional[str]
     """Name like s16, unless the datapath id is made from a MAC address."""
+    next_standbys: Optional[list[int]] = None
+    """Nodes that become standbys once they are in step."""
     forwarding: str = ""
     """switched if it forwards by itself, otherwise reactive; empty from older releases."""
     bridge: Optional[str] = None
@@ -144,6 +146,8 @@ class Settings(Answer):
     """The protocol of drains, groups of moves and the balancer."""
     delivery: str
     switches: list[SwitchSettings]
+    standbys: str = "all"
+    """Most standbys of a switch: 1, 2 or all."""
 
 
 class SwitchDetails(Answer):

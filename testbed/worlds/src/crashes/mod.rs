@@ -3,6 +3,9 @@
 //! The shipped seats run against the virtual switch. What a dead owner has written may arrive late, in part, or never.
 
 mod node;
+mod pool;
+
+pub use pool::Pool;
 
 use bytes::Bytes;
 use migration::NodeId;
@@ -72,15 +75,14 @@ pub enum Move {
     FailOver(usize),
     /// Nothing more happens.
     End,
+    /// The log takes a node's next proposal.
+    Decide(usize),
 }
 
 impl Scenario {
     /// Visits every state; returns what it has seen, and how many states there are.
     pub fn check(self) -> (Seen, usize) {
-        let checker = self.checker().spawn_dfs().join();
-        let [loss, disorder, gap, replay] =
-            ["loss", "disorder", "gap", "replay"].map(|name| checker.discovery(name).is_some());
-        (Seen { loss, disorder, gap, replay }, checker.unique_state_count())
+        search(self)
     }
 }
 
@@ -89,7 +91,7 @@ impl Model for Scenario {
     type Action = Move;
 
     fn init_states(&self) -> Vec<World> {
-        vec![World::new(*self)]
+        vec![World::new(self.delivery, self.crashes + 1)]
     }
 
     fn actions(&self, world: &World, moves: &mut Vec<Move>) {
@@ -99,10 +101,12 @@ impl Model for Scenario {
         world.transfers(moves);
         let owner = world.owner();
         moves.extend((world.raised < self.packets).then_some(Move::Raise));
-        moves.extend((!world.nodes[owner].is_alive()).then_some(Move::FailOver(owner)));
+        let is_undetected =
+            |node: &Arc<Node>| !node.is_alive() && world.log.can_serve(node.io.me, SWITCH);
+        moves.extend(world.nodes.iter().position(is_undetected).map(Move::FailOver));
         moves.extend(moves.is_empty().then_some(Move::End));
         if world.nodes[owner].is_alive()
-            && world.nodes.iter().filter(|node| node.is_alive()).count() > 1
+            && world.nodes.iter().filter(|node| !node.is_alive()).count() < self.crashes.into()
         {
             moves.push(Move::Crash(owner));
             moves.extend(
@@ -119,24 +123,37 @@ impl Model for Scenario {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![
-            Property::sometimes("loss", |_, it: &World| {
-                it.ended && (1..=it.raised).any(|packet| !it.answered.contains(&packet))
-            }),
-            Property::sometimes("disorder", |_, it: &World| {
-                !it.answered.is_sorted_by(|one, next| one < next)
-            }),
-            Property::sometimes("gap", |_, it: &World| it.nodes.iter().any(|node| node.io.has_gap)),
-            Property::sometimes("replay", |_, it: &World| {
-                it.nodes.iter().any(|node| node.io.has_replayed)
-            }),
-        ]
+        properties()
     }
 }
 
+fn search(
+    model: impl Model<State = World, Action = Move> + Send + Sync + 'static,
+) -> (Seen, usize) {
+    let checker = model.checker().spawn_dfs().join();
+    let [loss, disorder, gap, replay] =
+        ["loss", "disorder", "gap", "replay"].map(|name| checker.discovery(name).is_some());
+    (Seen { loss, disorder, gap, replay }, checker.unique_state_count())
+}
+
+fn properties<M: Model<State = World>>() -> Vec<Property<M>> {
+    vec![
+        Property::sometimes("loss", |_, it: &World| {
+            it.ended && (1..=it.raised).any(|packet| !it.answered.contains(&packet))
+        }),
+        Property::sometimes("disorder", |_, it: &World| {
+            !it.answered.is_sorted_by(|one, next| one < next)
+        }),
+        Property::sometimes("gap", |_, it: &World| it.nodes.iter().any(|node| node.io.has_gap)),
+        Property::sometimes("replay", |_, it: &World| {
+            it.nodes.iter().any(|node| node.io.has_replayed)
+        }),
+    ]
+}
+
 impl World {
-    /// Returns a world in which the first node owns the switch, and the others are in step.
-    fn new(Scenario { delivery, crashes, .. }: Scenario) -> Self {
+    /// Returns a world in which the first node owns the switch, and its standbys are in step.
+    fn new(delivery: Delivery, nodes: u8) -> Self {
         let (switch, log) = (Switch::new(SWITCH, 2), Arc::default());
         let mut world = Self {
             switch,
@@ -149,7 +166,7 @@ impl World {
         };
         world.decide(Op::Raise(Level::NEWEST));
         world.decide(Op::Set { changes: vec![Setting::Delivery(delivery)], reason: String::new() });
-        let nodes = (0..=u64::from(crashes)).map(|number| NodeId(number + 1));
+        let nodes = (1..=nodes.into()).map(NodeId);
         for node in nodes.clone() {
             world.decide(Op::Register { node, boot: 1, addresses: Default::default() });
             world.decide(Op::Connected {
@@ -172,10 +189,15 @@ impl World {
     }
 
     fn settle(&mut self) {
+        self.settle_if(|_, _| true);
+    }
+
+    /// Makes the moves of messages that are due, until none is left.
+    fn settle_if(&mut self, is_due: impl Fn(&Self, Move) -> bool) {
         let mut moves = Vec::new();
         while let Some(next) = {
             self.transfers(&mut moves);
-            moves.drain(..).next()
+            moves.drain(..).find(|next| is_due(self, *next))
         } {
             self.take(next);
         }
@@ -185,6 +207,7 @@ impl World {
     fn transfers(&self, moves: &mut Vec<Move>) {
         for (n, node) in self.nodes.iter().enumerate() {
             let (writes, unread) = (!node.io.to_switch.is_empty(), node.unread.len());
+            moves.extend((!node.io.proposals.is_empty()).then_some(Move::Decide(n)));
             moves.extend(writes.then_some(Move::Take(n)));
             moves.extend((writes && !node.is_alive()).then_some(Move::Cut(n)));
             moves.extend((unread > 0).then_some(Move::Read(n, 1)));
@@ -225,6 +248,11 @@ impl World {
             Move::FailOver(n) => {
                 self.decide(Op::NodesDown { nodes: vec![(self.nodes[n].io.me, 1)] })
             }
+            Move::Decide(n) => {
+                // The log may refuse it by now.
+                let proposal = self.change(n, |node| node.io.proposals.pop_front());
+                proposal.into_iter().for_each(|op| _ = self.append(op));
+            }
             Move::End => self.ended = true,
         }
         for output in outputs {
@@ -239,11 +267,13 @@ impl World {
     }
 
     fn decide(&mut self, op: Op) {
+        assert!(self.append(op), "the model proposes only what the log allows");
+    }
+
+    /// Returns whether the log has accepted the command.
+    fn append(&mut self, op: Op) -> bool {
         let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
-        Arc::make_mut(&mut self.log)
-            .apply(command)
-            .result
-            .expect("the model proposes only what the log allows");
+        let is_accepted = Arc::make_mut(&mut self.log).apply(command).result.is_ok();
         for n in 0..self.nodes.len() {
             let log = Arc::clone(&self.log);
             self.step(n, |seat, io| {
@@ -251,6 +281,7 @@ impl World {
                 seat.follow_log(io);
             });
         }
+        is_accepted
     }
 
     /// Calls a seat. What it tells other nodes arrives at once.

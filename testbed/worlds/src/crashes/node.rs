@@ -34,6 +34,8 @@ pub(super) struct Driver {
     pub(super) to_switch: VecDeque<Bytes>,
     pub(super) has_gap: bool,
     pub(super) has_replayed: bool,
+    pub(super) proposals: VecDeque<Op>,
+    is_nudged: bool,
     last_xid: u32,
     commands: BTreeMap<u32, Message>,
     words: Vec<(NodeId, HandOver)>,
@@ -72,6 +74,9 @@ impl Node {
     ) -> Vec<(NodeId, HandOver)> {
         if let Some((seat, digest)) = &mut self.seat {
             call(Arc::make_mut(seat), &mut self.io);
+            while std::mem::take(&mut self.io.is_nudged) {
+                Arc::make_mut(seat).follow_log(&mut self.io);
+            }
             let mut hasher = DefaultHasher::new();
             format!("{seat:?}").hash(&mut hasher);
             *digest = hasher.finish();
@@ -84,6 +89,7 @@ impl Node {
         (
             self.seat.as_ref().map(|(_, digest)| digest),
             &self.unread,
+            &self.io.proposals,
             to_switch,
             has_gap,
             has_replayed,
@@ -182,7 +188,11 @@ impl Io for Driver {
         self.words.push((to, message));
     }
 
-    fn propose(&mut self, _: Op) {}
+    fn propose(&mut self, op: Op) {
+        if !self.proposals.contains(&op) {
+            self.proposals.push_back(op);
+        }
+    }
 
     fn take_place(&mut self) -> Result<(), String> {
         Ok(())
@@ -190,7 +200,9 @@ impl Io for Driver {
 
     fn give_place_back(&mut self) {}
 
-    fn nudge(&mut self) {}
+    fn nudge(&mut self) {
+        self.is_nudged = true;
+    }
 
     fn tell_cluster(&mut self, _: AppEvent) {}
 

@@ -68,6 +68,11 @@ impl Log {
             let changes = vec![Setting::Delivery(Delivery::BestEffort)];
             past.apply(Op::Set { changes, reason: String::new() });
         }
+        if level >= Level::FOURTH {
+            // That model also brings candidates in step.
+            let changes = vec![Setting::Standbys(migration::ownership::StandbyLimit::All)];
+            past.apply(Op::Set { changes, reason: String::new() });
+        }
         let exchange = protocol.table().exchange;
         let nodes: Vec<NodeId> = (0..=candidates).map(node_id).collect();
         let first = if exchange.target_was_equal || exchange.target_is_equal { 1 } else { 0 };

@@ -19,7 +19,7 @@
 //! | P4 | no packet-in waits longer than the window | window, detection, and the log's outage |
 //! | P5 | each migration ends, and none is aborted for nothing | by its deadline and a margin |
 //! | P6 | the log's owner is in the end the switch's master, or an `EQUAL` where that is wanted, and answers | the same |
-//! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open | the same |
+//! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open, no missing or surplus standby | the same |
 //! | P8 | each switch has in the end what is declared for it | the same |
 //! | P9 | as P2 | with copies, none is lost unless a gap is reported; with bundles, none is repeated or out of order either |
 //!
@@ -32,7 +32,7 @@
 //! | A1 | each packet-in has changed the applications' state once; with bundles, each one since the last gap | with copies, each one since the last gap; without, each one at rest |
 //! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles and without a gap |
 //! | A3 | an event's changes take effect together, in all applications | the same |
-//! | A4 | in the end every node has the owner's state | the same |
+//! | A4 | in the end every standby has the owner's state, and the other nodes have none | the same |
 //! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9 for at least once, but for packet-ins that a move has left to a former owner |
 //! | G2 | a move changes no flow: no standby's choice, no deletion, no second configuration | not asserted |
 //! | G3 | flows in use stay | the same |
@@ -78,6 +78,8 @@ pub struct Scenario {
     pub seed: u64,
     /// What the nodes do at their switches.
     pub workload: Workload,
+    /// Nodes besides the three to five that the seed draws.
+    pub more_nodes: u64,
     /// Migrations of the run.
     pub migrations: u32,
     /// Most faults for each migration; with none, nothing may go wrong at all.
@@ -108,6 +110,7 @@ impl Default for Scenario {
         Self {
             seed: 1,
             workload: Workload::default(),
+            more_nodes: 0,
             migrations: MIGRATIONS,
             faults: 2,
             power_cuts: false,
@@ -132,6 +135,7 @@ impl Scenario {
             (self.delivery != Delivery::default())
                 .then(|| format!(" --delivery {}", self.delivery)),
             self.protocol.map(|protocol| format!(" --protocol {protocol}")),
+            (self.more_nodes > 0).then(|| format!(" --more-nodes {}", self.more_nodes)),
             self.power_cuts.then(|| " --power-cuts".to_owned()),
             (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),
             self.distance.then(|| " --distance".to_owned()),

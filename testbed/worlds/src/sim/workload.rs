@@ -32,6 +32,8 @@ pub enum Activity {
     StateChecked,
     /// A take-over has reported that it lacks the last changes of the state.
     StateStale,
+    /// The final state lacks the first packet-in, so an owner has begun from nothing.
+    StateLost,
     /// An application or a guest has died or hung, while its node ran.
     ProgramFailed,
     /// A node has given up a switch, because its guest had died or hung.

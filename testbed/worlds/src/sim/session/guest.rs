@@ -296,9 +296,16 @@ impl Host for GuestDriver<'_, '_, '_> {
     fn send_to_standbys(&mut self, message: &Message) {
         let (log, me) = (self.driver.io.log, self.driver.me());
         let Some(switch) = log.switches().get(&self.seat.dpid()) else { return };
-        for &node in switch.connected.keys().filter(|node| **node != me) {
+        let dpid = self.seat.dpid();
+        for &node in
+            switch.connected.keys().filter(|node| **node != me && log.follows(**node, dpid))
+        {
             self.send_note(node, GuestNote::Changed(self.encode(message)));
         }
+    }
+
+    fn wants_copies(&self) -> bool {
+        self.seat.follows()
     }
 
     fn guest_has_room(&self) -> bool {

@@ -107,6 +107,11 @@ impl World {
         for what in wrong {
             self.violate_if_exact(format!("{what}, at switch {}", switch + 1));
         }
+        let dpid = self.switches[switch].dpid();
+        let states = self.log.truth.owner_of(dpid).map(|owner| self.states_at(owner, dpid));
+        if states.is_some_and(|[_, recorder]| apps::times_seen(&recorder, 0) == 0) {
+            self.count(Activity::StateLost);
+        }
         *self.tally.activities.entry(Activity::StateChecked).or_default() += raised - first;
     }
 
@@ -132,10 +137,13 @@ impl World {
                 "A3: parts of events have taken effect, and the counts are {counts:?}"
             ));
         }
-        let differs = |node: &NodeId| self.states_at(*node, dpid) != states;
+        let differs = |node: &NodeId| match self.log.truth.follows(*node, dpid) {
+            true => self.states_at(*node, dpid) != states,
+            false => self.states_at(*node, dpid).iter().any(|state| !state.is_empty()),
+        };
         let standby = self.node_ids().into_iter().find(differs);
         wrong.extend(
-            standby.map(|node| format!("A4: node {node} has another state than the owner")),
+            standby.map(|node| format!("A4: node {node} has a state that it should not have")),
         );
         wrong
     }

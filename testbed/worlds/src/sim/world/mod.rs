@@ -191,7 +191,8 @@ impl World {
     pub(super) fn new(scenario: &Scenario) -> Self {
         let seed = Seeded::new(scenario.seed);
         let mut rng = seed.fork(1);
-        let node_ids: Vec<NodeId> = (1..=rng.between(3, 5)).map(NodeId).collect();
+        let node_ids: Vec<NodeId> =
+            (1..=rng.between(3, 5) + scenario.more_nodes).map(NodeId).collect();
         let places = if rng.one_in(8) { 1 } else { 16 };
         let mut node = |id| {
             let lag =

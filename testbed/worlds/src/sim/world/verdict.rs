@@ -4,7 +4,7 @@ use super::{Event, Workload, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
 use migration::delivery::Delivery;
-use migration::ownership::Op;
+use migration::ownership::{Level, Op};
 use network::declared::cookie;
 use openflow::Role;
 use vswitch::ConnectionId;
@@ -14,8 +14,8 @@ const REST_LIMIT: Micros = 40_000_000;
 /// Packet-ins of a trial.
 const TRIAL: usize = 5;
 const TRIAL_TIME: Micros = 1_000_000;
-/// The same with applications: a standby that lacks their state asks again after 2 s.
-const STATE_TIME: Micros = 3_000_000;
+/// The same with applications: a standby that lacks their state asks again after 2 s, and a source keeps it for up to 5 s.
+const STATE_TIME: Micros = 5_000_000;
 const LOOK_EVERY: Micros = 100_000;
 
 impl World {
@@ -139,6 +139,13 @@ impl World {
         };
         if let Some(id) = record.migration {
             return Some(format!("migration {id} of switch {number} is not over"));
+        }
+        let wanted = if self.scenario.level < Level::FOURTH { self.nodes.len() - 1 } else { 2 };
+        let (standbys, next) = (&record.standbys, self.log.truth.next_standbys_of(inner.dpid()));
+        if standbys.len() != wanted || !next.is_empty() {
+            return Some(format!(
+                "switch {number} has the standbys {standbys:?}, and awaits {next:?}"
+            ));
         }
         let connections = self.connections_where(|c| c.switch == switch && c.open_at_switch);
         for node in &self.nodes {
