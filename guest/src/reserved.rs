@@ -3,7 +3,7 @@
 
 use crate::place::{Filter, deletes};
 use migration::seat::Marker;
-use network::declared::{Target, cookie};
+use network::declared::{Claim, Target, cookie};
 use openflow::nicira::NiciraStatsReply;
 use openflow::{
     ErrorCode, FlowMod, FlowModCommand, FlowStats, GroupId, GroupMod, GroupModCommand, Match,
@@ -91,9 +91,15 @@ pub(crate) fn is_cookie(cookie: u64) -> bool {
 }
 
 fn has_group(declared: &Target, id: GroupId) -> bool {
-    declared.groups.iter().any(|it| [it.spec.group_id, GroupId::ALL].contains(&id))
+    declared
+        .groups
+        .iter()
+        .any(|it| it.claim != Claim::Retired && [it.spec.group_id, GroupId::ALL].contains(&id))
 }
 
 fn has_meter(declared: &Target, id: MeterId) -> bool {
-    declared.meters.iter().any(|it| [it.spec.meter_id, MeterId::ALL].contains(&id))
+    declared
+        .meters
+        .iter()
+        .any(|it| it.claim != Claim::Retired && [it.spec.meter_id, MeterId::ALL].contains(&id))
 }

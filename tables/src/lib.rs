@@ -24,7 +24,10 @@ pub mod standard;
 #[cfg(test)]
 mod tests;
 
-pub use declared::{Claim, Declarations, Declared, Expiry, Kind, State, Status, Target, Traces};
+pub use declared::{
+    Claim, Declarations, Declared, Expiry, Kind, State, Status, Target, numbers_used_by_flow,
+    numbers_used_by_group,
+};
 pub use exchange::Sender;
 pub use meter::{MeterChange, MeterStatus};
 pub use miss::miss;

@@ -9,7 +9,7 @@
 //!
 //! Each owner has an [`Exchange`] of its own, so 200,000 flows of one do not delay a repair of another.
 
-use crate::declared::{Objects, Status, Target, Traces, Tracking};
+use crate::declared::{Objects, Status, Target, Tracking};
 use crate::exchange::{Exchange, Reply, Sender};
 use crate::layout::RULE_FLOWS;
 use crate::meter::{Meter, MeterChange, MeterStatus};
@@ -147,21 +147,15 @@ impl<T: Target> Reconciler<T> {
         self.declared.tracker.note_change();
     }
 
-    /// Leaves pending deletions to the owner. If this node takes over soon, it deletes what still has the declared content.
+    /// Leaves pending deletions to the owner. If this node takes over, it deletes what is still listed as retired.
     pub fn stand_by(&mut self) {
         self.disowned();
         self.declared.tracker.objects.disclaim_deletions();
     }
 
-    /// Returns what the next session with this switch must know of its groups and meters.
-    pub fn traces(&self, now: Duration) -> Traces {
-        self.objects().traces(now)
-    }
-
-    /// Takes in what an earlier session has left, so that objects which were withdrawn in between are deleted.
-    pub fn inherit(&mut self, traces: Traces, now: Duration) {
-        self.declared.tracker.objects.inherit(traces, now);
-        self.declared.tracker.note_change();
+    /// Returns whether every retired group and meter is deleted or replaced.
+    pub fn has_no_leftovers(&self) -> bool {
+        self.objects().has_no_leftovers()
     }
 
     /// As [`Self::disowned`], and forgets the pipeline too: another node may change it.

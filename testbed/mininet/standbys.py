@@ -25,7 +25,7 @@ from pathlib import Path
 import sandbox
 from apps import ETHERTYPE, PYTHON, ROOT
 from baton import Cluster, start_open_vswitch, wait_until
-from harness import LONG_LEASES, REACTIVE, add_bridge, kill, sh, vsctl
+from harness import LONG_LEASES, REACTIVE, add_bridge, kill, say, sh, vsctl
 
 # Packets a second that one copy of the application answers at most.
 CAPACITY = 200
@@ -159,6 +159,11 @@ def pool(size, bridges, program=None):
         if not program:
             wait_until("flooding at the new ports", lambda: send(bridges, 1, 100) or all(bridge.heard for bridge in bridges))
         yield cluster
+    except Exception:
+        say(f"sent and last heard: {[(bridge.sent, bridge.heard[-1:]) for bridge in bridges]}")
+        for node in cluster.processes:
+            say(f"the end of node {node}'s log:\n{cluster.tail(node)}")
+        raise
     finally:
         cluster.stop()
         for bridge in bridges:

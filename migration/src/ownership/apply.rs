@@ -180,6 +180,7 @@ impl Entry<'_> {
             Op::SetApp { write, reason: _ } => self.set_app(write),
             Op::SetLargeApp { last, .. } => self.set_large_app(&last),
             Op::Set { changes, reason: _ } => self.set(&changes),
+            Op::Removed { dpid, revision } => self.removed(dpid, revision),
             Op::Expire { dpid, flows } => self.expire(dpid, flows),
         }
     }

@@ -180,6 +180,7 @@ impl Op {
                 ("declare dead", format!("node {}", list(&nodes)), "")
             }
             Self::Assign { dpid, .. } => ("assign", format!("switch {dpid}"), ""),
+            Self::Removed { dpid, .. } => ("removed", format!("switch {dpid}"), ""),
             Self::InStep { dpid, .. } => ("in-step", format!("switch {dpid}"), ""),
             Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),

@@ -326,6 +326,13 @@ pub enum Op {
         /// The node.
         node: NodeId,
     },
+    /// A switch no longer has the groups and meters that were withdrawn up to a revision.
+    Removed {
+        /// The switch.
+        dpid: Dpid,
+        /// The revision of its declarations.
+        revision: u64,
+    },
 }
 
 /// A request to move a switch.

@@ -4,7 +4,7 @@
 //! A switch need not have been seen yet: what is declared waits for it.
 
 use super::apply::{Entry, Outcome};
-use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal, Timeouts};
+use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal, Timeouts, Withdrawn};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -162,10 +162,16 @@ impl Entry<'_> {
         let declarations = Arc::make_mut(declared.entry(dpid).or_default());
         declarations.revision += 1;
         let revision = declarations.revision;
+        let mut withdrawn = Vec::new();
         let told = self.changes.declared.entry(dpid).or_default();
         for (Declaration { kind, name, spec, adopts }, timeouts) in changes {
             let key = (kind, name);
             told.insert(key.clone());
+            if let (ObjectKind::Group | ObjectKind::Meter, Some(old)) =
+                (kind, declarations.objects.get(&key))
+            {
+                withdrawn.push(Withdrawn { kind, spec: old.spec.clone(), revision });
+            }
             let Some(spec) = spec else {
                 declarations.objects.remove(&key);
                 continue;
@@ -177,6 +183,7 @@ impl Entry<'_> {
             let object = Object { spec, actor, at_ms, revision, replaces, adopts, timeouts };
             declarations.objects.insert(key, Arc::new(object));
         }
+        self.state.add_withdrawn(dpid, &withdrawn);
         revision
     }
 }

@@ -29,6 +29,7 @@ pub(super) struct Later {
     pub(super) forgotten: BTreeMap<Dpid, Token>,
     pub(super) paths: BTreeSet<super::Link>,
     pub(super) declared: BTreeMap<Dpid, Arc<super::Declarations>>,
+    pub(super) withdrawn: BTreeMap<Dpid, Arc<[super::Withdrawn]>>,
     pub(super) balancer: Option<super::Balancer>,
     pub(super) connections: BTreeMap<String, super::Connection>,
     pub(super) constraints: balance::Constraints,
@@ -84,6 +85,7 @@ const PROTECTIONS: u32 = 14;
 const SETTINGS: u32 = 15;
 const APPS: u32 = 16;
 const STANDBYS: u32 = 17;
+const WITHDRAWN: u32 = 18;
 const NAMES: u32 = 20;
 
 impl Later {
@@ -105,6 +107,7 @@ impl Later {
         put(&mut sections, SWITCHING, &self.switching)?;
         put(&mut sections, PROTECTIONS, &self.protections)?;
         put(&mut sections, STANDBYS, &self.standbys)?;
+        put(&mut sections, WITHDRAWN, &self.withdrawn)?;
         put(&mut sections, SETTINGS, &self.settings)?;
         put(&mut sections, APPS, &self.apps)?;
         Ok(sections)
@@ -131,6 +134,7 @@ impl Later {
             switching: take(&mut sections, SWITCHING)?,
             protections: take(&mut sections, PROTECTIONS)?,
             standbys: take(&mut sections, STANDBYS)?,
+            withdrawn: take(&mut sections, WITHDRAWN)?,
             settings: take(&mut sections, SETTINGS)?,
             apps: take(&mut sections, APPS)?,
         };
@@ -252,6 +256,7 @@ mod tests {
             .with::<super::super::policy::Upload>("upload")
             .with::<super::super::Protection>("protection")
             .with::<super::super::standbys::Standbys>("standbys")
+            .with::<super::super::Withdrawn>("withdrawn")
             .with::<super::super::ClusterSettings>("settings")
             .with::<super::super::apps::AppMaps>("apps")
             .with::<balance::Constraints>("constraints")

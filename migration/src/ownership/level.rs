@@ -83,7 +83,7 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
-            Self::InStep { .. } => Level::FOURTH,
+            Self::InStep { .. } | Self::Removed { .. } => Level::FOURTH,
             Self::Set { changes, .. }
                 if changes.iter().any(|change| matches!(change, Setting::Standbys(_))) =>
             {

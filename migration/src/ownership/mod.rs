@@ -44,6 +44,7 @@ mod tenancy;
 mod tests;
 mod timeouts;
 mod timing;
+mod withdrawn;
 
 pub use crate::compat::ownership::*;
 pub use crate::protocol::{Protocol, UnknownName};
@@ -87,6 +88,7 @@ pub use switch::{Cause, Change, Switch, Token};
 pub use tenancy::MAX_CERTIFICATE;
 pub use timeouts::Timeouts;
 pub use timing::{LeaseTiming, LeaseTuner};
+pub use withdrawn::Withdrawn;
 
 use encoding::Later;
 use openflow::Dpid;

@@ -12,7 +12,7 @@ use network::declared::{Kind, Reconciler, Sender, Setup, State, Status, Target};
 use openflow::{FlowMod, Message, TableId, Version, Xid};
 use std::sync::Arc;
 use std::time::Duration;
-use tables::{Needs, Pipeline, PipelineUse, Report, Traces};
+use tables::{Claim, Needs, Pipeline, PipelineUse, Report};
 
 /// The reconciler of one switch, and what it is asked for.
 #[derive(Clone, Debug)]
@@ -24,6 +24,8 @@ pub(super) struct Tables {
     reported: Report,
     /// Whether the application has answered a packet-in since its last plan.
     has_news: bool,
+    /// When the log may next be told of removed groups and meters.
+    report_removed_at: Duration,
 }
 
 /// Why some objects have to wait.
@@ -50,6 +52,7 @@ impl Tables {
             overload: may_meter.then(Overload::default),
             reported: Report::default(),
             has_news: false,
+            report_removed_at: Duration::ZERO,
         }
     }
 
@@ -75,6 +78,8 @@ impl Tables {
     /// Returns the state of each declared object. `has_vlans` is whether this node can enforce the VLANs of ports.
     pub(super) fn states(&self, view: &View, has_vlans: bool) -> Vec<Status> {
         let mut states = self.reconciler.states();
+        // Withdrawn objects have no names.
+        states.retain(|status| !status.name.is_empty());
         let ports = states.iter_mut().filter(|status| status.kind == Kind::Port);
         for (status, port) in ports.zip(self.target().vlans.ports()) {
             if view.ports.get(port).is_none() {
@@ -155,6 +160,7 @@ impl Tables {
         for op in Op::expire(cx.view.dpid, self.reconciler.take_expired(now)) {
             cx.out.propose(op);
         }
+        self.report_removed(cx);
         self.report(cx.out);
     }
 
@@ -166,8 +172,21 @@ impl Tables {
         all.all(|message| sender.send(&message).is_some())
     }
 
-    pub(super) fn inherit(&mut self, traces: Traces, now: Duration) {
-        self.reconciler.inherit(traces, now);
+    /// Has the log forget the withdrawn groups and meters, once the switch has none of them.
+    fn report_removed(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let (target, now) = (self.target(), cx.out.now());
+        // They have no names, so they come first.
+        let first = [
+            target.groups.first().map(|group| group.claim),
+            target.meters.first().map(|meter| meter.claim),
+        ];
+        if first.contains(&Some(Claim::Retired))
+            && now >= self.report_removed_at
+            && self.reconciler.has_no_leftovers()
+        {
+            cx.out.propose(Op::Removed { dpid: cx.view.dpid, revision: target.revision });
+            self.report_removed_at = now + REST;
+        }
     }
 
     /// Begins anew at a switch that may have lost everything.

@@ -12,8 +12,8 @@
 //! The form that the switch reports after accepting an object is remembered as correct, and is not repaired again.
 
 use super::normal::Form;
+use super::removals::Trace;
 use super::spec::{Key, Spec};
-use super::traces::Trace;
 use super::{Expiry, State};
 use crate::exchange::backoff;
 use openflow::{ErrorCode, ErrorMessage, Message, Version};
@@ -31,8 +31,8 @@ pub(super) struct Entry {
     pub(super) rank: u32,
     /// Whether it replaces a foreign object in its place.
     pub(super) claims: bool,
-    /// The content of an earlier declaration with its number, which it replaces too.
-    pub(super) former: Option<Form>,
+    /// The contents of earlier declarations with its number, which it replaces too.
+    pub(super) former: Vec<Form>,
     /// The last list of declared objects that contained it.
     pub(super) listed: u64,
     expiry: Option<Expiry>,
@@ -115,7 +115,7 @@ impl Entry {
             spec,
             form,
             claims,
-            former: None,
+            former: Vec::new(),
             listed: 0,
             expiry: None,
             report_at: None,
@@ -135,7 +135,7 @@ impl Entry {
     /// Records a changed declaration.
     pub(super) fn declare(&mut self, spec: Spec, form: Form, query: u32) {
         let shown = self.shown();
-        (self.rank, self.former) = (spec.rank(), Some(shown));
+        (self.rank, self.former) = (spec.rank(), vec![shown]);
         (self.spec, self.form) = (spec, form);
         (self.reported, self.failure, self.resent) = (None, None, false);
         (self.not_before, self.failures, self.changed_in) = (Duration::ZERO, 0, query);
@@ -208,7 +208,7 @@ impl Entry {
     }
 
     pub(super) fn trace(&self) -> Trace {
-        Trace { name: Arc::clone(&self.name), rank: self.rank, form: Some(self.shown()) }
+        Trace { name: Arc::clone(&self.name), rank: self.rank, forms: vec![self.shown()] }
     }
 
     /// Returns the message that installs it now.
@@ -368,7 +368,7 @@ impl Entry {
                 self.before = Some(form);
                 if self.not_before > now {
                     return false;
-                } else if self.may_be_foreign() && self.former != Some(form) {
+                } else if self.may_be_foreign() && !self.former.contains(&form) {
                     self.fail(Failure::Taken, now);
                 } else if form.place == self.form.place {
                     self.stage = Stage::Due;

@@ -11,13 +11,12 @@ mod removals;
 mod spec;
 mod state;
 mod target;
-mod traces;
 mod tracking;
 
 pub use expiry::Expiry;
 pub(crate) use normal::content;
 pub(crate) use objects::Objects;
+pub use spec::{numbers_used_by_flow, numbers_used_by_group};
 pub use state::{Kind, State, Status};
 pub use target::{Claim, Declarations, Declared, Target};
-pub use traces::Traces;
 pub(crate) use tracking::Tracking;

@@ -1,9 +1,8 @@
 //! The objects declared for a switch, and those to remove from it.
 
 use super::entry::{Entry, Stage};
-use super::removals::Removals;
+use super::removals::{Removals, Trace};
 use super::spec::{Key, Spec, flow_deletion, used_by_group};
-use super::traces::Traces;
 use super::{Claim, Declarations, Declared, Kind, State, Status, normal};
 use crate::cookie;
 use openflow::{FlowMod, FlowStats, GroupMod, Match, Message, MeterMod, TableId, Version};
@@ -85,41 +84,23 @@ impl Objects {
         self.strays.clear();
     }
 
-    /// Returns the groups and meters that are declared, or not deleted yet.
-    pub(crate) fn traces(&self, now: Duration) -> Traces {
-        let mut removals = self.removals.clone();
-        removals.expire(now);
-        let declared = self.entries.range(..Key::Flow(0)).map(|(key, entry)| (*key, entry.trace()));
-        Traces(declared.chain(removals.traces()).collect())
-    }
-
-    /// Takes in the traces of an earlier session.
-    pub(crate) fn inherit(&mut self, traces: Traces, now: Duration) {
-        for (key, trace) in traces.0 {
-            match self.entries.get_mut(&key) {
-                Some(entry) => entry.former = trace.form,
-                None => self.removals.add(key, trace, false, now),
-            }
-        }
+    /// Returns whether every group and meter of an earlier declaration is deleted or replaced.
+    pub(crate) fn has_no_leftovers(&self) -> bool {
+        let mut numbered = self.entries.range(..Key::Flow(0));
+        self.removals.wakes_at().is_none()
+            && numbered.all(|(_, entry)| entry.former.is_empty() || entry.is_settled())
     }
 
     /// Adopts `new`; `query` is the last one sent. Returns whether flows may remain that only a comparison can find.
-    pub(super) fn declare(
-        &mut self,
-        old: &Declarations,
-        new: &Declarations,
-        query: u32,
-        now: Duration,
-    ) -> bool {
-        self.removals.expire(now);
+    pub(super) fn declare(&mut self, old: &Declarations, new: &Declarations, query: u32) -> bool {
         self.removals.recheck();
         if !Arc::ptr_eq(&old.meters, &new.meters) {
             let key = |meter: &MeterMod| Key::Meter(meter.meter_id);
-            self.declare_numbered(Kind::Meter, &new.meters, key, Spec::Meter, query, now);
+            self.declare_numbered(Kind::Meter, &new.meters, key, Spec::Meter, query);
         }
         if !Arc::ptr_eq(&old.groups, &new.groups) {
             let key = |group: &GroupMod| Key::Group(group.group_id);
-            self.declare_numbered(Kind::Group, &new.groups, key, Spec::Group, query, now);
+            self.declare_numbered(Kind::Group, &new.groups, key, Spec::Group, query);
             self.rank_groups();
         }
         !Arc::ptr_eq(&old.flows, &new.flows) && self.declare_flows(&new.flows, query)
@@ -132,23 +113,28 @@ impl Objects {
         key: impl Fn(&T) -> Key,
         spec: impl Fn(Arc<T>) -> Spec,
         query: u32,
-        now: Duration,
     ) {
         self.begin_list(kind);
         let mut retired = BTreeMap::new();
         for object in objects {
             let key = key(&object.spec);
             if object.claim == Claim::Retired {
-                retired.insert(key, Arc::clone(&object.name));
+                let new = || Trace { name: Arc::clone(&object.name), rank: 0, forms: Vec::new() };
+                let form = spec(Arc::clone(&object.spec)).form(key, self.version);
+                retired.entry(key).or_insert_with(new).forms.extend(form);
             } else {
                 self.admit(key, object, spec(Arc::clone(&object.spec)), query);
             }
         }
-        retired.retain(|key, _| !self.is_listed(*key));
         for (key, entry) in self.end_list(kind) {
-            self.removals.add(key, entry.trace(), entry.claims, now);
+            self.removals.add(key, entry.trace(), entry.claims);
         }
-        self.removals.list(kind, &retired, now);
+        for (key, entry) in self.entries.range_mut(..Key::Flow(0)) {
+            if let Some(trace) = retired.remove(key) {
+                entry.former = trace.forms;
+            }
+        }
+        self.removals.list(kind, &retired);
     }
 
     fn declare_flows(&mut self, flows: &[Declared<FlowMod>], query: u32) -> bool {
@@ -199,7 +185,7 @@ impl Objects {
             self.reject(key.kind(), &object.name, State::Taken);
             return false;
         }
-        let (was_ours, former) = self.removals.keep(key);
+        let was_ours = self.removals.keep(key);
         let claims = was_ours || object.claim == Claim::Held;
         let known = self.entries.get_mut(&key);
         if let Some(entry) = known.filter(|entry| entry.spec.is(&spec)) {
@@ -221,7 +207,6 @@ impl Objects {
         let entry = entry.or_insert_with(|| Entry::new(&object.name, spec, form, claims));
         entry.listed = self.lists;
         entry.claims |= claims;
-        entry.former = former.or(entry.former);
         entry.set_expiry(object.expiry);
         true
     }

@@ -10,7 +10,6 @@
 
 use super::normal::Form;
 use super::spec::Key;
-use super::traces::Trace;
 use super::{Kind, State, Status};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,13 +21,21 @@ pub(super) struct Removals {
     objects: BTreeMap<Key, Removal>,
 }
 
+/// A group or a meter that was declared.
+#[derive(Clone, Debug)]
+pub(super) struct Trace {
+    pub(super) name: Arc<str>,
+    /// Depth of the group chain below it; the highest is deleted first.
+    pub(super) rank: u32,
+    /// The contents that it may have at the switch.
+    pub(super) forms: Vec<Form>,
+}
+
 #[derive(Clone, Debug)]
 struct Removal {
     trace: Trace,
     /// Whether any object with its number is Baton's. Otherwise only one with the content of the trace is.
     is_ours: bool,
-    /// When this node learnt that it is no longer declared.
-    since: Duration,
     /// Whether the log still lists it, and awaits its removal.
     is_listed: bool,
     stage: Stage,
@@ -55,16 +62,13 @@ enum Stage {
 
 /// Pause before something that was in use, or stayed, is looked at again.
 const PAUSE: Duration = Duration::from_secs(10);
-/// Time after which a standby assumes that the owner has deleted an object. It outlasts the detection of a failed owner.
-const INHERITED_FOR: Duration = Duration::from_secs(120);
 
 impl Removals {
     /// Adds an object that is no longer declared.
-    pub(super) fn add(&mut self, key: Key, trace: Trace, is_ours: bool, now: Duration) {
+    pub(super) fn add(&mut self, key: Key, trace: Trace, is_ours: bool) {
         self.objects.entry(key).or_insert_with(|| Removal {
             trace,
             is_ours,
-            since: now,
             is_listed: false,
             stage: Stage::Unseen,
             not_before: Duration::ZERO,
@@ -75,9 +79,16 @@ impl Removals {
     }
 
     /// Records which objects of a kind the log lists as retired.
-    pub(super) fn list(&mut self, kind: Kind, listed: &BTreeMap<Key, Arc<str>>, now: Duration) {
-        for (key, name) in listed {
-            self.add(*key, Trace { name: Arc::clone(name), rank: 0, form: None }, true, now);
+    pub(super) fn list(&mut self, kind: Kind, listed: &BTreeMap<Key, Trace>) {
+        for (key, trace) in listed {
+            self.add(*key, trace.clone(), false);
+            let Some(removal) = self.objects.get_mut(key) else { continue };
+            removal.trace.name = Arc::clone(&trace.name);
+            if removal.trace.forms != trace.forms {
+                (removal.trace.forms, removal.is_ours) =
+                    (trace.forms.clone(), removal.is_claimed());
+                removal.stage = Stage::Unseen;
+            }
         }
         for (key, removal) in self.objects.iter_mut().filter(|(key, _)| key.kind() == kind) {
             removal.is_listed = listed.contains_key(key);
@@ -92,26 +103,15 @@ impl Removals {
         }
     }
 
-    /// Cancels the removal of an object that is declared again; returns whether its number is ours, and its last content.
-    pub(super) fn keep(&mut self, key: Key) -> (bool, Option<Form>) {
-        let removal = self.objects.remove(&key);
-        removal.map_or((false, None), |removal| (removal.is_ours, removal.trace.form))
+    /// Cancels the removal of an object that is declared again; returns whether its number is ours.
+    pub(super) fn keep(&mut self, key: Key) -> bool {
+        self.objects.remove(&key).is_some_and(|removal| removal.is_claimed())
     }
 
     /// Leaves the deletions to another node, after which another program may take the numbers.
     pub(super) fn disclaim(&mut self) {
+        self.objects.retain(|_, removal| removal.is_listed);
         self.objects.values_mut().for_each(|removal| removal.is_ours = false);
-    }
-
-    /// Forgets the objects that another node has had the time to delete.
-    pub(super) fn expire(&mut self, now: Duration) {
-        self.objects.retain(|_, removal| removal.is_ours || now < removal.since + INHERITED_FOR);
-    }
-
-    /// Returns the objects that may still be at the switch.
-    pub(super) fn traces(&self) -> impl Iterator<Item = (Key, Trace)> {
-        let pending = self.objects.iter().filter(|(_, removal)| removal.stage != Stage::Gone);
-        pending.map(|(key, removal)| (*key, removal.trace.clone()))
     }
 
     /// Forgets what was known of the switch.
@@ -135,7 +135,7 @@ impl Removals {
 
     pub(super) fn see(&mut self, key: Key, form: Form, query: u32) {
         if let Some(removal) = self.objects.get_mut(&key)
-            && (removal.is_ours || removal.trace.form == Some(form))
+            && (removal.is_ours || removal.trace.forms.contains(&form))
         {
             (removal.seen_in, removal.is_ours) = (query, true);
         }
@@ -246,6 +246,10 @@ impl Removals {
 }
 
 impl Removal {
+    fn is_claimed(&self) -> bool {
+        self.is_ours && self.stage != Stage::Gone
+    }
+
     fn is(&self, stage: Stage, now: Duration) -> bool {
         self.stage == stage && self.not_before <= now
     }

@@ -38,6 +38,15 @@ impl Key {
         }
     }
 
+    fn number(self) -> Option<(Kind, u32)> {
+        match self {
+            Key::Meter(MeterId(number)) | Key::Group(GroupId(number)) => {
+                Some((self.kind(), number))
+            }
+            Key::Flow(_) => None,
+        }
+    }
+
     /// Returns the message that deletes a group or a meter.
     pub(super) fn deletion(self) -> Option<Message> {
         match self {
@@ -207,6 +216,16 @@ pub(super) fn flow_deletion(
             delete.with_cookie_filter(cookie, u64::MAX)
         }
     })
+}
+
+/// Returns the kind and number of each group and meter that a flow uses.
+pub fn numbers_used_by_flow(flow: &FlowMod) -> Vec<(Kind, u32)> {
+    used_by_flow(&flow.instructions).filter_map(Key::number).collect()
+}
+
+/// Returns the kind and number of each group and meter that a group uses or watches.
+pub fn numbers_used_by_group(group: &GroupMod) -> Vec<(Kind, u32)> {
+    used_by_group(&group.buckets).filter_map(Key::number).collect()
 }
 
 /// Returns the groups and meters that a list of actions names.

@@ -55,7 +55,8 @@ pub enum Claim {
     Vacant,
     /// It is replaced: an earlier owner of the switch has installed the object, or a user has said so.
     Held,
-    /// The object is no longer declared: a group or meter of this number is deleted. Flows are found by their cookies instead.
+    /// The object is no longer declared: a group or meter with this number and content is deleted, or replaced by a declared one.
+    /// Its name need not be unique. Flows are found by their cookies instead.
     Retired,
 }
 

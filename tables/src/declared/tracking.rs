@@ -90,7 +90,7 @@ impl Tracking {
             return false;
         }
         let was_empty = self.objects.entries.is_empty();
-        let leaves_some = self.objects.declare(&self.declarations, &new, self.queries, now);
+        let leaves_some = self.objects.declare(&self.declarations, &new, self.queries);
         let flows = Kind::Flow as usize;
         if !self.no_stats[flows] && (leaves_some || was_empty) {
             let soon = if leaves_some { now } else { now + COMPARE_EVERY };
@@ -103,7 +103,6 @@ impl Tracking {
 
     /// Forgets what was known of the switch.
     pub(crate) fn forget(&mut self, now: Duration) {
-        self.objects.removals.expire(now);
         self.objects.forget();
         (self.compare_at, self.no_stats) = ([now; 3], [false; 3]);
         self.note_change();

@@ -212,32 +212,51 @@ fn standby() -> Lab {
     lab
 }
 
+fn retired<T>(spec: T) -> Declared<T> {
+    Declared::new("", spec).with_claim(Claim::Retired)
+}
+
 #[test]
-fn a_successor_deletes_what_was_withdrawn_just_before_unless_its_content_has_changed() {
+fn a_successor_deletes_what_is_retired_unless_its_content_has_changed() {
     let replaced = [GroupMod::delete(GroupId(1)), group(1, out_of(4))].map(Message::GroupMod);
-    for (seconds, foreign, left) in
-        [(1, &[][..], (0, 0)), (1, &replaced, (1, 0)), (200, &[], (1, 1))]
+    for (is_listed, foreign, left) in
+        [(true, &[][..], (0, 0)), (true, &replaced, (1, 0)), (false, &[], (1, 1))]
     {
         let mut lab = standby();
-        lab.declare_all([], [], []);
+        lab.declare_all(
+            [],
+            [2, 3].map(|port| retired(group(1, out_of(port)))),
+            [retired(meter(1, 5))],
+        );
+        if !is_listed {
+            lab.declare_all([], [], []);
+        }
         lab.reconciler.stand_by();
         lab.send_foreign(foreign.iter().cloned());
-        lab.pass(seconds);
+        lab.pass(200);
         lab.reconciler.owned(lab.now);
+        assert_eq!(lab.reconciler.has_no_leftovers(), !is_listed);
         lab.pass(2);
-        assert_eq!((lab.switch.groups().len(), lab.switch.meters().len()), left, "{seconds} s");
+        assert_eq!((lab.switch.groups().len(), lab.switch.meters().len()), left);
+        assert!(lab.reconciler.has_no_leftovers());
     }
+}
+
+#[test]
+fn a_group_uses_the_group_that_it_watches() {
+    let mut watching = group(1, out_of(3));
+    watching.buckets[0].watch_group = GroupId(2);
+    assert_eq!(crate::numbers_used_by_group(&watching), [(crate::Kind::Group, 2)]);
 }
 
 #[test]
 fn a_new_session_deletes_and_replaces_what_was_withdrawn_while_the_switch_was_away() {
     let mut lab = standby();
-    let traces = lab.reconciler.traces(lab.now);
-    lab.declare_all([], [Declared::new("other", group(1, out_of(4)))], []);
-    lab.pass(200);
+    let groups = [retired(group(1, out_of(3))), Declared::new("other", group(1, out_of(4)))];
+    lab.declare_all([], groups, [retired(meter(1, 5))]);
     lab.change_owner();
-    lab.reconciler.inherit(traces, lab.now);
     lab.pass(2);
+    assert!(lab.reconciler.has_no_leftovers());
     assert_eq!((lab.state("other"), lab.switch.meters().len()), (State::Installed, 0));
     assert_eq!(lab.switch.groups()[0].buckets[0].actions, [out_of(4)]);
 }

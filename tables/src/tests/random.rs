@@ -101,7 +101,16 @@ impl World {
         let flows = self.flows.iter().map(|(name, spec)| flow(&name.to_string(), spec.flow()));
         let revision = self.lab.target.revision;
         let old = std::mem::take(&mut self.lab.target);
-        let mut target = Target::new(revision, flows, self.groups.values().cloned(), []);
+        // The log lists each content that a retired group may have.
+        let retired = self.groups.values().filter(|group| group.claim == Claim::Retired);
+        let earlier = retired.flat_map(|last| {
+            (2..5).map(|port| Declared {
+                spec: group(last.spec.group_id.0, Action::output(PortNo(port))).into(),
+                ..last.clone()
+            })
+        });
+        let mut target =
+            Target::new(revision, flows, self.groups.values().cloned().chain(earlier), []);
         // What did not change is shared, as in the log.
         let mut shared = target.flows.to_vec();
         for flow in &mut shared {

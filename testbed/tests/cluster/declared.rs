@@ -59,8 +59,9 @@ async fn a_declared_flow_survives_deletion_migration_restart_and_the_death_of_it
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_in_the_next_session() {
-    let lab = start(1).await;
+async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_after_a_restart()
+ {
+    let mut lab = start(1).await;
     let switch = &lab.switches[0];
     let groups = || switch.look(|switch| switch.groups().len());
     expect(&lab.cluster, "group add s1 group_id=1,type=all,bucket=output:1", DONE).await;
@@ -68,6 +69,10 @@ async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_in_the_n
     (1..=3).for_each(|node| switch.mute(node, true));
     expect(&lab.cluster, "group delete s1 1", DONE).await;
     assert_eq!(groups(), 1);
+    for node in 1..=3 {
+        lab.cluster.kill(node).await.unwrap();
+    }
+    lab.cluster.run_all().unwrap();
     (1..=3).for_each(|node| switch.cut(node));
     (1..=3).for_each(|node| switch.mute(node, false));
     until("no group", async || ensure(groups() == 0, groups())).await;

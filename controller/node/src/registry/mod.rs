@@ -21,7 +21,6 @@ pub use databases::Databases;
 pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
-use left::Left;
 pub(crate) use mailbox::{Mail, Mailbox};
 pub(crate) use query::refused_with;
 pub use query::{
@@ -45,7 +44,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use tables::Traces;
 use tokio::sync::{Notify, oneshot};
 
 /// Every live session of this node, by switch.
@@ -64,8 +62,6 @@ pub struct Registry {
     pub busy: busy::Busy,
     /// Users' applications.
     pub apps: Apps,
-    /// The groups and meters of switches that have disconnected.
-    pub(crate) traces: Left<Traces>,
     /// Where the node's guest listens.
     guest: Option<SocketAddr>,
 }

@@ -1,7 +1,7 @@
 //! Parses a switch's declared objects from their text in the log, and looks up the ports that they name.
 
 use crate::log_target;
-use migration::ownership::{Declarations, Object, ObjectKind};
+use migration::ownership::{Declarations, Object, ObjectKind, Withdrawn};
 use network::Vlans;
 use network::declared::{Claim, Declared, Expiry, PortNames, Spec, State, Status, Target, Written};
 use openflow::Dpid;
@@ -14,6 +14,7 @@ use std::time::Duration;
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     source: Arc<Declarations>,
+    withdrawn: Arc<[Withdrawn]>,
     ports: Arc<PortNames>,
     /// The objects that name ports.
     with_names: BTreeSet<Key>,
@@ -35,13 +36,16 @@ impl Reader {
         &mut self,
         dpid: Dpid,
         source: Option<Arc<Declarations>>,
+        withdrawn: Arc<[Withdrawn]>,
         ports: Arc<PortNames>,
         now: Now,
     ) -> Arc<Target> {
         let source = source.unwrap_or_default();
-        let has_new_ports = !Arc::ptr_eq(&ports, &self.ports) && !self.with_names.is_empty();
+        let has_new_ports = !Arc::ptr_eq(&ports, &self.ports)
+            && !(self.with_names.is_empty() && withdrawn.is_empty());
+        let has_changed = has_new_ports || withdrawn.len() != self.withdrawn.len();
         self.ports = ports;
-        if source.revision == self.source.revision && !has_new_ports {
+        if source.revision == self.source.revision && !has_changed {
             return Arc::clone(&self.target);
         }
         self.with_names.retain(|key| source.objects.contains_key(key));
@@ -81,12 +85,20 @@ impl Reader {
                 Err(state) => unresolved.push(Status { kind: *kind, name: (**name).into(), state }),
             }
         }
+        for old in withdrawn.iter() {
+            match Spec::read_with(old.kind, &old.spec, &*self.ports) {
+                Ok(Spec::Group(group)) => groups.push(retired(group)),
+                Ok(Spec::Meter(meter)) => meters.push(retired(meter)),
+                // It names a port that is gone, so its content is unknown.
+                _ => {}
+            }
+        }
         self.target = Arc::new(Target {
-            ports_revision: known.ports_revision + u64::from(has_new_ports),
+            ports_revision: known.ports_revision + u64::from(has_changed),
             unresolved: unresolved.into(),
             ..Target::new(source.revision, flows, groups, meters).with_vlans(Vlans::new(vlans))
         });
-        self.source = source;
+        (self.source, self.withdrawn) = (source, withdrawn);
         Arc::clone(&self.target)
     }
 
@@ -108,6 +120,11 @@ impl Reader {
             State::Unsupported
         })
     }
+}
+
+/// Returns a withdrawn object. It has no name, because a declared one may have taken that.
+fn retired<T>(spec: T) -> Declared<T> {
+    Declared::new("", spec).with_claim(Claim::Retired)
 }
 
 fn expiry(object: &Object, flow: &openflow::FlowMod, now: Now) -> Option<Expiry> {
@@ -164,6 +181,7 @@ mod tests {
                 Dpid(1),
                 state.declared().get(&Dpid(1)).cloned(),
                 Arc::default(),
+                Arc::default(),
                 Now::default(),
             )
         };
@@ -196,7 +214,7 @@ mod tests {
         let mut read = |ports: &[(&str, u32)]| {
             let ports = ports.iter().map(|&(name, it)| (name.to_owned(), openflow::PortNo(it)));
             let source = state.declared().get(&Dpid(1)).cloned();
-            reader.read(Dpid(1), source, Arc::new(ports.collect()), Now::default())
+            reader.read(Dpid(1), source, Arc::default(), Arc::new(ports.collect()), Now::default())
         };
         let text = |target: &Target| openflow::ofctl::flow(&target.flows[0].spec).to_string();
         assert_eq!(read(&[]).unresolved[0].state, State::NoPort("eth1".to_owned()));

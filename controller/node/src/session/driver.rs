@@ -115,13 +115,19 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let (declared, policy, level) = self.read(|state| {
-            (state.declared().get(&dpid).cloned(), Arc::clone(state.policy()), state.level())
+        let (declared, withdrawn, policy, level) = self.read(|state| {
+            (
+                state.declared().get(&dpid).cloned(),
+                state.withdrawn(dpid),
+                Arc::clone(state.policy()),
+                state.level(),
+            )
         });
         let (shared, config) = (&self.state.shared, &self.io.node.config);
         let port_names = Arc::clone(&shared.port_names.lock());
         let now = Now { uptime: self.io.node.clock.elapsed(), unix_ms: unix_ms() };
-        let declared = self.state.declared.read(dpid, declared, Arc::clone(&port_names), now);
+        let declared =
+            self.state.declared.read(dpid, declared, withdrawn, Arc::clone(&port_names), now);
         let inputs = Inputs {
             dpid,
             version: shared.version,

@@ -9,7 +9,7 @@ use super::task::SwitchIo;
 use crate::guest::Link;
 use crate::registry::{Ceiling, Query, Replies, SharedState, Smoother, Usage};
 use migration::gate::Mode;
-use migration::seat::{Body, HandOver, Io, Seat, Settings, Timer};
+use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::declared::{PortNames, Status};
 use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
@@ -47,7 +47,6 @@ impl Switch {
         let queries = Queries::new(info.version);
         let mut driver = Driver { io, state: &mut state };
         let mut seat = Seat::new(&mut driver, info, app, settings);
-        seat.inherit_tables(&driver, driver.io.node.registry.traces.take(seat.dpid()));
         driver.start_apps(&mut seat);
         Self { seat, state, queries, guest, checked: 0 }
     }
@@ -220,10 +219,6 @@ impl Switch {
         let mut driver = Driver { io, state: &mut self.state };
         self.seat.leave_switch(&mut driver);
         driver.leave_apps(&self.seat);
-        let traces = self.seat.declared().traces(driver.now());
-        if !traces.is_empty() {
-            io.node.registry.traces.keep(self.dpid(), traces);
-        }
     }
 
     /// Returns how many packet-ins a second may be answered.

@@ -155,3 +155,28 @@ fn many_expired_flows_are_split_into_small_commands() {
     assert_eq!(ops.iter().map(count).sum::<usize>(), 20_000);
     assert!(ops.iter().all(|op| postcard::to_stdvec(op).unwrap().len() < 20 << 10));
 }
+
+#[test]
+fn withdrawn_groups_are_kept_within_a_bound_until_they_are_removed() {
+    for (level, kept) in [(Level::THIRD, vec![]), (Level::FOURTH, vec![3, 4])] {
+        let mut replica = Replica::with_an_owner();
+        replica.apply(Op::Raise(level)).unwrap();
+        for text in [Some("a"), Some("b"), Some("c"), None] {
+            let (name, spec) = ("1".to_owned(), text.map(|text| text.repeat(100_000)));
+            let changes = vec![Declaration { kind: ObjectKind::Group, name, spec, adopts: false }];
+            replica
+                .apply(Op::Declare { dpid: W, expects: None, changes, reason: String::new() })
+                .unwrap();
+        }
+        let revisions =
+            |state: &Ownership| Vec::from_iter(state.withdrawn(W).iter().map(|old| old.revision));
+        assert_eq!(
+            revisions(&Ownership::from_bytes(&replica.0.to_bytes().unwrap()).unwrap()),
+            kept
+        );
+        if level == Level::FOURTH {
+            replica.apply(Op::Removed { dpid: W, revision: 3 }).unwrap();
+            assert_eq!(revisions(&replica.0), [4]);
+        }
+    }
+}

@@ -202,6 +202,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Set { .. }
         | Op::SetApp { .. }
         | Op::SetLargeApp { .. }
+        | Op::Removed { .. }
         | Op::InStep { .. }
         | Op::AdvanceEach(_)
         | Op::NodesDownAvoiding { .. }

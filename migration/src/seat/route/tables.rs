@@ -8,17 +8,11 @@ use network::App;
 use network::declared::{Reconciler, Status};
 use openflow::{FlowMod, Message, MultipartReply, MultipartReplyBody, Version, Xid};
 use std::sync::Arc;
-use tables::Traces;
 
 impl<A: App> Seat<A> {
     /// Returns what keeps the switch's tables.
     pub fn declared(&self) -> &Reconciler {
         self.tables.reconciler()
-    }
-
-    /// Gives a new seat what an earlier session knew of the switch's groups and meters.
-    pub fn inherit_tables(&mut self, out: &impl Io, traces: Traces) {
-        self.tables.inherit(traces, out.now());
     }
 
     /// Returns the state of each declared object.

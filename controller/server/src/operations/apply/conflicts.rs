@@ -3,7 +3,6 @@
 use crate::operations::clip;
 use migration::ownership::{Declarations, ObjectKind};
 use network::declared::{Spec, Written};
-use openflow::{Action, Instruction};
 use std::collections::BTreeMap;
 
 /// Returns a warning for the first two objects in one place, and one for the first use of an undeclared group or meter.
@@ -33,23 +32,9 @@ pub(super) fn warnings(declared: &Declarations) -> impl Iterator<Item = String> 
 }
 
 fn used_by(spec: &Spec) -> Vec<(ObjectKind, u32)> {
-    let of_action = |action: &Action| match action {
-        Action::Group(group) => Some((ObjectKind::Group, group.0)),
-        Action::Meter(meter) => Some((ObjectKind::Meter, meter.0)),
-        _ => None,
-    };
-    let of_instruction = |instruction: &Instruction| match instruction {
-        Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
-            actions.iter().filter_map(of_action).collect()
-        }
-        Instruction::Meter(meter) => vec![(ObjectKind::Meter, meter.0)],
-        _ => Vec::new(),
-    };
     match spec {
-        Spec::Flow(flow) => flow.instructions.iter().flat_map(of_instruction).collect(),
-        Spec::Group(group) => {
-            group.buckets.iter().flat_map(|bucket| &bucket.actions).filter_map(of_action).collect()
-        }
+        Spec::Flow(flow) => tables::numbers_used_by_flow(flow),
+        Spec::Group(group) => tables::numbers_used_by_group(group),
         Spec::Meter(_) | Spec::Port(_) => Vec::new(),
     }
 }
