@@ -23,9 +23,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import sandbox
-from apps import ETHERTYPE, PYTHON, ROOT
 from baton import Cluster, start_open_vswitch, wait_until
 from harness import LONG_LEASES, REACTIVE, add_bridge, kill, say, sh, vsctl
+
+from apps import ETHERTYPE, PYTHON, ROOT
 
 # Packets a second that one copy of the application answers at most.
 CAPACITY = 200

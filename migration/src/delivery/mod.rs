@@ -20,7 +20,6 @@ pub use checkpoint::{Checkpoint, Name, Position};
 pub(crate) use copies::Excerpt;
 pub use copies::{Copies, Stamp};
 
-use crate::apps::replica::Piece;
 use crate::protocol::{UnknownName, find};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -38,17 +37,6 @@ pub enum Delivery {
     AtLeastOnce,
     /// None is lost or answered twice.
     ExactlyOnce,
-}
-
-/// What a node that catches up and a standby tell each other.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
-pub enum CopiesNote {
-    /// To the standby: my copies begin at this checkpoint, if I have seen one.
-    Want(Option<Name>),
-    /// The answer: a piece of the copies before it.
-    Piece(Piece),
-    /// The answer of a standby that does not know what is answered.
-    NotInStep,
 }
 
 /// Why a session gives less than the settings ask for.

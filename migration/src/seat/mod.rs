@@ -51,6 +51,7 @@ mod wire;
 pub use crate::compat::seat::*;
 pub use ::tables::MeterChange;
 pub use apps::Obstacle;
+pub use delivery::CopiesNote;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};

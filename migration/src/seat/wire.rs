@@ -82,7 +82,7 @@ pub enum Body {
     /// Between nodes with applications. From the third level of the cluster on.
     App(crate::apps::AppNote),
     /// Between a node that catches up and a standby. From the fourth level of the cluster on.
-    Copies(crate::delivery::CopiesNote),
+    Copies(super::CopiesNote),
 }
 
 /// The source's part of a migration's report.

@@ -59,8 +59,7 @@ async fn a_declared_flow_survives_deletion_migration_restart_and_the_death_of_it
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_after_a_restart()
- {
+async fn a_group_that_is_withdrawn_while_its_switch_is_unreachable_goes_after_a_restart() {
     let mut lab = start(1).await;
     let switch = &lab.switches[0];
     let groups = || switch.look(|switch| switch.groups().len());

@@ -41,8 +41,8 @@ impl Reader {
         now: Now,
     ) -> Arc<Target> {
         let source = source.unwrap_or_default();
-        let has_new_ports = !Arc::ptr_eq(&ports, &self.ports)
-            && !(self.with_names.is_empty() && withdrawn.is_empty());
+        let may_name_ports = !self.with_names.is_empty() || !withdrawn.is_empty();
+        let has_new_ports = may_name_ports && !Arc::ptr_eq(&ports, &self.ports);
         let has_changed = has_new_ports || withdrawn.len() != self.withdrawn.len();
         self.ports = ports;
         if source.revision == self.source.revision && !has_changed {

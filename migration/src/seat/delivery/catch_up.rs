@@ -14,7 +14,7 @@
 
 use super::Checkpoints;
 use crate::apps::replica::{Assembly, Piece};
-use crate::delivery::{CopiesNote, Excerpt, Name};
+use crate::delivery::{Excerpt, Name};
 use crate::gate::Mode;
 use crate::ownership::Op;
 use crate::seat::cx::Cx;
@@ -23,7 +23,19 @@ use crate::seat::requests::Request;
 use crate::seat::{Body, Io};
 use crate::{MigrationId, NodeId, Token};
 use openflow::{Frame, Message, PacketIn, Xid};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// What a node that catches up and a standby tell each other.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum CopiesNote {
+    /// To the standby: my copies begin at this checkpoint, if I have seen one.
+    Want(Option<Name>),
+    /// The answer: a piece of the copies before it.
+    Piece(Piece),
+    /// The answer of a standby that does not know what is answered.
+    NotInStep,
+}
 
 /// Whether a session follows the switch's packet-ins.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -4,6 +4,8 @@ mod catch_up;
 mod masks;
 mod replay;
 
+pub use catch_up::CopiesNote;
+
 use super::cx::Cx;
 use super::exit::Exit;
 use super::packets::PACKET_OVERHEAD;

@@ -1,9 +1,9 @@
 //! Routes checkpoints. They carry the changes of the applications' state, and end the wait of a take-over.
 
 use crate::NodeId;
-use crate::delivery::{Checkpoint, CopiesNote, Gap};
+use crate::delivery::{Checkpoint, Gap};
 use crate::seat::cx::cx;
-use crate::seat::{Io, Seat, SeatEvent};
+use crate::seat::{CopiesNote, Io, Seat, SeatEvent};
 use network::App;
 use openflow::FlowStats;
 

@@ -147,7 +147,7 @@ pub(in crate::sim) fn told(body: &Body) -> String {
         Body::Late(bytes) => format!("Late({} bytes)", bytes.len()),
         Body::App(AppNote::Changes(_)) => "Changes".to_owned(),
         Body::App(AppNote::Copy(_)) => "Copy".to_owned(),
-        Body::Copies(migration::delivery::CopiesNote::Piece(_)) => "Copies".to_owned(),
+        Body::Copies(migration::seat::CopiesNote::Piece(_)) => "Copies".to_owned(),
         other => format!("{other:?}"),
     }
 }
