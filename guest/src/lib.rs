@@ -30,6 +30,7 @@ mod reserved;
 mod settings;
 mod stopwatch;
 mod wanted;
+mod window;
 mod xids;
 
 pub use compat::*;

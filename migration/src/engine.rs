@@ -9,7 +9,8 @@
 //!   would answer `STALE` and leave it `EQUAL`, able to write).
 //! - **After the commit, roll forward.** A hand-over that lost a party ends with an *heir*, which claims the
 //!   switch and processes all that it heard: whoever the log names winner with a newer token than the
-//!   reserved one, and a winner whose source has fallen silent.
+//!   reserved one, and a winner whose source has fallen silent. Only a winner that has cut at another place than its
+//!   source gives the switch back, before it answers anything.
 //! - **A proposal is repeated** until the log shows its effect: commands of the log are idempotent.
 //! - **With several candidates, the source chooses.** It invites all, and each candidate's first answer is a
 //!   probe; the rule says which answer decides. The others learn from the log that they have lost.
@@ -274,6 +275,7 @@ impl Engine {
             Event::Switch(event) => self.handle_switch(event, actions),
             Event::Timeout(timer) => self.handle_timeout(timer, actions),
             Event::Overflow => self.give_up(AbortReason::Overflow(self.me), actions),
+            Event::Diverged => self.give_back(actions),
         }
     }
 

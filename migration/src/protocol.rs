@@ -141,6 +141,8 @@ pub enum Fact {
     Copying,
     /// The source must not choose a target any more.
     Withdrawn,
+    /// The target has cut at another place than the source, and takes no further step.
+    Diverged,
 }
 
 /// What a party does.

@@ -30,7 +30,12 @@ pub(super) fn alarm_of((alarm, details): (&Alarm, &Details)) -> proto::Alarm {
     }
 }
 
-pub(super) fn record_of(id: MigrationId, migration: &Migration, marks: Marks) -> proto::Migration {
+pub(super) fn record_of(
+    state: &Ownership,
+    id: MigrationId,
+    migration: &Migration,
+    marks: Marks,
+) -> proto::Migration {
     let report = migration.report.as_ref();
     let winner = migration.winner.filter(|_| migration.state.is_final());
     let phases = report.zip(winner).map(|(report, winner)| report.phases(migration.source, winner));
@@ -67,6 +72,7 @@ pub(super) fn record_of(id: MigrationId, migration: &Migration, marks: Marks) ->
         window_us: phases.map(|phases| phases.window_us),
         buffered: report.map_or(0, |report| report.buffered),
         shadowed: report.map_or(0, |report| report.shadowed),
+        backlog_moved: state.moved_backlog(id),
         state_bytes: report.map_or(0, |report| report.state_bytes),
         messages: messages.map(|(kind, n)| (kind.name().to_owned(), n)).collect(),
         marks: match (marks, report) {

@@ -150,6 +150,7 @@ async fn port_of(node: Node) -> (String, oneshot::Sender<()>) {
 
 fn to_node_2() -> proto::MigrateRequest {
     proto::MigrateRequest {
+        finish_backlog: false,
         dpid: DPID.to_string(),
         candidates: vec![TARGET.0],
         protocol: "erc".to_owned(),

@@ -47,8 +47,12 @@ async fn as_group(
     switches: &[Switch],
 ) -> Result<(), Failure> {
     let MigrateOptions { to, protocol, reason, no_wait, dry_run, .. } = args.options.clone();
-    if protocol != Protocol::Erc {
-        return Err(Failure::new(Exit::Usage, "--protocol", "a group moves by erc")
+    if protocol != Protocol::Erc || args.options.finish_backlog {
+        let (flag, why) = match args.options.finish_backlog {
+            true => ("--finish-backlog", "a group hands its backlogs over"),
+            false => ("--protocol", "a group moves by erc"),
+        };
+        return Err(Failure::new(Exit::Usage, flag, why)
             .hint("nothing has changed")
             .hint("move each switch by itself: --candidates NODE instead of --to NODE"));
     }
@@ -157,6 +161,7 @@ fn request_of(common: &Common, options: &MigrateOptions, switch: Switch) -> Migr
         deadline_ms: millis(common.timeout()),
         actor: actor(),
         dry_run: options.dry_run,
+        finish_backlog: options.finish_backlog,
         auto: options.auto.unwrap_or_default(),
     }
 }

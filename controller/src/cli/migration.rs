@@ -96,6 +96,7 @@ struct Row {
     actor: String,
     reason: String,
     aborted_because: Option<String>,
+    backlog_moved: u64,
 }
 
 impl Row {
@@ -115,6 +116,7 @@ impl Row {
             phases: it.phases,
             buffered: it.buffered,
             shadowed: it.shadowed,
+            backlog_moved: it.backlog_moved,
             state_bytes: it.state_bytes,
             messages: it.messages.values().sum(),
             token: it.token,

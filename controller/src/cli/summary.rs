@@ -37,6 +37,10 @@ pub(super) fn describe(record: &Migration) -> String {
             record.shadowed,
             record.source,
         );
+        if record.backlog_moved > 0 {
+            text +=
+                &format!("backlog    {} packet-ins moved with the switch\n", record.backlog_moved);
+        }
         text += &probes(record);
         let sent: u64 = record.messages.values().sum();
         text += &format!("messages   {sent}, and {} bytes of state\n", record.state_bytes);
@@ -47,7 +51,7 @@ pub(super) fn describe(record: &Migration) -> String {
 /// Returns why a migration has no sequence chart.
 pub(super) fn without_chart(record: &Migration) -> String {
     match record.state.as_str() {
-        "aborted" => "no time line: times are kept of what was done, and this was given up before its commit\n",
+        "aborted" => "no time line: times are kept of what was done, and this was given up\n",
         "done" => "no time line: its winner kept none\n",
         _ => "no time line yet: it is kept once the migration is done\n",
     }

@@ -63,6 +63,8 @@ pub(super) enum Need {
 
 /// The transaction id of separators.
 pub(super) const DRAIN_XID: Xid = Xid(1);
+/// That of the echo requests which show how far the guest has read.
+pub(super) const WINDOW_XID: Xid = Xid(2);
 /// Time after which a pause ends anyway.
 pub(super) const DRAIN_WITHIN: Duration = Duration::from_millis(200);
 /// Least time for which a former owner's answers are forwarded.
@@ -79,6 +81,9 @@ impl Relay {
             return;
         }
         if self.delayed.len() < MAX_DELAYED {
+            if matches!(heard, Heard::Own(_)) {
+                self.window.take();
+            }
             self.delayed.push_back(heard);
         } else {
             host.count(Count::Dropped);
@@ -241,6 +246,16 @@ impl Relay {
         self.copies.remove(packet.buffer_id, &packet.data);
         self.owed.insert(&packet);
         self.give(host, packet, Count::Given);
+        self.window.give();
+        self.probe_window(host);
+    }
+
+    /// Asks how far the guest has read, if that is due.
+    pub(super) fn probe_window(&mut self, host: &mut impl Host) {
+        if self.liveness.is_some() && self.window.wants_echo() {
+            self.window.note_request(host.now());
+            self.tell(host, WINDOW_XID, Message::EchoRequest(Bytes::new()));
+        }
     }
 
     fn give_copy(&mut self, host: &mut impl Host, packet: PacketIn) {

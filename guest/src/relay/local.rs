@@ -4,7 +4,7 @@
 //! A guest gets the role that it asks for, and hears of no move: Floodlight would clear the tables each time it became master.
 
 use super::Relay;
-use super::duty::DRAIN_XID;
+use super::duty::{DRAIN_XID, WINDOW_XID};
 use crate::Host;
 use crate::wanted::Request;
 use openflow::nicira::PacketInFormat;
@@ -21,8 +21,12 @@ impl Relay {
         match request {
             Message::EchoReply(_) if xid == DRAIN_XID => self.handle_drain_echo(host),
             Message::EchoReply(_) => {
-                self.liveness.iter_mut().for_each(|liveness| liveness.answered());
-                self.note_echo_reply(host);
+                self.window.note_reply(host.now());
+                self.probe_window(host);
+                if xid != WINDOW_XID {
+                    self.liveness.iter_mut().for_each(|liveness| liveness.answered());
+                    self.note_echo_reply(host);
+                }
             }
             Message::RoleRequest(request) => {
                 let reply = self.change_role(request)?;

@@ -25,6 +25,7 @@ use crate::recent::Recent;
 use crate::settings::Settings;
 use crate::stopwatch::Stopwatch;
 use crate::wanted::{Request, Wanted};
+use crate::window::Window;
 use crate::xids::Xids;
 use crate::{Count, Host, State, TICK_EVERY, Timeouts};
 use bytes::Bytes;
@@ -89,6 +90,7 @@ pub struct Relay {
     /// The guest's own packet-ins that no packet-out has answered.
     owed: Recent,
     stopwatch: Stopwatch,
+    window: Window,
     /// Packet-ins that wait until the guest has answered those of the other kind.
     delayed: VecDeque<Heard>,
 }
@@ -157,6 +159,7 @@ impl Relay {
             copies: Recent::default(),
             owed: Recent::default(),
             stopwatch: Stopwatch::default(),
+            window: Window::new(),
             delayed: VecDeque::new(),
         }
     }
@@ -169,6 +172,11 @@ impl Relay {
     /// Returns for how long the guest has left an echo request unanswered.
     pub fn behind(&self) -> Duration {
         self.liveness.as_ref().map_or(Duration::ZERO, Liveness::behind)
+    }
+
+    /// Returns how many further packet-ins the guest should get to answer now.
+    pub fn room(&self) -> usize {
+        self.window.room()
     }
 
     /// Takes in one whole message of the guest.
@@ -223,6 +231,7 @@ impl Relay {
         if liveness.tick(matches!(host.say(), Say::Ours | Say::Vacant), self.opening.is_writing()) {
             self.ask_for_echo(host);
         }
+        self.window.tick();
         self.copies.expire(now);
         self.owed.expire(now);
         self.stopwatch.expire(now.saturating_sub(self.timeouts.timeout + TICK_EVERY));
@@ -240,6 +249,7 @@ impl Relay {
 
     fn ask_for_echo(&mut self, host: &mut impl Host) {
         self.note_echo_request(host);
+        self.window.note_request(host.now());
         self.tell(host, Xid(0), Message::EchoRequest(Bytes::new()));
     }
 

@@ -53,6 +53,9 @@ impl<P> Excerpt<P> {
     }
 }
 
+/// The numbers below it are for a backlog that is older than the session.
+const FIRST_NUMBER: u64 = 1 << 32;
+
 impl<P> Copies<P> {
     /// Returns the view of a session that has seen no checkpoint.
     pub fn new(limit: Limit) -> Self {
@@ -61,7 +64,7 @@ impl<P> Copies<P> {
             head: None,
             answered: None,
             is_own: false,
-            dropped: 0,
+            dropped: FIRST_NUMBER,
             queue,
             packets: 0,
             bytes: 0,
@@ -123,6 +126,41 @@ impl<P> Copies<P> {
             self.advance(stamp);
             self.is_own = true;
         }
+    }
+
+    /// Records that this node has answered the entries that it keeps, if they are only checkpoints.
+    pub(crate) fn answer_checkpoints(&mut self) {
+        if let Some(&(last, ..)) = self.queue.back().filter(|_| self.unanswered().next().is_none())
+        {
+            self.answer(last);
+        }
+    }
+
+    /// Puts another node's unanswered packet-ins, each with its memory, in the place of all entries before `next`, or else of all.
+    /// Returns them with their stamps; none before the first checkpoint.
+    pub(crate) fn adopt(
+        &mut self,
+        packets: Vec<(Position, P, usize)>,
+        next: Option<Stamp>,
+    ) -> impl Iterator<Item = (Stamp, &P)> {
+        let count = if self.head.is_some() { packets.len() } else { 0 };
+        if count > 0 {
+            let last = next.map_or(self.last_number(), |next| next.number - 1);
+            let position = self.answered.map_or(Position::at(Name::default()), |it| it.position);
+            self.advance(Stamp { number: last, position });
+            for (number, (position, packet, bytes)) in
+                (0..=last).rev().zip(packets.into_iter().rev())
+            {
+                (self.packets, self.bytes) = (self.packets + 1, self.bytes + bytes);
+                self.queue.push_front((Stamp { number, position }, Some(packet), bytes));
+            }
+            let number = last - count as u64;
+            (self.answered, self.is_own) = (Some(Stamp { number, position }), false);
+            if self.dropped <= last {
+                self.dropped = self.dropped.min(number);
+            }
+        }
+        self.unanswered().take(count)
     }
 
     /// Records that another node has answered everything up to a position.

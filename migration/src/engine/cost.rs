@@ -231,7 +231,7 @@ impl World {
                 self.cost.hops = self.cost.hops.max(path);
                 Standing::Done { winner: NodeId(number as u64 + 1), token: TOKEN }
             }
-            (Proposal::Finish | Proposal::Abort(_), _) => Standing::Aborted,
+            (Proposal::Finish | Proposal::Abort(_) | Proposal::GiveBack, _) => Standing::Aborted,
         };
         self.tell_all(path);
     }

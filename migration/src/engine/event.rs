@@ -24,6 +24,8 @@ pub enum Event {
     Timeout(Timer),
     /// The gate can hold no more packet-ins.
     Overflow,
+    /// The source has cut at another place among the packet-ins than this party.
+    Diverged,
 }
 
 /// How far the log says that the migration has come.
@@ -191,6 +193,8 @@ pub enum Proposal {
     Finish,
     /// The hand-over is given up.
     Abort(AbortReason),
+    /// The winner has answered nothing, and the switch is to be the source's again.
+    GiveBack,
 }
 
 /// How it ended for this party.
@@ -220,7 +224,8 @@ impl Event {
             Self::Log(Standing::Done { .. } | Standing::Aborted)
             | Self::Switch(SwitchEvent::RoleRefused)
             | Self::Timeout(_)
-            | Self::Overflow => return None,
+            | Self::Overflow
+            | Self::Diverged => return None,
         };
         Some((what, None))
     }

@@ -21,9 +21,17 @@ impl Engine {
             Standing::Done { winner, token } => self.handle_done(winner, token, actions),
             Standing::Aborted => {
                 self.settle_proposal(actions);
-                if self.side == Side::Source {
+                if matches!(self.side, Side::Source | Side::Keeper) {
                     self.cut_flow(actions);
-                    actions.push(Action::Gate(Order::Release));
+                    // A source that gets the switch back may have to claim its role again.
+                    let is_slave = self.knows(Fact::Demoted) || self.knows(Fact::Yielded);
+                    let must_claim =
+                        self.side == Side::Keeper || (self.last_word.is_some() && is_slave);
+                    actions.push(Action::Gate(if must_claim {
+                        Order::Buffer
+                    } else {
+                        Order::Release
+                    }));
                     self.end(Outcome::Aborted, actions);
                 } else {
                     self.leave_as_loser(self.token, actions);

@@ -9,7 +9,7 @@ use openflow::Role;
 impl Engine {
     /// Adds what has become known, and takes the steps for which it was the last thing missing.
     pub(super) fn learn(&mut self, fact: Fact, actions: &mut Vec<Action>) {
-        if !self.facts.add(fact as usize) {
+        if !self.facts.add(fact as usize) || self.knows(Fact::Diverged) {
             return;
         }
         let rules: &[Rule] = match self.side {
@@ -89,7 +89,7 @@ impl Engine {
         }
     }
 
-    fn propose(&mut self, proposal: Proposal, actions: &mut Vec<Action>) {
+    pub(super) fn propose(&mut self, proposal: Proposal, actions: &mut Vec<Action>) {
         self.proposed = Some(proposal.clone());
         actions.push(Action::Propose(proposal));
         actions.push(Action::SetTimer(Timer::Proposal));

@@ -1,6 +1,6 @@
 //! The winner decides how often it asks for the source's last word, and when it takes over without it.
 
-use super::{Action, Engine, Side, Timer};
+use super::{Action, Engine, Proposal, Side, Timer};
 use crate::ownership::{NodeId, Token};
 use crate::protocol::{Fact, Probe, Step};
 
@@ -15,6 +15,9 @@ impl Engine {
     /// broke. If the source is lost, nobody knows whether what it did has taken effect.
     pub(super) fn roll_forward(&mut self, actions: &mut Vec<Action>) {
         match self.side {
+            // The log decides, unless the source is lost.
+            Side::Target if self.knows(Fact::Diverged) && self.keeper.is_some() => {}
+            Side::Target if self.knows(Fact::Diverged) => self.inherit(self.token, None, actions),
             // A target that has claimed and has the source's word waits for the switch alone.
             Side::Target if self.claiming && self.knows(Fact::Ended) => {}
             Side::Target if !self.knows(Fact::Committed) => {}
@@ -33,6 +36,14 @@ impl Engine {
             }
             Side::Heir => self.learn(Fact::Ended, actions),
             Side::Source | Side::Keeper | Side::Backup => {}
+        }
+    }
+
+    /// Leaves the switch to the source, whose stream is whole, unless this party has begun to take over.
+    pub(super) fn give_back(&mut self, actions: &mut Vec<Action>) {
+        let has_begun = self.knows(Fact::Ended) && self.has_cut();
+        if self.side == Side::Target && !has_begun && self.facts.add(Fact::Diverged as usize) {
+            self.propose(Proposal::GiveBack, actions);
         }
     }
 

@@ -136,6 +136,11 @@ impl Entry<'_> {
             Op::Commit { id, token, winner } => self.commit(id, token, winner),
             Op::Abort { id, reason } => self.abort(id, reason),
             Op::Finish { id, winner, report } => self.finish(id, winner, report),
+            Op::OpenFinishing(request) => self.open_finishing(request),
+            Op::FinishWithBacklog { id, winner, report, moved } => {
+                self.finish_with_backlog(id, winner, report, moved)
+            }
+            Op::GiveBack { id, winner } => self.give_back(id, winner),
             Op::AdvanceEach(steps) => self.advance_each(steps),
             Op::InStep { dpid, token, node } => self.in_step(dpid, token, node),
             Op::Links(change) => self.links(&change),
@@ -415,7 +420,14 @@ impl Entry<'_> {
         }
     }
 
-    fn change_owner(&mut self, dpid: Dpid, to: NodeId, token: Token, cause: Cause, reason: &str) {
+    pub(super) fn change_owner(
+        &mut self,
+        dpid: Dpid,
+        to: NodeId,
+        token: Token,
+        cause: Cause,
+        reason: &str,
+    ) {
         let Some(switch) = self.state.switches.get_mut(&dpid) else { return };
         let from = switch.owner.replace(to);
         if let Some(served) = &mut self.served {
@@ -449,7 +461,7 @@ impl Entry<'_> {
         self.count_move(from, to);
     }
 
-    fn open(&mut self, request: MoveRequest) -> Result<MigrationId, Refusal> {
+    pub(super) fn open(&mut self, request: MoveRequest) -> Result<MigrationId, Refusal> {
         let dpid = request.dpid;
         self.state.check_open(dpid, &request.candidates, request.protocol)?;
         let id = MigrationId(self.state.last_migration.0 + 1);
@@ -523,7 +535,7 @@ impl Entry<'_> {
         Ok(Done::Applied)
     }
 
-    fn end_aborted(&mut self, dpid: Dpid, id: MigrationId, reason: AbortReason) {
+    pub(super) fn end_aborted(&mut self, dpid: Dpid, id: MigrationId, reason: AbortReason) {
         let Some(migration) = self.state.migrations.get_mut(&id) else { return };
         migration.state = State::Aborted(reason.clone());
         let source = migration.source;
@@ -535,7 +547,7 @@ impl Entry<'_> {
         self.close(id);
     }
 
-    fn finish(&mut self, id: MigrationId, winner: NodeId, report: Report) -> Outcome {
+    pub(super) fn finish(&mut self, id: MigrationId, winner: NodeId, report: Report) -> Outcome {
         let migration = self.state.migrations.get_mut(&id).ok_or(Refusal::UnknownMigration(id))?;
         if migration.state != State::Committed {
             return Err(Refusal::WrongState { id, state: migration.state.name().to_owned() });
@@ -565,6 +577,7 @@ impl Entry<'_> {
             && let Some(oldest) = migrations.iter().find_map(finished)
         {
             migrations.remove(&oldest);
+            self.state.later.reliefs.remove(&oldest);
             self.changes.migrations.insert(oldest);
         }
     }

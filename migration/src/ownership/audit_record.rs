@@ -112,7 +112,7 @@ impl Op {
     /// Returns what is asked, of what, and why.
     fn words(&self) -> (&'static str, String, &str) {
         match self {
-            Self::Open(request) => {
+            Self::Open(request) | Self::OpenFinishing(request) => {
                 let object =
                     format!("switch {} to node {}", request.dpid, list(&request.candidates));
                 ("migrate", object, &request.reason)
@@ -184,7 +184,10 @@ impl Op {
             Self::InStep { dpid, .. } => ("in-step", format!("switch {dpid}"), ""),
             Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
-            Self::Finish { id, .. } => ("finish", format!("migration {id}"), ""),
+            Self::GiveBack { id, .. } => ("give back", format!("migration {id}"), ""),
+            Self::Finish { id, .. } | Self::FinishWithBacklog { id, .. } => {
+                ("finish", format!("migration {id}"), "")
+            }
             Self::Retime(_) => ("retime", String::new(), ""),
             Self::Links(_) => ("links", String::new(), ""),
             Self::EndDrain { node, .. } => ("end drain", format!("node {node}"), ""),

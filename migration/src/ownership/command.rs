@@ -333,6 +333,26 @@ pub enum Op {
         /// The revision of its declarations.
         revision: u64,
     },
+    /// As [`Self::Open`], and the source answers its backlog before it hands the switch over.
+    OpenFinishing(MoveRequest),
+    /// As [`Self::Finish`], by a winner that has got the source's backlog.
+    FinishWithBacklog {
+        /// The migration.
+        id: MigrationId,
+        /// Its winner.
+        winner: NodeId,
+        /// What the parties measured.
+        report: Report,
+        /// The packet-ins of that backlog.
+        moved: u64,
+    },
+    /// A winner has cut at another place than its source, and has answered nothing: the migration is aborted.
+    GiveBack {
+        /// The migration.
+        id: MigrationId,
+        /// Its winner.
+        winner: NodeId,
+    },
 }
 
 /// A request to move a switch.

@@ -34,6 +34,7 @@ pub(super) struct Later {
     pub(super) connections: BTreeMap<String, super::Connection>,
     pub(super) constraints: balance::Constraints,
     pub(super) groups: BTreeMap<super::GroupId, super::Group>,
+    pub(super) reliefs: super::relief::Reliefs,
     pub(super) policy: Arc<network::Policy>,
     pub(super) uploads: Vec<super::policy::Upload>,
     pub(super) switching: BTreeSet<Dpid>,
@@ -87,6 +88,7 @@ const APPS: u32 = 16;
 const STANDBYS: u32 = 17;
 const WITHDRAWN: u32 = 18;
 const NAMES: u32 = 20;
+const RELIEFS: u32 = 30;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -100,6 +102,7 @@ impl Later {
         put(&mut sections, CONSTRAINTS, &self.constraints)?;
         put(&mut sections, GROUPS, &self.groups)?;
         put(&mut sections, NAMES, &self.names)?;
+        put(&mut sections, RELIEFS, &self.reliefs)?;
         put(&mut sections, TIMING, &self.timing)?;
         put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
         put(&mut sections, POLICY, &self.policy)?;
@@ -128,6 +131,7 @@ impl Later {
             constraints: take(&mut sections, CONSTRAINTS)?,
             groups: take(&mut sections, GROUPS)?,
             names: take(&mut sections, NAMES)?,
+            reliefs: take(&mut sections, RELIEFS)?,
             timing: take(&mut sections, TIMING)?,
             policy: take(&mut sections, POLICY)?,
             uploads: take(&mut sections, UPLOADS)?,
@@ -251,6 +255,7 @@ mod tests {
             .with::<super::super::Balancer>("balancer")
             .with::<super::super::LeaseTiming>("timing")
             .with::<super::super::Naming>("naming")
+            .with::<super::super::relief::Reliefs>("reliefs")
             .with::<network::Policy>("policy")
             .with::<network::PolicyChange>("policy-change")
             .with::<super::super::policy::Upload>("upload")

@@ -25,7 +25,7 @@ impl fmt::Display for MigrationId {
 ///
 /// ```text
 /// Open --Commit--> Committed --Finish--> Done
-///   \---Abort----> Aborted        (never after Committed: from there it only rolls forward)
+///   \---Abort----> Aborted        (after Committed only by GiveBack: a failure rolls forward)
 /// ```
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Migration {

@@ -34,6 +34,7 @@ mod node;
 mod placement;
 mod policy;
 mod ranking;
+mod relief;
 mod restore;
 mod settings;
 mod sighting;

@@ -79,6 +79,11 @@ impl Guest {
         std::mem::take(&mut self.packets)
     }
 
+    /// Returns how many packet-ins to answer the driver has not taken.
+    pub(super) fn own(&self) -> usize {
+        self.packets.iter().filter(|packet| matches!(packet, GuestPacket::Own(_))).count()
+    }
+
     /// Gives the guest a packet-in to answer.
     pub(super) fn answer(&mut self, packet: &PacketIn) {
         self.packets.push(GuestPacket::Own(packet.clone()));

@@ -61,6 +61,11 @@ pub trait Io {
     /// Returns the share of its time that this node spends on packet-ins, in thousandths.
     fn load(&self) -> u32;
 
+    /// Returns how long the oldest unanswered packet-in of any switch has waited at this node.
+    fn waiting(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Returns how far the switch exceeds its packet-in limit.
     fn excess(&self) -> Excess;
 
@@ -145,7 +150,7 @@ pub enum Timer {
     Look,
     /// The log should tell of a marker's migration by now.
     Early,
-    /// Time to see whether the lease has come back, or a replay can begin.
+    /// Time to see whether the lease has come back, a replay can begin, or this node may enter a race.
     Lease,
 }
 

@@ -6,6 +6,8 @@
 //!                                   route
 //!                                     │
 //!     packets    holds packet-ins back, and keeps what waits for the lease
+//!     backlog    keeps the packet-ins that wait for an answer
+//!     cuts       remembers the packet-ins around the cut of a hand-over
 //!     roles      has the switch agree with the log
 //!     hand_over  joins a migration, and carries out the steps of its engine
 //!     delivery   sends checkpoints, and replays what a crashed owner has not answered
@@ -27,7 +29,9 @@
 //! run this code, with any [`App`].
 
 mod apps;
+mod backlog;
 mod bundle;
+mod cuts;
 mod cx;
 mod delivery;
 mod exit;
@@ -51,6 +55,8 @@ mod wire;
 pub use crate::compat::seat::*;
 pub use ::tables::MeterChange;
 pub use apps::Obstacle;
+pub use backlog::Backlog;
+pub use cuts::Cut;
 pub use delivery::CopiesNote;
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
@@ -58,12 +64,13 @@ pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
 pub use hand_over::Party;
 pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};
-pub use wire::{Account, Body, HandOver, WireError};
+pub use wire::{Account, Body, Ending, HandOver, WireError};
 
 use crate::delivery::Name;
 use crate::gate::{Limit, Mode};
 use crate::reconcile::Reconciler;
 use apps::Apps;
+use cuts::Cuts;
 use delivery::Checkpoints;
 use exit::{Exit, Sending};
 use guest::Guest;
@@ -84,6 +91,7 @@ pub struct Seat<A> {
     view: View,
     exit: Exit,
     gate: PacketGate,
+    cuts: Cuts,
     roles: Roles,
     hand_over: HandOvers,
     delivery: Checkpoints,
@@ -140,6 +148,7 @@ impl<A: App> Seat<A> {
         let mut seat = Self {
             exit: Exit::new(info.version, settings.table, settings.has_guest),
             gate: PacketGate::new(settings.held),
+            cuts: Cuts::new(),
             roles: Roles::new(&info),
             hand_over: HandOvers::new(running),
             delivery: Checkpoints::new(
@@ -205,14 +214,15 @@ impl<A: App> Seat<A> {
         self.party().is_some() || !self.gate.is_open()
     }
 
-    /// Returns whether this node waits for a lease, or owes answers until it has one.
+    /// Returns whether this node waits for a lease, or owes answers that it cannot give now.
     pub fn is_suspended(&self) -> bool {
-        self.gate.is_suspended() || !self.gate.overdue().is_empty()
+        self.gate.is_suspended() || !(self.gate.is_open() || self.gate.backlog().is_empty())
     }
 
     /// Counts packet-ins that nobody answers, since there were too many.
     pub fn skip(&mut self, packet_ins: u64) {
         self.pace.count(packet_ins);
+        self.cuts.forget_last();
     }
 
     /// Lets go of the hosts' directory. The next [`Io::new_directory`] must return one.

@@ -1,8 +1,9 @@
 //! The packet gate: holds packet-ins back, and keeps all that waits for the lease.
 
+use super::backlog::Queue;
 use super::{Disposition, Io, Marker, SeatEvent, Timer};
 use crate::NodeId;
-use crate::delivery::Stamp;
+use crate::delivery::{Position, Stamp};
 use crate::gate::{Gate, Limit, Mode, Order, Verdict};
 use openflow::{Message, PacketIn};
 use std::collections::VecDeque;
@@ -14,8 +15,7 @@ pub(super) struct PacketGate {
     gate: Gate<Held>,
     /// The release that waits until the lease is back, or until a replay can begin.
     suspended: Option<Order>,
-    /// What this node is to answer before its cut, once the lease is back.
-    overdue: VecDeque<Held>,
+    backlog: Queue,
     /// Commands that the switch has refused. They are sent again before the next release.
     unsent: Vec<Message>,
 }
@@ -27,6 +27,8 @@ pub(super) enum Held {
     Packet(PacketIn, Option<Stamp>),
     /// A packet-in that the last owner has not answered.
     Copy(PacketIn, Stamp),
+    /// A packet-in of the source's backlog, with its place in the source's stream.
+    Handed(PacketIn, Option<Position>),
     /// A marker whose time has not come: of a migration that is not in this node's log yet, or without a lease.
     /// What comes after it may be another's.
     Marker(Marker),
@@ -35,7 +37,9 @@ pub(super) enum Held {
 impl Held {
     pub(super) fn packet(&self) -> Option<&PacketIn> {
         match self {
-            Self::Packet(packet, _) | Self::Copy(packet, _) => Some(packet),
+            Self::Packet(packet, _) | Self::Copy(packet, _) | Self::Handed(packet, _) => {
+                Some(packet)
+            }
             Self::Marker(_) => None,
         }
     }
@@ -44,8 +48,13 @@ impl Held {
         match *self {
             Self::Packet(_, stamp) => stamp,
             Self::Copy(_, stamp) => Some(stamp),
-            Self::Marker(_) => None,
+            Self::Handed(..) | Self::Marker(_) => None,
         }
+    }
+
+    /// Returns the memory that it takes.
+    pub(super) fn bytes(&self) -> usize {
+        self.packet().map_or(0, |packet| packet.data.len()) + PACKET_OVERHEAD
     }
 }
 
@@ -65,7 +74,7 @@ pub(super) fn check_lease(out: &mut impl Io) -> bool {
 
 impl PacketGate {
     pub(super) fn new(limit: Limit) -> Self {
-        Self { gate: Gate::new(limit), suspended: None, overdue: VecDeque::new(), unsent: vec![] }
+        Self { gate: Gate::new(limit), suspended: None, backlog: Queue::new(limit), unsent: vec![] }
     }
 
     #[inline]
@@ -93,22 +102,28 @@ impl PacketGate {
         self.suspended.is_some()
     }
 
-    pub(super) fn overdue(&self) -> &VecDeque<Held> {
-        &self.overdue
+    #[inline]
+    pub(super) fn backlog(&self) -> &Queue {
+        &self.backlog
+    }
+
+    pub(super) fn backlog_mut(&mut self) -> &mut Queue {
+        &mut self.backlog
     }
 
     pub(super) fn marker_waits(&self) -> bool {
         self.gate.kept().any(|held| matches!(held, Held::Marker(_)))
     }
 
-    /// Returns the packet-ins that this node has not answered, in the switch's order.
-    pub(super) fn unanswered(&self) -> impl Iterator<Item = &PacketIn> {
-        self.overdue.iter().chain(self.gate.kept()).filter_map(Held::packet)
+    /// Returns the packet-ins that this node has received since its cut, in the switch's order.
+    pub(super) fn since_cut(&self) -> impl Iterator<Item = &PacketIn> {
+        self.gate.kept().filter(|held| !matches!(held, Held::Handed(..))).filter_map(Held::packet)
     }
 
     /// Returns the packet-ins that `order` would leave to another node.
     pub(super) fn dropped_by(&self, order: Order) -> impl Iterator<Item = &PacketIn> {
-        self.gate.dropped_by(order).filter_map(Held::packet)
+        let backlog = self.backlog.iter().take_while(move |_| order == Order::Drop);
+        backlog.chain(self.gate.dropped_by(order)).filter_map(Held::packet)
     }
 
     /// Returns the packet-ins that came before the marker of `winner`, once. They stay here, because the winner may die too.
@@ -139,8 +154,8 @@ impl PacketGate {
     }
 
     /// Takes in the packet-ins that another party has kept.
-    pub(super) fn take_over(&mut self, packets: Vec<PacketIn>) {
-        self.gate.take_over(packets.into_iter().map(|packet| Held::Packet(packet, None)).collect());
+    pub(super) fn take_over(&mut self, packets: Vec<Held>) {
+        self.gate.take_over(packets);
     }
 
     /// Removes the markers that wait, and returns the last one.
@@ -158,6 +173,9 @@ impl PacketGate {
     /// Carries `order` out in place of one that waits; returns what is let go.
     pub(super) fn order(&mut self, order: Order) -> VecDeque<Held> {
         self.suspended = None;
+        if order == Order::Drop {
+            self.backlog.take_all();
+        }
         self.gate.order(order)
     }
 
@@ -181,24 +199,6 @@ impl PacketGate {
         out.set_timer(Timer::Lease, LEASE_EVERY);
     }
 
-    pub(super) fn add_overdue(&mut self, packets: VecDeque<Held>) {
-        self.overdue.extend(packets);
-    }
-
-    /// As [`Self::add_overdue`], for packet-ins that the fence has stopped.
-    pub(super) fn retry_overdue(&mut self, out: &mut impl Io, packets: VecDeque<Held>) {
-        self.add_overdue(packets);
-        out.set_timer(Timer::Lease, LEASE_EVERY);
-    }
-
-    pub(super) fn pop_overdue(&mut self) {
-        self.overdue.pop_front();
-    }
-
-    pub(super) fn take_overdue(&mut self) -> VecDeque<Held> {
-        std::mem::take(&mut self.overdue)
-    }
-
     pub(super) fn add_unsent(&mut self, commands: impl IntoIterator<Item = Message>) {
         self.unsent.extend(commands);
     }
@@ -207,9 +207,8 @@ impl PacketGate {
         std::mem::take(&mut self.unsent)
     }
 
-    /// Forgets what this node owes the switch, because another node answers for it.
+    /// Forgets the commands that this node owes the switch, because another node answers for it.
     pub(super) fn disown(&mut self) {
-        self.overdue.clear();
         self.unsent.clear();
     }
 }

@@ -1,6 +1,7 @@
 //! What parties of a hand-over send each other.
 
-use super::GuestNote;
+use super::{Cut, GuestNote};
+use crate::delivery::Position;
 use crate::engine::Terms;
 use crate::report::Mark;
 use crate::{MigrationId, NodeId};
@@ -83,6 +84,30 @@ pub enum Body {
     App(crate::apps::AppNote),
     /// Between a node that catches up and a standby. From the fourth level of the cluster on.
     Copies(super::CopiesNote),
+    /// Source to winner: some of its backlog. From the fourth level of the cluster on.
+    Backlog {
+        /// How many packet-ins of the backlog come before these.
+        first: u64,
+        /// Each is an OpenFlow message, with its place in the stream if standbys keep copies.
+        packets: Vec<(Vec<u8>, Option<Position>)>,
+    },
+    /// Source to winner: take over. It replaces `End` and `Rest` from the fourth level of the cluster on.
+    Ending(Ending),
+    /// Source to winner: I am still answering my backlog. From the fourth level of the cluster on.
+    Progress,
+}
+
+/// The last word of a source.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Ending {
+    /// Its part of the report.
+    pub account: Account,
+    /// Whether it has also sent the packet-ins that it holds back since the cut.
+    pub is_rest: bool,
+    /// How many packet-ins of its backlog it has sent.
+    pub backlog: u64,
+    /// Where it has cut.
+    pub cut: Cut,
 }
 
 /// The source's part of a migration's report.

@@ -250,6 +250,7 @@ class Client:
         candidates: Iterable[int] = (),
         protocol: str = "erc",
         deadline: float = 10.0,
+        finish_backlog: bool = False,
         reason: str = "",
         dry_run: bool = False,
     ) -> Migration:
@@ -261,6 +262,7 @@ class Client:
             candidates: Nodes of which one receives the switch.
             protocol: Protocol of the hand-over.
             deadline: Seconds until the commit; later, the migration is aborted.
+            finish_backlog: The owner answers the packet-ins that wait there. `deadline` then limits only this call.
             reason: Reason for the audit trail.
             dry_run: Only check whether the switch could move.
 
@@ -276,6 +278,8 @@ class Client:
             "protocol": protocol,
             "deadline_ms": _ms(deadline),
         }
+        if finish_backlog:
+            wish["finish_backlog"] = True
         record = self._change("POST", "/v1/migrations", Migration, reason, dry_run, wish, patience=deadline)
         if record.outcome == "aborted":
             raise MigrationAbortedError(record)

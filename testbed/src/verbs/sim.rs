@@ -49,6 +49,9 @@ pub struct Options {
     /// Adds nodes to the three to five that each seed draws.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=27))]
     pub more_nodes: u64,
+    /// Has nodes answer slowly at first, so that backlogs move.
+    #[arg(long)]
+    pub overload: bool,
     /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
@@ -86,6 +89,7 @@ impl Default for Options {
             protocol,
             power_cuts,
             everyday,
+            overload: scenario.overload,
             distance: scenario.distance,
             more_nodes: scenario.more_nodes,
             delivery: scenario.delivery,
@@ -241,6 +245,7 @@ impl Options {
             faults,
             power_cuts,
             everyday,
+            overload: self.overload,
             distance: self.distance,
             more_nodes: self.more_nodes,
             delivery: self.delivery,

@@ -9,7 +9,7 @@ use migration::protocol::{Fact, Rule, Step, Table};
 use stateright::Model;
 use std::collections::HashMap;
 use worlds::crashes;
-use worlds::model::{Fault, FaultKind, Flaw, Found, Move, Scenario, World, check};
+use worlds::model::{Backlog, Fault, FaultKind, Flaw, Found, Move, Scenario, World, check};
 
 /// Returns what breaks first: a property, and how many moves it takes.
 fn broken(found: &Found) -> Option<(&'static str, usize)> {
@@ -71,6 +71,40 @@ fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
     for (protocol, exact, _) in STATES {
         let states = assert_holds(&Scenario::new(protocol, 1, 1).with(1, &kinds));
         assert!(states > exact, "{protocol}: {states} states");
+    }
+}
+
+fn slow(protocol: Protocol, backlog: Backlog, packets: u8) -> Scenario {
+    Scenario { backlog: Some(backlog), ..Scenario::new(protocol, 1, packets) }
+}
+
+#[test]
+fn a_backlog_is_answered_once_and_one_that_the_winner_drops_is_missed() {
+    let scenario = slow(Protocol::Erc, Backlog::Moves, 1);
+    assert_holds(&scenario);
+    let found = check(&Scenario { flaw: Some(Flaw::RestIsDropped), ..scenario }, 1);
+    assert_eq!(broken(&found).map(|it| it.0), Some("P2 each packet-in takes effect"));
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn a_backlog_is_answered_in_order_whether_it_moves_stays_or_returns() {
+    for (protocol, ..) in STATES {
+        for backlog in [Backlog::Moves, Backlog::IsFinished] {
+            let mishaps = vec![Fault::Diverged(1), Fault::Cancelled];
+            assert_holds(&Scenario { mishaps, faults: 1, ..slow(protocol, backlog, 2) });
+        }
+        let kinds = [FaultKind::Killed, FaultKind::WordsLost];
+        assert_holds(&slow(protocol, Backlog::Moves, 1).with(1, &kinds));
+    }
+    assert_holds(&Scenario { candidates: 2, ..slow(Protocol::Erc, Backlog::Moves, 1) });
+}
+
+#[test]
+#[ignore = "long: many states"]
+fn a_backlog_survives_one_fault_of_any_kind() {
+    for protocol in [Protocol::Erc, Protocol::ErcE2sS2e, Protocol::ErcPrecopy, Protocol::Direct] {
+        assert_holds(&slow(protocol, Backlog::Moves, 1).with(1, &FaultKind::ALL));
     }
 }
 

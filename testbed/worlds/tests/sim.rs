@@ -102,6 +102,7 @@ macro_rules! short_and_full {
 }
 
 short_and_full! {
+    a_backlog_moves_with_its_switch,
     the_pipeline_never_forwards_without_rules_and_ends_as_wanted,
     moves_neither_lose_nor_double_the_state_of_applications,
     with_copies_crashes_neither_lose_nor_double_the_state_of_applications,
@@ -220,6 +221,23 @@ fn the_state_outlasts_a_restart_of_the_switch_among_many_nodes(scale: u64) {
     let tally = campaign(&Scenario { delivery: Delivery::AtLeastOnce, ..scenario }, 4 * scale);
     assert_exercised(&tally, &[(Activity::StateStale, scale)]);
     assert_eq!(tally.activities.get(&Activity::StateLost), None);
+}
+
+fn a_backlog_moves_with_its_switch(scale: u64) {
+    let mut all = Tally::default();
+    for workload in [Workload::Answers, Workload::Apps, Workload::Guest] {
+        let mut sum = Tally::default();
+        let scenario = Scenario { workload, overload: true, ..Scenario::default() };
+        for (delivery, faults) in
+            [(Delivery::BestEffort, 0), (Delivery::ExactlyOnce, 0), (Delivery::AtLeastOnce, 2)]
+        {
+            sum.add(&campaign(&Scenario { delivery, faults, ..scenario.clone() }, 2 * scale));
+        }
+        assert_exercised(&sum, &[(Activity::BacklogMoved, 20 * scale)]);
+        all.add(&sum);
+        campaign(&Scenario { level: Level::THIRD, faults: 0, ..scenario }, scale);
+    }
+    assert_exercised(&all, &[(Activity::BacklogFinished, scale)]);
 }
 
 /// Runs a scenario with the first seeds, of which none may go wrong; returns what all have counted.

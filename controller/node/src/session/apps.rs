@@ -105,6 +105,7 @@ impl Driver<'_> {
         self.io.node.load.add(busy);
         self.io.tally.guest_busy += busy;
         self.state.shared.guest_ms.store(millis(self.io.tally.guest_busy), Ordering::Relaxed);
+        seat.note_app_cost(app, busy / replies.len().max(1) as u32);
         seat.take_replies(app, replies);
     }
 

@@ -73,6 +73,7 @@ impl GuestSession {
 
     /// Passes on what the seat has decided; to be called after every call of the seat.
     pub(super) fn follow_seat(&mut self, ctx: &mut SeatContext<'_>) {
+        ctx.seat.allow_answers(&mut ctx.driver, self.relay.as_ref().map_or(0, Relay::room));
         let heard = ctx.seat.take_heard();
         self.with_relay(ctx, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
@@ -166,6 +167,7 @@ impl GuestSession {
             Ok(())
         });
         self.awaits_hello = awaits_hello;
+        self.follow_seat(ctx);
         outcome.unwrap_or(Ok(()))
     }
 

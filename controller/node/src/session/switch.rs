@@ -132,6 +132,11 @@ impl Switch {
         self.seat.is_congested()
     }
 
+    /// Takes in that many packet-ins wait in the socket or for admission.
+    pub(crate) fn read_ahead(&mut self) {
+        self.seat.read_ahead();
+    }
+
     /// Does what follows every call of the seat.
     fn end_call(&mut self, io: &mut SwitchIo) {
         Driver { io, state: &mut self.state }.follow_services(&mut self.seat);

@@ -221,7 +221,10 @@ impl Detector {
         for id in changed {
             match migrations.get(&id) {
                 Some(migration) if migration.state == State::Open => {
-                    let given = Duration::from_millis(migration.deadline_ms);
+                    let given = match state.source_finishes(id) {
+                        true => FINISH_WITHIN,
+                        false => Duration::from_millis(migration.deadline_ms),
+                    };
                     self.deadlines.entry(id).or_insert_with(|| Instant::now() + given);
                 }
                 _ => {
@@ -231,6 +234,9 @@ impl Detector {
         }
     }
 }
+
+/// The deadline of a migration whose source answers its backlog first. The source itself gives up when it makes no progress.
+const FINISH_WITHIN: Duration = Duration::from_secs(3_600);
 
 /// Returns how long a switch may go without an owner that serves it.
 fn orphan_timeout(leader: &Leader, state: &Ownership, dpid: Dpid) -> Duration {

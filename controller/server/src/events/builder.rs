@@ -58,7 +58,8 @@ impl EventBuilder {
         // A missing migration has merely expired from the history.
         let migrations = changes.migrations.iter();
         let known = migrations.filter_map(|id| state.migrations().get_key_value(id));
-        reply.migrations = known.map(|(&id, it)| record_of(id, it, Marks::Without)).collect();
+        reply.migrations =
+            known.map(|(&id, it)| record_of(state, id, it, Marks::Without)).collect();
         // A restart of a node clears its alarms.
         if changes.alarms || !changes.nodes.is_empty() {
             self.diff_alarms(state.alarms(), &mut reply);

@@ -96,7 +96,9 @@ pub(crate) async fn run(mut files: Files, events: Arc<EventBuffer>, consensus: C
             None => consensus.read_applied(|state, applied| {
                 let finished = state.migrations().iter().filter(|(_, it)| it.state.is_final());
                 (
-                    Vec::from_iter(finished.map(|(&id, it)| record_of(id, it, Marks::Without))),
+                    Vec::from_iter(
+                        finished.map(|(&id, it)| record_of(state, id, it, Marks::Without)),
+                    ),
                     Some(applied),
                 )
             }),

@@ -43,7 +43,7 @@ impl Follower {
             self.is_over = record.is_none_or(|migration| migration.state.is_final());
             let update = record.filter(|migration| self.has_changed(only, migration));
             return update
-                .map(|migration| record_of(only, migration, Marks::With))
+                .map(|migration| record_of(state, only, migration, Marks::With))
                 .into_iter()
                 .collect();
         }
@@ -55,7 +55,7 @@ impl Follower {
         for (&id, migration) in known.chain(migrations.range((since, Bound::Unbounded))) {
             let was_over = is_first && migration.state.is_final();
             if !was_over && self.has_changed(id, migration) {
-                update.push(record_of(id, migration, Marks::Without));
+                update.push(record_of(state, id, migration, Marks::Without));
             }
         }
         self.sent.retain(|id, (state, _)| !state.is_final() && migrations.contains_key(id));

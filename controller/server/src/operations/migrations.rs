@@ -10,7 +10,7 @@ use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{
-    AbortReason, Done, MAX_CANDIDATES, Migration, MigrationId, MoveRequest, Op, Ownership,
+    AbortReason, Done, Level, MAX_CANDIDATES, Migration, MigrationId, MoveRequest, Op, Ownership,
     Protocol, Refusal, State,
 };
 use migration::protocol::Probe;
@@ -132,10 +132,14 @@ impl Operations {
             self.catch_up().await?;
             self.lookup(keeps_rules).await?;
         }
+        // Below the fourth level, every source answers its backlog itself.
+        let finishes = call.request.finish_backlog
+            && self.node.consensus.read(Ownership::level) >= Level::FOURTH;
+        let open = if finishes { Op::OpenFinishing } else { Op::Open };
         if call.request.dry_run {
             return self.plan(requested, requester.actor).await;
         }
-        match self.propose(requester, Op::Open(requested)).await? {
+        match self.propose(requester, open(requested)).await? {
             Done::Opened(id) => {
                 self.await_applied(id).await?;
                 Ok(self.follow(Some(id)))
@@ -155,7 +159,7 @@ impl Operations {
     }
 
     async fn record(&self, id: MigrationId) -> Result<proto::Migration, Status> {
-        self.lookup(|state| Ok(record_of(id, migration(state, id)?, Marks::With))).await
+        self.lookup(|state| Ok(record_of(state, id, migration(state, id)?, Marks::With))).await
     }
 
     fn follow(&self, only: Option<MigrationId>) -> Migrations {
@@ -177,10 +181,22 @@ impl Operations {
             return Err(Status::failed_precondition(why));
         }
         if protocol.table().needs_role_status() {
+            if request.finish_backlog {
+                return Err(Status::invalid_argument(format!(
+                    "with {protocol} the source loses its role at the cut, so it cannot finish its backlog; take another protocol"
+                )));
+            }
             check_role_status(&self.node, requested.dpid).await?;
         }
         if request.auto > 0 && requested.candidates.is_empty() {
             requested.candidates = self.pick(requested.dpid, protocol, request.auto).await?;
+        }
+        if request.candidates.len() > 1 {
+            // The local state may name a former owner.
+            self.catch_up().await?;
+            let owner =
+                self.node.consensus.read(|state| state.switches().get(&requested.dpid)?.owner);
+            requested.candidates.retain(|node| Some(*node) != owner);
         }
         requested.nonce = getrandom::u64().map_err(|error| Status::internal(error.to_string()))?;
         Ok(requested)
@@ -226,7 +242,10 @@ impl Operations {
                 Ok(Migration::open(requested.clone(), source, token, actor.clone(), 0))
             })
             .await?;
-        let mut record = record_of(MigrationId(0), &planned, Marks::Without);
+        let mut record = self
+            .node
+            .consensus
+            .read(|state| record_of(state, MigrationId(0), &planned, Marks::Without));
         "planned".clone_into(&mut record.state);
         Ok(only(record))
     }
@@ -249,7 +268,10 @@ impl Operations {
         self.catch_up().await?;
         let Some(token) = self.node.consensus.read(token) else { return Ok(None) };
         let migration = Migration::open(requested.clone(), to, token, actor.to_owned(), 0);
-        let record = record_of(MigrationId(0), &migration, Marks::Without);
+        let record = self
+            .node
+            .consensus
+            .read(|state| record_of(state, MigrationId(0), &migration, Marks::Without));
         Ok(Some(proto::Migration {
             state: "unchanged".to_owned(),
             outcome: Some(State::Done.name().to_owned()),
@@ -290,7 +312,7 @@ pub(super) fn records(
     wanted: impl Fn(MigrationId, &Migration) -> bool,
 ) -> Vec<proto::Migration> {
     let migrations = state.migrations().iter().filter(|(id, migration)| wanted(**id, migration));
-    migrations.map(|(&id, migration)| record_of(id, migration, Marks::Without)).collect()
+    migrations.map(|(&id, migration)| record_of(state, id, migration, Marks::Without)).collect()
 }
 
 fn migration(state: &Ownership, id: MigrationId) -> Result<&Migration, Refusal> {

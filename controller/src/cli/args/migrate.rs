@@ -56,7 +56,8 @@ pub(in crate::cli) struct MigrateOptions {
     pub(in crate::cli) to: Option<NodeId>,
     /// Candidate nodes, up to 8; one of them receives the switch
     ///
-    /// The owner invites all candidates at once and chooses the winner by `--rule`. The others withdraw.
+    /// The owner invites all candidates at once and chooses the winner by `--rule`. The others withdraw. A candidate at which
+    /// packet-ins wait starts later. The list may name the owner, which is left out.
     #[arg(long, value_name = "NODE,…", value_delimiter = ',', value_parser = node)]
     #[arg(conflicts_with = "auto")]
     pub(in crate::cli) candidates: Vec<NodeId>,
@@ -74,6 +75,11 @@ pub(in crate::cli) struct MigrateOptions {
     /// Rule that chooses the winner among several candidates; no effect with --to
     #[arg(long, default_value_t, value_parser = rule())]
     pub(in crate::cli) rule: Rule,
+    /// Let the owner answer the packet-ins that wait there, instead of handing them to the winner
+    ///
+    /// The migration then lasts as long as that takes, and is not aborted while the owner makes progress.
+    #[arg(long)]
+    pub(in crate::cli) finish_backlog: bool,
     /// Reason, recorded in the audit trail
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(in crate::cli) reason: String,

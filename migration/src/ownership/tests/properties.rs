@@ -175,6 +175,9 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         }
         op @ (Op::Register { .. }
         | Op::Open(_)
+        | Op::OpenFinishing(_)
+        | Op::FinishWithBacklog { .. }
+        | Op::GiveBack { .. }
         | Op::Links(_)
         | Op::Paths(_)
         | Op::Retime(_)

@@ -1,22 +1,21 @@
-//! Users' applications at a seat. They answer later, so the switch's messages wait for them in a queue.
+//! Users' applications at a seat. They answer later, so packet-ins wait for them in the backlog.
 //!
 //! ```text
-//!   switch ──> queue ──────────────> gate ──> replies take effect ──> forwarding
-//!                └─ ask ahead ─> applications ──┘
+//!   gate ──> backlog ──────────────────> replies take effect ──> forwarding
+//!               └─ ask ahead ─> applications ──┘
 //! ```
-//!
-//! To the rest of the seat this is only a slow connection: a marker behind unanswered packet-ins has not arrived yet. A hand-over
-//! thus waits for all replies up to its cut, with any protocol. What the gate releases returns to the front of the queue.
 
 mod replies;
 mod state;
+mod window;
 
 pub(super) use replies::Occasion;
 pub use state::Obstacle;
 
+use super::backlog::Queue;
 use super::cx::Cx;
 use super::packets::Held;
-use super::{Io, Marker, Reading, SeatEvent};
+use super::{Io, SeatEvent};
 use crate::NodeId;
 use crate::apps::chain::{Chain, Job, Presence, Question, WINDOW};
 use crate::apps::replica::Replica;
@@ -25,9 +24,10 @@ use baton_app::{Port, Route};
 use network::declared::cookie;
 use network::pipeline::Stage;
 use network::{PortEntry, PortTable, TokenBucket};
-use openflow::{ErrorCode, Frame, Message, PacketIn, PortNo, key, ofctl};
-use std::collections::{BTreeSet, VecDeque};
+use openflow::{ErrorCode, Message, PacketIn, PortNo, key, ofctl};
+use std::collections::BTreeSet;
 use std::time::Duration;
+use window::Window;
 
 /// What a seat keeps for the node's applications.
 #[derive(Clone, Debug)]
@@ -35,8 +35,8 @@ pub(super) struct Apps {
     names: Vec<String>,
     chain: Chain,
     replica: Replica,
-    queue: VecDeque<Waiting>,
-    /// How many of the next messages the chain knows of.
+    window: Window,
+    /// How many entries of the backlog the chain knows of.
     scanned: usize,
     /// The replies to the packet-in at hand.
     ready: Option<Job>,
@@ -57,15 +57,6 @@ pub(super) struct Apps {
     hurried: BTreeSet<usize>,
 }
 
-/// A message that waits for the applications.
-#[derive(Clone, Debug)]
-pub(super) enum Waiting {
-    Frame(Frame),
-    Released(Held),
-}
-
-/// Waiting messages from which on the switch is not read.
-const MAX_QUEUE: usize = 4_096;
 /// Writes to the log that the applications of one switch may ask for in a second, and at once.
 const LOG_WRITES: (u32, u32) = (100, 1_000);
 const TICK_EVERY: Duration = Duration::from_secs(1);
@@ -77,9 +68,9 @@ impl Apps {
         Self {
             // Replies to an earlier session may still come.
             chain: Chain::new(names.len(), out.unix_us()),
+            window: Window::new(names.len()),
             names,
             replica,
-            queue: VecDeque::new(),
             scanned: 0,
             ready: None,
             leads: false,
@@ -96,8 +87,7 @@ impl Apps {
 
     /// Returns whether nothing is on its way to the applications, and none needs a tick.
     pub(super) fn is_calm(&self) -> bool {
-        self.queue.is_empty()
-            && self.chain.is_empty()
+        self.chain.is_empty()
             && self.awaited.is_none()
             && !self.peers.is_searching()
             && !self.is_hurried()
@@ -108,8 +98,18 @@ impl Apps {
         !self.hurried.is_empty()
     }
 
-    pub(super) fn is_congested(&self) -> bool {
-        self.queue.len() >= MAX_QUEUE && !self.replica.awaits()
+    /// Returns whether applications have been asked about packet-ins that still wait.
+    pub(super) fn has_begun(&self) -> bool {
+        self.scanned > 0 && self.leads && !self.is_any_away()
+    }
+
+    fn is_any_away(&self) -> bool {
+        (0..self.names.len()).any(|app| self.chain.presence(app) == Presence::Away)
+    }
+
+    /// Takes in that an application has worked so long for each of its last events.
+    pub(super) fn note_cost(&mut self, app: usize, each: Duration) {
+        self.window.note_cost(app, each);
     }
 
     pub(super) fn awaited_reply(&self) -> Option<(usize, u64)> {
@@ -126,9 +126,9 @@ impl Apps {
         self.chain.take_replies(app, replies);
     }
 
-    /// Tells one application, or all, of an event, if this node answers for the switch.
+    /// Tells one application, or all, of an event, if this node answers for the switch or is about to.
     pub(super) fn tell(&mut self, event: Event, only: Option<usize>) {
-        if self.leads {
+        if self.leads || self.awaited.is_some() {
             self.chain.push(event, only);
         }
     }
@@ -170,6 +170,7 @@ impl Apps {
 
     pub(super) fn tick(&mut self, cx: &mut Cx<'_, impl Io>) {
         self.wait_for_state(cx);
+        self.window.tick();
         cx.out.look_at_clock();
         if !self.leads {
             return;
@@ -188,39 +189,27 @@ impl Apps {
         }
     }
 
-    pub(super) fn enqueue(&mut self, frame: &Frame) {
-        self.queue.push_back(Waiting::Frame(frame.clone()));
-    }
-
-    /// Puts what the gate has released before all that waits.
-    pub(super) fn put_back(&mut self, released: VecDeque<Held>) {
-        self.restart();
-        released.into_iter().rev().for_each(|held| self.queue.push_front(Waiting::Released(held)));
-    }
-
     /// Asks again about all that waits.
     pub(super) fn restart(&mut self) {
         self.chain.restart();
         self.scanned = 0;
     }
 
-    /// Asks about the packet-ins up to the next marker: the overdue ones if this node `is_catching_up`, else those of the queue.
+    /// Asks about the events that are under way, and if this node `may_begin` more, about the backlog up to the next marker.
     pub(super) fn ask_ahead(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
-        is_catching_up: bool,
+        may_begin: bool,
         route: impl Fn(&PacketIn) -> Route,
     ) {
         self.chain.greet();
-        while self.chain.len() < WINDOW {
-            let next = (cx.gate.overdue().get(self.scanned), self.queue.get(self.scanned));
-            let packet = match next {
-                (Some(held), _) if is_catching_up => held.packet(),
-                (_, Some(waiting)) if !is_catching_up && !waiting.is_marker() => waiting.packet(),
-                _ => break,
-            };
+        while may_begin
+            && self.scanned < self.window.size()
+            && let Some(packet) = cx.gate.backlog().get(self.scanned).and_then(Held::packet)
+            && self.chain.len() < WINDOW
+        {
             self.scanned += 1;
-            if let Some((packet, in_port, metadata)) = packet.and_then(for_apps) {
+            if let Some((packet, in_port, metadata)) = for_apps(packet) {
                 let (route, data) = (route(packet), packet.data.clone());
                 self.chain
                     .push(Event::Packet(OwnedPacket { in_port, metadata, route, data }), None);
@@ -243,28 +232,20 @@ impl Apps {
         if is_complete && !matches!(event, Event::Packet(_)) { self.chain.pop() } else { None }
     }
 
-    /// Returns the next message of the queue, unless it must wait. [`Self::end_turn`] must follow its handling.
-    pub(super) fn pop_message(&mut self, answers: bool, is_catching_up: bool) -> Option<Waiting> {
-        // A marker waits for the source's last changes too, or this node would hand the switch on without them.
-        if self.queue.is_empty() || (answers && (self.replica.awaits() || !self.take_turn(None))) {
-            return None;
+    /// Returns whether the oldest entry of the backlog may be handled. If it is a packet for applications, their replies are made
+    /// ready. [`Self::end_turn`] must follow its handling.
+    pub(super) fn take_turn(&mut self, backlog: &Queue) -> bool {
+        if self.replica.awaits() {
+            return false;
         }
-        if !answers && !is_catching_up && self.scanned > 0 {
-            self.restart();
-        }
-        self.queue.pop_front()
-    }
-
-    /// Returns whether `overdue`, or else the front of the queue, may be handled. If it is a packet for applications, their
-    /// replies are made ready.
-    pub(super) fn take_turn(&mut self, overdue: Option<&Held>) -> bool {
-        let packet = overdue.map_or_else(|| self.queue.front()?.packet(), Held::packet);
+        let packet = backlog.get(0).and_then(Held::packet);
         if let Some((packet, in_port, metadata)) = packet.and_then(for_apps) {
             let Some((Event::Packet(asked), true)) = self.chain.next() else { return false };
             if (asked.in_port, asked.metadata, &asked.data) != (in_port, metadata, &packet.data) {
                 return false;
             }
             self.ready = self.chain.pop();
+            self.window.note_answer(backlog.len());
         }
         self.scanned = self.scanned.saturating_sub(1);
         true
@@ -282,23 +263,6 @@ impl Apps {
             self.restart();
             self.chain.reload();
         }
-    }
-}
-
-impl Waiting {
-    fn packet(&self) -> Option<&PacketIn> {
-        match self {
-            Self::Frame(Frame { message: Message::PacketIn(packet), .. }) => Some(packet),
-            Self::Frame(_) => None,
-            Self::Released(held) => held.packet(),
-        }
-    }
-
-    fn is_marker(&self) -> bool {
-        matches!(self, Self::Released(Held::Marker(_)))
-            || self
-                .packet()
-                .is_some_and(|packet| matches!(Marker::read(packet), Reading::Marker(_)))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Checkpoints at a seat: the owner sends them, and its standbys follow them. See [`crate::delivery`].
 
+mod backlog;
 mod catch_up;
 mod masks;
 mod replay;
@@ -326,7 +327,7 @@ impl Checkpoints {
                 result = self.copies.confirm(position);
             }
         }
-        if answers {
+        if answers && cx.gate.backlog().is_empty() {
             self.copies.answer(stamp);
         } else {
             result = result.and(self.copies.keep(stamp, None, PACKET_OVERHEAD));

@@ -3,17 +3,22 @@
 use super::{Action, HandOvers, Party};
 use crate::engine::{Engine, Event, PeerMessage, Side, Terms};
 use crate::gate::Mode;
-use crate::ownership::{AbortReason, Migration, Op, State};
+use crate::ownership::{AbortReason, Level, Migration, Op, State};
 use crate::protocol::Probe;
 use crate::seat::cx::Cx;
 use crate::seat::packets::check_lease;
 use crate::seat::view::LogView;
-use crate::seat::{Body, HandOver, Io, Right, SeatEvent};
+use crate::seat::{Body, HandOver, Io, Right, SeatEvent, Timer};
 use crate::{MigrationId, NodeId};
 use openflow::{Message, Role};
+use std::time::Duration;
 
 /// Messages about migrations that this node is no party of yet, at most.
 const MAX_EARLY: usize = 32;
+/// Packet-ins that wait less than this do not delay a candidate.
+const SHORT_WAIT: Duration = Duration::from_millis(20);
+/// The longest delay of a candidate, well within the time that a source waits for an answer.
+const MAX_HESITATION: Duration = Duration::from_millis(500);
 
 impl HandOvers {
     /// Becomes a party of the running migration, if the log wants that of this node. Returns no action if it does not join.
@@ -30,7 +35,7 @@ impl HandOvers {
 
     /// Returns the engine of this node's part in `migration`. If it has a part and cannot take it, it says so.
     fn engine_for(
-        &self,
+        &mut self,
         cx: &mut Cx<'_, impl Io>,
         id: MigrationId,
         migration: &Migration,
@@ -54,6 +59,9 @@ impl HandOvers {
             }
             State::Open if cx.view.log.is_catching_up => {}
             State::Open if may_start && migration.candidates.contains(&me) => {
+                if self.hesitates(cx, id) {
+                    return None;
+                }
                 match cx.out.take_place() {
                     Ok(()) => return Some(Engine::target(terms, me)),
                     Err(reason) => decline(cx, &terms, reason),
@@ -132,6 +140,7 @@ impl HandOvers {
             Some(ours) => {
                 decline(cx, &terms, format!("migration {ours} of the switch is not over here"));
             }
+            None if self.hesitates(cx, id) => self.keep_early(cx, message),
             None => match take_place(cx.out, &terms, objection) {
                 Ok(()) => {
                     return vec![self.join_invited(cx, terms, nonce), start, Action::FollowLog];
@@ -140,6 +149,29 @@ impl HandOvers {
             },
         }
         vec![]
+    }
+
+    /// Returns whether this node lets the other candidates of a race go first, because packet-ins wait here. Its marker does not
+    /// wait for them, and would win the switch for a node that answers late.
+    fn hesitates(&mut self, cx: &mut Cx<'_, impl Io>, id: MigrationId) -> bool {
+        let waiting = cx.out.waiting();
+        let is_race = match &cx.view.log.running {
+            Some((running, it)) if *running == id => {
+                it.candidates.len() > 1 && it.state == State::Open
+            }
+            _ => cx.view.log.may_yet_join(id),
+        };
+        if !is_race || waiting < SHORT_WAIT {
+            return false;
+        }
+        cx.out.look_at_clock();
+        let now = cx.out.now();
+        self.late_start.take_if(|(race, _)| *race != id);
+        let (_, at) = *self.late_start.get_or_insert((id, now + hesitation(waiting)));
+        if now < at {
+            cx.out.set_timer(Timer::Lease, at - now);
+        }
+        now < at
     }
 
     /// Takes part as a candidate that was invited; names itself, if the switch is to tell the others of it.
@@ -154,7 +186,10 @@ impl HandOvers {
         self.join(cx.out, party)
     }
 
-    fn join(&mut self, out: &mut impl Io, party: Party) -> Action {
+    fn join(&mut self, out: &mut impl Io, mut party: Party) -> Action {
+        // A source that cuts when it loses its role can answer nothing afterwards.
+        party.finishes_backlog = !party.engine.terms().protocol.table().needs_role_status()
+            && out.read(|state| state.level() < Level::FOURTH || state.source_finishes(party.id()));
         out.report(SeatEvent::Joined(self.party.insert(party)));
         Action::Joined
     }
@@ -181,6 +216,11 @@ impl HandOvers {
         let ours = self.id();
         self.early.extract_if(.., |message| Some(message.migration) == ours).collect()
     }
+}
+
+/// Returns the delay of a candidate: about its waiting time while that is short, and always more for a longer one.
+fn hesitation(waiting: Duration) -> Duration {
+    MAX_HESITATION.mul_f64(waiting.div_duration_f64(waiting + MAX_HESITATION))
 }
 
 /// Takes a place for a migration, if one is needed, or says why this node cannot take part.

@@ -30,7 +30,7 @@ impl HandOvers {
 
     /// Takes in a marker, wherever it came from.
     pub(crate) fn handle_marker(&self, cx: &mut Cx<'_, impl Io>, marker: Marker) -> Vec<Action> {
-        let is_ours = self.party().is_some_and(|party| party.expects(&marker));
+        let is_ours = self.expects(&marker);
         if is_ours && cx.gate.is_suspended() {
             // Without a lease this node has not answered all that came before: that is no cut yet.
             vec![Action::Hold(marker)]

@@ -11,16 +11,17 @@ pub use party::Party;
 pub(super) use transfer::earlier_packets;
 
 use super::cx::Cx;
-use super::packets::check_lease;
+use super::packets::{Held, check_lease};
 use super::requests::Request;
-use super::{HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
+use super::{Body, Cut, HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
 use crate::engine::{self, Outcome, PeerMessage, Proposal, Side, Standing, SwitchEvent};
 use crate::gate::Order;
 use crate::ownership::{Level, Migration, Op};
 use crate::protocol::Fact;
 use crate::{MigrationId, NodeId, Token};
-use openflow::{ErrorCode, Message, PacketIn, Role};
+use openflow::{ErrorCode, Message, Role};
 use party::PartyKey;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The hand-over that this node is a party of, and what it knows of those before and after.
@@ -33,8 +34,12 @@ pub(super) struct HandOvers {
     passed_marker: Option<Marker>,
     /// Messages about migrations that this node is no party of yet.
     early: Vec<HandOver>,
-    /// Steps that wait until the overdue packet-ins are answered, or until the lease is back.
-    postponed: Vec<engine::Action>,
+    /// Steps that wait for answers, or for the applications' state.
+    put_off: Vec<engine::Action>,
+    /// The step that sends the marker, while it waits for the lease.
+    unsent_marker: Option<engine::Action>,
+    /// The race that this node enters late, and when.
+    late_start: Option<(MigrationId, Duration)>,
     /// Whether the switch tells controllers of each other: it has done so.
     tells_controllers: bool,
 }
@@ -56,7 +61,9 @@ pub(super) enum Action {
     /// Lets a marker wait in its place among the packet-ins.
     Hold(Marker),
     /// Takes in the packet-ins that another party could not finish.
-    TakeOver(Vec<PacketIn>),
+    TakeOver(Vec<Held>),
+    /// Sends commands again that the switch has refused, once this node answers.
+    Resend(Vec<Message>),
     /// Calls [`HandOvers::tell`] with what the other parts hand over.
     Tell(NodeId, PeerMessage),
     /// Records that answers of this node have not taken effect.
@@ -76,7 +83,7 @@ impl HandOvers {
     }
 
     pub(super) fn state_key(&self) -> HandOverKey<'_> {
-        (self.party.as_ref().map(Party::state_key), self.began_in, &self.early, &self.postponed)
+        (self.party.as_ref().map(Party::state_key), self.began_in, &self.early, &self.put_off)
     }
 
     #[inline]
@@ -102,6 +109,46 @@ impl HandOvers {
         self.party().is_some_and(Party::has_rest)
     }
 
+    /// Returns whether this node is a source that answers its backlog itself.
+    pub(super) fn finishes_backlog(&self) -> bool {
+        self.is(Side::Source) && self.party().is_some_and(|party| party.finishes_backlog)
+    }
+
+    /// Returns whether this node is a target that has stopped waiting for a source that would have sent its backlog.
+    pub(super) fn lacks_ending(&self) -> bool {
+        let lacks =
+            |it: &Party| it.engine.has_all() && it.cut_of_source.is_none() && !it.finishes_backlog;
+        self.is(Side::Target) && self.party().is_some_and(lacks)
+    }
+
+    pub(super) fn cut_of_source(&self) -> Option<Cut> {
+        self.party()?.cut_of_source
+    }
+
+    /// Returns the marker of the node that the switch goes to.
+    pub(super) fn marker(&self) -> Option<Marker> {
+        self.party().map(|party| party.marker(party.engine.target_node()))
+    }
+
+    pub(super) fn expects(&self, marker: &Marker) -> bool {
+        self.party().is_some_and(|party| party.expects(marker))
+    }
+
+    /// Takes in that a packet-in of the backlog is answered.
+    pub(super) fn note_progress(&mut self) {
+        self.party.iter_mut().for_each(|party| party.has_progressed = true);
+    }
+
+    /// Gives the hand-over more time, if there was such an answer since the last call.
+    pub(super) fn tell_progress(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let Some(party) = self.party.as_mut().filter(|party| party.has_progressed) else { return };
+        party.has_progressed = false;
+        restart(cx.out, engine::Timer::Answer);
+        if cx.view.log.level >= Level::FOURTH && party.engine.knows(Fact::Chosen) {
+            cx.tell(party.engine.target_node(), party.id(), Body::Progress);
+        }
+    }
+
     /// Keeps commands that the switch has refused, for whoever takes over.
     pub(super) fn keep_refused(&mut self, commands: impl IntoIterator<Item = Message>) {
         if let Some(party) = &mut self.party {
@@ -114,10 +161,12 @@ impl HandOvers {
     }
 
     /// Records for the report how many packet-ins the gate has released.
-    pub(super) fn note_release(&mut self, released: usize) {
+    pub(super) fn note_release(&mut self, released: &VecDeque<Held>) {
         if let Some(party) = self.party.as_mut().filter(|party| party.engine.side() != Side::Source)
         {
-            party.report.buffered = released as u64;
+            party.moved =
+                released.iter().filter(|it| matches!(it, Held::Handed(..))).count() as u64;
+            party.report.buffered = released.len() as u64 - party.moved;
         }
     }
 
@@ -151,13 +200,23 @@ impl HandOvers {
         self.party.as_mut().map(|party| party.handle(out, event)).unwrap_or_default()
     }
 
-    /// Returns the steps that were put off. Each goes to [`Self::apply`] again if [`Self::still_needs`] it.
-    pub(super) fn take_postponed(&mut self) -> Vec<engine::Action> {
-        std::mem::take(&mut self.postponed)
+    pub(super) fn put_step_off(&mut self, step: engine::Action) {
+        if !self.put_off.contains(&step) {
+            self.put_off.push(step);
+        }
     }
 
-    pub(super) fn still_needs(&self, step: &engine::Action) -> bool {
-        self.is(Side::Source) || self.cuts_after_commit(step)
+    pub(super) fn put_off(&self) -> &[engine::Action] {
+        &self.put_off
+    }
+
+    pub(super) fn take_put_off(&mut self) -> Vec<engine::Action> {
+        std::mem::take(&mut self.put_off)
+    }
+
+    /// Returns the step of a marker that has waited for the lease, if it is still needed.
+    pub(super) fn take_unsent_marker(&mut self) -> Option<engine::Action> {
+        self.unsent_marker.take().filter(|step| self.cuts_after_commit(step))
     }
 
     /// Returns whether `step` is a marker that must not be lost to the fence, because the migration can no longer be aborted.
@@ -169,10 +228,8 @@ impl HandOvers {
 
     /// Carries out a step of the engine, or puts it off; returns what the other parts must do for it.
     pub(super) fn apply(&mut self, cx: &mut Cx<'_, impl Io>, step: engine::Action) -> Vec<Action> {
-        // It would confirm that all before the cut is answered, and that is not so.
-        let is_early = step.confirms() && !cx.gate.overdue().is_empty() && self.is(Side::Source);
-        if is_early || (self.cuts_after_commit(&step) && !check_lease(cx.out)) {
-            self.postponed.push(step);
+        if self.cuts_after_commit(&step) && !check_lease(cx.out) {
+            self.unsent_marker = Some(step);
             return vec![];
         }
         cx.out.report(SeatEvent::Step(&step));
@@ -190,9 +247,7 @@ impl HandOvers {
             engine::Action::Tell { to, message } => return vec![Action::Tell(to, message)],
             engine::Action::Propose(proposal) => self.propose(cx, proposal),
             engine::Action::Gate(order) => return vec![Action::Gate(order)],
-            engine::Action::SetTimer(timer) => {
-                cx.out.set_timer(Timer::Engine(timer), timeout(timer))
-            }
+            engine::Action::SetTimer(timer) => restart(cx.out, timer),
             engine::Action::ClearTimer(timer) => cx.out.clear_timer(Timer::Engine(timer)),
             engine::Action::Over(outcome) => return self.leave(cx, outcome),
         }
@@ -217,6 +272,13 @@ impl HandOvers {
             Proposal::Commit { winner } => Op::Commit { id, token: party.engine.token(), winner },
             // A lapsed lease or a replay has stopped the release: nothing is done yet.
             Proposal::Finish if cx.gate.is_suspended() => return,
+            Proposal::Finish if party.moved > 0 => Op::FinishWithBacklog {
+                id,
+                winner: me,
+                report: party.report.clone(),
+                moved: party.moved,
+            },
+            Proposal::GiveBack => Op::GiveBack { id, winner: me },
             Proposal::Finish => Op::Finish { id, winner: me, report: party.report.clone() },
             Proposal::Abort(reason) => Op::Abort { id, reason },
         });
@@ -226,7 +288,7 @@ impl HandOvers {
     fn leave(&mut self, cx: &mut Cx<'_, impl Io>, outcome: Outcome) -> Vec<Action> {
         let was_source = self.is(Side::Source) || self.is(Side::Keeper);
         let Some(party) = self.party.take() else { return vec![] };
-        self.postponed.clear();
+        (self.put_off, self.unsent_marker) = (Vec::new(), None);
         cx.exit.requests.forget(|request| matches!(request, Request::Barrier(_)));
         let (record, owner) = (cx.view.log.ours.as_ref(), cx.view.log.owner);
         cx.out.report(SeatEvent::Left { party: &party, outcome, record, owner });
@@ -236,7 +298,10 @@ impl HandOvers {
         }
         let mut actions = Vec::new();
         if !party.refused.is_empty() && !cx.gate.is_open() {
-            actions.push(Action::DoubtAnswers);
+            actions.push(match outcome {
+                Outcome::Aborted => Action::Resend(party.refused.clone()),
+                Outcome::Done | Outcome::Lost => Action::DoubtAnswers,
+            });
         }
         if outcome == Outcome::Done && !was_source {
             actions.push(Action::Won(party.engine.role()));
@@ -260,6 +325,10 @@ pub(super) fn role_refusal(out: &mut impl Io, role: Role, code: ErrorCode) -> Sw
     } else {
         SwitchEvent::RoleReply(role)
     }
+}
+
+fn restart(out: &mut impl Io, timer: engine::Timer) {
+    out.set_timer(Timer::Engine(timer), timeout(timer));
 }
 
 /// How long a hand-over waits.

@@ -4,7 +4,8 @@
 
 use crate::engine::{Action, Engine, Event};
 use crate::report::{self, Mark, Message as Kind, Report, What};
-use crate::seat::{Account, Io, Marker};
+use crate::seat::packets::Held;
+use crate::seat::{Account, Cut, Io, Marker};
 use crate::{MigrationId, NodeId};
 use openflow::{ControllerReason, ControllerStatus, Message, PacketIn, Role, ShortId};
 
@@ -22,6 +23,16 @@ pub struct Party {
     pub(super) refused: Vec<Message>,
     /// What another party is handing over: packet-ins, and commands that the switch refused it.
     kept: (Vec<PacketIn>, Vec<Message>),
+    /// The backlog that the source is handing over.
+    pub(super) backlog: Vec<Held>,
+    /// Whether the source answers its backlog itself.
+    pub(super) finishes_backlog: bool,
+    /// Whether it has answered some of it since it last said so.
+    pub(super) has_progressed: bool,
+    /// How many packet-ins of the source's backlog this party has taken over.
+    pub(super) moved: u64,
+    /// Where the source has cut, once its last word has come.
+    pub(super) cut_of_source: Option<Cut>,
     /// Whether the application's state is on its way to the target.
     pub(super) state_told: bool,
     /// That state, if changes are to follow.
@@ -49,6 +60,11 @@ impl Party {
             report: Report::default(),
             refused: Vec::new(),
             kept: (Vec::new(), Vec::new()),
+            backlog: Vec::new(),
+            finishes_backlog: true,
+            has_progressed: false,
+            moved: 0,
+            cut_of_source: None,
             state_told: false,
             copy: None,
             has_rest: false,
@@ -130,15 +146,18 @@ impl Party {
 
     /// Takes over what another party has handed over, now that all of it has come; returns the packet-ins. What is
     /// told again, because this party was slow to hear it, counts once.
-    pub(super) fn take_over(&mut self, account: Account) -> Vec<PacketIn> {
+    pub(super) fn take_over(&mut self, account: Account) -> Vec<Held> {
         let (packets, commands) = std::mem::take(&mut self.kept);
+        let mut all = std::mem::take(&mut self.backlog);
         if self.engine.has_all() {
             return Vec::new();
         }
         self.take_account(account);
         self.has_rest = !packets.is_empty() || !commands.is_empty();
         self.refused.extend(commands);
-        packets
+        self.cut_of_source.get_or_insert_default();
+        all.extend(packets.into_iter().map(|packet| Held::Packet(packet, None)));
+        all
     }
 
     pub(super) fn has_rest(&self) -> bool {

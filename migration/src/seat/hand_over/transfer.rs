@@ -1,13 +1,15 @@
 //! What parties tell each other: the engine's messages, with the state and the packet-ins that they carry.
 
-use super::{Action, HandOvers, Party};
-use crate::engine::{Event, PeerMessage};
+use super::{Action, HandOvers, Party, restart};
+use crate::engine::{Event, PeerMessage, Side, Timer};
+use crate::ownership::Level;
 use crate::protocol::Fact;
 use crate::seat::cx::Cx;
-use crate::seat::{Account, Body, HandOver, Io, SeatEvent};
+use crate::seat::packets::Held;
+use crate::seat::{Account, Body, Cut, Ending, HandOver, Io, SeatEvent};
 use crate::{MigrationId, NodeId};
 use network::{App, ImportError};
-use openflow::{Frame, Message, PacketIn, Xid};
+use openflow::{Frame, Message, PacketIn, Version, Xid};
 
 /// Bytes of application state, or of what was kept, in one message between nodes.
 const CHUNK: usize = 256 << 10;
@@ -62,6 +64,33 @@ impl HandOvers {
                 decode(cx.out, id, frames).for_each(|message| party.keep(message));
                 None
             }
+            Body::Backlog { first, packets } => {
+                // It is sent again from the start if the winner asks.
+                party.backlog.truncate(first as usize);
+                for (frame, position) in packets {
+                    let packets = packets_of(cx.out, id, vec![frame]);
+                    party.backlog.extend(packets.map(|packet| Held::Handed(packet, position)));
+                }
+                None
+            }
+            Body::Progress => {
+                if party.engine.knows(Fact::Committed) && !party.engine.has_all() {
+                    restart(cx.out, Timer::Forward);
+                }
+                None
+            }
+            // A part was lost, or an heir will collect all of it.
+            Body::Ending(it)
+                if it.backlog != party.backlog.len() as u64
+                    || (!it.is_rest && party.engine.side() == Side::Heir) =>
+            {
+                None
+            }
+            Body::Ending(Ending { account, is_rest, cut, backlog: _ }) => {
+                party.cut_of_source.get_or_insert(cut);
+                let message = if is_rest { PeerMessage::Rest } else { PeerMessage::End };
+                return vec![Action::TakeOver(party.take_over(account)), drive(message)];
+            }
             Body::End(account) => {
                 party.take_over(account);
                 Some(PeerMessage::End)
@@ -74,7 +103,7 @@ impl HandOvers {
     }
 
     /// Sends a message of the engine, after the state of `app` and all else that belongs to it. `earlier` are the
-    /// packet-ins that a backup gives the winner.
+    /// packet-ins that a backup gives the winner, and `cut` is where a source has cut.
     pub(crate) fn tell(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
@@ -82,6 +111,7 @@ impl HandOvers {
         message: PeerMessage,
         app: &impl App,
         earlier: Vec<PacketIn>,
+        cut: Cut,
     ) {
         let Some(party) = &mut self.party else { return };
         let mut peer = Peer { id: party.id(), to, cx };
@@ -93,7 +123,6 @@ impl HandOvers {
                 return peer.send_pieces(party.copy.get_or_insert_with(|| app.export()), state);
             }
             PeerMessage::LocalState => return peer.send_state(party, app),
-            PeerMessage::Earlier if earlier.is_empty() => return,
             PeerMessage::Earlier => {
                 return peer.send_frames(earlier.into_iter().map(Message::PacketIn), Body::Earlier);
             }
@@ -109,15 +138,17 @@ impl HandOvers {
                 if !party.refused.is_empty() {
                     peer.send_frames(party.refused.iter().cloned(), Body::Kept);
                 }
-                Body::End(peer.account(party))
+                peer.send_backlog(party, cut, false)
             }
             PeerMessage::Nothing => Body::Nothing,
             PeerMessage::Collect => Body::Collect,
             PeerMessage::Rest => {
                 peer.send_state(party, app);
-                let held = peer.cx.gate.unanswered().cloned().map(Message::PacketIn);
+                let (gate, is_old) = (peer.cx.gate, peer.cx.view.log.level < Level::FOURTH);
+                let backlog = gate.backlog().iter().take_while(|_| is_old).filter_map(Held::packet);
+                let held = backlog.chain(gate.since_cut()).cloned().map(Message::PacketIn);
                 peer.send_frames(party.refused.iter().cloned().chain(held), Body::Kept);
-                Body::Rest(peer.account(party))
+                peer.send_backlog(party, cut, true)
             }
             PeerMessage::Refuse(reason) => Body::Refuse(reason),
         };
@@ -155,27 +186,50 @@ impl<O: Io> Peer<'_, '_, O> {
         messages: impl Iterator<Item = Message>,
         body: fn(Vec<Vec<u8>>) -> Body,
     ) {
-        let (mut frames, mut bytes) = (Vec::new(), 0);
-        for message in messages {
-            let frame = Frame { version: self.cx.exit.version, xid: Xid(0), message };
-            let mut encoded = Vec::new();
-            if frame.encode(&mut encoded).is_err() {
-                continue;
-            }
-            bytes += encoded.len();
-            frames.push(encoded);
-            if bytes >= CHUNK {
-                self.send(body(std::mem::take(&mut frames)));
-                bytes = 0;
-            }
-        }
-        self.send(body(frames));
+        let version = self.cx.exit.version;
+        self.send_chunks(messages.filter_map(|it| encode(version, it)), Vec::len, |_, it| body(it));
     }
 
-    /// Returns the source's part of the report.
-    fn account(&self, party: &Party) -> Account {
-        Account { marks: party.report.marks.clone(), shadowed: self.cx.gate.held() as u64 }
+    /// Sends `items` in messages of bounded size; returns their number. `body` also gets the number of those that were sent before.
+    fn send_chunks<T>(
+        &mut self,
+        items: impl Iterator<Item = T>,
+        size: impl Fn(&T) -> usize,
+        body: impl Fn(u64, Vec<T>) -> Body,
+    ) -> u64 {
+        let (mut items, mut chunk, mut bytes, mut sent) = (items.peekable(), Vec::new(), 0, 0);
+        while let Some(item) = items.next() {
+            bytes += size(&item);
+            chunk.push(item);
+            if bytes >= CHUNK || items.peek().is_none() {
+                let first = sent;
+                (sent, bytes) = (sent + chunk.len() as u64, 0);
+                self.send(body(first, std::mem::take(&mut chunk)));
+            }
+        }
+        sent
     }
+
+    /// Sends the source's backlog; returns its last word.
+    fn send_backlog(&mut self, party: &Party, cut: Cut, is_rest: bool) -> Body {
+        let (gate, version) = (self.cx.gate, self.cx.exit.version);
+        let account = Account { marks: party.report.marks.clone(), shadowed: gate.held() as u64 };
+        if self.cx.view.log.level < Level::FOURTH {
+            return if is_rest { Body::Rest(account) } else { Body::End(account) };
+        }
+        let packets = gate.backlog().iter().filter_map(|held| {
+            let frame = encode(version, Message::PacketIn(held.packet()?.clone()))?;
+            Some((frame, held.stamp().map(|stamp| stamp.position)))
+        });
+        let body = |first, packets| Body::Backlog { first, packets };
+        let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
+        Body::Ending(Ending { account, is_rest, backlog, cut })
+    }
+}
+
+fn encode(version: Version, message: Message) -> Option<Vec<u8>> {
+    let mut encoded = Vec::new();
+    Frame { version, xid: Xid(0), message }.encode(&mut encoded).ok().map(|_| encoded)
 }
 
 fn state(piece: Vec<u8>, last: bool) -> Body {
@@ -194,10 +248,18 @@ pub(crate) fn earlier_packets(
     out: &mut impl Io,
     id: MigrationId,
     frames: Vec<Vec<u8>>,
-) -> Vec<PacketIn> {
+) -> Vec<Held> {
+    packets_of(out, id, frames).map(|packet| Held::Packet(packet, None)).collect()
+}
+
+fn packets_of(
+    out: &mut impl Io,
+    id: MigrationId,
+    frames: Vec<Vec<u8>>,
+) -> impl Iterator<Item = PacketIn> {
     let packet =
         |message| if let Message::PacketIn(packet) = message { Some(packet) } else { None };
-    decode(out, id, frames).filter_map(packet).collect()
+    decode(out, id, frames).filter_map(packet)
 }
 
 /// Returns the messages that another party has handed over, and reports those that cannot be read.

@@ -1,20 +1,19 @@
-//! Routes the switch's messages through the queue of users' applications, and their changes to the other nodes.
+//! Routes events to users' applications, and their changes to the other nodes.
 
 use crate::NodeId;
 use crate::apps::AppNote;
 use crate::apps::chain::{Job, Presence};
 use crate::apps::replica::{Piece, Replica};
 use crate::delivery::Checkpoint;
-use crate::engine::Side;
 use crate::gate::Mode;
-use crate::seat::apps::{Apps, Occasion, Waiting};
+use crate::seat::apps::{Apps, Occasion};
 use crate::seat::cx::cx;
-use crate::seat::packets::check_lease;
 use crate::seat::{Io, Obstacle, Right, Seat};
 use baton_app::Verdict;
 use baton_app::protocol::{Event, Reply};
 use network::App;
-use openflow::{Frame, Message, PacketIn};
+use openflow::PacketIn;
+use std::time::Duration;
 
 impl<A: App> Seat<A> {
     /// Gives a new seat the node's applications, and the state that an earlier session has left. From then on,
@@ -28,6 +27,7 @@ impl<A: App> Seat<A> {
         self.party().is_none()
             && !self.is_suspended()
             && self.gate.held() == 0
+            && self.gate.backlog().is_empty()
             && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
     }
 
@@ -79,9 +79,11 @@ impl<A: App> Seat<A> {
         self.apps.as_ref()?.awaited_reply()
     }
 
-    /// Returns whether the switch must not be read until applications have answered.
-    pub fn is_congested(&self) -> bool {
-        self.apps.as_ref().is_some_and(|apps| apps.is_congested())
+    /// Takes in that an application has worked so long for each of its last events.
+    pub fn note_app_cost(&mut self, app: usize, each: Duration) {
+        if let Some(apps) = &mut self.apps {
+            apps.note_cost(app, each);
+        }
     }
 
     /// Asks the applications about what waits, and handles the messages whose replies are there.
@@ -99,7 +101,7 @@ impl<A: App> Seat<A> {
             let followed = apps.follow_gate(cx!(self, out), self.delivery.has_feed());
             self.note_gap(out, followed);
             self.ask_ahead(out);
-            if !self.step(out) {
+            if !self.step(out) && !self.take_put_off_steps(out) {
                 break;
             }
             while self.step(out) {}
@@ -107,77 +109,27 @@ impl<A: App> Seat<A> {
         self.publish_state(out);
     }
 
-    pub(super) fn enqueue(&mut self, out: &mut impl Io, frame: &Frame) {
-        let Some(apps) = &mut self.apps else { return };
-        // What the front of the queue waits for must not wait behind it.
-        if let Message::PacketIn(packet) = &frame.message
-            && Checkpoint::read(packet).is_some_and(|checkpoint| checkpoint.by != out.me())
-            && let Some(piece) = Piece::decode(Checkpoint::piece(packet))
+    /// Takes in the changes that another node's checkpoint carries.
+    pub(super) fn follow_entry(&mut self, out: &mut impl Io, checkpoint: &PacketIn) {
+        if let Some(apps) = &mut self.apps
+            && let Some(piece) = Piece::decode(Checkpoint::piece(checkpoint))
         {
             apps.follow_entry(cx!(self, out), piece);
         }
-        apps.enqueue(frame);
-    }
-
-    /// Returns whether this node answers what it has held back before its cut.
-    fn is_catching_up(&self) -> bool {
-        !self.gate.overdue().is_empty() && !self.hand_over.is(Side::Keeper)
     }
 
     fn ask_ahead(&mut self, out: &mut impl Io) {
-        let is_catching_up = self.is_catching_up();
-        let answers = self.gate.is_open() || is_catching_up;
+        let answers = self.right_to_answer().is_some();
+        let may_begin = self.gate.is_open() || self.hand_over.finishes_backlog();
         let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && answers) else { return };
         self.view.follow_directory(out);
         let context = self.view.context(out.now(), self.tables.target());
-        apps.ask_ahead(cx!(self, out), is_catching_up, |packet| self.app.route(&context, packet));
+        apps.ask_ahead(cx!(self, out), may_begin, |packet| self.app.route(&context, packet));
     }
 
-    /// Handles the next event or message, unless it must wait; returns whether it has.
-    fn step(&mut self, out: &mut impl Io) -> bool {
-        if self.gate.is_open() && !out.had_lease() {
-            self.suspend(out);
-        }
-        let (answers, is_catching_up) = (self.gate.is_open(), self.is_catching_up());
-        if (answers || is_catching_up) && out.had_lease() {
-            let right = if answers { Right::Owner } else { Right::Party };
-            if self.step_event(out, right) || (is_catching_up && self.step_overdue(out, right)) {
-                if is_catching_up && self.gate.overdue().is_empty() {
-                    self.publish_state(out);
-                    self.resume(out);
-                }
-                return true;
-            }
-        } else if is_catching_up {
-            check_lease(out);
-        }
-        match self.apps.as_mut().and_then(|apps| apps.pop_message(answers, is_catching_up)) {
-            Some(Waiting::Frame(frame)) => self.handle_now(out, &frame),
-            Some(Waiting::Released(held)) => self.pass_now(out, [held].into()),
-            None => return false,
-        }
-        self.apps.iter_mut().for_each(|apps| apps.end_turn());
-        true
-    }
-
-    fn step_event(&mut self, out: &mut impl Io, right: Right) -> bool {
+    pub(super) fn step_event(&mut self, out: &mut impl Io, right: Right) -> bool {
         let job = self.apps.as_mut().and_then(|apps| apps.pop_event());
         job.map(|job| self.carry_out_job(out, job, None, right)).is_some()
-    }
-
-    fn step_overdue(&mut self, out: &mut impl Io, right: Right) -> bool {
-        let (Some(apps), Some(held)) = (&mut self.apps, self.gate.overdue().front()) else {
-            return false;
-        };
-        if !apps.take_turn(Some(held)) {
-            return false;
-        }
-        let has_passed = self.process_held(out, &held.clone(), right);
-        if has_passed {
-            self.gate.pop_overdue();
-        }
-        self.apps.iter_mut().for_each(|apps| apps.end_turn());
-        has_passed || check_lease(out)
     }
 
     /// Lets the replies to one event take effect; returns the last verdict on its packet. The caller has checked the lease.
@@ -205,7 +157,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Sends the changes since the last time, and commits the open bundle.
-    fn publish_state(&mut self, out: &mut impl Io) {
+    pub(super) fn publish_state(&mut self, out: &mut impl Io) {
         let (Some(apps), mode) = (&mut self.apps, self.gate.mode()) else { return };
         if !self.delivery.is_on() {
             apps.broadcast_entry(cx!(self, out));

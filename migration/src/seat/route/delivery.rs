@@ -39,6 +39,9 @@ impl<A: App> Seat<A> {
 
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
         self.delivery.follow_log(cx!(self, out));
+        if !self.delivery.is_on() {
+            self.cuts.set_hears_as_slave(false);
+        }
         self.send_due_checkpoint(out);
         self.show_delivery(out);
     }

@@ -2,11 +2,12 @@
 
 use crate::engine::{self, PeerMessage, Side, SwitchEvent};
 use crate::gate::{Mode, Order};
+use crate::protocol::Fact;
 use crate::reconcile::{self, Wanted};
 use crate::seat::cx::cx;
 use crate::seat::hand_over::{Action, earlier_packets};
 use crate::seat::packets::Held;
-use crate::seat::{Body, HandOver, Io, Marker, Seat};
+use crate::seat::{Body, Cut, HandOver, Io, Marker, Party, Seat};
 use crate::{MigrationId, NodeId};
 use network::App;
 
@@ -40,7 +41,7 @@ impl<A: App> Seat<A> {
         if self.gate.mode() == Mode::Buffer {
             self.gate.take_over(packets);
         } else {
-            self.pass_all(out, packets.into_iter().map(|it| Held::Packet(it, None)).collect());
+            self.pass_all(out, packets.into());
         }
     }
 
@@ -69,14 +70,38 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn handle_marker(&mut self, out: &mut impl Io, marker: Marker) {
-        let actions = self.hand_over.handle_marker(cx!(self, out), marker);
-        self.apply(out, actions);
+        if !self.delay_marker(out, marker) {
+            let actions = self.hand_over.handle_marker(cx!(self, out), marker);
+            self.apply(out, actions);
+        }
+    }
+
+    /// Records a cut here, if the hand-over cuts by a change of role.
+    pub(super) fn mark_by_role(&mut self, out: &impl Io) {
+        let is_by_role =
+            |party: &Party| party.engine().terms().protocol.table().needs_role_status();
+        if let Some(marker) =
+            self.hand_over.marker().filter(|_| self.party().is_some_and(is_by_role))
+        {
+            self.cuts.mark(marker, out.now());
+        }
+    }
+
+    /// Returns where this node has cut, if it has.
+    fn cut(&self) -> Option<Cut> {
+        // Until the engine has heard of the cut, the gate cannot tell what lies after it.
+        let is_known = self.party()?.engine().knows(Fact::Marked);
+        self.cuts.of(self.hand_over.marker()?, self.gate.since_cut().take_while(|_| is_known))
     }
 
     /// Feeds the hand-over's engine and carries out what it wants.
     pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
-        for step in self.hand_over.handle(out, event) {
-            self.take_step(out, step);
+        let differs = |theirs| self.cut().is_some_and(|ours| ours.differs_from(theirs));
+        let has_diverged = self.hand_over.cut_of_source().is_some_and(differs);
+        for event in has_diverged.then_some(engine::Event::Diverged).into_iter().chain([event]) {
+            for step in self.hand_over.handle(out, event) {
+                self.take_step(out, step);
+            }
         }
     }
 
@@ -85,6 +110,13 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn take_step(&mut self, out: &mut impl Io, step: engine::Action) {
+        if self.is_too_early(&step) {
+            return self.hand_over.put_step_off(step);
+        }
+        // What the applications have not answered by now is the winner's.
+        if step.confirms() && !self.gate.is_open() {
+            self.apps.iter_mut().for_each(|apps| apps.restart());
+        }
         let actions = self.hand_over.apply(cx!(self, out), step);
         self.apply(out, actions);
     }
@@ -102,6 +134,7 @@ impl<A: App> Seat<A> {
                     self.gate.take_over(packets);
                 }
                 Action::Tell(to, message) => self.tell_party(out, to, message),
+                Action::Resend(commands) => self.gate.add_unsent(commands),
                 Action::DoubtAnswers => self.delivery.doubt_own(),
                 Action::Won(role) => self.roles.assume(role, self.view.log.token),
                 Action::Lost => self.disown(out),
@@ -116,6 +149,7 @@ impl<A: App> Seat<A> {
             PeerMessage::Earlier if self.party().is_some() => earlier = self.gate.show_before(to),
             _ => {}
         }
-        self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier);
+        let cut = self.cut().unwrap_or_default();
+        self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier, cut);
     }
 }

@@ -3,6 +3,7 @@
 //! These files keep no state. They fix the order in which the parts act.
 
 mod apps;
+mod backlog;
 mod delivery;
 mod hand_over;
 mod log;

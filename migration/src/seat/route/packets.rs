@@ -1,7 +1,7 @@
 //! The way of a packet-in: gate, application, fence. What the gate releases later takes the same way.
 
 use crate::delivery::{Checkpoint, Stamp};
-use crate::engine::{self, Side};
+use crate::engine;
 use crate::gate::Order;
 use crate::seat::cx::cx;
 use crate::seat::packets::{Held, check_lease};
@@ -9,7 +9,7 @@ use crate::seat::{Disposition, Forger, Io, Marker, Reading, Right, Seat, SeatEve
 use baton_app::protocol::Event;
 use baton_app::{Forwarding, Packet, Runner, Verdict};
 use network::{App, Choice, Egress, Route};
-use openflow::{Dpid, PacketIn};
+use openflow::{Dpid, PacketIn, Role};
 use std::collections::VecDeque;
 
 /// Where a packet-in comes from.
@@ -24,15 +24,23 @@ enum Origin {
 impl<A: App> Seat<A> {
     pub(super) fn handle_packet_in(&mut self, out: &mut impl Io, packet: &PacketIn) {
         if let Some(checkpoint) = Checkpoint::read(packet) {
+            if checkpoint.by != out.me() {
+                self.follow_entry(out, packet);
+            }
             return self.handle_checkpoint(out, checkpoint);
+        }
+        let reading = Marker::read(packet);
+        match reading {
+            Reading::Marker(marker) => self.cuts.mark(marker, out.now()),
+            Reading::Ordinary | Reading::Forged => self.cuts.hear(&packet.data, out.now()),
         }
         let (stamp, status) = (self.delivery.stamp(packet), &self.view.status);
         if (self.exit.has_guest && self.guest.overhear(packet, status, self.gate.mode()))
             || self.delivery.hears_copies(status)
         {
+            self.cuts.set_hears_as_slave(status.role == Role::Slave);
             return self.keep_copy(out, packet, stamp);
         }
-        let reading = Marker::read(packet);
         if self.gate.is_open() && !out.had_lease() {
             self.suspend(out);
         }
@@ -49,6 +57,9 @@ impl<A: App> Seat<A> {
         self.pace.count(1);
         // What the gate would let through is not copied.
         if self.gate.is_open() {
+            if self.must_wait(packet) {
+                return self.add_to_backlog(out, packet, stamp);
+            }
             out.report(SeatEvent::Heard(Disposition::Processed));
             if !self.process(out, packet, stamp, Origin::Switch, Right::Owner) {
                 // The fence has stopped it.
@@ -63,6 +74,17 @@ impl<A: App> Seat<A> {
         if disposition == Disposition::Overflowed {
             self.drive(out, engine::Event::Overflow);
         }
+    }
+
+    fn add_to_backlog(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
+        // A guest may wait for a reply of the switch, so that is read however long the backlog is.
+        if self.exit.has_guest && self.gate.backlog().is_full() {
+            return out.report(SeatEvent::Heard(Disposition::Overflowed));
+        }
+        out.report(SeatEvent::Heard(Disposition::Processed));
+        self.keep_copy(out, packet, stamp);
+        self.gate.backlog_mut().push(Held::Packet(packet.clone(), stamp), out.now());
+        self.answer_backlog(out);
     }
 
     fn keep_copy(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
@@ -131,7 +153,9 @@ impl<A: App> Seat<A> {
         let stamp = held.stamp();
         match held {
             _ if self.delivery.is_answered(stamp) => true,
-            Held::Packet(packet, _) => self.process(out, packet, stamp, Origin::Switch, right),
+            Held::Packet(packet, _) | Held::Handed(packet, _) => {
+                self.process(out, packet, stamp, Origin::Switch, right)
+            }
             Held::Copy(packet, _) => self.process(out, packet, stamp, Origin::Replay, right),
             Held::Marker(marker) => {
                 self.hand_over.pass(*marker);
@@ -159,17 +183,9 @@ impl<A: App> Seat<A> {
         }
         // What was decided meanwhile comes first: it may take the switch away.
         self.follow_log(out);
-        // A keeper hands it over instead: another may answer for the switch by now.
-        if !self.hand_over.is(Side::Keeper) {
-            let overdue = self.gate.take_overdue();
-            self.answer_before_the_cut(out, overdue);
-        }
-        if self.gate.overdue().is_empty() {
-            for step in self.hand_over.take_postponed() {
-                if self.hand_over.still_needs(&step) {
-                    self.take_step(out, step);
-                }
-            }
+        self.answer_backlog(out);
+        if let Some(step) = self.hand_over.take_unsent_marker() {
+            self.take_step(out, step);
         }
         let Some(order) = self.gate.resume() else { return };
         if !self.delivery.is_recovering() {
@@ -192,7 +208,16 @@ impl<A: App> Seat<A> {
         }
         let released = self.switch_gate(out, order);
         self.delivery.cancel_recovery();
-        self.answer_before_the_cut(out, released);
+        // A source has held these back until it had chosen, and they lie before its cut.
+        for held in released {
+            match held {
+                Held::Marker(marker) => self.hand_over.pass(marker),
+                held => self.gate.backlog_mut().push(held, out.now()),
+            }
+        }
+        if matches!(order, Order::Choose(_)) {
+            self.answer_backlog(out);
+        }
     }
 
     fn switch_gate(&mut self, out: &mut impl Io, order: Order) -> VecDeque<Held> {
@@ -212,17 +237,23 @@ impl<A: App> Seat<A> {
             self.gate.add_unsent(self.hand_over.take_refused());
             return self.gate.await_lease(out, order);
         }
-        let replays = self.delivery.needs_replay(order, self.hand_over.has_rest());
+        // Without the last word of its source, a target lacks the backlog.
+        let release = if self.hand_over.lacks_ending() { Order::ReleaseAll } else { order };
+        let replays = self.delivery.needs_replay(release, self.hand_over.has_rest());
         if replays && self.delivery.awaits_switch(cx!(self, out)) {
             return self.gate.suspend(order);
         }
         let released = self.switch_gate(out, order);
         self.wake(out);
-        self.hand_over.note_release(released.len());
+        self.hand_over.note_release(&released);
         let mut refused = self.gate.take_unsent();
         refused.extend(self.hand_over.take_refused());
-        // What is overdue came before all that is held.
-        let mut unanswered = self.gate.take_overdue();
+        self.gate.backlog_mut().read_ahead(false);
+        let mut unanswered = VecDeque::new();
+        if replays {
+            unanswered = self.gate.backlog_mut().take_all();
+            self.apps.iter_mut().for_each(|apps| apps.restart());
+        }
         unanswered.extend(released);
         if replays && let Some(replay) = self.replay(out, &unanswered) {
             unanswered = replay;
@@ -231,6 +262,7 @@ impl<A: App> Seat<A> {
                 refused.clear();
             }
         }
+        self.delivery.adopt(&mut unanswered);
         // What the switch refused was answered before all that is held.
         for command in refused {
             out.look_at_clock();
@@ -261,10 +293,9 @@ impl<A: App> Seat<A> {
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker
     /// that has waited in the midst of it closes the gate for what comes after.
     pub(super) fn pass_all(&mut self, out: &mut impl Io, released: VecDeque<Held>) {
-        match &mut self.apps {
-            Some(apps) if !released.is_empty() => apps.put_back(released),
-            _ => self.pass_now(out, released),
-        }
+        self.pass_now(out, released);
+        self.gate.backlog_mut().forgive();
+        self.answer_backlog(out);
         self.flush(out);
     }
 
@@ -275,31 +306,12 @@ impl<A: App> Seat<A> {
                 self.handle_marker(out, marker);
             } else if !self.gate.is_open() {
                 self.gate.hold(held);
+            } else if held.packet().is_some_and(|packet| self.must_wait(packet)) {
+                self.gate.backlog_mut().push(held, out.now());
             } else if !self.process_held(out, &held, Right::Owner) {
                 released.push_front(held);
                 return self.hold_again(out, released);
             }
-        }
-    }
-
-    /// Answers what a source has held back until it had chosen, and is its own after all.
-    fn answer_before_the_cut(&mut self, out: &mut impl Io, mut released: VecDeque<Held>) {
-        if released.is_empty() {
-            return;
-        }
-        if let Some(apps) = &mut self.apps {
-            apps.restart();
-        }
-        if self.apps.is_some() || !check_lease(out) {
-            return self.gate.add_overdue(released);
-        }
-        // The lease may lapse at any instruction.
-        while released.front().is_some_and(|held| self.process_held(out, held, Right::Party)) {
-            released.pop_front();
-        }
-        self.flush(out);
-        if !released.is_empty() {
-            self.gate.retry_overdue(out, released);
         }
     }
 }

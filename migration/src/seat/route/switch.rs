@@ -14,12 +14,8 @@ use openflow::{
 
 impl<A: App> Seat<A> {
     /// Takes in one message from the switch. [`Self::flush`] must follow each run of them.
-    pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
-        if self.apps.is_none() { self.handle_now(out, frame) } else { self.enqueue(out, frame) }
-    }
-
     #[inline]
-    pub(super) fn handle_now(&mut self, out: &mut impl Io, frame: &Frame) {
+    pub fn handle_frame(&mut self, out: &mut impl Io, frame: &Frame) {
         match &frame.message {
             Message::PacketIn(packet) => self.handle_packet_in(out, packet),
             Message::BundleControl(_) if self.exit.bundles.settle(frame.xid).is_some() => {}
@@ -60,6 +56,7 @@ impl<A: App> Seat<A> {
                 self.roles.learn_role_status();
                 self.show_guarantees(out);
                 if self.party().is_some() {
+                    self.mark_by_role(out);
                     self.drive_by_switch(out, SwitchEvent::RoleStatus);
                 } else {
                     self.reconcile(out, Event::Changed);
@@ -67,6 +64,7 @@ impl<A: App> Seat<A> {
             }
             (Message::ControllerStatus(status), _) => {
                 if let Some(marker) = self.hand_over.read_status(status) {
+                    self.cuts.mark(marker, out.now());
                     self.handle_marker(out, marker);
                 }
             }
@@ -99,9 +97,13 @@ impl<A: App> Seat<A> {
 
     fn handle_role(&mut self, out: &mut impl Io, request: Option<Request>, reply: &RoleRequest) {
         let &RoleRequest { role, generation_id, .. } = reply;
+        if role != self.view.status.role || matches!(request, Some(Request::PartyRole(_))) {
+            self.cuts.follow_role();
+        }
         match request {
             // Some switches call everybody master, and none grants another role than the one that was asked for.
             Some(Request::PartyRole(asked)) => {
+                self.mark_by_role(out);
                 self.drive_by_switch(out, SwitchEvent::RoleReply(asked))
             }
             Some(Request::Role) => self.end_role_request(out, Event::Seen(role, generation_id)),

@@ -67,6 +67,7 @@ impl<A: App> Seat<A> {
         } else {
             self.suspend(out);
         }
+        self.tick_backlog(out);
         if let Some(apps) = &mut self.apps {
             apps.tick(cx!(self, out));
         }
@@ -82,6 +83,7 @@ impl<A: App> Seat<A> {
     pub(super) fn is_calm(&self, out: &impl Io) -> bool {
         self.gate.is_open()
             && self.party().is_none()
+            && self.gate.backlog().is_empty()
             && !self.delivery.is_due_at(out.now())
             && self.apps.as_ref().is_none_or(|apps| apps.is_calm())
             && (self.exit.has_guest || self.app.is_calm())

@@ -81,3 +81,5 @@ class Migration(Answer):
     """What each party did; only `Client.migration` and `Client.migrate` have it."""
     switch_name: Optional[str]
     """Name of the switch, like s16."""
+    backlog_moved: int = 0
+    """Packet-ins that had waited for the source's answer, and that the winner has taken over."""

@@ -10,7 +10,7 @@ use migration::engine::{self, Action, Engine, PeerMessage, Side};
 use migration::gate::Order;
 use migration::ownership::{Op, Ownership, Token};
 use migration::seat::{
-    Body, Excess, HandOver, Io, Marker, Reading, SeatEvent, SwitchStatus, Timer,
+    Body, Cut, Ending, Excess, HandOver, Io, Marker, Reading, SeatEvent, SwitchStatus, Timer,
 };
 use network::{AppEvent, Keyring, Signer, Station, Topology};
 use openflow::{
@@ -30,6 +30,8 @@ pub(crate) struct DriverState {
     pub(crate) requests: VecDeque<Request>,
     /// Whether it has no room for a migration, and says so once.
     pub(crate) declines: bool,
+    /// Whether it finds another cut than its own in the source's last word.
+    pub(crate) diverges: bool,
     /// Whether its part is over.
     pub(crate) over: bool,
     /// Whether what it hears now answers an invitation.
@@ -251,7 +253,13 @@ impl Io for Driver<'_> {
 
     fn tell(&mut self, to: NodeId, message: HandOver) {
         let mut body = message.body;
-        if let Body::End(account) | Body::Rest(account) = &mut body {
+        if let Body::Ending(ending) = &mut body {
+            // All nodes get the same stream here.
+            ending.cut = Cut::default();
+        }
+        if let Body::End(account) | Body::Rest(account) | Body::Ending(Ending { account, .. }) =
+            &mut body
+        {
             // It is for reports.
             account.marks.clear();
             account.shadowed = 0;
@@ -266,7 +274,8 @@ impl Io for Driver<'_> {
     fn propose(&mut self, op: Op) {
         self.outputs.proposals.extend(match op {
             Op::Commit { winner, .. } => Some(Proposal::Commit { winner }),
-            Op::Finish { .. } => Some(Proposal::Finish),
+            Op::GiveBack { .. } => Some(Proposal::GiveBack),
+            Op::Finish { .. } | Op::FinishWithBacklog { .. } => Some(Proposal::Finish),
             Op::Abort { reason, .. } => Some(Proposal::Abort(reason)),
             _ => None,
         });
@@ -324,6 +333,11 @@ impl Io for Driver<'_> {
             event => event,
         };
         let mut wanted = Vec::new();
+        if let engine::Event::Peer { message: PeerMessage::End | PeerMessage::Rest, .. } = event
+            && self.kept.diverges
+        {
+            engine.handle(engine::Event::Diverged, &mut wanted);
+        }
         engine.handle(event, &mut wanted);
         self.note_token(engine);
         actions.extend(wanted.into_iter().filter_map(|action| self.change(engine, action)));

@@ -86,7 +86,13 @@ impl Log {
             past.migrate(Protocol::ErcE2sS2e, nodes[0]);
         }
         let before = Arc::new(past.0.clone());
-        let id = past.open(protocol, rule, nodes[1..].to_vec());
+        let finishes = scenario.backlog == Some(super::Backlog::IsFinished);
+        let id = past.open(
+            if finishes { Op::OpenFinishing } else { Op::Open },
+            protocol,
+            rule,
+            nodes[1..].to_vec(),
+        );
         let reserved = past.0.migrations()[&id].token;
         let (ownership, entries) = (Arc::new(past.0), Arc::default());
         let states = Arc::new(vec![before]);
@@ -209,17 +215,23 @@ impl Past {
         }
     }
 
-    fn open(&mut self, protocol: Protocol, rule: Rule, candidates: Vec<NodeId>) -> MigrationId {
+    fn open(
+        &mut self,
+        op: fn(MoveRequest) -> Op,
+        protocol: Protocol,
+        rule: Rule,
+        candidates: Vec<NodeId>,
+    ) -> MigrationId {
         let request =
             MoveRequest { dpid: SWITCH, candidates, protocol, rule, ..MoveRequest::default() };
-        match self.apply(Op::Open(request)) {
+        match self.apply(op(request)) {
             Done::Opened(id) => id,
             done => unreachable!("opening opens: {done:?}"),
         }
     }
 
     fn migrate(&mut self, protocol: Protocol, to: NodeId) {
-        let id = self.open(protocol, Rule::First, vec![to]);
+        let id = self.open(Op::Open, protocol, Rule::First, vec![to]);
         let token = self.0.migrations()[&id].token;
         self.apply(Op::Commit { id, token, winner: to });
         self.apply(Op::Finish { id, winner: to, report: Report::default() });

@@ -14,7 +14,7 @@ mod world;
 
 pub use crate::compat::model::*;
 pub use node::Flaw;
-pub use scenario::{Fault, FaultKind, Scenario};
+pub use scenario::{Backlog, Fault, FaultKind, Scenario};
 pub use world::{Move, World};
 
 use properties::PROPERTIES;

@@ -18,6 +18,7 @@ use openflow::{
 };
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 /// One node, as far as the switch and the migration are concerned.
 #[derive(Clone, Debug, Default)]
@@ -139,6 +140,7 @@ pub(crate) struct Outputs {
 pub(crate) enum Proposal {
     Commit { winner: NodeId },
     Finish,
+    GiveBack,
     Abort(AbortReason),
 }
 
@@ -370,6 +372,19 @@ impl Node {
         outputs
     }
 
+    /// Returns whether packet-ins wait for its answer.
+    pub(crate) fn has_backlog(&self) -> bool {
+        self.seat.as_ref().is_some_and(|seat| seat.backlog(Duration::ZERO).packets > 0)
+    }
+
+    /// Answers one of them, if it may. From then on it answers only this way.
+    pub(crate) fn answer(&mut self, setting: Setting<'_>) -> Outputs {
+        self.with_seat(setting, |seat, driver| {
+            seat.allow_answers(driver, 1);
+            seat.allow_answers(driver, 0);
+        })
+    }
+
     /// A bound of the gate is reached.
     pub(crate) fn overflow(&mut self, setting: Setting<'_>) -> Outputs {
         let packet = packet_in(PortNo(1), vec![0; TOO_LONG + HELD.bytes].into());
@@ -430,9 +445,7 @@ impl Node {
         let (from, migration) = (super::log::node_id(word.from), setting.terms.id);
         let mut outputs = Outputs::default();
         for body in word.said {
-            if let Body::Kept(frames) = &body
-                && !frames.is_empty()
-            {
+            if matches!(body, Body::Kept(_) | Body::Backlog { .. }) {
                 if setting.flaw == Some(Flaw::RestIsDropped) {
                     continue;
                 }

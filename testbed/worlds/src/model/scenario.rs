@@ -29,6 +29,17 @@ pub struct Scenario {
     pub strict: bool,
     /// What is broken on purpose.
     pub flaw: Option<Flaw>,
+    /// What becomes of the source's backlog, if it answers each packet-in some time after it has heard it.
+    pub backlog: Option<Backlog>,
+}
+
+/// What a slow source does with its backlog.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Backlog {
+    /// It hands it to the winner.
+    Moves,
+    /// It answers it first.
+    IsFinished,
 }
 
 /// Something that goes wrong once.
@@ -65,6 +76,8 @@ pub enum Fault {
     Usurped,
     /// The switch leaves every node, and never comes back.
     SwitchGone,
+    /// A winner finds that it has cut at another place than its source.
+    Diverged(usize),
 }
 
 /// Kinds of faults, as the command line names them.
@@ -168,6 +181,7 @@ impl Fault {
             | Self::Declined(_)
             | Self::Overflow(_)
             | Self::Hasty(_, _)
+            | Self::Diverged(_)
             | Self::BarrierRefused(_) => false,
         }
     }
@@ -187,6 +201,7 @@ impl Scenario {
             level: Level::NEWEST,
             strict: false,
             flaw: None,
+            backlog: None,
         }
     }
 

@@ -63,6 +63,8 @@ pub enum Move {
     Take(usize),
     /// A node hears the switch's next message.
     Hear(usize),
+    /// A slow source answers the oldest packet-in of its backlog.
+    Answer,
     /// A node hears that the marker's flow is gone, which is in no order with the rest.
     HearRemoved(usize),
     /// A node hears another's next word.
@@ -137,6 +139,9 @@ impl World {
                 }
             }
         }
+        if scenario.backlog.is_some() {
+            self.happen(0, scenario, Node::answer);
+        }
         if scenario.table().starts == Side::Source {
             // Until it is invited, a candidate does nothing about an open migration.
             for n in 1..self.nodes.len() {
@@ -196,6 +201,7 @@ impl World {
             ];
             moves.extend(possible.into_iter().filter(|(_, could)| *could).map(|(next, _)| next));
         }
+        moves.extend(self.would_answer(scenario).then_some(Move::Answer));
         let mut invited = false;
         for (place, word) in self.words.iter().enumerate() {
             let channel = (word.from, word.to);
@@ -255,6 +261,17 @@ impl World {
         }
     }
 
+    /// Returns whether the source has a backlog, and may answer it.
+    fn would_answer(&self, scenario: &Scenario) -> bool {
+        let source = &*self.nodes[0];
+        source.has_backlog() && {
+            let mut after = source.clone();
+            after.answer(setting(&self.log, scenario, source.read));
+            after.sum_up();
+            after != *source
+        }
+    }
+
     /// Returns whether the reconciler would find something to do.
     fn would_look(&self, n: usize, scenario: &Scenario) -> bool {
         let node = &self.nodes[n];
@@ -288,7 +305,7 @@ impl World {
             }
             Fault::ProposalsLost => !self.proposals.is_empty(),
             Fault::Cancelled => running,
-            Fault::Declined(n) => n > 0 && serves(n) && node(n).is_new(),
+            Fault::Declined(n) | Fault::Diverged(n) => n > 0 && serves(n) && node(n).is_new(),
             Fault::Overflow(n) => {
                 node(n).side().is_some() && matches!(node(n).mode(), Mode::Buffer | Mode::Shadow)
             }
@@ -321,6 +338,7 @@ impl World {
                 }
                 self.happen(n, scenario, |node, setting| node.hear(reply, setting));
             }
+            Move::Answer => self.happen(0, scenario, Node::answer),
             Move::HearRemoved(n) => {
                 self.node(n).removed = false;
                 self.happen(n, scenario, |node, setting| node.hear(Reply::FlowRemoved, setting));
@@ -445,6 +463,7 @@ impl World {
         self.log.apply(match proposal {
             Proposal::Commit { winner } => Op::Commit { id, token, winner },
             Proposal::Abort(reason) => Op::Abort { id, reason },
+            Proposal::GiveBack => Op::GiveBack { id, winner: node_id(n) },
             Proposal::Finish => Op::Finish { id, winner: node_id(n), report: Report::default() },
         });
         self.forget_void_proposals();
@@ -456,7 +475,7 @@ impl World {
         let (open, over) = (*state == State::Open, state.is_final());
         self.proposals.retain(|(_, proposal)| match proposal {
             Proposal::Commit { .. } | Proposal::Abort(_) => open,
-            Proposal::Finish => !over,
+            Proposal::Finish | Proposal::GiveBack => !over,
         });
     }
 
@@ -508,6 +527,12 @@ impl World {
             Fault::Cancelled => {
                 let reason = AbortReason::Cancelled(String::new());
                 self.log.apply(Op::Abort { id: self.log.id(), reason });
+            }
+            Fault::Diverged(n) => {
+                // A source that has lost its role has not heard everything since, and the model has no copies.
+                let table = scenario.table();
+                self.exact &= !table.needs_role_status() && !table.exchange.target_is_equal;
+                self.node(n).kept.diverges = true;
             }
             Fault::Declined(n) => self.node(n).kept.declines = true,
             Fault::Overflow(n) => {

@@ -111,7 +111,7 @@ impl Boundary {
             Action::Tell { message, .. } => Self::of_message(message),
             Action::Propose(Proposal::Commit { .. }) => Self::ProposeCommit,
             Action::Propose(Proposal::Finish) => Self::ProposeFinish,
-            Action::Propose(Proposal::Abort(_)) => Self::ProposeAbort,
+            Action::Propose(Proposal::Abort(_) | Proposal::GiveBack) => Self::ProposeAbort,
             Action::Gate(order) => Self::of_order(*order),
             Action::SetTimer(_) | Action::ClearTimer(_) => return None,
             Action::Over(_) => Self::Over,
@@ -147,9 +147,9 @@ impl Boundary {
     /// Returns the boundary around the application of an entry.
     pub(super) fn of_entry(op: &Op) -> Self {
         match op {
-            Op::Open(_) => Self::ApplyOpen,
+            Op::Open(_) | Op::OpenFinishing(_) => Self::ApplyOpen,
             Op::Commit { .. } => Self::ApplyCommit,
-            Op::Finish { .. } => Self::ApplyFinish,
+            Op::Finish { .. } | Op::FinishWithBacklog { .. } => Self::ApplyFinish,
             Op::Abort { .. } => Self::ApplyAbort,
             _ => Self::ApplyOther,
         }

@@ -10,6 +10,9 @@ pub(super) struct Link {
     last_arrival: Micros,
 }
 
+/// The time that an overloaded application or guest needs for a packet.
+pub(super) const SLOW_ANSWER: Micros = 4_000;
+
 impl Link {
     pub(super) fn new(mean: Micros) -> Self {
         Self { mean, last_arrival: 0 }
@@ -22,6 +25,11 @@ impl Link {
             1 | 2 => rng.between(100, 1_000),
             _ => rng.between(1_000, 5_000),
         }
+    }
+
+    /// Delays all that is sent from now on by one slow answer.
+    pub(super) fn work(&mut self, now: Micros) {
+        self.last_arrival = self.last_arrival.max(now) + SLOW_ANSWER;
     }
 
     /// Returns when what is sent now arrives.

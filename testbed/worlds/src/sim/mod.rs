@@ -91,6 +91,8 @@ pub struct Scenario {
     pub everyday: bool,
     /// Whether round trips change during the run, and the timing with them.
     pub distance: bool,
+    /// Whether nodes answer slowly at first, so that backlogs move.
+    pub overload: bool,
     /// The only fault that strikes, whatever the rest says; any if not given.
     pub only: Option<Fault>,
     /// The protocol of every migration that is not a preparation; any exact one if not given.
@@ -116,6 +118,7 @@ impl Default for Scenario {
             power_cuts: false,
             everyday: false,
             distance: false,
+            overload: false,
             only: None,
             protocol: None,
             delivery: Delivery::BestEffort,
@@ -139,6 +142,7 @@ impl Scenario {
             self.power_cuts.then(|| " --power-cuts".to_owned()),
             (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),
             self.distance.then(|| " --distance".to_owned()),
+            self.overload.then(|| " --overload".to_owned()),
             self.everyday.then(|| " --everyday".to_owned()),
             self.only.map(|fault| flag("only", &fault)),
             self.mutant.map(|mutant| flag("mutant", &mutant)),

@@ -231,6 +231,7 @@ impl Scripted {
         let config = Config {
             version: self.version,
             limit: Limit::default(),
+            slow_until: 0,
             workload: Workload::Pipeline,
             may_meter: true,
             seed: 0,

@@ -48,4 +48,8 @@ pub enum Activity {
     GuestReplayed,
     /// A guest has read the switch's flows.
     GuestRead,
+    /// A move has handed a packet-in of the backlog to its winner.
+    BacklogMoved,
+    /// A move is done whose source has answered its backlog itself.
+    BacklogFinished,
 }

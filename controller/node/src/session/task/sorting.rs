@@ -27,6 +27,9 @@ impl Session {
     }
 
     fn read_whole(&mut self, all: Bytes) -> Result<(), End> {
+        if all.len() >= FAIR_SHARE {
+            self.switch.iter_mut().for_each(Switch::read_ahead);
+        }
         if !self.sorts() {
             return self.read_frames(Frames::of(all));
         }
@@ -146,6 +149,7 @@ impl Session {
 
     fn flush_queue(&mut self) -> Result<(), End> {
         while !self.queue.is_empty() {
+            self.switch.iter_mut().for_each(Switch::read_ahead);
             let run = self.queue.take_all();
             self.read_frames(Frames::of(run))?;
         }

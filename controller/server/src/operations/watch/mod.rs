@@ -178,7 +178,7 @@ impl Operations {
             is_present: true,
             nodes: nodes.collect(),
             switches: switches.map(|(&id, it)| switch_of(state, id, it)).collect(),
-            migrations: running.map(|(&id, it)| record_of(id, it, Marks::Without)).collect(),
+            migrations: running.map(|(&id, it)| record_of(state, id, it, Marks::Without)).collect(),
             raised: state.alarms().iter().map(alarm_of).collect(),
             links: Some(links_of(state)),
             new_links: cables.chain(bridged).collect(),

@@ -81,6 +81,7 @@ impl GuestSession {
 
     /// Passes on what the seat has decided; it follows every call of the seat.
     pub(super) fn follow_seat(&mut self, seat: &mut Seat<Forwarding>, driver: &mut Driver<'_, '_>) {
+        seat.allow_answers(driver, self.connection.as_ref().map_or(0, |(relay, _)| relay.room()));
         let heard = seat.take_heard();
         self.with_relay(seat, driver, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
@@ -145,6 +146,7 @@ impl GuestSession {
             Some(Ok(state)) => self.state = state,
             Some(Err(_)) => self.close(driver),
         }
+        self.follow_seat(seat, driver);
     }
 
     /// The guest answers nothing until then.
@@ -258,9 +260,14 @@ impl Host for GuestDriver<'_, '_, '_> {
     }
 
     fn send_to_guest(&mut self, frame: &Frame) {
+        let is_slow =
+            self.say() == Writer::Ours && self.driver.io.now < self.driver.kept.config.slow_until;
         let (process, io) = (&mut *self.process, &mut *self.driver.io);
         match &frame.message {
             Message::PacketIn(packet) => {
+                if is_slow {
+                    process.link.work(io.now);
+                }
                 process.last_packet = Numbered::decode(&packet.data).map(|packet| packet.number);
             }
             Message::MultipartReply(reply) if !reply.has_more() => {

@@ -28,6 +28,7 @@ use network::declared::Status;
 use openflow::channel::{self, Channel, SwitchInfo};
 use openflow::{Dpid, Frame, GenerationId, Message, TableId, Version};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// A connection with a switch, from the handshake on.
 #[derive(Debug)]
@@ -45,6 +46,8 @@ pub(super) struct Session {
 pub(super) struct Config {
     pub(super) version: Version,
     pub(super) limit: Limit,
+    /// Until then it is overloaded.
+    pub(super) slow_until: Micros,
     pub(super) workload: Workload,
     pub(super) may_meter: bool,
     /// Decides the delays of its guest.
@@ -208,7 +211,13 @@ impl Session {
 
     /// An application has replied.
     pub(super) fn take_reply(&mut self, io: &mut Io<'_>, app: usize, reply: Reply) {
-        self.with_seat(io, |any, _| on_seat!(any, seat => seat.take_replies(app, vec![reply])));
+        let cost = if io.now < self.kept.config.slow_until { super::link::SLOW_ANSWER } else { 0 };
+        self.with_seat(io, |any, _| {
+            on_seat!(any, seat => {
+                seat.note_app_cost(app, Duration::from_micros(cost));
+                seat.take_replies(app, vec![reply]);
+            });
+        });
     }
 
     /// The guest dies, or hangs until some time.
@@ -318,6 +327,9 @@ impl Session {
         }
         self.with_seat(io, |any, driver| {
             on_seat!(any, seat => {
+                if driver.io.now < driver.kept.config.slow_until {
+                    seat.read_ahead();
+                }
                 seat.handle_frame(driver, &frame);
                 seat.flush(driver);
             });

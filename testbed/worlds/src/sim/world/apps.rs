@@ -1,6 +1,6 @@
 //! The workload of applications: their processes answer later, and their final state must show each packet-in once.
 
-use super::{Event, World};
+use super::{BEGINNING, Event, OVERLOAD, World};
 use crate::sim::apps::{self, NAMES};
 use crate::sim::event_queue::Micros;
 use crate::sim::workload::Activity;
@@ -28,6 +28,11 @@ pub(super) struct AppRun {
 }
 
 impl World {
+    /// Returns for how long from the beginning nodes answer slowly.
+    pub(super) fn overload(&self) -> Micros {
+        if self.scenario.overload { OVERLOAD } else { 0 }
+    }
+
     pub(super) fn send_to_app(&mut self, to: AppRun, input: Input) {
         let now = self.now();
         let process = &mut self.nodes[to.node.0 as usize - 1].apps[to.app];
@@ -43,8 +48,12 @@ impl World {
             self.count(Activity::StateLoaded);
         }
         let now = self.now();
+        let is_slow = now < BEGINNING + self.overload();
         let process = &mut self.nodes[to.node.0 as usize - 1].apps[to.app];
         if let Some((dpid, reply)) = process.runner.handle(input) {
+            if is_slow {
+                process.replies.work(now);
+            }
             let at = process.replies.arrival(now, &mut self.rng);
             self.queue.at(at, Event::FromApp { from: to, dpid, reply: Box::new(reply) });
         }

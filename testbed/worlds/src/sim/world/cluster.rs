@@ -323,7 +323,9 @@ fn brief(op: &Op) -> String {
                 (&request.candidates, request.protocol, request.rule);
             format!("Open {{ {}: {candidates:?}, {protocol}, {rule} }}", Dpid(request.dpid.0))
         }
-        Op::Finish { id, winner, .. } => format!("Finish {{ {id}, winner {winner} }}"),
+        Op::Finish { id, winner, .. } | Op::FinishWithBacklog { id, winner, .. } => {
+            format!("Finish {{ {id}, winner {winner} }}")
+        }
         Op::SetPolicy { expects, .. } => format!("SetPolicy {{ after revision {expects} }}"),
         other => format!("{other:?}"),
     }

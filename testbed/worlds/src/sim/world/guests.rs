@@ -81,7 +81,10 @@ impl World {
 
     /// Records the packet-ins that an entry of the log leaves to the guest of a former owner.
     pub(super) fn book_move(&mut self, op: &Op) {
-        let (Op::Commit { id, .. } | Op::Finish { id, .. }) = op else { return };
+        let (Op::Commit { id, .. } | Op::Finish { id, .. } | Op::FinishWithBacklog { id, .. }) = op
+        else {
+            return;
+        };
         let migration = self.log.truth.migrations().get(id);
         if let Some(migration) = migration.filter(|_| self.scenario.workload == Workload::Guest) {
             let switch = self.switch_of(migration.dpid);

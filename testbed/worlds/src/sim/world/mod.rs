@@ -183,6 +183,8 @@ enum Event {
 
 /// Virtual time at which a run begins: every node has been up for longer than a cold start takes.
 const BEGINNING: Micros = 20_000_000;
+/// How long nodes answer slowly in a run with overload.
+const OVERLOAD: Micros = 2_500_000;
 /// Events after which a run is given up: something goes round in circles.
 const MAX_EVENTS: u64 = 3_000_000;
 

@@ -4,7 +4,8 @@ use super::{BEGINNING, Event, Workload, World};
 use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
 use crate::sim::log::Proposer;
-use migration::ownership::{AbortReason, MoveRequest, Op, Protocol, Rule, State};
+use crate::sim::workload::Activity;
+use migration::ownership::{AbortReason, Level, MoveRequest, Op, Protocol, Rule, State};
 use migration::protocol::Probe;
 use migration::{MigrationId, NodeId};
 
@@ -104,7 +105,9 @@ impl World {
         };
         let last = self.log.truth.migrations().last_key_value().map(|(&id, _)| id);
         self.operators[switch].progress = Progress::Asked { at: now, last };
-        self.propose(asked, Op::Open(request), Proposer::Operator);
+        let may_finish = self.scenario.overload && self.scenario.level >= Level::FOURTH;
+        let open = if may_finish && self.rng.one_in(6) { Op::OpenFinishing } else { Op::Open };
+        self.propose(asked, open(request), Proposer::Operator);
         self.queue.after(7_000_000, Event::Operator(switch));
     }
 
@@ -206,7 +209,9 @@ impl World {
             true => FAULTLESS_LIMIT,
             false => deadline + MARGIN + (self.log.outage - outage) * 2,
         };
-        if now - since > limit {
+        let moves_backlog =
+            self.scenario.level >= Level::FOURTH && !self.log.truth.source_finishes(id);
+        if now - since > limit + if moves_backlog { 0 } else { self.overload() } {
             self.violate(format!(
                 "P5: migration {id} is not over after {} ms",
                 (now - since) / 1_000
@@ -224,11 +229,20 @@ impl World {
             State::Done => {
                 protocol.done += 1;
                 self.tally.longest_us = self.tally.longest_us.max(took);
+                let moved = self.log.truth.moved_backlog(id);
+                *self.tally.activities.entry(Activity::BacklogMoved).or_default() += moved;
+                if self.log.truth.source_finishes(id) {
+                    self.count(Activity::BacklogFinished);
+                }
             }
             State::Aborted(reason) => {
                 protocol.aborted += 1;
                 let excused =
                     matches!(reason, AbortReason::Cancelled(_) | AbortReason::Refused(..));
+                // The virtual switch sends all nodes one stream.
+                let is_given_back =
+                    |it: &Op| matches!(it, Op::GiveBack { id: given, .. } if *given == id);
+                let excused = excused && !self.log.entries.iter().any(|it| is_given_back(&it.op));
                 if self.is_faultless() && !excused {
                     self.violate(format!(
                         "P5: migration {id} was aborted, and nothing failed: {reason}"

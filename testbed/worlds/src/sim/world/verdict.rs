@@ -34,6 +34,9 @@ impl World {
             return self.end_trial(&firsts);
         }
         match self.unrest() {
+            None if now < super::BEGINNING + 2 * self.overload() => {
+                self.queue.after(LOOK_EVERY, Event::Settle)
+            }
             None => self.begin_trial(),
             Some(what) => {
                 let since = self.done_at.unwrap_or(now);
@@ -270,7 +273,7 @@ impl World {
             true => FAULTLESS_GAP,
             false => GAP + self.log.outage * 2,
         };
-        if longest > bound {
+        if longest > bound + self.overload() {
             self.violate_if_exact(format!(
                 "P4: switch {number} waited {} ms for an answer",
                 longest / 1_000

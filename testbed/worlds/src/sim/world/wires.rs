@@ -109,6 +109,7 @@ impl World {
         let config = Config {
             version: self.switches[switch].version,
             limit: self.limit,
+            slow_until: super::BEGINNING + self.overload(),
             workload: self.scenario.workload,
             may_meter: false,
             seed: Seeded::of(self.scenario.seed, &[by.0]).bits(),

@@ -1,0 +1,196 @@
+//! Answers the backlog, and decides what of it a source still answers after its cut.
+//!
+//! A source finishes what its applications have begun, and hands the rest to the winner. If it is to finish all of it, the marker
+//! waits in the backlog instead.
+
+use crate::engine::{self, Proposal, Side};
+use crate::gate::Mode;
+use crate::seat::cx::cx;
+use crate::seat::packets::{Held, check_lease};
+use crate::seat::{Backlog, Io, Marker, Right, Seat};
+use network::App;
+use openflow::PacketIn;
+use std::time::Duration;
+
+impl<A: App> Seat<A> {
+    /// Returns the packet-ins that wait for this node's answer.
+    pub fn backlog(&self, now: Duration) -> Backlog {
+        self.gate.backlog().describe(now)
+    }
+
+    /// Returns whether the switch must not be read until applications have answered.
+    pub fn is_congested(&self) -> bool {
+        let backlog = self.gate.backlog();
+        let is_long =
+            if self.party().is_some() { backlog.is_full() } else { backlog.is_congested() };
+        is_long
+            && self.gate.is_open()
+            && self.apps.as_ref().is_some_and(|apps| !apps.replica().awaits())
+    }
+
+    /// Lets the seat answer so many packet-ins, those included that [`Self::take_heard`] has for the guest. Further ones wait in
+    /// the backlog. A driver that never calls this has all answered at once.
+    pub fn allow_answers(&mut self, out: &mut impl Io, answers: usize) {
+        self.gate.backlog_mut().allow(answers.saturating_sub(self.guest.own()));
+        self.answer_backlog(out);
+    }
+
+    /// Takes in that many packet-ins wait before the seat. A source then stops answering until its cut or its next tick.
+    pub fn read_ahead(&mut self) {
+        let hands_over = self.hand_over.is(Side::Source) && !self.hand_over.finishes_backlog();
+        if hands_over && self.gate.is_open() && self.answers_at_once() {
+            self.gate.backlog_mut().read_ahead(true);
+        }
+    }
+
+    #[inline]
+    fn answers_at_once(&self) -> bool {
+        self.apps.is_none() && !self.gate.backlog().is_paced()
+    }
+
+    /// Returns whether a packet-in that the gate lets through must join the backlog. Links would time out if discovery frames did.
+    #[inline]
+    pub(super) fn must_wait(&self, packet: &PacketIn) -> bool {
+        let is_next = self.answers_at_once() && self.gate.backlog().is_empty();
+        !is_next && !network::is_discovery(&packet.data)
+    }
+
+    /// Returns whether this node is a source past its cut, and has packet-ins to answer before it hands over.
+    pub(super) fn is_catching_up(&self) -> bool {
+        self.hand_over.is(Side::Source)
+            && self.gate.mode() == Mode::Shadow
+            && !self.gate.backlog().is_empty()
+            && (self.hand_over.finishes_backlog()
+                || self.answers_at_once()
+                || self.apps.as_ref().is_some_and(|apps| apps.has_begun()))
+    }
+
+    pub(super) fn right_to_answer(&self) -> Option<Right> {
+        if self.gate.is_open() {
+            return Some(Right::Owner);
+        }
+        (self.is_catching_up() && !self.gate.is_suspended()).then_some(Right::Party)
+    }
+
+    /// Answers as much of the backlog as may be. With applications, [`Self::advance_apps`] does.
+    pub(super) fn answer_backlog(&mut self, out: &mut impl Io) {
+        if self.apps.is_some() {
+            return;
+        }
+        if !self.gate.backlog().is_empty() && self.gate.backlog().may_answer() {
+            self.flush(out);
+            out.look_at_clock();
+            while self.step(out) {}
+            self.flush(out);
+        }
+        self.take_put_off_steps(out);
+    }
+
+    /// Handles the next event or packet-in, unless it must wait; returns whether it has.
+    pub(super) fn step(&mut self, out: &mut impl Io) -> bool {
+        let Some(right) = self.right_to_answer() else { return false };
+        if !out.had_lease() {
+            return self.pause_answers(out);
+        }
+        if self.step_event(out, right) {
+            return true;
+        }
+        let backlog = self.gate.backlog_mut();
+        let is_ready = !backlog.is_empty()
+            && backlog.may_answer()
+            && self.apps.as_mut().is_none_or(|apps| apps.take_turn(backlog));
+        let Some((held, since)) = is_ready.then(|| backlog.pop()).flatten() else { return false };
+        if let Held::Marker(marker) = held {
+            self.reach_marker(out, marker);
+            return true;
+        }
+        let has_passed = self.process_held(out, &held, right);
+        self.apps.iter_mut().for_each(|apps| apps.end_turn());
+        if !has_passed {
+            self.gate.backlog_mut().put_back((held, since));
+            return self.pause_answers(out);
+        }
+        self.hand_over.note_progress();
+        if self.gate.backlog().is_empty() && self.gate.is_open() {
+            self.delivery.end_backlog();
+        }
+        true
+    }
+
+    /// Waits for the lease; returns whether it is back already.
+    fn pause_answers(&mut self, out: &mut impl Io) -> bool {
+        if self.gate.is_open() {
+            self.suspend(out);
+            return false;
+        }
+        self.flush(out);
+        out.look_at_clock();
+        check_lease(out)
+    }
+
+    /// Lets a marker wait behind the backlog, if this node is to finish that first; returns whether it does.
+    pub(super) fn delay_marker(&mut self, out: &impl Io, marker: Marker) -> bool {
+        let waits = self.hand_over.finishes_backlog()
+            && self.hand_over.expects(&marker)
+            && self.gate.is_open()
+            && !self.gate.backlog().is_empty();
+        if waits {
+            self.gate.backlog_mut().push(Held::Marker(marker), out.now());
+        }
+        waits
+    }
+
+    /// Cuts at such a marker. What follows it returns to the gate.
+    fn reach_marker(&mut self, out: &mut impl Io, marker: Marker) {
+        if self.hand_over.expects(&marker) {
+            let mut rest = self.gate.backlog_mut().take_all();
+            rest.push_front(Held::Marker(marker));
+            self.pass_now(out, rest);
+        }
+    }
+
+    /// Returns whether a step of the hand-over must wait for answers, or for the applications' state.
+    pub(super) fn is_too_early(&self, step: &engine::Action) -> bool {
+        match step {
+            // The next hand-over could begin without the source's last changes.
+            engine::Action::Propose(Proposal::Finish) => {
+                self.apps.as_ref().is_some_and(|apps| apps.replica().awaits())
+            }
+            engine::Action::Tell { message: engine::PeerMessage::LocalState, .. } => {
+                self.is_catching_up()
+            }
+            step => step.confirms() && self.is_catching_up(),
+        }
+    }
+
+    /// Takes those steps once their time has come; returns whether there were any.
+    pub(super) fn take_put_off_steps(&mut self, out: &mut impl Io) -> bool {
+        if self.hand_over.put_off().first().is_none_or(|step| self.is_too_early(step)) {
+            return false;
+        }
+        self.publish_state(out);
+        for step in self.hand_over.take_put_off() {
+            if step == engine::Action::Propose(Proposal::Finish) {
+                self.drive(out, engine::Event::Timeout(engine::Timer::Proposal));
+            } else if self.hand_over.is(Side::Source) {
+                self.take_step(out, step);
+            }
+        }
+        true
+    }
+
+    /// Ends a pause of answers that has reached no marker, and lets a hand-over wait for a source that makes progress.
+    pub(super) fn tick_backlog(&mut self, out: &mut impl Io) {
+        if self.gate.is_open() {
+            self.gate.backlog_mut().read_ahead(false);
+            self.answer_backlog(out);
+        }
+        let backlog = self.gate.backlog();
+        let is_awaited = self.hand_over.finishes_backlog()
+            && (backlog.is_full() || backlog.iter().any(|held| matches!(held, Held::Marker(_))));
+        if is_awaited || self.is_catching_up() {
+            self.hand_over.tell_progress(cx!(self, out));
+        }
+        self.gate.backlog_mut().shrink();
+    }
+}
