@@ -64,10 +64,17 @@ impl<'a> Descent<'a> {
                 break;
             }
             for step in self.steps(gap, &shelves) {
-                let is_worth_it = step.gain >= least.saturating_mul(step.cost as u128);
-                let is_best = best.is_none_or(|best| step.is_better_than(&best));
-                // Rules are the slow part, and come last.
-                if step.cost <= budget && is_worth_it && is_best && self.is_allowed(&step) {
+                let is_best = |step: &Step| {
+                    step.gain >= least.saturating_mul(step.cost as u128)
+                        && best.is_none_or(|best| step.is_better_than(&best))
+                };
+                // Distances and rules are the slow part, and come last.
+                if step.cost <= budget
+                    && is_best(&step)
+                    && let step = self.with_distance(step)
+                    && is_best(&step)
+                    && self.is_allowed(&step)
+                {
                     best = Some(step);
                 }
             }
@@ -121,6 +128,15 @@ impl<'a> Descent<'a> {
         let gain = u128::from(moved) * u128::from(gap.size.checked_sub(moved)?);
         let cost = unit.members.len() + back_unit.map_or(0, |it| it.members.len());
         (gain > 0).then_some(Step { unit: index, to: gap.to, back, gain, cost })
+    }
+
+    /// Returns a step with less gain if it takes switches to a distant node.
+    fn with_distance(&self, step: Step) -> Step {
+        let nearness =
+            |unit: usize, to| self.placement.input.nearness_percent(&self.units[unit].members, to);
+        let back = step.back.map_or(100, |back| nearness(back, self.units[step.unit].at));
+        let percent = nearness(step.unit, step.to).min(back);
+        Step { gain: step.gain.saturating_mul(percent.into()) / 100, ..step }
     }
 
     fn is_allowed(&self, step: &Step) -> bool {

@@ -15,7 +15,7 @@
 //! that has moved stays for a while (cooldown), and does not go back to where it came from for longer. A switch that is larger than a node's share is reported, not moved: its
 //! next node would have too much as well.
 //!
-//! Everything here is pure: no socket, no clock, no randomness. The balancer and the ranking count in integers, so equal inputs give
+//! Everything here is pure: no socket, no clock, no randomness. [`Plan::balance`] and the ranking count in integers, so equal inputs give
 //! equal plans on every machine, and a plan replays from its serialised [`Input`]. Only [`Plan::change`] asks a solver that rounds: one
 //! node should plan a change and tell the others, as another build of the solver may choose another of several equal solutions.
 //!
@@ -24,6 +24,8 @@
 //! | question | call |
 //! |---|---|
 //! | what should move to balance the load? | [`Plan::balance`] |
+//! | what should move at once, because packet-ins wait? | [`Relief::plan`] |
+//! | where should the busy switches of a draining node go? | [`Input::drain_targets`] |
 //! | where should these switches go, by the rules? | [`Plan::change`] |
 //! | can these rules hold, and what has to move for them? | [`Input::check`], [`Plan::repair`] |
 //! | which node is the best for this switch? | [`Placement::rank`] |
@@ -52,6 +54,7 @@
 //! ```
 
 mod change;
+mod demand;
 mod descent;
 mod group;
 mod input;
@@ -59,12 +62,14 @@ mod meter;
 mod placement;
 mod plan;
 mod ranking;
+mod relief;
 mod repair;
 #[cfg(test)]
 mod tests;
 mod unit;
 
 pub use change::{MAX_VARIABLES, Refusal};
+pub use demand::Demand;
 pub use group::Links;
 pub use input::{
     Constraints, Feedback, Input, LOAD_OF_ONE, MAX_LOAD, Moved, Node, NodeId, NodeState, Quiet,
@@ -74,3 +79,4 @@ pub use meter::Meter;
 pub use placement::Placement;
 pub use plan::{Idle, Loads, Move, Oversized, Plan};
 pub use ranking::Candidate;
+pub use relief::Relief;

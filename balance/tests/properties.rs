@@ -51,6 +51,7 @@ fn switch() -> impl Strategy<Value = Switch> {
         prop::option::weighted(0.2, moved),
     )
         .prop_map(|(owner, load, connected, pin, tenant, moved)| Switch {
+            round_trips_ms: Default::default(),
             owner,
             load,
             connected,

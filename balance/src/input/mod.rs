@@ -81,6 +81,9 @@ pub struct Switch {
     pub tenant: String,
     /// Its last change of owner.
     pub moved: Option<Moved>,
+    /// Its round trip to each node; 0 for those that are left out.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub round_trips_ms: BTreeMap<NodeId, u32>,
 }
 
 /// The last change of a switch's owner.
@@ -99,6 +102,8 @@ pub struct Moved {
 pub const LOAD_OF_ONE: u64 = 1_000;
 /// The largest load of one switch; sums over ten million switches still fit 64 bits.
 pub const MAX_LOAD: u64 = 1 << 40;
+/// A move counts half if its target's round trip is so much longer than that of the nearest node.
+const HALVING_DETOUR_MS: u64 = 20;
 
 /// What a node says of itself, smoothed.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -127,6 +132,17 @@ impl Input {
             node.region = constraints.regions.get(id).cloned().unwrap_or_default();
         }
         Self { rules: constraints.rules.clone(), ..self }
+    }
+
+    /// Returns how much of its gain a move of these switches keeps for the distance: all if no node is nearer than `to`.
+    pub(crate) fn nearness_percent(&self, switches: &[Dpid], to: NodeId) -> u64 {
+        let detour_ms = |switch: &Switch| {
+            let there_ms = switch.round_trips_ms.get(&to)?;
+            let ms = |node| switch.round_trips_ms.get(node).copied().unwrap_or_default();
+            there_ms.checked_sub(switch.connected.iter().map(ms).min()?)
+        };
+        let detours = switches.iter().filter_map(|dpid| detour_ms(self.switches.get(dpid)?));
+        (100 * HALVING_DETOUR_MS).div_ceil(HALVING_DETOUR_MS + detours.max().map_or(0, u64::from))
     }
 
     /// Returns a tenant's switches.

@@ -63,6 +63,7 @@ impl Ownership {
                 pin: None,
                 tenant: switch.tenant.clone(),
                 moved: switch.history.back().and_then(moved),
+                ..balance::Switch::default()
             };
             input.switches.insert(dpid, seen);
         }
