@@ -19,3 +19,8 @@ pub use portable::*;
 pub fn user_name() -> Option<String> {
     uzers::get_current_username().map(|name| name.to_string_lossy().into_owned())
 }
+
+/// Returns the bytes that a socket has received and nobody has read; 0 if the system does not tell.
+pub fn unread_bytes(socket: impl std::os::fd::AsFd) -> u64 {
+    rustix::io::ioctl_fionread(socket).unwrap_or_default()
+}

@@ -3,6 +3,7 @@
 Arguments name the checks to run; without any, all do.
 """
 
+import json
 import sys
 import threading
 import time
@@ -64,6 +65,19 @@ def shows_graphs_traffic_and_flows(page, *_):
     wait_until("the flows", lambda: "actions=" in page.text("#story .flows"))
     page.find("#story summary").click()
     page.find("#story .close").click()
+
+
+def shows_backlogs(page, _, proxy):
+    def overload(path, data):
+        if not path.startswith("/v1/loads"):
+            return rename(path, data)
+        loads = [{**load, "backlog": 1200, "wait_ms": 3000} for load in json.loads(data)["loads"][:1]]
+        return json.dumps({"loads": loads}).encode()
+
+    proxy.rewrite = overload
+    wait_until("the backlog", lambda: all("1.2k waiting, 3.0 s" in page.text(part) for part in ("#nodes", "#switches")))
+    proxy.rewrite = rename
+    wait_until("the end of the backlog", lambda: "waiting" not in page.text("#nodes"))
 
 
 def moves_by_drag(page, cluster, _):
@@ -235,6 +249,7 @@ CHECKS = (
     shows_names_as_text,
     sees_migrations_at_once,
     shows_graphs_traffic_and_flows,
+    shows_backlogs,
     moves_by_drag,
     moves_by_keyboard,
     drains_a_node,

@@ -124,6 +124,7 @@ async fn index(State((node, _)): State<(Node, Metrics)>) -> Response {
 async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderMap) -> Response {
     metrics.traffic(traffic::counts(&node).await);
     metrics.loads(&own_loads(node.id, &node.registry).loads);
+    metrics.nodes_needed(node.registry.busy.nodes_needed());
     let health = Health::of(&node.consensus);
     metrics.refresh(&health, node.consensus.metrics());
     let own = node.consensus.delays().remove(&node.id).unwrap_or_default();

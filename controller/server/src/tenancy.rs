@@ -118,6 +118,7 @@ impl Scoped for proto::StatusReply {
         self.guests.clear();
         self.remedies.clear();
         self.bridges.retain(|bridge| visible(&bridge.dpid));
+        self.demands.clear();
         self.orphans.retain(|dpid| visible(dpid));
         self.unreachable.retain(|dpid| visible(dpid));
         self.migrations.retain(|it| visible(&it.dpid));

@@ -126,13 +126,14 @@ async fn plan(
     balancing::count(&mut meter, &top::loads(client, common).await?, 0);
     let began = Instant::now();
     sleep(options.over).await;
-    balancing::count(&mut meter, &top::loads(client, common).await?, millis(began.elapsed()));
+    let loads = top::loads(client, common).await?;
+    balancing::count(&mut meter, &loads, millis(began.elapsed()));
     let outlook = serde_json::from_str(&placement::ask(client, common, true).await?.outlook);
     let outlook = outlook.map_err(|error| {
         Failure::new(Exit::Failed, "no plan was made", error.to_string())
             .hint("use the release that the nodes run")
     })?;
-    let mut input = balancing::with_loads(outlook, &meter);
+    let mut input = balancing::with_loads(balancing::with_round_trips(outlook, &loads), &meter);
     input.settings.budget = options.moves.unwrap_or(input.settings.budget);
     if let Some(file) = &options.record {
         let write = || std::fs::write(file, serde_json::to_string_pretty(&input)? + "\n");

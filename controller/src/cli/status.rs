@@ -6,7 +6,7 @@ use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
 use super::{connect, guests, migration, node, request};
 use baton_node::health::Verdict;
-use baton_proto::admin::{Node, StatusReply, StatusRequest};
+use baton_proto::admin::{Node, NodeDemand, StatusReply, StatusRequest};
 use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -107,6 +107,7 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     text += "\n";
     text += &node::table(&reply.nodes, common.output);
     text += &guests::table(&reply.guests);
+    text += &describe_demands(reply);
     text += &format!(
         "\nswitches {}   without an owner {}   unreachable {}   migrations under way {}\n",
         reply.switches,
@@ -119,6 +120,22 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
         text += &migration::table(&reply.migrations, common.output);
     }
     text
+}
+
+/// Returns a table of the busy nodes, if there are any.
+fn describe_demands(reply: &StatusReply) -> String {
+    if reply.demands.is_empty() {
+        return String::new();
+    }
+    let row = |node: &NodeDemand| {
+        let switch = or_dash((!node.dpid.is_empty()).then(|| out::named(&node.dpid)));
+        let [id, backlog, wait_ms] =
+            [node.node, node.backlog, node.wait_ms].map(|number| number.to_string());
+        [format!("node {id}"), format!("{:.0}", node.demand * 100.0), backlog, wait_ms, switch]
+    };
+    let heads = ["BUSY", "DEMAND%", "BACKLOG", "WAIT-MS", "WAITS LONGEST"];
+    let table = out::table(heads, reply.demands.iter().map(row));
+    format!("\n{table}nodes needed {}\n", reply.nodes_needed)
 }
 
 /// Maximum time between refreshes: health also depends on state outside the log.

@@ -26,6 +26,8 @@ struct Page {
     migrations: Vec<Migration>,
     /// Nodes that are up and report no load.
     silent: Vec<u64>,
+    /// 0 from releases before 0.4.
+    nodes_needed: u32,
 }
 
 #[derive(Debug, PartialEq, Serialize)]
@@ -54,6 +56,11 @@ struct Rates {
     messages_per_s: f64,
     /// Share of one processor, the guest's time included.
     processor: f64,
+    /// Share of the node that is asked for.
+    demand: f64,
+    backlog: u64,
+    /// Of the oldest packet-in that waits.
+    wait_ms: u64,
 }
 
 /// Shows a page again and again until interrupted, or `count` times.
@@ -88,6 +95,9 @@ impl Rates {
         self.shed_per_s += load.shed_per_s;
         self.messages_per_s += load.messages_per_s;
         self.processor += load.processor;
+        self.demand += load.demand;
+        self.backlog += load.backlog;
+        self.wait_ms = self.wait_ms.max(load.wait_ms);
     }
 }
 
@@ -120,6 +130,7 @@ impl Page {
             switches,
             migrations: status.migrations,
             silent: reply.silent,
+            nodes_needed: status.nodes_needed,
         }
     }
 
@@ -127,6 +138,9 @@ impl Page {
         let count = self.switches.len();
         let mut text =
             format!("{count} switches   {:.0} packet-ins a second\n", self.packet_ins_per_s);
+        if self.nodes_needed > 1 {
+            text += &format!("the load needs {} nodes\n", self.nodes_needed);
+        }
         for node in &self.silent {
             text += &format!("! node {node} does not tell its load\n");
         }
@@ -137,6 +151,9 @@ impl Page {
             ("PACKET-INS/S", |it| format!("{:.0}", it.rates.packet_ins_per_s)),
             ("MESSAGES/S", |it| format!("{:.0}", it.rates.messages_per_s)),
             ("CPU%", |it| format!("{:.1}", it.rates.processor * 100.0)),
+            ("DEMAND%", |it| format!("{:.0}", it.rates.demand * 100.0)),
+            ("BACKLOG", |it| it.rates.backlog.to_string()),
+            ("WAIT-MS", |it| it.rates.wait_ms.to_string()),
         ];
         text += "\n";
         text += &out::columns(format, &self.nodes, columns);
@@ -151,6 +168,9 @@ impl Page {
             ("SHED/S", |it| format!("{:.0}", it.rates.shed_per_s)),
             ("MESSAGES/S", |it| format!("{:.0}", it.rates.messages_per_s)),
             ("CPU%", |it| format!("{:.1}", it.rates.processor * 100.0)),
+            ("DEMAND%", |it| format!("{:.0}", it.rates.demand * 100.0)),
+            ("BACKLOG", |it| it.rates.backlog.to_string()),
+            ("WAIT-MS", |it| it.rates.wait_ms.to_string()),
             ("NAME", |it| or_dash(it.name.as_ref())),
         ];
         let shown = count.min(free_rows(text.lines().count()));

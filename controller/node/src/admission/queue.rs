@@ -124,6 +124,10 @@ impl Queue {
         self.backlog.clear()
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.backlog.len()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.backlog.is_empty()
     }

@@ -3,16 +3,18 @@
 //! Both run on the leader, which proposes each plan as a group migration.
 
 mod load;
+mod measured;
 mod rules;
 
 pub(crate) use load::run;
+pub use measured::{DrainTargets, with_round_trips};
 pub(crate) use rules::run as enforce_rules;
 
 use crate::cluster::log::Log;
 use crate::log_target;
-use balance::{Input, Meter, Move, NodeId, Plan};
+use balance::{Input, Meter, Move, NodeId};
 use baton_proto::admin::ListLoadsReply;
-use migration::ownership::{GroupMove, GroupOrder, Motive, Op, Ownership};
+use migration::ownership::{Done, GroupId, GroupMove, GroupOrder, Motive, Op, Ownership};
 
 /// Feeds the switches' packet-in totals to `meter`. Each millisecond that a guest has spent counts as one more.
 pub fn count(meter: &mut Meter, reply: &ListLoadsReply, now_ms: u64) {
@@ -38,25 +40,32 @@ fn is_idle(state: &Ownership) -> bool {
         && state.switches().values().all(|switch| switch.migration.is_none())
 }
 
-/// Starts a plan's moves, one at a time. A failure cancels the rest, since the next check makes a new plan.
-async fn begin(log: &Log, actor: String, motive: Motive, plan: Plan) {
-    if plan.moves.is_empty() {
-        return;
+/// Starts a plan's moves, `parallel` at a time. A failure cancels the rest, since the next check makes a new plan.
+async fn begin(
+    log: &Log,
+    actor: String,
+    motive: Motive,
+    moves: Vec<Move>,
+    parallel: u32,
+) -> Option<GroupId> {
+    if moves.is_empty() {
+        return None;
     }
     // The reasons of all moves share one entry of the log.
-    let max_reason_bytes = consensus::MAX_COMMAND_BYTES / 2 / plan.moves.len().min(MAX_MOVES);
+    let max_reason_bytes = consensus::MAX_COMMAND_BYTES / 2 / moves.len().min(MAX_MOVES);
     let step = |Move { dpid, to, reason, .. }| {
         let mut reason = format!("{motive} {reason}");
         reason.truncate(reason.floor_char_boundary(max_reason_bytes));
         GroupMove { dpid, to, reason }
     };
-    let moves = plan.moves.into_iter().take(MAX_MOVES).map(step).collect();
+    let moves = moves.into_iter().take(MAX_MOVES).map(step).collect();
     let op = Op::BeginGroup {
-        order: GroupOrder { moves, parallel: 1, returns: false },
+        order: GroupOrder { moves, parallel, returns: false },
         reason: String::new(),
     };
     let begun = log.decide_for(actor, op).await.map(|reply| reply.result);
     tracing::info!(target: log_target::BALANCING, ?motive, ?begun, "the leader has planned moves");
+    if let Ok(Ok(Done::Grouped(id))) = begun { Some(id) } else { None }
 }
 
 /// Moves of one plan that are carried out; the next plan has the rest.

@@ -13,9 +13,7 @@ use crate::cluster::proposal::Requester;
 use crate::cluster::releases::{Release, Releases, Stream};
 use crate::log_target;
 use crate::metrics::Metrics;
-use crate::registry::{
-    self, Command, HostEvent, NodeLoad, Registry, own_loads, own_session, own_states,
-};
+use crate::registry::{self, Command, HostEvent, Registry, own_loads, own_session, own_states};
 use crate::transport::grpc::Caller;
 use crate::transport::security::Security;
 use baton_pki::tls::{Identity, Roster};
@@ -143,9 +141,9 @@ impl Peers {
     }
 
     /// Sends this node's load to all nodes.
-    pub(crate) fn broadcast_load(&self, strain: NodeLoad) {
-        self.registry.busy.note(self.me, strain);
-        let busy = Busy { node: self.me.0, tenths: strain.tenths, stall_ms: strain.stall_ms };
+    pub(crate) fn broadcast_load(&self, busy: Busy) {
+        let busy = Busy { node: self.me.0, ..busy };
+        self.registry.busy.note(busy);
         let mut recipients = self.recipients();
         // Where many idle nodes stall, reports from all to all would keep them stalling.
         let stall = Busy { node: busy.node, stall_ms: busy.stall_ms, ..Busy::default() };
@@ -219,10 +217,10 @@ impl Peers {
         stream: &Stream,
         envelope: &Envelope,
     ) {
-        if let Some(Busy { node, tenths, stall_ms }) = envelope.busy {
+        if let Some(busy @ Busy { node, .. }) = envelope.busy {
             let is_member = self.consensus.read(|state| state.nodes().contains_key(&NodeId(node)));
             if is_member && !self.is_impostor(caller, who, NodeId(node), || "its load".to_owned()) {
-                self.registry.busy.note(NodeId(node), NodeLoad { tenths, stall_ms });
+                self.registry.busy.note(busy);
             }
             return;
         }

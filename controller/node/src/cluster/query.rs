@@ -4,7 +4,7 @@ use crate::cluster::joining::dial;
 use crate::registry::own_states;
 use crate::registry::{Registry, own_loads};
 use crate::transport::security::Security;
-use baton_proto::admin::ListLoadsReply;
+use baton_proto::admin::{ListLoadsReply, RoundTrip};
 use baton_proto::peer::LoadsRequest;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::{DeclaredStates, SessionRequest};
@@ -88,12 +88,20 @@ pub async fn loads(
     });
     let own = || ready(Ok(own_loads(id, registry)));
     let ask = |mut peer: Peer| async move { peer.show_loads(LoadsRequest {}).await };
-    let mut reply = ListLoadsReply::default();
+    let (mut reply, mut distances) = (ListLoadsReply::default(), Vec::new());
     for (other, answer) in ask_each(id, security, nodes, own, ask).await {
         match answer {
-            Ok(answer) => reply.loads.extend(answer.loads),
+            Ok(answer) => {
+                reply.loads.extend(answer.loads);
+                distances.push((other.0, answer.round_trips_ms));
+            }
             Err(_) => reply.silent.push(other.0),
         }
+    }
+    for load in &mut reply.loads {
+        let Ok(Dpid(dpid)) = load.dpid.parse() else { continue };
+        let known = distances.iter().filter_map(|(node, all)| Some((*node, *all.get(&dpid)?)));
+        load.round_trips = known.map(|(node, ms)| RoundTrip { node, ms }).collect();
     }
     reply
 }

@@ -122,8 +122,12 @@ fn used() -> Metrics {
         packet_ins_per_s,
         messages_per_s,
         processor,
+        demand: 1.5,
+        backlog: 40,
+        wait_ms: 250,
         ..Default::default()
     }]);
+    metrics.nodes_needed(2);
     metrics.traffic(vec![(Dpid(0xa), counts)]);
     metrics.peer_dropped();
     metrics.committed(0.003);

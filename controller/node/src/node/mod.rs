@@ -295,11 +295,14 @@ async fn serve(
     log.spawn("failure detector", failures::run(leader));
     tasks.spawn(
         "drains",
-        drain::run(log.clone(), Arc::clone(&registry), config.limits.inbound_migrations),
+        drain::run(member.clone(), Arc::clone(&registry), config.limits.inbound_migrations),
     );
     tasks.spawn("group migrations", groups::run(log.clone()));
     tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
-    tasks.spawn("load reports", load::run(Arc::clone(&load), Arc::clone(&peers)));
+    tasks.spawn(
+        "load reports",
+        load::run(Arc::clone(&load), Arc::clone(&registry), Arc::clone(&peers)),
+    );
     let regulator = admission::Dependencies {
         consensus: consensus.clone(),
         registry: Arc::clone(&registry),

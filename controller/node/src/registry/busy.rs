@@ -1,33 +1,56 @@
 //! The load that nodes have reported to this one. An idle node reports nothing.
 
+use balance::Relief;
+use baton_proto::admin::NodeDemand;
+use baton_proto::peer::Busy as Report;
 use migration::NodeId;
 use migration::ownership::Ownership;
+use openflow::Dpid;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// The load of each node, and when it was reported.
 #[derive(Debug, Default)]
-pub struct Busy(Mutex<BTreeMap<NodeId, (NodeLoad, Instant)>>);
-
-/// What keeps a node from answering at once.
-#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) struct NodeLoad {
-    /// Tenths of a processor that it spends on packet-ins.
-    pub(crate) tenths: u32,
-    /// Length of its recurring stalls; 0 if it runs steadily.
-    pub(crate) stall_ms: u32,
-}
+pub struct Busy(Mutex<BTreeMap<NodeId, (Report, Instant)>>);
 
 /// How long a report is valid: usually longer than the pause between two bursts.
 const REPORT_TTL: Duration = Duration::from_secs(3);
+/// The same for its demand and backlog, which change quickly. One report may be missing.
+const DEMAND_TTL: Duration = Duration::from_millis(1_250);
 /// Recurring stalls from this length on change where switches go.
 const LONG_STALL_MS: u32 = 50;
 
 impl Busy {
-    pub(crate) fn note(&self, node: NodeId, load: NodeLoad) {
-        let mut reports = self.0.lock();
-        reports.insert(node, (load, Instant::now()));
+    pub(crate) fn note(&self, report: Report) {
+        self.0.lock().insert(NodeId(report.node), (report, Instant::now()));
+    }
+
+    /// Returns the demand and the backlog of each busy node.
+    pub fn demands(&self) -> Vec<NodeDemand> {
+        let reports = self.0.lock();
+        let recent = reports.values().filter(|(_, at)| at.elapsed() < DEMAND_TTL);
+        let demands = recent.map(|(report, _)| NodeDemand {
+            node: report.node,
+            demand: f64::from(report.demand_permille) / 1e3,
+            backlog: report.backlog,
+            wait_ms: report.wait_ms,
+            dpid: if report.wait_ms > 0 { Dpid(report.dpid).to_string() } else { String::new() },
+            nodes_needed: f64::from(report.needed_permille) / 1e3,
+        });
+        demands.filter(|node| node.demand > 0.0 || node.backlog > 0).collect()
+    }
+
+    /// Returns how many nodes the load of the cluster needs.
+    pub fn nodes_needed(&self) -> u32 {
+        (self.demands().iter().map(|node| node.nodes_needed).sum::<f64>().ceil() as u32).max(1)
+    }
+
+    /// Returns the nodes that are full, or at which packet-ins wait long.
+    pub(crate) fn overloaded(&self) -> Vec<NodeId> {
+        let due =
+            self.demands().into_iter().filter(|node| Relief::is_due(node.demand, node.wait_ms));
+        due.map(|node| NodeId(node.node)).collect()
     }
 
     /// Returns the tenths of a processor that busy nodes spend on packet-ins.
@@ -58,7 +81,7 @@ impl Busy {
         nodes.into_iter().filter(|node| is_long(node) && !steady.contains(node)).collect()
     }
 
-    fn now(&self, figure: fn(NodeLoad) -> u32) -> BTreeMap<NodeId, u32> {
+    fn now(&self, figure: fn(Report) -> u32) -> BTreeMap<NodeId, u32> {
         let mut reports = self.0.lock();
         reports.retain(|_, (_, at)| at.elapsed() < REPORT_TTL);
         reports.iter().map(|(&node, &(load, _))| (node, figure(load))).collect()
@@ -73,7 +96,7 @@ mod tests {
     fn a_node_that_stalls_is_a_candidate_only_if_none_is_much_steadier() {
         let busy = Busy::default();
         for (node, stall_ms) in [(2, 15), (3, 30), (4, 31)] {
-            busy.note(NodeId(node), NodeLoad { tenths: 0, stall_ms });
+            busy.note(Report { node, stall_ms, ..Report::default() });
         }
         let steady = |nodes: &[u64]| {
             let mut nodes = nodes.iter().copied().map(NodeId).collect();
@@ -83,7 +106,7 @@ mod tests {
         assert_eq!(steady(&[5, 2, 1]), [5, 1]);
         assert_eq!(steady(&[4, 3, 2]), [3, 2]);
         assert_eq!(steady(&[4]), [4]);
-        busy.note(NodeId(5), NodeLoad { tenths: 0, stall_ms: LONG_STALL_MS });
+        busy.note(Report { node: 5, stall_ms: LONG_STALL_MS, ..Report::default() });
         assert_eq!(busy.stalling_among((1..=5).map(NodeId).collect()), [NodeId(5)]);
         assert_eq!(busy.stalling_among(vec![NodeId(4), NodeId(5)]), []);
     }

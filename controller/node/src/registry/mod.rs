@@ -4,6 +4,7 @@ mod apps;
 mod busy;
 mod ceiling;
 mod databases;
+mod demand;
 mod guest;
 mod hosts;
 mod left;
@@ -15,9 +16,9 @@ mod usage;
 
 pub use apps::{Apps, Attachment, Extensions};
 pub(crate) use apps::{Link, Replies};
-pub(crate) use busy::NodeLoad;
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use databases::Databases;
+pub(crate) use demand::{DemandMeter, Sample};
 pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
@@ -42,7 +43,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot};
 
@@ -91,6 +92,7 @@ pub struct SessionView {
     pub guest_ms: u64,
     /// Its load on this node, per second.
     pub usage: Usage,
+    pub(crate) round_trip_ms: u32,
     /// The current limit in packet-ins a second, if any.
     pub ceiling: Option<u32>,
     /// Messages that the fence kept from the switch.
@@ -141,6 +143,8 @@ pub struct SharedState {
     pub shed: AtomicU64,
     pub(crate) guest_ms: AtomicU64,
     pub(crate) usage: Mutex<Smoother>,
+    pub(crate) demand: Mutex<DemandMeter>,
+    pub(crate) round_trip_ms: AtomicU32,
     /// Set by the admission task. Only the session writes the other fields.
     pub(crate) ceiling: SharedCeiling,
     /// Messages that the fence kept from the switch.
@@ -308,6 +312,8 @@ impl SharedState {
             shed: AtomicU64::new(0),
             guest_ms: AtomicU64::new(0),
             usage: Mutex::default(),
+            demand: Mutex::default(),
+            round_trip_ms: AtomicU32::new(0),
             ceiling: SharedCeiling::default(),
             fenced: AtomicU64::new(0),
             replayed: AtomicU64::new(0),
@@ -364,6 +370,7 @@ impl SharedState {
             shed: self.shed.load(Ordering::Relaxed),
             guest_ms: self.guest_ms.load(Ordering::Relaxed),
             usage: self.usage.lock().rates(),
+            round_trip_ms: self.round_trip_ms.load(Ordering::Relaxed),
             ceiling: self.ceiling.get().per_second(),
             fenced: self.fenced.load(Ordering::Relaxed),
             status,

@@ -67,19 +67,31 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Returns the load of the switches whose packet-ins this node answers.
 pub fn own_loads(node: NodeId, registry: &Registry) -> Loads {
-    let served = registry.all().into_iter().filter(|session| session.gate != Mode::Discard);
-    let load = |SessionView { dpid, packet_ins, shed, guest_ms, usage, .. }| Load {
-        node: node.0,
-        dpid: dpid.to_string(),
-        packet_ins,
-        shed,
-        guest_ms,
-        packet_ins_per_s: usage.packet_ins,
-        shed_per_s: usage.shed,
-        messages_per_s: usage.messages,
-        processor: usage.processor,
+    let (sessions, demands) = (registry.all(), registry.demands());
+    let distant = sessions.iter().filter(|session| session.round_trip_ms > 0);
+    let round_trips_ms = distant.map(|session| (session.dpid.0, session.round_trip_ms)).collect();
+    let served = sessions.into_iter().filter(|session| session.gate != Mode::Discard);
+    let load = |SessionView { dpid, packet_ins, shed, guest_ms, usage, .. }| {
+        let demand = demands.get(&dpid).copied().unwrap_or_default();
+        Load {
+            node: node.0,
+            dpid: dpid.to_string(),
+            packet_ins,
+            shed,
+            guest_ms,
+            packet_ins_per_s: usage.packet_ins,
+            shed_per_s: usage.shed,
+            messages_per_s: usage.messages,
+            processor: usage.processor,
+            backlog: demand.backlog,
+            wait_ms: demand.wait_ms,
+            offered_per_s: demand.offered_per_s,
+            service_us: demand.service_s * 1e6,
+            demand: demand.share(),
+            round_trips: Vec::new(),
+        }
     };
-    Loads { loads: served.map(load).collect() }
+    Loads { loads: served.map(load).collect(), round_trips_ms }
 }
 
 fn session_of(session: &SessionView, guest: Option<Guest>) -> Session {

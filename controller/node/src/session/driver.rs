@@ -28,6 +28,7 @@ pub(super) struct DriverState {
     /// What the rest of the node sees of the switch.
     pub(super) shared: Arc<SharedState>,
     pub(super) anomalies: Anomalies,
+    pub(super) round_trip: super::round_trip::RoundTrip,
     pub(super) apps: super::apps::AppLinks,
     /// Whether this node takes part in a hand-over.
     pub(super) is_party: bool,
@@ -56,6 +57,7 @@ impl DriverState {
             dpid,
             shared,
             anomalies,
+            round_trip: Default::default(),
             apps: Default::default(),
             is_party: false,
             unplugged,
@@ -164,8 +166,14 @@ impl Io for Driver<'_> {
         Excess { shed: shared.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
     }
 
+    fn waiting(&self) -> Duration {
+        self.io.node.load.waiting().unwrap_or_default()
+    }
+
     fn send(&mut self, message: &Message) -> Xid {
-        self.io.send(message)
+        let xid = self.io.send(message);
+        self.state.round_trip.sent(message, xid);
+        xid
     }
 
     fn send_command(&mut self, message: &Message) -> Xid {

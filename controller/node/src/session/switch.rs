@@ -7,7 +7,7 @@ use super::queries::Queries;
 use super::setup;
 use super::task::SwitchIo;
 use crate::guest::Link;
-use crate::registry::{Ceiling, Query, Replies, SharedState, Smoother, Usage};
+use crate::registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::declared::{PortNames, Status};
@@ -18,6 +18,8 @@ use openflow::{Dpid, FlowMod, Frame, Message};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::runtime::Handle;
 
 /// One switch, as this node's session with it sees it.
 pub(crate) struct Switch {
@@ -55,6 +57,11 @@ impl Switch {
         self.seat.dpid()
     }
 
+    /// Returns how many packet-ins have come in this session.
+    pub(crate) fn packet_ins(&self) -> u64 {
+        self.seat.packet_ins()
+    }
+
     /// Applies the current state of the log.
     pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
         let mut driver = Driver { io, state: &mut self.state };
@@ -89,6 +96,9 @@ impl Switch {
     /// Handles one message from the switch.
     pub(crate) fn handle_frame(&mut self, io: &mut SwitchIo, frame: &Frame) {
         io.tally.received(&io.node.metrics, frame.message.type_name());
+        if let Some(ms) = self.state.round_trip.received(frame) {
+            self.state.shared.round_trip_ms.store(ms, Ordering::Relaxed);
+        }
         if let Message::PortStatus(status) = &frame.message {
             self.state.shared.note_port(&status.port);
             io.node.registry.touch(self.state.dpid);
@@ -249,6 +259,7 @@ impl Switch {
         let shared = &self.state.shared;
         if self.seat.mode() == Mode::Discard {
             *shared.usage.lock() = Smoother::default();
+            *shared.demand.lock() = DemandMeter::default();
             return;
         }
         let totals = Usage {
@@ -257,7 +268,28 @@ impl Switch {
             messages: io.tally.all_messages as f64,
             processor: (io.tally.busy + io.tally.guest_busy).as_secs_f64(),
         };
-        shared.usage.lock().note(totals, io.node.clock.elapsed());
+        let now = io.node.clock.elapsed();
+        shared.usage.lock().note(totals, now);
+        let (backlog, threads) =
+            (self.seat.backlog(now), Handle::current().metrics().num_workers());
+        let sample = Sample {
+            arrived: self.seat.packet_ins().saturating_sub(shared.shed.load(Ordering::Relaxed)),
+            busy: [io.tally.guest_busy, io.tally.busy / threads as u32],
+            backlog: backlog.packets as u64,
+            waited: backlog.waited,
+            unread: io.unread,
+            is_moving: self.state.is_party || self.seat.mode() != Mode::Process,
+        };
+        let mut meter = shared.demand.lock();
+        meter.note(sample, now);
+        // A switch that waits for its own limit delays no other.
+        let is_limited =
+            io.node.config.admission.switch_rate.is_some() || self.ceiling() != Ceiling::NONE;
+        let wait =
+            if is_limited { backlog.waited } else { Duration::from_millis(meter.demand().wait_ms) };
+        if sample.backlog + sample.unread > 0 {
+            io.node.load.note_wait(wait);
+        }
     }
 
     fn publish_packet_ins(&self) {

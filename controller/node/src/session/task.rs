@@ -8,6 +8,7 @@ use super::flusher::Flusher;
 use super::guest_session::GuestSession;
 use super::listener;
 use super::outbox::{HIGH_WATER, Outbox};
+use super::socket::{ReadCounts, Socket};
 use super::switch::Switch;
 use super::timers::{Timer, Timers};
 use crate::admission::Queue;
@@ -30,7 +31,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 
 /// Serves one connection on the current runtime until it ends.
@@ -59,7 +60,7 @@ async fn run_session<S>(
     holder: Option<tls::Identity>,
     node: Arc<Dependencies>,
 ) where
-    S: AsyncRead + AsyncWrite + Unpin,
+    S: Socket,
 {
     let offered = guest_link::offer(&node).await;
     let mut session = Session::new(connection, holder, offered, Arc::clone(&node));
@@ -132,6 +133,8 @@ pub(crate) struct SwitchIo {
     pub(crate) out: Outbox,
     pub(crate) timers: Timers,
     pub(crate) tally: Tally,
+    /// Packet-ins that waited for admission or in the socket when the last timer was due.
+    pub(crate) unread: u64,
     /// The time of the current read, refreshed after any message that may take longer than a packet-in. Handling one read takes about
     /// a millisecond.
     pub(crate) now: std::time::Instant,
@@ -213,6 +216,7 @@ impl Session {
             out: Outbox::new(Version::V1_4, node.retention.clone()),
             timers: Timers::default(),
             tally: Tally::default(),
+            unread: 0,
             now,
             uptime: node.clock.at(now),
             lease_now: node.log.lease.read_clock(),
@@ -231,18 +235,25 @@ impl Session {
         }
     }
 
-    async fn serve(&mut self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> End {
+    async fn serve(&mut self, mut stream: impl Socket) -> End {
         let mut flusher = Flusher::default();
         let mut inbox = BytesMut::new();
         let mut stalled_since: Option<Instant> = None;
         // One sleep serves all timers, and is reset only when the earliest deadline changes.
         let mut sleep = pin!(sleep_until(Instant::now()));
-        let mut last_read = 0;
+        let (mut last_read, mut counts) = (0, ReadCounts::default());
         let mut should_yield = false;
         let mut guest_was_last = false;
         let mut end = self.drive(Event::Opened).err();
         loop {
             let now = Instant::now();
+            if sleep.deadline() <= now {
+                let is_behind =
+                    last_read >= MIN_READ || self.switch.as_ref().is_some_and(Switch::is_congested);
+                let bytes = if is_behind { stream.unread_bytes() } else { 0 };
+                let packet_ins = self.switch.as_ref().map_or(0, Switch::packet_ins);
+                self.io.unread = self.queue.len() as u64 + counts.packet_ins_in(bytes, packet_ins);
+            }
             // Timers run first: the poll below prefers reads, so a flood would starve them.
             if end.is_none() {
                 end = self.fire_timers(now).err();
@@ -321,6 +332,7 @@ impl Session {
                 Wakeup::Read(Ok(n)) => {
                     self.io.look_at_clock();
                     last_read = n;
+                    counts.add(n);
                     should_yield = n >= FAIR_SHARE;
                     let result = self.read(&mut inbox);
                     if should_yield {

@@ -4,7 +4,9 @@
 //! candidates have declined.
 
 use super::moves::{self, MOVE_TIMEOUT};
+use crate::balancing::DrainTargets;
 use crate::cluster::log::Log;
+use crate::cluster::member::Member;
 use crate::log_target;
 use crate::registry::Registry;
 use migration::ownership::{
@@ -35,6 +37,8 @@ struct Progress {
     planned: VecDeque<(Dpid, NodeId)>,
     /// Candidates that declined a switch, and when.
     avoided: BTreeMap<(Dpid, NodeId), Instant>,
+    /// What the load said when this leader took the drain up.
+    by_load: DrainTargets,
 }
 
 /// What a drain must know of the other nodes.
@@ -51,7 +55,8 @@ enum Action {
 }
 
 /// Runs all drains whenever this node leads. Other nodes are assumed to take as many `inbound` migrations at once as this one.
-pub(crate) async fn run(log: Log, registry: Arc<Registry>, inbound: usize) {
+pub(crate) async fn run(member: Member, registry: Arc<Registry>, inbound: usize) {
+    let Member { log, security, .. } = member;
     let mut drains = BTreeMap::<DrainId, Progress>::new();
     let (mut feed, mut leadership) = (log.feed.clone(), log.consensus.leader());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
@@ -61,6 +66,15 @@ pub(crate) async fn run(log: Log, registry: Arc<Registry>, inbound: usize) {
             continue;
         }
         feed.take();
+        let new: Vec<_> = log.consensus.read(|state| {
+            let all = running(state).map(|(node, drain)| (node, drain.id));
+            all.filter(|(_, id)| !drains.contains_key(id)).collect()
+        });
+        for (node, id) in new {
+            let by_load =
+                DrainTargets::measure(log.id, &security, &log.consensus, &registry, node).await;
+            drains.insert(id, Progress::new(by_load));
+        }
         let actions = log.consensus.read(|state| {
             let targets = Targets { stalling: registry.busy.stalling(state), inbound };
             round(state, &targets, &mut drains)
@@ -94,24 +108,25 @@ fn round(
     targets: &Targets,
     drains: &mut BTreeMap<DrainId, Progress>,
 ) -> Vec<Action> {
-    let running = || {
-        let nodes = state.nodes().iter();
-        nodes.filter_map(|(&id, node)| Some((id, node.running_drain()?)))
-    };
-    let ids: BTreeSet<DrainId> = running().map(|(_, drain)| drain.id).collect();
+    let ids: BTreeSet<DrainId> = running(state).map(|(_, drain)| drain.id).collect();
     drains.retain(|id, _| ids.contains(id));
     let mut actions = Vec::new();
-    for (node, drain) in running() {
-        let progress = drains.entry(drain.id).or_insert_with(Progress::new);
+    for (node, drain) in running(state) {
+        let Some(progress) = drains.get_mut(&drain.id) else { continue };
         progress.record_aborts(state);
         actions.extend(progress.next(state, targets, node, drain));
     }
     actions
 }
 
+fn running(state: &Ownership) -> impl Iterator<Item = (NodeId, &Drain)> {
+    state.nodes().iter().filter_map(|(&id, node)| Some((id, node.running_drain()?)))
+}
+
 impl Progress {
-    fn new() -> Self {
+    fn new(by_load: DrainTargets) -> Self {
         Self {
+            by_load,
             since: Instant::now(),
             opened: Vec::new(),
             opened_at: Instant::now(),
@@ -161,7 +176,7 @@ impl Progress {
         };
         if self.planned.is_empty() || !self.planned.iter().take(slots).all(is_valid) {
             // A node that stalls is better than one that has declined.
-            let plan = state.drain_plan(node, |dpid, to| {
+            let plan = self.by_load.plan(state, node, |dpid, to| {
                 (self.avoided.contains_key(&(dpid, to)), targets.stalling.contains(&to))
             });
             if drain.occasion == Occasion::Leaving && under_way == 0 && plan.moves.is_empty() {

@@ -1,8 +1,10 @@
-//! Measures this node's packet-in load and stalls, which migration candidates report.
+//! Measures this node's packet-in load, backlog and stalls, and tells the other nodes.
 
 use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
-use crate::registry::NodeLoad;
+use crate::registry::Registry;
+use baton_proto::peer::Busy;
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -15,6 +17,8 @@ pub(crate) struct Load {
     permille: AtomicU32,
     /// When the guest last answered a packet-in of any switch, in microseconds since the node started.
     guest_answered_us: AtomicU64,
+    /// The longest wait that a session has lately reported, and when.
+    longest_wait: Mutex<Option<(Duration, Instant)>>,
 }
 
 /// Timer lateness of the last windows. A message would have been delayed as long.
@@ -27,6 +31,10 @@ const MIN_STALL: Duration = Duration::from_millis(10);
 const OUTLIERS: usize = 2;
 /// Length of one measurement.
 const WINDOW: Duration = Duration::from_millis(500);
+/// How long a reported wait counts. A session with a backlog reports every 100 ms.
+const WAIT_TTL: Duration = Duration::from_millis(250);
+/// Below this load a node at which nothing waits does not look at its sessions, and reports no demand.
+const IDLE_PERMILLE: u32 = 20;
 
 impl Load {
     /// Adds time that was spent on a packet-in.
@@ -44,6 +52,20 @@ impl Load {
     /// Returns the share of the last window that was spent on packet-ins, in thousandths of one core.
     pub(crate) fn permille(&self) -> u32 {
         self.permille.load(Ordering::Relaxed)
+    }
+
+    /// Records how long the oldest packet-in of a switch has waited.
+    pub(crate) fn note_wait(&self, wait: Duration) {
+        let mut longest = self.longest_wait.lock();
+        if longest.is_none_or(|(known, at)| wait >= known || at.elapsed() >= WAIT_TTL / 2) {
+            *longest = Some((wait, Instant::now()));
+        }
+    }
+
+    /// Returns the longest wait of a packet-in at this node, if any waits.
+    pub(crate) fn waiting(&self) -> Option<Duration> {
+        let recent = self.longest_wait.lock().filter(|(_, at)| at.elapsed() < WAIT_TTL);
+        recent.map(|(wait, _)| wait)
     }
 
     fn sample(&self, elapsed: Duration) {
@@ -65,7 +87,7 @@ impl Stalls {
 }
 
 /// Measures the load and sends it to the other nodes.
-pub(crate) async fn run(load: Arc<Load>, peers: Arc<Peers>) {
+pub(crate) async fn run(load: Arc<Load>, registry: Arc<Registry>, peers: Arc<Peers>) {
     let (mut last, mut stalls) = (Instant::now(), Stalls::default());
     loop {
         let due = Instant::from(aligned(last.into(), WINDOW));
@@ -73,9 +95,12 @@ pub(crate) async fn run(load: Arc<Load>, peers: Arc<Peers>) {
         let now = Instant::now();
         load.sample(now - last);
         last = now;
-        let strain = NodeLoad { tenths: load.permille() / 100, stall_ms: stalls.note(now - due) };
-        if strain != NodeLoad::default() {
-            peers.broadcast_load(strain);
+        let is_idle = load.permille() < IDLE_PERMILLE && load.waiting().is_none();
+        let demands = if is_idle { Busy::default() } else { registry.sum_demands() };
+        let report =
+            Busy { tenths: load.permille() / 100, stall_ms: stalls.note(now - due), ..demands };
+        if report != Busy::default() {
+            peers.broadcast_load(report);
         }
     }
 }

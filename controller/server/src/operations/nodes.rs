@@ -3,6 +3,7 @@
 use super::request::Attributed;
 use super::{MAX_ACTOR, MAX_DEADLINE_MS, Operations, text};
 use crate::convert::{cordon_of, drain_of, node_of};
+use baton_node::balancing::DrainTargets;
 use baton_node::cluster::membership::{self, Membership};
 use baton_node::cluster::proposal::Requester;
 use baton_node::cluster::releases::Release;
@@ -264,11 +265,13 @@ impl Operations {
             return Err(Status::invalid_argument(expected));
         }
         self.catch_up().await?;
+        let crate::Node { id, security, consensus, registry, .. } = &self.node;
+        let by_load = DrainTargets::measure(*id, security, consensus, registry, node).await;
         let plan = self
             .lookup(|state| {
                 state.check_drain(node, Occasion::Maintenance)?;
                 let stalling = self.node.registry.busy.stalling(state);
-                Ok(state.drain_plan(node, |_, to| stalling.contains(&to)))
+                Ok(by_load.plan(state, node, |_, to| stalling.contains(&to)))
             })
             .await?;
         self.check_rules_without(node).await?;

@@ -28,6 +28,7 @@ impl Operations {
             leader: health.leader.map(|leader| leader.0),
             timing: Some(self.timing()),
             serves_apply: true,
+            nodes_needed: self.node.registry.busy.nodes_needed(),
             ..StatusReply::default()
         };
         if brief {
@@ -66,6 +67,7 @@ impl Operations {
                 balancer: balancer_of(state),
                 guests,
                 bridges,
+                demands: self.node.registry.busy.demands(),
                 ..minimal
             }
         });

@@ -15,6 +15,8 @@ export class Cluster {
   hosts = new Map();
   /** Packet-ins a second by datapath id. */
   rates = new Map();
+  /** The loads of the switches whose packet-ins wait, by datapath id. */
+  waiting = new Map();
   /** The packet-ins a second of each node, at the last polls. */
   loads = [];
   traffic = new Traffic();
@@ -61,6 +63,7 @@ export class Cluster {
     const seconds = (now - this.counted.at) / 1000;
     const byNode = new Map();
     this.rates = new Map();
+    this.waiting = new Map(loads.filter((load) => load.wait_ms >= NOTABLE_WAIT_MS).map((load) => [load.dpid, load]));
     for (const load of loads) {
       const before = this.counted.packets.get(`${load.node} ${load.dpid}`);
       // A session that began anew counts from 0.
@@ -100,4 +103,6 @@ export function nameOf(it) {
 
 const STATES = ["open", "committed", "aborted", "done"];
 const KEPT_MIGRATIONS = 100;
+/** Shorter waits come and go at any load. */
+const NOTABLE_WAIT_MS = 20;
 const KEPT_LOADS = 150;

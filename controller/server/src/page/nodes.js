@@ -2,7 +2,7 @@
 
 import { html, list, say, set } from "./dom.js";
 import { classOf, update as updateBadge } from "./owner.js";
-import { rate } from "./words.js";
+import { backlog, rate } from "./words.js";
 
 export class Nodes {
   /** `act` is told what somebody wants of a node: drain, cordon or uncordon; it is null where the page only shows. */
@@ -25,6 +25,7 @@ export class Nodes {
       say(card.parts.state, stateOf(node, details) + version);
       say(card.parts.owned, `${owned} ${owned === 1 ? "switch" : "switches"}`);
       say(card.parts.load, cluster.rates.size ? `${rate(loads.get(node.id))}/s` : "");
+      say(card.parts.backlog, backlog([...cluster.waiting.values()].filter((load) => load.node === node.id)));
       card.parts.bar.style.width = `${(100 * loads.get(node.id)) / most}%`;
       if (this.act) this.offer(card, node, owned);
     });
@@ -35,7 +36,7 @@ export class Nodes {
     const part = (name, tag = "span") => (parts[name] = html(tag, { class: name }));
     const card = html("li", { "data-node": id },
       part("badge"), html("strong", {}, `Node ${id}`), part("state"),
-      part("owned"), html("span", { class: "meter", "aria-hidden": "true" }, part("bar")), part("load"));
+      part("owned"), html("span", { class: "meter", "aria-hidden": "true" }, part("bar")), part("load"), part("backlog"));
     parts.load.title = "Packet-ins a second";
     if (this.act) {
       parts.buttons = ["drain", "uncordon"].map((what) => {

@@ -3,7 +3,7 @@
 import { html, list, say, set } from "./dom.js";
 import { nameOf } from "./cluster.js";
 import { update as updateBadge } from "./owner.js";
-import { rate } from "./words.js";
+import { backlog, rate } from "./words.js";
 
 export class Switches {
   order = "name";
@@ -52,6 +52,7 @@ export class Switches {
     say(name, nameOf(it));
     say(tenant, it.connected.length ? it.tenant : "unreachable");
     say(load, rate(this.cluster.rates.get(it.dpid)));
+    say(row.parts.backlog, backlog([this.cluster.waiting.get(it.dpid)].filter(Boolean)));
     set(row, "aria-selected", it.dpid === this.chosen);
   }
 
@@ -84,7 +85,7 @@ export class Switches {
 
 function rowOf(it) {
   const part = (name) => html("span", { class: name });
-  const parts = { badge: part("badge"), name: part("name"), tenant: part("tenant"), load: part("load") };
+  const parts = { badge: part("badge"), name: part("name"), tenant: part("tenant"), backlog: part("backlog"), load: part("load") };
   const row = html("div", { role: "option", id: `switch-${it.dpid}`, "data-dpid": it.dpid }, ...Object.values(parts));
   row.parts = parts;
   return row;

@@ -33,3 +33,10 @@ export function bits(perSecond) {
   const step = Math.min(3, Math.floor(Math.log10(Math.max(1, perSecond)) / 3));
   return `${rate(perSecond / 1000 ** step)} ${["", "k", "M", "G"][step]}bit/s`;
 }
+
+/** Returns the backlog of some loads together, and the longest wait: 1.2k waiting, 3.0 s. */
+export function backlog(loads) {
+  if (!loads.length) return "";
+  const packets = loads.reduce((sum, load) => sum + load.backlog, 0);
+  return `${packets < 10 ? packets : rate(packets)} waiting, ${duration(Math.max(...loads.map((load) => load.wait_ms)))}`;
+}

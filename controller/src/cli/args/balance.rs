@@ -29,7 +29,7 @@ pub(in crate::cli) enum BalanceVerb {
     /// Turn on automatic balancing; it continues when the leader changes
     ///
     /// Every ten seconds the leader checks the load of the last minute. It moves a switch only if the gain is large enough, and
-    /// skips switches that a user has moved within a day.
+    /// skips switches that a user has moved within a day. A node at which packet-ins wait is relieved at once.
     #[command(after_help = "Examples:
   baton balance on
   baton balance on --moves 3 --quiet 08:00-18:00 --reason 'a quiet week'")]
@@ -40,7 +40,7 @@ pub(in crate::cli) enum BalanceVerb {
         /// Move nothing until nodes are about this far above and below the mean [default: 10]
         #[arg(long, value_name = "PERCENT")]
         threshold: Option<u32>,
-        /// How long a switch stays after a move [default: 5m]
+        /// How long a switch stays after a move, unless its node is overloaded [default: 5m]
         #[arg(long, value_name = "TIME", value_parser = span)]
         cooldown: Option<Duration>,
         /// Times of the day, in UTC, at which nothing moves

@@ -17,7 +17,19 @@ from .declared import (
 from .migrations import Candidate, Mark, Migration, Phases
 from .network import Decision, Departure, Explanation, Host, HostChange, Link, Path, Transit, Visit
 from .nodes import Cordon, Drain, DrainPlan, FailedMove, Node, NodeDetails, PlannedMove
-from .status import Alarm, Balancer, Bridge, Event, LinkCount, NodeDelays, QuietHours, Remedy, Status, Timing
+from .status import (
+    Alarm,
+    Balancer,
+    Bridge,
+    Event,
+    LinkCount,
+    NodeDelays,
+    NodeDemand,
+    QuietHours,
+    Remedy,
+    Status,
+    Timing,
+)
 from .switches import (
     Change,
     Counted,
@@ -25,6 +37,7 @@ from .switches import (
     Guest,
     Lack,
     Load,
+    RoundTrip,
     Seat,
     Session,
     Settings,
@@ -76,12 +89,14 @@ __all__ = [
     "Migration",
     "Node",
     "NodeDelays",
+    "NodeDemand",
     "NodeDetails",
     "Path",
     "Phases",
     "PlannedMove",
     "QuietHours",
     "Remedy",
+    "RoundTrip",
     "Seat",
     "Session",
     "Settings",

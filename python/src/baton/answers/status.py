@@ -88,6 +88,21 @@ class Bridge(Answer):
     """Its settings that void a guarantee."""
 
 
+class NodeDemand(Answer):
+    """What the switches of a node ask of it now."""
+
+    node: int
+    demand: float
+    """Share of the node; above 1, the backlog grows."""
+    backlog: int
+    """Packet-ins that wait for an answer."""
+    wait_ms: int
+    """How long the oldest of them has waited."""
+    dpid: str
+    """Its switch; empty if nothing waits."""
+    nodes_needed: float
+
+
 class Status(Answer):
     """The cluster on one screen."""
 
@@ -132,6 +147,10 @@ class Status(Answer):
     """Whether the answering node can apply files; false from releases before 0.4."""
     bridges: list[Bridge] = msgspec.field(default_factory=list)
     """The bridges that the answering node manages, if asked for."""
+    demands: list[NodeDemand] = msgspec.field(default_factory=list)
+    """The nodes that are busy."""
+    nodes_needed: int = 0
+    """How many nodes the load needs; 0 from releases before 0.4."""
 
 
 class LinkCount(Answer):

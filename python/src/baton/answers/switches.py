@@ -193,6 +193,13 @@ class Counted(Answer):
     """Of an application's flow: the name of the application."""
 
 
+class RoundTrip(Answer):
+    """The shortest round trip between a switch and a node."""
+
+    node: int
+    ms: int
+
+
 class Load(Answer):
     """Packet-ins that a switch has sent to its owner in the present session."""
 
@@ -209,3 +216,15 @@ class Load(Answer):
     """Share of one processor that its packet-ins take, at the node and at its guest."""
     guest_ms: int = 0
     """Time that the guest has spent on its packet-ins."""
+    backlog: int = 0
+    """Packet-ins that wait for an answer now."""
+    wait_ms: int = 0
+    """How long the oldest of them has waited."""
+    offered_per_s: float = 0.0
+    """Packet-ins that have arrived in about the last second, and were not shed."""
+    service_us: float = 0.0
+    """Time that each takes the node."""
+    demand: float = 0.0
+    """Their product: the share of the node that the switch asks for."""
+    round_trips: list[RoundTrip] = field(default_factory=list)
+    """Those that take a millisecond or more."""

@@ -1,0 +1,68 @@
+//! The packet-ins that wait in a session's socket. With built-in forwarding, that is where an overloaded node has its backlog.
+
+use baton_pki::tls::Secured;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::server::TlsStream;
+
+/// A connection with a switch.
+pub(super) trait Socket: AsyncRead + AsyncWrite + Unpin {
+    /// Returns the bytes that the kernel has received, and the session has not read.
+    fn unread_bytes(&mut self) -> u64;
+}
+
+impl Socket for TcpStream {
+    fn unread_bytes(&mut self) -> u64 {
+        platform::unread_bytes(self)
+    }
+}
+
+impl Socket for Box<Secured<TlsStream<TcpStream>>> {
+    fn unread_bytes(&mut self) -> u64 {
+        self.tcp().unread_bytes()
+    }
+}
+
+/// How many bytes a packet-in has lately taken.
+#[derive(Debug, Default)]
+pub(super) struct ReadCounts {
+    /// The session's packet-ins at the last estimate, and the bytes that were read since.
+    since: (u64, u64),
+    bytes_each: u64,
+}
+
+impl ReadCounts {
+    pub(super) fn add(&mut self, bytes: usize) {
+        self.since.1 += bytes as u64;
+    }
+
+    /// Estimates the packet-ins in so many `bytes`, for a session that has had `total`.
+    pub(super) fn packet_ins_in(&mut self, bytes: u64, total: u64) -> u64 {
+        let (before, read) = self.since;
+        if total > before && read > 0 {
+            (self.bytes_each, self.since) = (read / (total - before), (total, 0));
+        }
+        bytes.checked_div(self.bytes_each).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::AsyncWriteExt;
+    use tokio::net::TcpListener;
+
+    #[tokio::test]
+    async fn unread_packet_ins_are_taken_to_be_as_long_as_the_last_ones() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut switch = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (mut socket, mut counts) = (listener.accept().await.unwrap().0, ReadCounts::default());
+        switch.write_all(&[0; 1_000]).await.unwrap();
+        socket.readable().await.unwrap();
+        let estimates = [(0, 0), (1_000, 2), (300, 5), (0, 5)].map(|(read, total)| {
+            counts.add(read);
+            counts.packet_ins_in(socket.unread_bytes(), total)
+        });
+        assert_eq!(estimates, [0, 2, 10, 10]);
+    }
+}
