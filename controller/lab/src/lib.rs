@@ -9,6 +9,7 @@ pub mod experiment;
 pub mod figure;
 pub mod harness;
 pub mod preparation;
+pub mod scaler;
 pub mod spreadsheet;
 pub mod stats;
 pub mod topology;

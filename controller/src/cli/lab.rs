@@ -1,11 +1,14 @@
 //! `baton lab`: a cluster with virtual switches on this machine, until it is interrupted.
 
+mod pool;
+
 use super::args::{self, Common, Condition, Wait};
 use super::exit::{Exit, Failure};
 use super::wait::wait;
 use super::{experiment, out};
 use crate::lab::{ArpStats, Lab, LabError, Plan};
 use baton_pki::utc::unix_ms;
+use pool::Pool;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
@@ -18,7 +21,13 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
     let sizes =
         network.as_ref().map(|it| (it.nodes.len() as u16, it.topology.switches.len() as u16));
     let (nodes, switches) = sizes.unwrap_or((args.nodes.unwrap_or(3), args.switches));
-    let plan = Plan { nodes, switches, rate: args.rate, port: args.port };
+    let max_nodes = args.max_nodes.unwrap_or(nodes);
+    if max_nodes < nodes {
+        let why = format!("the lab starts with {nodes} nodes; allow more, or lower --nodes");
+        return Err(Failure::new(Exit::Usage, "--max-nodes", why).hint("nothing was started"));
+    }
+    let args::Lab { capacity, rate, burst, port, .. } = *args;
+    let plan = Plan { nodes, max_nodes, capacity, switches, rate, burst, port };
     let find = |file: &std::path::PathBuf| {
         let wrong =
             |error| Failure::new(Exit::Usage, "--app", format!("{}: {error}", file.display()));
@@ -41,12 +50,22 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
         ready = ready(&common, &lab, plan) => ready?,
         () = &mut interrupted => return Ok(()),
     }
+    let mut pool = match args.max_nodes {
+        Some(_) => Some(Pool::start(&common, plan).await?),
+        None => None,
+    };
     out::notice(welcome(&common, &lab, plan));
     lab.reset_stats();
     loop {
+        let round = async {
+            sleep(POLL_INTERVAL).await;
+            if let Some(pool) = &mut pool {
+                pool.follow_load(&mut lab).await;
+            }
+        };
         tokio::select! {
             () = &mut interrupted => break,
-            () = sleep(POLL_INTERVAL) => {}
+            () = round => {}
         }
         let Some((node, how)) = lab.ended() else { continue };
         out::notice(format!(

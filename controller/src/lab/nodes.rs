@@ -4,6 +4,7 @@ use super::fabric::{ArpStats, Fabric};
 use super::wires::Running;
 use baton_lab::harness::{Diallers, Distances, Failure, Proxy};
 use baton_lab::topology::Network;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io;
@@ -11,16 +12,23 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
 
 /// What a lab consists of.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
     /// Controller nodes, at most [`MAX_NODES`].
     pub(crate) nodes: u16,
+    /// Nodes that it may grow to. The switches dial the ports of all.
+    pub(crate) max_nodes: u16,
+    /// Packet-ins a second that each node answers.
+    pub(crate) capacity: Option<u32>,
     /// Virtual switches.
     pub(crate) switches: u16,
     /// ARP requests per second.
     pub(crate) rate: u32,
+    /// How long that rate and a tenth of it take turns.
+    pub(crate) burst: Option<Duration>,
     /// Port for switches at node 1; its other ports follow, and those of the next node come [`PORTS_APART`] later.
     pub(crate) port: u16,
 }
@@ -28,9 +36,12 @@ pub(crate) struct Plan {
 /// A lab that runs; dropping it ends its processes and deletes its folder.
 #[derive(Debug)]
 pub(crate) struct Lab {
+    plan: Plan,
     dir: PathBuf,
     apps: Vec<PathBuf>,
-    nodes: Vec<Child>,
+    nodes: BTreeMap<u64, Child>,
+    /// The highest number that a node has had.
+    last: u64,
     switches: Running,
     diallers: Diallers,
     /// Those between nodes, and then those of each switch; none without a topology.
@@ -80,7 +91,7 @@ impl Plan {
 
     /// Fails if something else uses a port of the lab.
     fn check_ports(self) -> Result<(), LabError> {
-        for node in 1..=self.nodes {
+        for node in 1..=self.max_nodes {
             for listener in 0..LISTENERS.len() as u16 {
                 let address = self.address(node, listener);
                 drop(TcpListener::bind(address).map_err(|error| LabError::Port(address, error))?);
@@ -89,12 +100,12 @@ impl Plan {
         Ok(())
     }
 
-    fn configuration(self, node: u16, dir: &Path, members: &[SocketAddr]) -> String {
+    fn configuration(self, node: u64, place: u16, dir: &Path, members: &[SocketAddr]) -> String {
         // JSON's strings are TOML's too.
         let data = serde_json::Value::from(dir.join("data").to_string_lossy());
         let mut text = format!("[node]\nid = {node}\ndata_dir = {data}\n\n[listen]\n");
         for (listener, name) in (0..).zip(LISTENERS) {
-            let _ = writeln!(text, "{name} = \"{}\"", self.address(node, listener));
+            let _ = writeln!(text, "{name} = \"{}\"", self.address(place, listener));
         }
         text += "\n[cluster.members]\n";
         for (member, address) in (1..).zip(members) {
@@ -115,7 +126,8 @@ impl Lab {
         plan.check_ports()?;
         let (mut members, diallers, mut proxies) =
             (plan.addresses(PEER), Diallers::default(), Vec::new());
-        let mut controllers = vec![plan.addresses(OPENFLOW); plan.switches.into()];
+        let all = Plan { nodes: plan.max_nodes, ..plan };
+        let mut controllers = vec![all.addresses(OPENFLOW); plan.switches.into()];
         if let Some(distances) = network.map(Distances::without_capacities) {
             proxies.push(distances.proxy_nodes(&members, &diallers).await?);
             proxies.extend(distances.proxy_switches(&plan.addresses(OPENFLOW)).await?);
@@ -126,34 +138,58 @@ impl Lab {
         fs::create_dir(&dir).map_err(|error| LabError::Folder(dir.clone(), error))?;
         let fabric =
             network.map_or_else(|| Fabric::ring(plan.switches), |it| Fabric::of(&it.topology));
-        let switches = Running::start(fabric, &controllers, plan.rate);
-        let mut lab = Self { dir, apps, nodes: Vec::new(), switches, diallers, _proxies: proxies };
+        let switches = Running::start(fabric, &controllers, plan.rate, plan.burst);
+        let nodes = BTreeMap::new();
+        let mut lab =
+            Self { plan, dir, apps, nodes, last: 0, switches, diallers, _proxies: proxies };
         for node in 1..=plan.nodes {
-            let node_dir = lab.node_dir(node);
-            let file = node_dir.join("node.toml");
-            let mut text = plan.configuration(node, &node_dir, &members);
-            if let Some(capacity) = network.and_then(|network| network.capacity_of(node.into())) {
-                let _ = writeln!(text, "\n[lab]\ncapacity = {capacity}");
-            }
-            fs::create_dir(&node_dir)
-                .and_then(|()| fs::write(&file, text))
-                .map_err(|error| LabError::Folder(file, error))?;
-            let child = lab.start_node(node)?;
-            lab.nodes.push(child);
+            let capacity = plan.capacity.or_else(|| network?.capacity_of(node.into()));
+            lab.add(&members, capacity)?;
         }
         Ok(lab)
     }
 
-    fn node_dir(&self, node: u16) -> PathBuf {
+    /// Starts a node that joins the cluster; returns its number.
+    pub(crate) fn grow(&mut self) -> Result<u64, LabError> {
+        self.add(&[], self.plan.capacity)
+    }
+
+    /// Starts a node with a new number, at the first free ports.
+    fn add(&mut self, members: &[SocketAddr], capacity: Option<u32>) -> Result<u64, LabError> {
+        self.last += 1;
+        let (node, dir, place) = (self.last, self.node_dir(self.last), self.nodes.len() as u16 + 1);
+        let mut text = self.plan.configuration(node, place, &dir, members);
+        text.extend(capacity.map(|capacity| format!("\n[lab]\ncapacity = {capacity}\n")));
+        let file = dir.join("node.toml");
+        fs::create_dir(&dir)
+            .and_then(|()| fs::write(&file, text))
+            .map_err(|error| LabError::Folder(file, error))?;
+        self.restart(node).map(|_| node)
+    }
+
+    /// Ends the newest node, which the cluster has removed, and deletes its data.
+    pub(crate) fn shrink(&mut self) {
+        if let Some((node, mut child)) = self.nodes.pop_last() {
+            let _ = child.kill().and_then(|()| child.wait());
+            let _ = fs::remove_dir_all(self.node_dir(node));
+        }
+    }
+
+    /// Returns the numbers of the nodes, the newest last.
+    pub(crate) fn nodes(&self) -> Vec<u64> {
+        self.nodes.keys().copied().collect()
+    }
+
+    fn node_dir(&self, node: u64) -> PathBuf {
         self.dir.join(format!("node{node}"))
     }
 
     /// Returns where a node writes its log.
-    pub(crate) fn log(&self, node: u16) -> PathBuf {
+    pub(crate) fn log(&self, node: u64) -> PathBuf {
         self.node_dir(node).join("log")
     }
 
-    fn start_node(&self, node: u16) -> Result<Child, LabError> {
+    fn start_node(&self, node: u64) -> Result<Child, LabError> {
         let path = self.log(node);
         let open = || {
             let log = File::options().create(true).append(true).open(&path)?;
@@ -163,6 +199,9 @@ impl Lab {
         let program = std::env::current_exe().map_err(LabError::Start)?;
         let mut command = Command::new(program);
         command.arg("run").arg("--config").arg(self.node_dir(node).join("node.toml"));
+        if node > self.plan.nodes.into() {
+            command.arg("--join").arg(self.plan.address(1, PEER).to_string());
+        }
         for app in &self.apps {
             command.arg("--app").arg(app);
         }
@@ -177,24 +216,24 @@ impl Lab {
         command
             .spawn()
             .map_err(LabError::Start)
-            .inspect(|child| self.diallers.set(node.into(), child.id()))
+            .inspect(|child| self.diallers.set(node, child.id()))
     }
 
     /// Returns the process of each node.
     pub(crate) fn processes(&self) -> impl Iterator<Item = u32> {
-        self.nodes.iter().map(Child::id)
+        self.nodes.values().map(Child::id)
     }
 
     /// Returns a node that has ended, and how.
-    pub(crate) fn ended(&mut self) -> Option<(u16, ExitStatus)> {
-        (1..).zip(&mut self.nodes).find_map(|(node, child)| Some((node, child.try_wait().ok()??)))
+    pub(crate) fn ended(&mut self) -> Option<(u64, ExitStatus)> {
+        self.nodes.iter_mut().find_map(|(&node, child)| Some((node, child.try_wait().ok()??)))
     }
 
     /// Starts a node that has ended with the data that it had.
-    pub(crate) fn restart(&mut self, node: u16) -> Result<u32, LabError> {
+    pub(crate) fn restart(&mut self, node: u64) -> Result<u32, LabError> {
         let child = self.start_node(node)?;
         let id = child.id();
-        self.nodes[usize::from(node) - 1] = child;
+        self.nodes.insert(node, child);
         Ok(id)
     }
 
@@ -212,10 +251,10 @@ impl Lab {
 impl Drop for Lab {
     /// Kills the nodes: nobody needs their data.
     fn drop(&mut self) {
-        for child in &mut self.nodes {
+        for child in self.nodes.values_mut() {
             let _ = child.kill();
         }
-        for child in &mut self.nodes {
+        for child in self.nodes.values_mut() {
             let _ = child.wait();
         }
         let _ = fs::remove_dir_all(&self.dir);
@@ -227,14 +266,26 @@ mod tests {
     use super::*;
     use baton_node::config::Config;
 
-    const PLAN: Plan = Plan { nodes: 3, switches: 4, rate: 10, port: 6653 };
+    const PLAN: Plan = Plan {
+        nodes: 3,
+        max_nodes: 3,
+        capacity: None,
+        burst: None,
+        switches: 4,
+        rate: 10,
+        port: 6653,
+    };
 
     #[test]
     fn every_node_has_a_valid_configuration_and_the_first_the_usual_ports() {
         let dir = tempfile::tempdir().unwrap();
         for node in 1..=3 {
             let file = dir.path().join("node.toml");
-            fs::write(&file, PLAN.configuration(node, dir.path(), &PLAN.addresses(PEER))).unwrap();
+            fs::write(
+                &file,
+                PLAN.configuration(node.into(), node, dir.path(), &PLAN.addresses(PEER)),
+            )
+            .unwrap();
             let (_, config) = Config::load(&file).unwrap();
             assert_eq!((config.node.0, config.members.len()), (node.into(), 3));
         }

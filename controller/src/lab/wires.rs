@@ -29,8 +29,14 @@ struct Shared {
 }
 
 impl Running {
-    /// Connects each switch to its `controllers`, and sends `rate` ARP requests per second.
-    pub(super) fn start(fabric: Fabric, controllers: &[Vec<SocketAddr>], rate: u32) -> Self {
+    /// Connects each switch to its `controllers`, and sends `rate` ARP requests per second, or a tenth of that
+    /// between two bursts.
+    pub(super) fn start(
+        fabric: Fabric,
+        controllers: &[Vec<SocketAddr>],
+        rate: u32,
+        burst: Option<Duration>,
+    ) -> Self {
         let fabric = Mutex::new(fabric);
         let shared = Arc::new(Shared { fabric, started: Instant::now() });
         let mut tasks = JoinSet::new();
@@ -45,7 +51,7 @@ impl Running {
             }
         }
         tasks.spawn(tick(Arc::clone(&shared)));
-        tasks.spawn(send_arp(Arc::clone(&shared), rate));
+        tasks.spawn(send_arp(Arc::clone(&shared), rate, burst));
         Self { shared, _tasks: tasks }
     }
 
@@ -120,12 +126,15 @@ async fn tick(shared: Arc<Shared>) {
     }
 }
 
-async fn send_arp(shared: Arc<Shared>, rate: u32) {
+async fn send_arp(shared: Arc<Shared>, rate: u32, burst: Option<Duration>) {
     let mut clock = interval(Duration::from_secs(1) / rate);
     clock.set_missed_tick_behavior(MissedTickBehavior::Skip);
-    loop {
+    for turn in (0..10).cycle() {
         clock.tick().await;
-        shared.fabric().send_arp(shared.now());
+        let period = burst.and_then(|burst| shared.now().as_nanos().checked_div(burst.as_nanos()));
+        if turn == 0 || period.is_none_or(|period| period.is_multiple_of(2)) {
+            shared.fabric().send_arp(shared.now());
+        }
     }
 }
 

@@ -148,3 +148,27 @@ async fn the_tutorial_leads_to_a_figure() {
         fs::read_to_string(home.path().join("mine-results/figures/migration-time.svg")).unwrap();
     assert!(figure.contains("elasticon") && figure.contains("<polyline"), "{figure}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_pool_follows_the_load_and_loses_nothing() {
+    admit(5).await;
+    let home = tempfile::tempdir().unwrap();
+    let rates = (1..=8).map(|switch| format!("0,s{switch},25\n7,s{switch},2\n"));
+    fs::write(
+        home.path().join("load.csv"),
+        format!("time,switch,rate\n{}", rates.collect::<String>()),
+    )
+    .unwrap();
+    let file = format!(
+        "topology: linear,8\nnodes: 4\nmin_nodes: 3\ncapacity: 60\nload: {{kind: trace, file: load.csv}}\nduration: 16s\n\
+         compare: {{policy: built-in}}\n{LEASES}"
+    );
+    let (cases, _) = end(begin(home.path(), &file), DONE).await;
+    assert!(cases[0]["lost"] == 0 && cases[0]["repeated"] == 0, "{cases}");
+    let events: Vec<_> =
+        rows(home.path(), "faults.csv").iter().map(|row| row["event"].clone()).collect();
+    assert_eq!(events, ["node 4 is started", "node 4 is stopped"]);
+    let timeline = rows(home.path(), "timeline.csv");
+    assert!(timeline.iter().any(|row| row["node"] == "4" && number(row, "packet_ins_per_s") > 0.0));
+}

@@ -103,6 +103,36 @@ async fn a_lab_is_served_survives_the_death_of_a_node_and_leaves_nothing_behind(
     assert!(ask(&baton, &admin, &["status"]).await.is_err(), "its nodes are gone");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_lab_grows_with_its_load_and_shrinks_after_it() {
+    admit(5).await;
+    let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
+    let page = include_str!("../../../docs/balancing.md");
+    let line = page.split('`').find(|text| text.starts_with("baton lab ")).unwrap();
+    let mut lab = Command::new(beside_this_executable("baton").unwrap())
+        .args(line.split(' ').skip(1))
+        .args(["--port", &ports.take().unwrap().to_string()])
+        .env("TMPDIR", temp.path())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut printed = BufReader::new(lab.stderr.take().unwrap()).lines();
+    let mut text = String::new();
+    let shrinks = async {
+        while !text.contains("removed: 3 nodes")
+            && let Some(line) = printed.next_line().await.unwrap()
+        {
+            text += &(line + "\n");
+        }
+    };
+    // The lab must end its nodes before the test may fail.
+    let _ = timeout(6 * LONG, shrinks).await;
+    Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
+    assert!(lab.wait().await.unwrap().success(), "{text}");
+    assert!(text.contains("node 4 joins: 4 nodes") && text.contains("removed: 3 nodes"), "{text}");
+}
+
 fn rate(of: &Value) -> f64 {
     of["packet_ins_per_s"].as_f64().unwrap()
 }

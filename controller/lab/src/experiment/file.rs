@@ -1,7 +1,7 @@
 //! Reads and checks the file of an experiment. Every error names its key.
 
 use super::values::{Time, Value, Word, normal};
-use super::{Experiment, Slowdowns, case, faults, load, settings};
+use super::{Experiment, Policy, Slowdowns, case, faults, load, settings};
 use crate::topology::{GENERATED, MAX_DELAY, MAX_NODES, Network, Node, Place, Topology};
 use baton_node::config::text;
 use serde::Deserialize;
@@ -17,6 +17,7 @@ struct File {
     topology: Word,
     link_delay: Option<Time>,
     nodes: Option<Value<Vec<Value<NodeEntry>>>>,
+    min_nodes: Option<usize>,
     capacity: Option<u32>,
     delays: Option<Vec<DelayEntry>>,
     delay_log: Option<bool>,
@@ -83,14 +84,17 @@ impl Experiment {
             within("slowdowns.share", share, 0.0..=1.0)?;
             within("slowdowns.factor", factor, 1.0..=MAX_SLOWDOWN)?;
         }
+        let min_nodes = file.min_nodes.unwrap_or(nodes);
+        within("min_nodes", min_nodes, nodes.min(NODES)..=nodes)?;
         let experiment = Self {
+            min_nodes,
             name: file.name.map_or_else(|| "Experiment".to_owned(), |name| name.0),
             cases: file.compare.unwrap_or_default().cases(nodes, home)?,
             repetitions,
             duration,
             seed: file.seed.unwrap_or(1),
             load: file.load.unwrap_or_default().check(&network.topology, duration, home)?,
-            faults: faults::check(&file.faults.unwrap_or_default(), nodes, duration)?,
+            faults: faults::check(&file.faults.unwrap_or_default(), min_nodes, duration)?,
             delivery: file
                 .delivery
                 .map(|it| it.0.to_lowercase().parse())
@@ -103,6 +107,13 @@ impl Experiment {
             home: home.to_owned(),
             network,
         };
+        let mut policies = experiment.cases.iter().map(|case| &case.policy);
+        if min_nodes < nodes && policies.any(|policy| matches!(policy, Policy::RoundRobin(..))) {
+            return Err(
+                "min_nodes: the policy round-robin needs all nodes; set compare.policy to built-in"
+                    .to_owned(),
+            );
+        }
         settings::check(&experiment).map(|()| experiment)
     }
 }
@@ -293,6 +304,8 @@ mod tests {
             ("nodes: 10", "nodes must be from 1 to 9"),
             ("nodes: [Boston]", "no switch \"Boston\""),
             ("nodes: [{at: s1, capacity: 0}]", "capacity must be"),
+            ("nodes: 5\nmin_nodes: 2", "min_nodes must be from 3 to 5"),
+            ("nodes: 5\nmin_nodes: 3", "needs all nodes"),
             ("nodes: 1", "needs two nodes"),
             ("delays: [{from: s1, to: s2, delay: 1ms}]", "delays[0]: no connection"),
             ("delays: [{from: node 4, delay: 1ms}]", "a node must be from 1 to 3"),

@@ -56,6 +56,8 @@ pub struct Experiment {
     pub duration: Duration,
     /// Decides all that is random.
     pub seed: u64,
+    /// The nodes that always run. The others run while the load needs them.
+    min_nodes: usize,
     load: Load,
     faults: Vec<Fault>,
     /// What a crash does to packet-ins, unless it is the default.

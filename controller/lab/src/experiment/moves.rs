@@ -3,7 +3,7 @@
 use super::{Experiment, Purpose};
 use crate::harness::{Context, Distances, Failure};
 use crate::preparation::Roles;
-use baton_proto::admin::{ListSwitchesRequest, MigrateRequest, StatusRequest, Switch};
+use baton_proto::admin::{ListSwitchesRequest, MigrateRequest, StatusReply, StatusRequest, Switch};
 use baton_proto::client::{self, Client};
 use migration::ownership::Protocol;
 use openflow::{Dpid, Role};
@@ -40,18 +40,16 @@ impl Admin {
         .await
     }
 
-    pub(super) async fn leader(&mut self) -> Result<u64, Failure> {
+    pub(super) async fn status(&mut self) -> Result<StatusReply, Failure> {
+        let request = StatusRequest { brief: true, ..StatusRequest::default() };
         self.ask(async |client| {
-            let status =
-                client.status(StatusRequest { brief: true, ..StatusRequest::default() }).await;
-            status
-                .context("ask for the status")?
-                .into_inner()
-                .leader
-                .ok_or("none")
-                .context("the leader")
+            Ok(client.status(request).await.context("ask for the status")?.into_inner())
         })
         .await
+    }
+
+    pub(super) async fn leader(&mut self) -> Result<u64, Failure> {
+        self.status().await?.leader.ok_or("none").context("the leader")
     }
 
     /// Moves a switch, and waits for the end of that.

@@ -4,11 +4,12 @@ use super::faults::Injector;
 use super::moves::{self, Admin};
 use super::programs::Program;
 use super::switches::{Kind, Switches};
-use super::{Experiment, Policy, Purpose, Run, settings};
+use super::{Case, Experiment, Policy, Purpose, Run, settings};
 use crate::harness::{
     Cluster, Context, Distances, Failure, LONG, Ledger, PortBlock, Proxy, cluster, ensure,
     wait_until,
 };
+use crate::scaler::Scaler;
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::Migration;
 use std::cell::{Cell, RefCell};
@@ -149,7 +150,10 @@ impl Lab {
             _guest_ports: guest_ports,
         };
         lab.await_switches(experiment).await?;
-        lab.start_policy(experiment, &run.case.policy, logs).await.map(|()| lab)
+        for spare in (experiment.min_nodes as u64 + 1..=nodes).rev() {
+            lab.cluster.stop(spare).await?;
+        }
+        lab.start_policy(experiment, run.case, logs).await.map(|()| lab)
     }
 
     /// Waits until every switch has all nodes, and gets answers.
@@ -183,17 +187,18 @@ impl Lab {
     async fn start_policy(
         &mut self,
         experiment: &Experiment,
-        policy: &Policy,
+        case: &Case,
         logs: &Path,
     ) -> Result<(), Failure> {
         if let Some(delivery) = experiment.delivery {
             self.cluster.call(&["cluster", "set", "--delivery", delivery.name()]).await?;
         }
-        match policy {
+        match &case.policy {
             Policy::None | Policy::RoundRobin(..) => {}
             Policy::BuiltIn => {
                 let nodes = (1..).zip(&experiment.network.nodes);
-                let limits = nodes.map(
+                // The balancer measures the capacities of nodes, but cannot see those of proxies.
+                let limits = nodes.filter(|_| case.guest.is_some()).map(
                     |(id, node)| serde_json::json!({ "id": id, "max_packet_ins": node.capacity }),
                 );
                 let (file, limits) = (logs.join("placement.json"), limits.collect::<Vec<_>>());
@@ -229,6 +234,8 @@ impl Lab {
         let mut admin = self.admin(experiment);
         let leaders = RefCell::new(vec![(Duration::ZERO, admin.leader().await?)]);
         let (refusals, lag) = (RefCell::new(Vec::new()), Cell::new(Duration::ZERO));
+        let (mut size, needed) = (experiment.min_nodes as u64, Cell::new(0));
+        let mut scaler = Scaler::new(size..=experiment.network.nodes.len() as u64);
         let mut injector = Injector::new(&experiment.faults);
         let Self { programs, switches, cluster, distances, .. } = self;
         let (offsets, began, started_at_ms) = (switches.begin(), Instant::now(), unix_ms());
@@ -250,6 +257,16 @@ impl Lab {
             loop {
                 let leader = leaders.borrow().last().map(|(_, leader)| *leader);
                 injector.advance(cluster, began.elapsed(), leader).await?;
+                let next = scaler.next_size(size, needed.get(), began.elapsed());
+                if next > size {
+                    injector.events.push((began.elapsed(), format!("node {next} is started")));
+                    cluster.run(next)?;
+                    size = next;
+                } else if next < size && injector.struck().next().is_none() {
+                    injector.events.push((began.elapsed(), format!("node {size} is stopped")));
+                    cluster.stop(size).await?;
+                    size = next;
+                }
                 cluster.check_alive()?;
                 programs.iter_mut().try_for_each(Program::check)?;
                 progress(began.elapsed());
@@ -260,7 +277,7 @@ impl Lab {
             biased;
             _ = stop.wait_for(|stops| *stops) => Ending::Interrupted,
             () = raise(experiment, run, switches, began, &lag) => Ending::Complete,
-            () = follow(admin.clone(), switches, began, &leaders) => Ending::Complete,
+            () = follow(admin.clone(), switches, began, &leaders, &needed) => Ending::Complete,
             () = moves => Ending::Complete,
             failed = faults => return failed,
         };
@@ -379,15 +396,18 @@ async fn raise(
     sleep_until(began + *duration).await;
 }
 
-/// Follows the leader and the owners, for ever. A node that does not answer is left for another one.
+/// Follows the leader, the nodes needed and the owners, for ever. A node that does not answer is left for another one.
 async fn follow(
     mut admin: Admin,
     switches: &Switches,
     began: Instant,
     leaders: &RefCell<Vec<(Duration, u64)>>,
+    needed: &Cell<u64>,
 ) {
     loop {
-        if let Ok(leader) = admin.leader().await
+        let status = admin.status().await.ok();
+        status.iter().for_each(|status| needed.set(status.nodes_needed.into()));
+        if let Some(leader) = status.and_then(|status| status.leader)
             && leaders.borrow().last().is_none_or(|(_, known)| *known != leader)
         {
             leaders.borrow_mut().push((began.elapsed(), leader));
