@@ -88,6 +88,10 @@ async fn balance(member: &Member, registry: &Registry, alarms: &Alarms, window: 
         // The switches of a node that did not answer would have a stale or zero load.
         if samples && loads.silent.is_empty() {
             cordon(&mut input, stalling);
+            if is_overloaded {
+                // Relief may become possible at any moment, and waits for this plan.
+                input.settings.budget = input.settings.budget.min(1);
+            }
             meter.retain(|dpid| input.switches.contains_key(&dpid));
             let input = super::with_loads(input, &meter);
             let plan = Plan::balance(&input);
