@@ -32,6 +32,8 @@ OVS_CTL = "/usr/share/openvswitch/scripts/ovs-ctl"
 # Nothing listens there.
 FOREIGN = "tcp:127.0.0.1:9"
 RATE = 50
+# What the default delivery may repeat when the owner of one switch is killed.
+MAX_REPEATED = 32
 
 
 class Pool(Cluster):
@@ -148,7 +150,7 @@ def follow(tls):
         wait_for_all([receiver], sent)
         heard = receiver.finish()
         result = {"sent": sent, "lost": sent - heard["different"], "twice": heard["n_twice"]}
-        assert sent > RATE and not result["lost"] and not result["twice"], result
+        assert sent > RATE and not result["lost"] and result["twice"] <= MAX_REPEATED, result
         assert "cookie=0x77" in ofctl("dump-flows", "s1")
         assert (vsctl("get-fail-mode", "s1"), vsctl("get-fail-mode", "other")) == ("secure", "")
         assert listed("controller", "other") == [FOREIGN]
