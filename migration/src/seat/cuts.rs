@@ -63,6 +63,9 @@ impl Cuts {
     }
 
     pub(super) fn set_hears_as_slave(&mut self, hears: bool) {
+        if hears {
+            self.follow_role();
+        }
         self.hears_as_slave = hears;
     }
 

@@ -123,6 +123,7 @@ impl HandOvers {
                 return peer.send_pieces(party.copy.get_or_insert_with(|| app.export()), state);
             }
             PeerMessage::LocalState => return peer.send_state(party, app),
+            PeerMessage::Earlier if earlier.is_empty() => return,
             PeerMessage::Earlier => {
                 return peer.send_frames(earlier.into_iter().map(Message::PacketIn), Body::Earlier);
             }
@@ -187,7 +188,10 @@ impl<O: Io> Peer<'_, '_, O> {
         body: fn(Vec<Vec<u8>>) -> Body,
     ) {
         let version = self.cx.exit.version;
-        self.send_chunks(messages.filter_map(|it| encode(version, it)), Vec::len, |_, it| body(it));
+        let frames = messages.filter_map(|it| encode(version, it));
+        if self.send_chunks(frames, Vec::len, |_, it| body(it)) == 0 {
+            self.send(body(Vec::new()));
+        }
     }
 
     /// Sends `items` in messages of bounded size; returns their number. `body` also gets the number of those that were sent before.

@@ -38,7 +38,7 @@ impl<A: App> Seat<A> {
         if (self.exit.has_guest && self.guest.overhear(packet, status, self.gate.mode()))
             || self.delivery.hears_copies(status)
         {
-            self.cuts.set_hears_as_slave(status.role == Role::Slave);
+            self.cuts.set_hears_as_slave(status.role == Role::Slave && self.delivery.has_feed());
             return self.keep_copy(out, packet, stamp);
         }
         if self.gate.is_open() && !out.had_lease() {

@@ -445,7 +445,9 @@ impl Node {
         let (from, migration) = (super::log::node_id(word.from), setting.terms.id);
         let mut outputs = Outputs::default();
         for body in word.said {
-            if matches!(body, Body::Kept(_) | Body::Backlog { .. }) {
+            if matches!(&body, Body::Kept(frames) if !frames.is_empty())
+                || matches!(body, Body::Backlog { .. })
+            {
                 if setting.flaw == Some(Flaw::RestIsDropped) {
                     continue;
                 }
