@@ -5,9 +5,15 @@ use openflow::{BufferId, PacketIn};
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// The unanswered packet-ins of one connection, the oldest first.
+/// Times the answers of one connection.
 #[derive(Debug, Default)]
-pub(crate) struct Stopwatch(VecDeque<(u64, Answered)>);
+pub(crate) struct Stopwatch {
+    /// The unanswered packet-ins, the oldest first.
+    waiting: VecDeque<(u64, Answered)>,
+    answered_at: Duration,
+    /// The recent time for one packet-in, without its wait for earlier ones.
+    each: Option<Duration>,
+}
 
 /// A packet-in that a guest has answered with a packet-out.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -23,21 +29,46 @@ const MAX_WAITING: usize = 4_096;
 
 impl Stopwatch {
     pub(crate) fn start(&mut self, packet: &PacketIn, answered: Answered) {
-        if self.0.len() == MAX_WAITING {
-            self.0.pop_front();
+        if self.waiting.len() == MAX_WAITING {
+            self.waiting.pop_front();
         }
-        self.0.push_back((digest(packet.buffer_id, &packet.data), answered));
+        self.waiting.push_back((digest(packet.buffer_id, &packet.data), answered));
     }
 
     /// Returns the packet-in that a packet-out answers. Guests answer in order, so those before it need no packet-out.
-    pub(crate) fn stop(&mut self, buffer_id: BufferId, data: &[u8]) -> Option<Answered> {
+    pub(crate) fn stop(
+        &mut self,
+        buffer_id: BufferId,
+        data: &[u8],
+        now: Duration,
+    ) -> Option<Answered> {
         let digest = digest(buffer_id, data);
-        let place = self.0.iter().position(|(known, _)| *known == digest)?;
-        self.0.drain(..=place).next_back().map(|(_, answered)| answered)
+        let place = self.waiting.iter().position(|(known, _)| *known == digest)?;
+        let (_, answered) = self.waiting.drain(..=place).next_back()?;
+        let since = std::mem::replace(&mut self.answered_at, now).max(answered.given_at);
+        let took = now.saturating_sub(since) / (place as u32 + 1);
+        self.each = Some(self.each.map_or(took, |each| (7 * each + took) / 8));
+        Some(answered)
+    }
+
+    /// Estimates how many packet-ins the guest has yet to handle, and the time for each.
+    pub(crate) fn work(&self, now: Duration) -> Option<(u64, Duration)> {
+        let each = self.each.filter(|each| !each.is_zero())?;
+        let since = self.waiting.front().map_or(now, |(_, it)| it.given_at.max(self.answered_at));
+        // These may have needed no packet-out.
+        let passed = now.saturating_sub(since).div_duration_f64(each) as u64;
+        Some(((self.waiting.len() as u64).saturating_sub(passed), each))
+    }
+
+    /// Drops the estimate if packet-ins have had no answer since this time: they are of another kind.
+    pub(crate) fn doubt(&mut self, since: Duration) {
+        if self.waiting.front().is_some_and(|(_, it)| it.given_at.max(self.answered_at) < since) {
+            self.each = None;
+        }
     }
 
     /// Forgets what the guest has left unanswered since before this time, so that a repeated frame is not timed from then.
     pub(crate) fn expire(&mut self, before: Duration) {
-        while self.0.pop_front_if(|(_, it)| it.given_at < before).is_some() {}
+        while self.waiting.pop_front_if(|(_, it)| it.given_at < before).is_some() {}
     }
 }

@@ -1,6 +1,7 @@
 //! How many of its own packet-ins a guest has at once. The others wait at the node, from where a hand-over can move them.
 //!
-//! Not every packet-in gets an answer, so echo requests between them show how far the guest has read.
+//! Not every packet-in gets an answer, so echo requests between them show how far the guest has read. Ryu answers those before up
+//! to 128 earlier packet-ins, so the pace of the guest's packet-outs counts too.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -30,8 +31,14 @@ impl Window {
         Self { size: LEAST, taken: 0, given: 0, read: 0, ticked_after: 0, echoes: VecDeque::new() }
     }
 
-    /// Returns how many further packet-ins the relay takes.
-    pub(crate) fn room(&self) -> usize {
+    /// Returns how many further packet-ins the relay takes, if the guest has this [`work`](crate::stopwatch::Stopwatch::work).
+    pub(crate) fn room_beside(&self, work: Option<(u64, Duration)>) -> usize {
+        let Some((packets, each)) = work else { return self.room() };
+        let most = LEAST.max(ECHO_TIMES.1.div_duration_f64(each) as u64);
+        self.room().min(most.saturating_sub(packets + self.taken - self.given) as usize)
+    }
+
+    fn room(&self) -> usize {
         (self.read + self.size).saturating_sub(self.taken) as usize
     }
 

@@ -146,7 +146,7 @@ impl Relay {
     /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
     pub(super) fn judge(&mut self, host: &mut impl Host, message: &Message) -> Option<Need> {
         let (buffer_id, data) = packet_of(message)?;
-        if let Some(answered) = self.stopwatch.stop(buffer_id, data) {
+        if let Some(answered) = self.stopwatch.stop(buffer_id, data, host.now()) {
             host.answered(answered);
         }
         self.prolong_pause();

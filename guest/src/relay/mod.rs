@@ -175,8 +175,8 @@ impl Relay {
     }
 
     /// Returns how many further packet-ins the guest should get to answer now.
-    pub fn room(&self) -> usize {
-        self.window.room()
+    pub fn room(&self, now: Duration) -> usize {
+        self.window.room_beside(self.stopwatch.work(now))
     }
 
     /// Takes in one whole message of the guest.
@@ -232,6 +232,7 @@ impl Relay {
             self.ask_for_echo(host);
         }
         self.window.tick();
+        self.stopwatch.doubt(now.saturating_sub(TICK_EVERY / 2));
         self.copies.expire(now);
         self.owed.expire(now);
         self.stopwatch.expire(now.saturating_sub(self.timeouts.timeout + TICK_EVERY));

@@ -122,6 +122,11 @@ impl Replica {
         self.is_current && !self.awaits()
     }
 
+    /// Returns whether it has all changes that have come, even if a hand-over has named a later version.
+    pub(crate) fn has_missed_nothing(&self) -> bool {
+        self.is_current
+    }
+
     /// Records that changes may have been missed.
     pub fn doubt(&mut self) {
         self.is_current = false;

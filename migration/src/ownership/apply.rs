@@ -140,6 +140,10 @@ impl Entry<'_> {
             Op::FinishWithBacklog { id, winner, report, moved } => {
                 self.finish_with_backlog(id, winner, report, moved)
             }
+            Op::AssignAll(all) => {
+                all.into_iter().for_each(|(dpid, token)| _ = self.assign(dpid, token));
+                Ok(Done::Applied)
+            }
             Op::GiveBack { id, winner } => self.give_back(id, winner),
             Op::AdvanceEach(steps) => self.advance_each(steps),
             Op::InStep { dpid, token, node } => self.in_step(dpid, token, node),

@@ -353,6 +353,8 @@ pub enum Op {
         /// Its winner.
         winner: NodeId,
     },
+    /// As [`Self::Assign`] for each switch in turn. Those that it would refuse are left out.
+    AssignAll(Vec<(Dpid, Token)>),
 }
 
 /// A request to move a switch.

@@ -101,9 +101,10 @@ impl Op {
             Self::SetLargeApp { .. } | Self::AdvanceEach(_) => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
             Self::Name(_) | Self::Enrol { .. } => Level::FOURTH,
-            Self::OpenFinishing(_) | Self::FinishWithBacklog { .. } | Self::GiveBack { .. } => {
-                Level::FOURTH
-            }
+            Self::OpenFinishing(_)
+            | Self::FinishWithBacklog { .. }
+            | Self::GiveBack { .. }
+            | Self::AssignAll(_) => Level::FOURTH,
             Self::Alarms(change) => change.level(),
         }
     }

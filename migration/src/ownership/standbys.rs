@@ -177,7 +177,7 @@ impl Ownership {
 impl Scope {
     pub(super) fn of(op: &Op) -> Self {
         match op {
-            Op::Connected { .. } | Op::Assign { .. } => Self::Changed,
+            Op::Connected { .. } | Op::Assign { .. } | Op::AssignAll(_) => Self::Changed,
             Op::Raise(_)
             | Op::Set { .. }
             | Op::Constrain { .. }

@@ -1,6 +1,8 @@
 //! Where a cut lies among the packet-ins, so that source and winner can see whether they cut at the same place.
 //!
 //! They do not if the switch delays or drops packet-ins for one of them, as Open vSwitch does with `controller_rate_limit`.
+//! Without copies, the winner knows no packet-in before its cut. If packet-ins come so steadily that they may come out of such a
+//! queue, both nodes therefore wait for the first one after it.
 
 use super::Marker;
 use crate::delivery::{Name, Position};
@@ -18,6 +20,8 @@ pub struct Cut {
     is_recent: bool,
     /// A digest of the first one after it.
     after: Option<u32>,
+    /// Whether packet-ins came steadily up to it.
+    is_steady: bool,
 }
 
 /// The last packet-in of a session, and its last cuts.
@@ -27,6 +31,8 @@ pub(super) struct Cuts {
     /// How many bytes of `headers` count; 0 if this node may have missed a later packet-in.
     length: usize,
     heard_at: Duration,
+    /// Packet-ins since the last gap that was longer than [`STEADY_GAP`].
+    streak: u8,
     /// Whether the switch sends packet-ins to this node as a slave too.
     hears_as_slave: bool,
     cuts: VecDeque<(Marker, Cut)>,
@@ -35,6 +41,10 @@ pub(super) struct Cuts {
 /// Bytes by which packets are told apart.
 const HEADER_BYTES: usize = 64;
 const RECENT: Duration = Duration::from_millis(200);
+/// Open vSwitch empties a queue at 100 packet-ins a second or more.
+const STEADY_GAP: Duration = Duration::from_millis(25);
+/// It lets ten pass before it queues any.
+const STEADY_STREAK: u8 = 8;
 /// Cuts that are remembered: those of two races.
 const MAX_CUTS: usize = 2 * crate::ownership::MAX_CANDIDATES;
 
@@ -45,18 +55,34 @@ impl Cut {
         (differ(self.before, other.before) && (self.is_recent || other.is_recent))
             || differ(self.after, other.after)
     }
+
+    /// Returns whether only the source's first packet-in after the cut can be compared, and has not come here.
+    pub(super) fn lacks_next_of(self, source: Self) -> bool {
+        source.is_steady && source.after.is_some() && self.before.or(self.after).is_none()
+    }
 }
 
 impl Cuts {
     pub(super) fn new() -> Self {
         let (headers, cuts) = ([0; HEADER_BYTES], VecDeque::new());
-        Self { headers, length: 0, heard_at: Duration::ZERO, hears_as_slave: false, cuts }
+        Self {
+            headers,
+            length: 0,
+            heard_at: Duration::ZERO,
+            streak: 0,
+            hears_as_slave: false,
+            cuts,
+        }
     }
 
     /// Takes in an ordinary packet-in. Discovery frames do not count, because they may overtake others.
     #[inline]
     pub(super) fn hear(&mut self, frame: &[u8], now: Duration) {
         if !network::is_discovery(frame) {
+            if now > self.heard_at && now - self.heard_at > STEADY_GAP {
+                self.streak = 0;
+            }
+            self.streak = self.streak.saturating_add(1);
             (self.length, self.heard_at) = (frame.len().min(HEADER_BYTES), now);
             self.headers[..self.length].copy_from_slice(&frame[..self.length]);
         }
@@ -84,9 +110,11 @@ impl Cuts {
     pub(super) fn mark(&mut self, marker: Marker, now: Duration) {
         if self.cuts.iter().all(|(known, _)| *known != marker) {
             let before = (self.length > 0).then(|| digest(&self.headers[..self.length]));
-            let is_recent = now.saturating_sub(self.heard_at) < RECENT;
+            let gap = now.saturating_sub(self.heard_at);
+            let (is_recent, is_steady) =
+                (gap < RECENT, gap < STEADY_GAP && self.streak >= STEADY_STREAK);
             self.cuts.truncate(MAX_CUTS - 1);
-            self.cuts.push_front((marker, Cut { before, is_recent, after: None }));
+            self.cuts.push_front((marker, Cut { before, is_recent, after: None, is_steady }));
         }
     }
 
@@ -99,6 +127,11 @@ impl Cuts {
         let (_, cut) = self.cuts.iter().find(|(known, _)| *known == marker)?;
         let first = held.find(|packet| !network::is_discovery(&packet.data));
         Some(Cut { after: first.map(|packet| digest(&packet.data)), ..*cut })
+    }
+
+    /// Returns until when a source without copies waits for the first packet-in after its cut.
+    pub(super) fn source_waits_until(&self, cut: Cut) -> Option<Duration> {
+        (cut.is_steady && cut.after.is_none()).then(|| self.heard_at + STEADY_GAP)
     }
 }
 

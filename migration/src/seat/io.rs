@@ -66,6 +66,11 @@ pub trait Io {
         Duration::ZERO
     }
 
+    /// Returns whether this node's guest needs the packet-ins of switches of which the node is no standby.
+    fn guest_hears_all(&self) -> bool {
+        false
+    }
+
     /// Returns how far the switch exceeds its packet-in limit.
     fn excess(&self) -> Excess;
 

@@ -164,7 +164,7 @@ impl<A: App> Seat<A> {
             view: View::new(out, info),
         };
         // A standby hears what a later owner must know: ports, and flows that are gone.
-        out.send(&seat.delivery.async_masks(&seat.exit));
+        out.send(&seat.delivery.async_masks(out, &seat.exit));
         // Some switches are known for what they have no occasion to show.
         out.send(&Message::MultipartRequest(MultipartRequest::new(MultipartRequestBody::Desc)));
         seat.follow_log(out);

@@ -106,8 +106,9 @@ async fn late_answers_reach_the_switch_through_the_new_owner() {
     hubs[&source].set(Behaviour::Prompt);
     let report = lab.report(LONG).await;
     assert!(report.is_exactly_once() && switch.counters(source).answers == 0, "{report:?}");
+    // The hung guest had a window of 16, with the few that it had answered since its last echo. The others moved with the switch.
     until_status(&lab.cluster, "forwarded writes", |status| {
-        guest(status, source)["forwarded"].as_u64() >= Some(20)
+        matches!(guest(status, source)["forwarded"].as_u64(), Some(8..=16))
     })
     .await;
 }

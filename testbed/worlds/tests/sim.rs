@@ -143,8 +143,7 @@ fn moves_neither_lose_nor_double_the_state_of_applications(scale: u64) {
             };
             let tally = campaign(&scenario, runs * scale);
             let stale = tally.activities.get(&Activity::StateStale).copied().unwrap_or_default();
-            let most = if delivery == Delivery::ExactlyOnce { tally.migrations / 10 } else { 0 };
-            assert!(stale <= most, "{delivery}, {protocol:?}: {tally:?}");
+            assert_eq!(stale, 0, "{delivery}, {protocol:?}: {tally:?}");
             assert_exercised(
                 &tally,
                 &[(Activity::StateLoaded, 20 * scale), (Activity::StateChecked, 400 * scale)],

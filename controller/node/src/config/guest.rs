@@ -17,6 +17,8 @@ pub struct Guest {
     pub plain: bool,
     /// Whether it also gets the packet-ins of other nodes' switches.
     pub gets_copies: bool,
+    /// Whether it also gets those of switches of which this node is no standby.
+    pub hears_all: bool,
 }
 
 /// `[guest]`
@@ -32,7 +34,7 @@ pub struct GuestSection {
     pub warm_up_ms: u64,
     /// Whether plain text may cross the network.
     pub plain: bool,
-    /// Which packet-ins it gets: `all`, or those of which this node is the `owner`.
+    /// Which packet-ins it gets: `all`, or those of which this node is the `owner`, or at least a `standby`.
     pub packet_ins: String,
 }
 
@@ -59,17 +61,18 @@ impl Guest {
             return Err(ConfigError::new("guest.timeout_ms", problem));
         }
         let patience = Timeouts { timeout, warm_up: Duration::from_millis(section.warm_up_ms) };
-        let gets_copies = match section.packet_ins.to_ascii_lowercase().as_str() {
-            "all" => true,
-            "owner" => false,
+        let (gets_copies, hears_all) = match section.packet_ins.to_ascii_lowercase().as_str() {
+            "all" => (true, true),
+            "standby" => (true, false),
+            "owner" => (false, false),
             other => {
                 return Err(ConfigError::new(
                     "guest.packet_ins",
-                    format!("expected \"all\" or \"owner\", not {other:?}"),
+                    format!("expected \"all\", \"standby\" or \"owner\", not {other:?}"),
                 ));
             }
         };
-        let guest = Self { address: None, patience, plain: section.plain, gets_copies };
+        let guest = Self { address: None, patience, plain: section.plain, gets_copies, hears_all };
         let Some(address) = &section.address else { return Ok(guest) };
         guest.at(address, listen).map_err(|problem| ConfigError::new("guest.address", problem))
     }

@@ -166,6 +166,10 @@ impl Io for Driver<'_> {
         Excess { shed: shared.shed.load(Ordering::Relaxed), per_second: ceiling.per_second() }
     }
 
+    fn guest_hears_all(&self) -> bool {
+        self.io.node.config.guest.hears_all
+    }
+
     fn waiting(&self) -> Duration {
         self.io.node.load.waiting().unwrap_or_default()
     }

@@ -52,7 +52,9 @@ impl GuestDriver<'_, '_> {
             let connected = state.switches().get(&driver.state.dpid).map(|it| it.connected.keys());
             let others =
                 connected.into_iter().flatten().copied().filter(|node| *node != driver.me());
-            others.filter(|node| state.follows(*node, driver.state.dpid)).collect()
+            others
+                .filter(|node| driver.guest_hears_all() || state.follows(*node, driver.state.dpid))
+                .collect()
         });
         for node in standbys {
             self.send_note(node, GuestNote::Changed(changes.clone()));
@@ -135,7 +137,8 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn wants_copies(&self) -> bool {
-        self.ctx.driver.io.node.config.guest.gets_copies && self.ctx.seat.follows()
+        let guest = &self.ctx.driver.io.node.config.guest;
+        guest.hears_all || (guest.gets_copies && self.ctx.seat.follows())
     }
 
     fn answered(&mut self, Answered { given_at, is_copy }: Answered) {

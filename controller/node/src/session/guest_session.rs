@@ -73,7 +73,8 @@ impl GuestSession {
 
     /// Passes on what the seat has decided; to be called after every call of the seat.
     pub(super) fn follow_seat(&mut self, ctx: &mut SeatContext<'_>) {
-        ctx.seat.allow_answers(&mut ctx.driver, self.relay.as_ref().map_or(0, Relay::room));
+        let room = self.relay.as_ref().map_or(0, |relay| relay.room(ctx.driver.now()));
+        ctx.seat.allow_answers(&mut ctx.driver, room);
         let heard = ctx.seat.take_heard();
         self.with_relay(ctx, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));

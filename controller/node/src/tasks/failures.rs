@@ -33,6 +33,8 @@ const STALL_THRESHOLD: Duration = Duration::from_millis(50);
 const PAUSE_HISTORY: Duration = Duration::from_secs(20);
 /// Decisions that one round carries out.
 const MAX_DECISIONS: usize = 16;
+/// Switches that one decision assigns. Their owners then fill their tables, all at once.
+const MAX_ASSIGNED: usize = 64;
 /// How long after startup previous owners are waited for: Open vSwitch reconnects at least every 8 s.
 const COLD_START: Duration = Duration::from_secs(10);
 
@@ -194,15 +196,21 @@ impl Detector {
 
     fn round(&mut self, leader: &Leader, state: &Ownership) -> Vec<Op> {
         let now = Instant::now();
-        let mut ops = Vec::new();
+        let mut due = Vec::new();
         let orphans: BTreeSet<(Dpid, Token)> = state.orphans().collect();
         self.orphans.retain(|orphan, _| orphans.contains(orphan));
         for orphan in orphans {
             let since = *self.orphans.entry(orphan).or_insert(now);
             if now - since >= orphan_timeout(leader, state, orphan.0) {
-                ops.push(Op::Assign { dpid: orphan.0, token: orphan.1 });
+                due.push(orphan);
             }
         }
+        let mut ops = if due.len() > 1 && state.level() >= Level::FOURTH {
+            due.truncate(MAX_ASSIGNED);
+            vec![Op::AssignAll(due)]
+        } else {
+            due.into_iter().map(|(dpid, token)| Op::Assign { dpid, token }).collect()
+        };
         let late = self.deadlines.iter().filter(|(_, deadline)| now >= **deadline);
         ops.extend(late.map(|(&id, _)| Op::Abort { id, reason: AbortReason::Deadline }));
         ops

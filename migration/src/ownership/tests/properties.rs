@@ -178,6 +178,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::OpenFinishing(_)
         | Op::FinishWithBacklog { .. }
         | Op::GiveBack { .. }
+        | Op::AssignAll(_)
         | Op::Links(_)
         | Op::Paths(_)
         | Op::Retime(_)

@@ -65,6 +65,12 @@ impl Apps {
         (self.replica.is_current() || self.peers.owner_has_none) && self.obstacle().is_none()
     }
 
+    /// Returns whether a target follows the changes that the switch has confirmed. If it `has_refused` answers of the source, the
+    /// source's last version is not among those.
+    pub(crate) fn has_confirmed_state(&self, has_refused: bool) -> bool {
+        self.replica.has_missed_nothing() && (self.replica.awaits() || !has_refused)
+    }
+
     pub(crate) fn replica(&self) -> &Replica {
         &self.replica
     }

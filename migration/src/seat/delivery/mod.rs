@@ -143,8 +143,11 @@ impl Checkpoints {
     }
 
     /// Returns which asynchronous messages this session wants.
-    pub(super) fn async_masks(&self, exit: &Exit) -> Message {
-        let wants_copies = self.feed != Feed::Off && (exit.has_guest || self.is_on());
+    pub(super) fn async_masks(&self, out: &impl Io, exit: &Exit) -> Message {
+        let wants_copies = match self.feed {
+            Feed::Off => exit.has_guest && out.guest_hears_all(),
+            Feed::Opening | Feed::On => exit.has_guest || self.is_on(),
+        };
         Message::SetAsync(masks::masks(exit.version, wants_copies))
     }
 
@@ -192,7 +195,7 @@ impl Checkpoints {
     fn forget_stream(&mut self, cx: &mut Cx<'_, impl Io>) {
         self.copies.reset();
         (self.asked, self.given) = (None, [None; 2]);
-        cx.out.send(&self.async_masks(cx.exit));
+        cx.out.send(&self.async_masks(cx.out, cx.exit));
     }
 
     /// Asks the owner for a checkpoint, if this node is not in step: an idle owner sends none.

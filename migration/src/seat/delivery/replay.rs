@@ -36,12 +36,14 @@ impl Recovery {
 }
 
 impl Checkpoints {
-    /// Returns whether a release follows another node's answers of which no cut tells. `has_rest` says whether the source
-    /// has handed over what it could not finish.
-    pub(crate) fn needs_replay(&self, release: Order, has_rest: bool) -> bool {
-        // Without bundles, the rest is exact, and a replay would repeat the answers since the last checkpoint.
-        let is_take_over = release == Order::ReleaseAll || (self.bundles() && has_rest);
-        (self.is_on() && is_take_over) || self.is_recovering()
+    /// Returns whether a release follows another node's answers of which no cut tells.
+    pub(crate) fn needs_replay(&self, release: Order) -> bool {
+        (self.is_on() && release == Order::ReleaseAll) || self.is_recovering()
+    }
+
+    /// Returns whether a replay would repeat nothing. Without bundles, it repeats the answers since the last checkpoint.
+    pub(crate) fn can_replay_exactly(&self) -> bool {
+        self.bundles() && self.copies.is_in_step()
     }
 
     pub(crate) fn is_recovering(&self) -> bool {

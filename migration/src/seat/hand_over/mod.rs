@@ -109,6 +109,18 @@ impl HandOvers {
         self.party().is_some_and(Party::has_rest)
     }
 
+    /// Returns whether a replay takes the place of that rest.
+    pub(super) fn replays_rest(&self) -> bool {
+        self.party().is_some_and(|party| party.replays_rest == Some(true))
+    }
+
+    /// Decides that, when the rest has come for the first time.
+    pub(super) fn plan_rest(&mut self, can_replay: bool) {
+        if let Some(party) = self.party.as_mut().filter(|party| party.has_rest()) {
+            party.replays_rest.get_or_insert(can_replay);
+        }
+    }
+
     /// Returns whether this node is a source that answers its backlog itself.
     pub(super) fn finishes_backlog(&self) -> bool {
         self.is(Side::Source) && self.party().is_some_and(|party| party.finishes_backlog)
@@ -123,6 +135,21 @@ impl HandOvers {
 
     pub(super) fn cut_of_source(&self) -> Option<Cut> {
         self.party()?.cut_of_source
+    }
+
+    pub(super) fn put_ending_off(&mut self, ending: HandOver) {
+        if let Some(party) = &mut self.party {
+            party.ending = Some(ending);
+        }
+    }
+
+    pub(super) fn take_ending(&mut self) -> Option<HandOver> {
+        self.party.as_mut()?.ending.take()
+    }
+
+    /// Returns the time of the first call in this hand-over.
+    pub(super) fn compares_since(&mut self, now: Duration) -> Duration {
+        self.party.as_mut().map_or(now, |party| *party.compares_since.get_or_insert(now))
     }
 
     /// Returns the marker of the node that the switch goes to.

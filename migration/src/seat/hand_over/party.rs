@@ -5,9 +5,10 @@
 use crate::engine::{Action, Engine, Event};
 use crate::report::{self, Mark, Message as Kind, Report, What};
 use crate::seat::packets::Held;
-use crate::seat::{Account, Cut, Io, Marker};
+use crate::seat::{Account, Cut, HandOver, Io, Marker};
 use crate::{MigrationId, NodeId};
 use openflow::{ControllerReason, ControllerStatus, Message, PacketIn, Role, ShortId};
+use std::time::Duration;
 
 /// A party of one hand-over.
 #[derive(Clone, Debug)]
@@ -33,12 +34,17 @@ pub struct Party {
     pub(super) moved: u64,
     /// Where the source has cut, once its last word has come.
     pub(super) cut_of_source: Option<Cut>,
+    /// That word, while this party waits for a packet-in to compare it with, and since when it has.
+    pub(super) ending: Option<HandOver>,
+    pub(super) compares_since: Option<Duration>,
     /// Whether the application's state is on its way to the target.
     pub(super) state_told: bool,
     /// That state, if changes are to follow.
     pub(super) copy: Option<Vec<u8>>,
     /// Whether another party has handed over packet-ins that it could not finish.
     has_rest: bool,
+    /// Whether this party answers them anew from its copies, once it has decided that.
+    pub(super) replays_rest: Option<bool>,
     me: NodeId,
     /// The application's state, as far as it has come.
     state: Vec<u8>,
@@ -65,9 +71,12 @@ impl Party {
             has_progressed: false,
             moved: 0,
             cut_of_source: None,
+            ending: None,
+            compares_since: None,
             state_told: false,
             copy: None,
             has_rest: false,
+            replays_rest: None,
             me,
             state: Vec::new(),
         }

@@ -189,9 +189,7 @@ impl<O: Io> Peer<'_, '_, O> {
     ) {
         let version = self.cx.exit.version;
         let frames = messages.filter_map(|it| encode(version, it));
-        if self.send_chunks(frames, Vec::len, |_, it| body(it)) == 0 {
-            self.send(body(Vec::new()));
-        }
+        self.send_chunks(frames, Vec::len, |_, it| body(it));
     }
 
     /// Sends `items` in messages of bounded size; returns their number. `body` also gets the number of those that were sent before.

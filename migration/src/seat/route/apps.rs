@@ -94,7 +94,7 @@ impl<A: App> Seat<A> {
         self.flush(out);
         out.look_at_clock();
         // The source's last version has the changes of answers that the switch has refused, and that a replay repeats.
-        if self.hand_over.has_rest() && self.delivery.bundles() {
+        if self.hand_over.replays_rest() {
             self.apps.iter_mut().for_each(|apps| apps.replay_state(false));
         }
         while let Some(apps) = &mut self.apps {

@@ -150,7 +150,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Returns whether a step of the hand-over must wait for answers, or for the applications' state.
-    pub(super) fn is_too_early(&self, step: &engine::Action) -> bool {
+    pub(super) fn is_too_early(&self, out: &mut impl Io, step: &engine::Action) -> bool {
         match step {
             // The next hand-over could begin without the source's last changes.
             engine::Action::Propose(Proposal::Finish) => {
@@ -159,13 +159,16 @@ impl<A: App> Seat<A> {
             engine::Action::Tell { message: engine::PeerMessage::LocalState, .. } => {
                 self.is_catching_up()
             }
+            engine::Action::Tell { message: engine::PeerMessage::End, .. } => {
+                self.awaits_next_packet(out)
+            }
             step => step.confirms() && self.is_catching_up(),
         }
     }
 
     /// Takes those steps once their time has come; returns whether there were any.
     pub(super) fn take_put_off_steps(&mut self, out: &mut impl Io) -> bool {
-        if self.hand_over.put_off().first().is_none_or(|step| self.is_too_early(step)) {
+        if self.hand_over.put_off().first().is_none_or(|step| self.is_too_early(out, step)) {
             return false;
         }
         self.publish_state(out);

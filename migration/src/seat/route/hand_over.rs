@@ -2,12 +2,11 @@
 
 use crate::engine::{self, PeerMessage, Side, SwitchEvent};
 use crate::gate::{Mode, Order};
-use crate::protocol::Fact;
 use crate::reconcile::{self, Wanted};
 use crate::seat::cx::cx;
 use crate::seat::hand_over::{Action, earlier_packets};
 use crate::seat::packets::Held;
-use crate::seat::{Body, Cut, HandOver, Io, Marker, Party, Seat};
+use crate::seat::{Body, HandOver, Io, Marker, Seat};
 use crate::{MigrationId, NodeId};
 use network::App;
 
@@ -22,6 +21,12 @@ impl<A: App> Seat<A> {
             Body::Copies(note) => return self.handle_copies_note(out, message.from, note),
             Body::App(note) => return self.handle_app_note(out, message.from, note),
             Body::Earlier(frames) => return self.take_earlier(out, message.migration, frames),
+            Body::Ending(ref ending)
+                if !ending.is_rest
+                    && self.must_compare_later(out, message.migration, ending.cut) =>
+            {
+                return self.hand_over.put_ending_off(message);
+            }
             Body::Start { .. } => {
                 let objection = self.apps.as_ref().and_then(|apps| apps.objection());
                 self.hand_over.handle_start(cx!(self, out), message, objection)
@@ -76,24 +81,6 @@ impl<A: App> Seat<A> {
         }
     }
 
-    /// Records a cut here, if the hand-over cuts by a change of role.
-    pub(super) fn mark_by_role(&mut self, out: &impl Io) {
-        let is_by_role =
-            |party: &Party| party.engine().terms().protocol.table().needs_role_status();
-        if let Some(marker) =
-            self.hand_over.marker().filter(|_| self.party().is_some_and(is_by_role))
-        {
-            self.cuts.mark(marker, out.now());
-        }
-    }
-
-    /// Returns where this node has cut, if it has.
-    fn cut(&self) -> Option<Cut> {
-        // Until the engine has heard of the cut, the gate cannot tell what lies after it.
-        let is_known = self.party()?.engine().knows(Fact::Marked);
-        self.cuts.of(self.hand_over.marker()?, self.gate.since_cut().take_while(|_| is_known))
-    }
-
     /// Feeds the hand-over's engine and carries out what it wants.
     pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
         let differs = |theirs| self.cut().is_some_and(|ours| ours.differs_from(theirs));
@@ -110,7 +97,7 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn take_step(&mut self, out: &mut impl Io, step: engine::Action) {
-        if self.is_too_early(&step) {
+        if self.is_too_early(out, &step) {
             return self.hand_over.put_step_off(step);
         }
         // What the applications have not answered by now is the winner's.
@@ -132,6 +119,7 @@ impl<A: App> Seat<A> {
                 Action::TakeOver(packets) => {
                     self.pace.count(packets.len() as u64);
                     self.gate.take_over(packets);
+                    self.hand_over.plan_rest(self.can_replay_rest());
                 }
                 Action::Tell(to, message) => self.tell_party(out, to, message),
                 Action::Resend(commands) => self.gate.add_unsent(commands),
@@ -140,6 +128,14 @@ impl<A: App> Seat<A> {
                 Action::Lost => self.disown(out),
             }
         }
+    }
+
+    /// Returns whether this node can answer a source's rest anew, in bundles that a crash does not repeat. That needs the position
+    /// and the state that the switch has confirmed. Otherwise it sends the refused answers again, and takes the source's last state.
+    fn can_replay_rest(&self) -> bool {
+        let has_refused = self.party().is_some_and(|party| !party.refused().is_empty());
+        self.delivery.can_replay_exactly()
+            && self.apps.as_ref().is_none_or(|apps| apps.has_confirmed_state(has_refused))
     }
 
     fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {

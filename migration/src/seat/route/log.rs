@@ -69,7 +69,7 @@ impl<A: App> Seat<A> {
                     self.join_running(out);
                 }
                 Some(Change::Restarted) => {
-                    out.send(&self.delivery.async_masks(&self.exit));
+                    out.send(&self.delivery.async_masks(out, &self.exit));
                     self.forget_tables(out);
                     if self.gate.is_open() {
                         self.refill_tables(out);

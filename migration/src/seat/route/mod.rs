@@ -4,6 +4,7 @@
 
 mod apps;
 mod backlog;
+mod cuts;
 mod delivery;
 mod hand_over;
 mod log;

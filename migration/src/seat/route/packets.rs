@@ -74,6 +74,7 @@ impl<A: App> Seat<A> {
         if disposition == Disposition::Overflowed {
             self.drive(out, engine::Event::Overflow);
         }
+        self.follow_cut(out);
     }
 
     fn add_to_backlog(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
@@ -183,6 +184,7 @@ impl<A: App> Seat<A> {
         }
         // What was decided meanwhile comes first: it may take the switch away.
         self.follow_log(out);
+        self.follow_cut(out);
         self.answer_backlog(out);
         if let Some(step) = self.hand_over.take_unsent_marker() {
             self.take_step(out, step);
@@ -239,7 +241,7 @@ impl<A: App> Seat<A> {
         }
         // Without the last word of its source, a target lacks the backlog.
         let release = if self.hand_over.lacks_ending() { Order::ReleaseAll } else { order };
-        let replays = self.delivery.needs_replay(release, self.hand_over.has_rest());
+        let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
         if replays && self.delivery.awaits_switch(cx!(self, out)) {
             return self.gate.suspend(order);
         }

@@ -1,0 +1,79 @@
+//! Lets source and target compare their [cuts](crate::seat::cuts), and wait for the packet-in that they need for it.
+
+use crate::MigrationId;
+use crate::engine::{self, Side};
+use crate::protocol::Fact;
+use crate::seat::{Cut, Io, Party, Seat, Timer};
+use network::App;
+use std::time::Duration;
+
+/// How long a target waits for a packet-in that its source already has.
+const MAX_LAG: Duration = Duration::from_millis(200);
+
+impl<A: App> Seat<A> {
+    /// Records a cut here, if the hand-over cuts by a change of role.
+    pub(super) fn mark_by_role(&mut self, out: &impl Io) {
+        let is_by_role =
+            |party: &Party| party.engine().terms().protocol.table().needs_role_status();
+        if let Some(marker) =
+            self.hand_over.marker().filter(|_| self.party().is_some_and(is_by_role))
+        {
+            self.cuts.mark(marker, out.now());
+        }
+    }
+
+    /// Returns where this node has cut, if it has.
+    pub(super) fn cut(&self) -> Option<Cut> {
+        // Until the engine has heard of the cut, the gate cannot tell what lies after it.
+        let is_known = self.party()?.engine().knows(Fact::Marked);
+        self.cuts.of(self.hand_over.marker()?, self.gate.since_cut().take_while(|_| is_known))
+    }
+
+    /// Returns whether a source must keep its last word until a packet-in has followed its cut.
+    pub(super) fn awaits_next_packet(&self, out: &mut impl Io) -> bool {
+        let cut = self.cut().filter(|_| !self.delivery.is_on());
+        cut.and_then(|cut| self.cuts.source_waits_until(cut))
+            .is_some_and(|due| waits_until(out, due))
+    }
+
+    /// Returns whether a target must wait for that packet-in too. If it does not come, the target gives the switch back.
+    pub(super) fn must_compare_later(
+        &mut self,
+        out: &mut impl Io,
+        id: MigrationId,
+        source: Cut,
+    ) -> bool {
+        let ours = self.cut();
+        let is_target = self.hand_over.id() == Some(id) && self.hand_over.is(Side::Target);
+        if !is_target || self.delivery.is_on() || !ours.unwrap_or_default().lacks_next_of(source) {
+            return false;
+        }
+        out.look_at_clock();
+        // The time counts once the marker is here.
+        let since =
+            if ours.is_some() { self.hand_over.compares_since(out.now()) } else { out.now() };
+        let waits = waits_until(out, since + MAX_LAG);
+        if !waits {
+            self.drive(out, engine::Event::Diverged);
+        }
+        waits
+    }
+
+    /// Ends these waits, if the packet-in has come or the time is up.
+    pub(super) fn follow_cut(&mut self, out: &mut impl Io) {
+        if let Some(ending) = self.hand_over.take_ending() {
+            self.handle_peer(out, ending);
+        } else if !self.hand_over.put_off().is_empty() {
+            self.answer_backlog(out);
+        }
+    }
+}
+
+/// Returns whether `due` lies ahead; the seat then looks again at that time.
+fn waits_until(out: &mut impl Io, due: Duration) -> bool {
+    let left = due.saturating_sub(out.now());
+    if !left.is_zero() {
+        out.set_timer(Timer::Lease, left);
+    }
+    !left.is_zero()
+}
