@@ -6,8 +6,8 @@
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, alone): moves kills choices --times 9 --behind-s 1
-# scenario(short, busy): guests limits --times 6 --behind-s 2
+# scenario(short, alone): moves choices guests limits --times 9 --behind-s 1
+# scenario(short, busy): kills --times 10 --behind-s 1
 # scenario(long, alone)
 
 import argparse
@@ -108,18 +108,20 @@ def choices(bridges, _):
 
 
 def guests(bridges, arguments):
-    """A guest's backlog moves too. What the old guest has been given, it still answers, so the order may change."""
+    """A guest's backlog moves too, and is answered once and in order."""
     bridge, done = bridges[0], []
     program = f"{ROOT}/target/guests/bin/osken-manager --ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {{port}}"
     with pool(3, [bridge], guest=f"{program} {ROOT}/testbed/guests/slow_hub.py") as cluster:
         start_counting(bridge)
         for _ in range(arguments.times):
             fill(bridge, arguments.behind_s)
+            heard = len(bridge.heard)
+            wait_until("the guest's answers", lambda heard=heard: len(bridge.heard) > heard + 20)
             done.append(move(cluster))
-        wait_until("all frames", lambda: len(bridge.heard) >= bridge.sent)
-    numbers, moved = [number for number, _ in bridge.heard], median(one["backlog_moved"] for one in done)
-    assert sorted(numbers) == list(range(1, bridge.sent + 1)) and moved > arguments.behind_s * CAPACITY / 2, (moved, numbers)
-    return {"backlog_moved": moved, "median_ms": median(one["waited_us"] for one in done) / 1e3, "reordered": len(breaks(numbers))}
+        until_answered([bridge])
+    wrong, moved = breaks([number for number, _ in bridge.heard]), median(one["backlog_moved"] for one in done)
+    assert not wrong and moved > arguments.behind_s * CAPACITY / 2, (moved, wrong)
+    return {"backlog_moved": moved, "median_ms": median(one["waited_us"] for one in done) / 1e3}
 
 
 def limits(bridges, _):

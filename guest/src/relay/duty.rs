@@ -45,7 +45,8 @@ pub(super) struct Pause {
 /// An echo request that separates answers, and awaits its reply.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Separator {
-    sent_at: Duration,
+    /// When it was sent, or the guest last answered a copy before it.
+    since: Duration,
     /// Whether the answers before its reply are to copies.
     pub(super) follows_copies: bool,
 }
@@ -109,7 +110,7 @@ impl Relay {
         };
         // A guest that keeps up has answered by then, though perhaps under another transaction id.
         let timeout = self.timeouts.timeout + DRAIN_WITHIN;
-        while self.separators.pop_front_if(|it| now >= it.sent_at + timeout).is_some() {}
+        while self.separators.pop_front_if(|it| now >= it.since + timeout).is_some() {}
         self.release(host);
     }
 
@@ -146,12 +147,19 @@ impl Relay {
     /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
     pub(super) fn judge(&mut self, host: &mut impl Host, message: &Message) -> Option<Need> {
         let (buffer_id, data) = packet_of(message)?;
-        if let Some(answered) = self.stopwatch.stop(buffer_id, data, host.now()) {
-            host.answered(answered);
-        }
+        let answered = self.stopwatch.stop(buffer_id, data, host.now());
+        answered.into_iter().for_each(|answered| host.answered(answered));
+        let was_copy = answered.is_some_and(|answered| answered.is_copy);
         self.prolong_pause();
         let is_copy = self.copies.contains(buffer_id, data);
+        if is_copy || was_copy {
+            self.separators.iter_mut().for_each(|separator| separator.since = host.now());
+        }
         Some(if self.owed.remove(buffer_id, data) {
+            // The guest has this packet twice, since it came with a backlog. One answer is enough.
+            if was_copy {
+                self.copies.insert_packet(buffer_id, data);
+            }
             self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
             // Guests answer in order, so no answer to an earlier copy follows.
             if self.is_drained() {
@@ -237,7 +245,7 @@ impl Relay {
 
     fn separate(&mut self, host: &mut impl Host) {
         let follows_copies = matches!(self.duty, Duty::Draining(_));
-        self.separators.push_back(Separator { sent_at: host.now(), follows_copies });
+        self.separators.push_back(Separator { since: host.now(), follows_copies });
         self.tell(host, DRAIN_XID, Message::EchoRequest(Bytes::new()));
     }
 

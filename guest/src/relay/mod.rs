@@ -174,6 +174,11 @@ impl Relay {
         self.liveness.as_ref().map_or(Duration::ZERO, Liveness::behind)
     }
 
+    /// Returns whether further answers of the guest are on their way.
+    pub fn is_answering(&self, now: Duration) -> bool {
+        self.stopwatch.is_running(now)
+    }
+
     /// Returns how many further packet-ins the guest should get to answer now.
     pub fn room(&self, now: Duration) -> usize {
         self.window.room_beside(self.stopwatch.work(now))

@@ -5,16 +5,26 @@
 
 use super::view::LogView;
 use super::{Io, Marker, Reading, SwitchStatus};
-use crate::NodeId;
 use crate::gate::Mode;
+use crate::{MigrationId, NodeId};
 use openflow::{PacketIn, Role};
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 /// The packet-ins for the guest, which the driver takes after every call.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Guest {
     packets: Vec<GuestPacket>,
+    /// Whether further answers of the guest are on their way.
+    pub(super) is_answering: bool,
+    /// Whether this node waits for them before it joins a migration.
+    pub(super) delays_move: bool,
+    /// The last migration for which the guest got no further packet-ins, and until when.
+    pause: Option<(MigrationId, Duration)>,
 }
+
+/// The longest such pause. A guest has about a third of this in work.
+const MAX_PAUSE: Duration = Duration::from_millis(300);
 
 /// A packet-in for the guest.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -82,6 +92,12 @@ impl Guest {
     /// Returns how many packet-ins to answer the driver has not taken.
     pub(super) fn own(&self) -> usize {
         self.packets.iter().filter(|packet| matches!(packet, GuestPacket::Own(_))).count()
+    }
+
+    /// Begins the pause for a migration, once; returns whether it still lasts.
+    pub(super) fn pause_for(&mut self, id: MigrationId, now: Duration) -> bool {
+        self.pause.take_if(|(known, _)| *known != id);
+        now < self.pause.get_or_insert((id, now + MAX_PAUSE)).1
     }
 
     /// Gives the guest a packet-in to answer.

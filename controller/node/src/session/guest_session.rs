@@ -73,8 +73,10 @@ impl GuestSession {
 
     /// Passes on what the seat has decided; to be called after every call of the seat.
     pub(super) fn follow_seat(&mut self, ctx: &mut SeatContext<'_>) {
-        let room = self.relay.as_ref().map_or(0, |relay| relay.room(ctx.driver.now()));
-        ctx.seat.allow_answers(&mut ctx.driver, room);
+        let (relay, now) = (self.relay.as_ref(), ctx.driver.now());
+        let (room, is_answering) =
+            relay.map_or((0, false), |it| (it.room(now), it.is_answering(now)));
+        ctx.seat.follow_guest(&mut ctx.driver, room, is_answering);
         let heard = ctx.seat.take_heard();
         self.with_relay(ctx, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));

@@ -5,6 +5,7 @@
 
 use crate::engine::{self, Proposal, Side};
 use crate::gate::Mode;
+use crate::ownership::Level;
 use crate::seat::cx::cx;
 use crate::seat::packets::{Held, check_lease};
 use crate::seat::{Backlog, Io, Marker, Right, Seat};
@@ -33,6 +34,27 @@ impl<A: App> Seat<A> {
     pub fn allow_answers(&mut self, out: &mut impl Io, answers: usize) {
         self.gate.backlog_mut().allow(answers.saturating_sub(self.guest.own()));
         self.answer_backlog(out);
+    }
+
+    /// As [`Self::allow_answers`], for a guest that has so much `room`. Before a backlog moves, the guest finishes what it has: its
+    /// answers after the cut would follow those of the winner's guest.
+    pub fn follow_guest(&mut self, out: &mut impl Io, room: usize, is_answering: bool) {
+        self.guest.is_answering = is_answering;
+        if std::mem::take(&mut self.guest.delays_move) && self.party().is_none() {
+            self.join_running(out);
+        }
+        let room = if self.pauses_guest(out) { 0 } else { room };
+        self.allow_answers(out, room);
+    }
+
+    pub(super) fn pauses_guest(&mut self, out: &impl Io) -> bool {
+        let Some((id, migration)) = &self.view.log.running else { return false };
+        self.exit.has_guest
+            && migration.source == out.me()
+            && self.gate.is_open()
+            && !self.gate.backlog().is_empty()
+            && out.read(|state| state.level() >= Level::FOURTH && !state.source_finishes(*id))
+            && self.guest.pause_for(*id, out.now())
     }
 
     /// Takes in that many packet-ins wait before the seat. A source then stops answering until its cut or its next tick.

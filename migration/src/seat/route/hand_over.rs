@@ -61,6 +61,10 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn join_running(&mut self, out: &mut impl Io) {
+        self.guest.delays_move = self.guest.is_answering && self.pauses_guest(out);
+        if self.guest.delays_move {
+            return;
+        }
         let actions = self.hand_over.join_running(cx!(self, out));
         if actions.is_empty() {
             return;

@@ -81,8 +81,10 @@ impl GuestSession {
 
     /// Passes on what the seat has decided; it follows every call of the seat.
     pub(super) fn follow_seat(&mut self, seat: &mut Seat<Forwarding>, driver: &mut Driver<'_, '_>) {
-        let room = self.connection.as_ref().map_or(0, |(relay, _)| relay.room(driver.now()));
-        seat.allow_answers(driver, room);
+        let (relay, now) = (self.connection.as_ref(), driver.now());
+        let (room, is_answering) =
+            relay.map_or((0, false), |(it, _)| (it.room(now), it.is_answering(now)));
+        seat.follow_guest(driver, room, is_answering);
         let heard = seat.take_heard();
         self.with_relay(seat, driver, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
