@@ -29,7 +29,7 @@ class Switch(Answer):
     """Name that its certificate must have."""
     name: Optional[str]
     """Name like s16, unless the datapath id is made from a MAC address."""
-    next_standbys: Optional[list[int]] = None
+    next_standbys: list[int] = field(default_factory=list)
     """Nodes that become standbys once they are in step."""
     forwarding: str = ""
     """switched if it forwards by itself, otherwise reactive; empty from older releases."""
