@@ -89,6 +89,7 @@ impl Position {
 
     /// Returns the position of the next packet-in, which has this frame.
     #[must_use]
+    #[inline]
     pub fn then(self, frame: &[u8]) -> Self {
         let (words, _) = frame[..frame.len().min(DIGESTED_BYTES)].as_chunks();
         let mix = |digest: u64, word: &[u8; 8]| {

@@ -216,7 +216,16 @@ impl Entry<'_> {
         {
             return;
         }
+        let limit = state.standby_limit().count();
+        let has_choice = |switch: &Switch| {
+            switch.connected.keys().filter(|node| switch.owner != Some(**node)).count() > limit
+        };
+        let mut switches = changed.iter().filter_map(|dpid| state.switches.get(dpid));
         let mut chooser = Chooser::new(state);
+        // That visits every switch.
+        if scope == Scope::All || switches.any(has_choice) {
+            chooser.count_switches(state);
+        }
         let crowded = if scope == Scope::Uneven { chooser.crowded() } else { BTreeSet::new() };
         let is_due = |(_, switch): &(&Dpid, &Switch)| {
             scope == Scope::All || switch.standbys.iter().any(|node| crowded.contains(node))
@@ -232,16 +241,18 @@ impl Entry<'_> {
 
 impl Chooser {
     fn new(state: &Ownership) -> Self {
-        let mut counts = BTreeMap::new();
+        let takes = |(id, node): (&NodeId, &Node)| node.takes_switches().then_some(*id);
+        let (counts, willing) = (BTreeMap::new(), state.nodes.iter().filter_map(takes).collect());
+        Self { limit: state.standby_limit().count(), counts, willing, placement: state.placement() }
+    }
+
+    fn count_switches(&mut self, state: &Ownership) {
         for (&dpid, switch) in &state.switches {
             let owner = switch.owner.filter(|owner| switch.connected.contains_key(owner));
             for node in state.planned(dpid, switch).chain(owner) {
-                *counts.entry(node).or_default() += 1;
+                *self.counts.entry(node).or_default() += 1;
             }
         }
-        let takes = |(id, node): (&NodeId, &Node)| node.takes_switches().then_some(*id);
-        let willing = state.nodes.iter().filter_map(takes).collect();
-        Self { limit: state.standby_limit().count(), counts, willing, placement: state.placement() }
     }
 
     /// Chooses the standbys of one switch; returns whether anything has changed.
@@ -273,7 +284,9 @@ impl Chooser {
 
     /// Returns the best standbys: those that take switches, break the fewest rules as owners, and receive the fewest other switches.
     fn choose(&mut self, dpid: Dpid, switch: &Switch, planned: &[NodeId]) -> Vec<NodeId> {
-        planned.iter().for_each(|node| *self.counts.entry(*node).or_insert(1) -= 1);
+        for &node in planned {
+            self.counts.entry(node).and_modify(|count| *count = count.saturating_sub(1));
+        }
         let others = switch.connected.keys().filter(|node| switch.owner != Some(**node));
         let mut nodes: Vec<NodeId> = others.copied().collect();
         nodes.sort_by_cached_key(|&node| {

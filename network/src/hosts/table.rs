@@ -15,6 +15,8 @@ pub(crate) struct Hosts {
     /// A fast hash, seeded for each session: provoked collisions slow down only one switch, and the table is bounded.
     by_station: HashMap<Station, Host, FixedState>,
     revision: u64,
+    /// The time of the last frames, and how many came then.
+    burst: (Duration, usize),
 }
 
 /// Where a station was last seen. It is small, so that many fit into the processor's cache.
@@ -57,6 +59,11 @@ pub(crate) const MAX_HOSTS: usize = 10_000;
 /// Ageing time of a silent station (IEEE 802.1Q §8.8.3).
 pub(crate) const HOST_AGE: Duration = Duration::from_secs(300);
 
+/// Frames at one time that promise more.
+const LONG_BURST: usize = 8;
+/// Stations that are read in order in the time of one frame's cache misses.
+const STATIONS_A_MISS: usize = 100;
+
 /// Interval between reports of a station to other nodes, in seconds.
 pub(crate) const RENEW_EVERY_S: u32 = 64;
 
@@ -75,7 +82,7 @@ pub(crate) enum Learnt {
 impl Hosts {
     /// Returns an empty table; `seed` must be secret from hosts.
     pub(crate) fn new(seed: u64) -> Self {
-        Self { by_station: HashMap::with_hasher(FixedState::with_seed(seed)), revision: 0 }
+        Self { by_station: HashMap::with_hasher(FixedState::with_seed(seed)), ..Self::default() }
     }
 
     /// Returns a number that grows when a station comes, moves, goes, or is renewed.
@@ -85,6 +92,7 @@ impl Hosts {
 
     /// Records that `station` is behind `port`.
     pub(crate) fn learn(&mut self, station: Station, port: PortNo, now: Duration) -> Learnt {
+        self.warm_up(now);
         if let Some(known) = self.by_station.get_mut(&station) {
             if known.port != port {
                 let before = std::mem::replace(known, Host::new(port, now));
@@ -102,6 +110,16 @@ impl Hosts {
         self.by_station.insert(station, Host::new(port, now));
         self.revision += 1;
         Learnt::New
+    }
+
+    /// Reads the whole table once in a long burst. Other switches have pushed it out of the processor's cache, and memory is much
+    /// faster in order than in the order of the frames.
+    #[inline]
+    fn warm_up(&mut self, now: Duration) {
+        self.burst = (now, if self.burst.0 == now { self.burst.1 + 1 } else { 0 });
+        if self.burst.1 == LONG_BURST + self.by_station.len() / STATIONS_A_MISS {
+            std::hint::black_box(self.by_station.values().fold(0, |all, host| all ^ host.port.0));
+        }
     }
 
     /// Adds a station that another node learnt, unless it is already known.

@@ -1,6 +1,6 @@
 //! Keeps the copies in step with the backlog.
 
-use super::Checkpoints;
+use super::{Checkpoints, Packed};
 use crate::seat::packets::Held;
 use std::collections::VecDeque;
 
@@ -18,12 +18,12 @@ impl Checkpoints {
         let (places, packets): (Vec<_>, Vec<_>) = handed
             .filter_map(|held| {
                 let Held::Handed(packet, Some(position)) = &*held else { return None };
-                let copy = (*position, packet.clone(), held.bytes());
+                let copy = (*position, Packed::of(packet), held.bytes());
                 Some((held, copy))
             })
             .unzip();
         for (held, (stamp, packet)) in places.into_iter().zip(self.copies.adopt(packets, next)) {
-            *held = Held::Packet(packet.clone(), Some(stamp));
+            *held = Held::Packet(packet.unpack(), Some(stamp));
         }
     }
 }

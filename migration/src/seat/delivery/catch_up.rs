@@ -12,7 +12,7 @@
 //!
 //! The node also gets in step once the owner has answered up to `c`, but an overloaded owner needs seconds for that.
 
-use super::Checkpoints;
+use super::{Checkpoints, Packed};
 use crate::apps::replica::{Assembly, Piece};
 use crate::delivery::{Excerpt, Name};
 use crate::gate::Mode;
@@ -22,7 +22,7 @@ use crate::seat::packets::PACKET_OVERHEAD;
 use crate::seat::requests::Request;
 use crate::seat::{Body, Io};
 use crate::{MigrationId, NodeId, Token};
-use openflow::{Frame, Message, PacketIn, Xid};
+use openflow::{Frame, Message, Xid};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,7 +57,7 @@ pub(super) struct CatchUp {
     lacking: BTreeSet<NodeId>,
     pieces: Assembly,
     /// Copies that end at a checkpoint which has not come here yet.
-    early: Option<Excerpt<PacketIn>>,
+    early: Option<Excerpt<Packed>>,
     /// The token under which this node has told the log that it is in step.
     reported: Option<Token>,
 }
@@ -111,7 +111,7 @@ impl Checkpoints {
         };
         if let Some(excerpt) = progress.early.take_if(fits) {
             self.copies.prepend(excerpt, |packet| {
-                packet.map_or(0, |packet| packet.data.len()) + PACKET_OVERHEAD
+                packet.map_or(0, |packet| packet.unpack().data.len()) + PACKET_OVERHEAD
             });
         }
         // If no standby is in step either, waiting would protect nothing.
@@ -150,8 +150,8 @@ impl Checkpoints {
     /// Sends the copies to the nodes whose first checkpoint has come here too.
     pub(super) fn share_copies(&mut self, cx: &mut Cx<'_, impl Io>) {
         let version = cx.exit.version;
-        let encode = |packet: &PacketIn| {
-            let (message, mut bytes) = (Message::PacketIn(packet.clone()), Vec::new());
+        let encode = |packet: &Packed| {
+            let (message, mut bytes) = (Message::PacketIn(packet.unpack()), Vec::new());
             openflow::encode(version, Xid(0), &message, &mut bytes).ok().map(|_| bytes)
         };
         self.askers.retain(|&node, &mut first| {
@@ -167,9 +167,9 @@ impl Checkpoints {
     }
 }
 
-fn decode(bytes: Vec<u8>) -> Option<PacketIn> {
+fn decode(bytes: Vec<u8>) -> Option<Packed> {
     let Message::PacketIn(packet) = Frame::decode(&bytes.into()).ok()?.message else { return None };
-    Some(packet)
+    Some(Packed::of(&packet))
 }
 
 fn send_note(cx: &mut Cx<'_, impl Io>, to: NodeId, note: CopiesNote) {

@@ -3,6 +3,7 @@
 mod backlog;
 mod catch_up;
 mod masks;
+mod packed;
 mod replay;
 
 pub use catch_up::CopiesNote;
@@ -20,6 +21,7 @@ use crate::gate::Limit;
 use crate::{MigrationId, NodeId};
 use catch_up::{Askers, CatchUp, Feed};
 use openflow::{Message, PacketIn, Role, Version};
+use packed::Packed;
 use replay::Recovery;
 use std::time::Duration;
 
@@ -29,7 +31,7 @@ pub(super) struct Checkpoints {
     /// The mode that this session aims at.
     mode: Delivery,
     limitation: Option<Limitation>,
-    copies: Copies<PacketIn>,
+    copies: Copies<Packed>,
     feed: Feed,
     catch_up: CatchUp,
     askers: Askers,
@@ -303,9 +305,10 @@ impl Checkpoints {
     }
 
     /// Keeps a copy of a packet-in that this node does not answer now.
+    #[inline]
     pub(super) fn keep_copy(&mut self, packet: &PacketIn, stamp: Option<Stamp>) -> Result<(), Gap> {
         let bytes = packet.data.len() + PACKET_OVERHEAD;
-        stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(packet.clone()), bytes))
+        stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(Packed::of(packet)), bytes))
     }
 
     /// Returns whether packet-ins come only as copies. Hand-overs count on a slave hearing nothing, so the gate must not see them.

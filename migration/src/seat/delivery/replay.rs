@@ -135,12 +135,12 @@ impl Checkpoints {
                 let next =
                     released.range(place..).find_map(Held::stamp).map_or(u64::MAX, |it| it.number);
                 while let Some((stamp, packet)) = copies.next_if(|(stamp, _)| stamp.number < next) {
-                    replay.push_back(Held::Copy(packet.clone(), stamp));
+                    replay.push_back(Held::Copy(packet.unpack(), stamp));
                 }
                 replay.push_back(Held::Marker(*marker));
             }
         }
-        replay.extend(copies.map(|(stamp, packet)| Held::Copy(packet.clone(), stamp)));
+        replay.extend(copies.map(|(stamp, packet)| Held::Copy(packet.unpack(), stamp)));
         cx.out.report(SeatEvent::Replayed(replay.iter().filter_map(Held::stamp).count()));
         Some(replay)
     }

@@ -42,10 +42,13 @@ pub struct Cost {
     pub processor: f64,
 }
 
-/// Measures one program after the other.
+/// Measures both programs at once, so that a slow period of the machine affects both.
 pub async fn run(options: &Options) -> Result<Outcome, Failure> {
-    let released = cost(options, Some(released::baton(&options.against).await?)).await?;
-    let now = cost(options, options.common.baton.clone()).await?;
+    let old =
+        start(Some(released::baton(&options.against).await?), 3, options.switches, "").await?;
+    let new = start(options.common.baton.clone(), 3, options.switches, "").await?;
+    let cost = |lab| watch(lab, &[1, 2, 3], Duration::from_secs(options.seconds));
+    let (released, now) = tokio::try_join!(cost(&old), cost(&new))?;
     options.common.output.say(format!(
         "{:.0} wake-ups a second and {:.1} % of a processor: {:.2} and {:.2} of release {}",
         now.wake_ups_per_s,
@@ -55,11 +58,6 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
         options.against,
     ));
     Ok(Outcome { now, released })
-}
-
-async fn cost(options: &Options, baton: Option<PathBuf>) -> Result<Cost, Failure> {
-    let lab = start(baton, 3, options.switches, "").await?;
-    watch(&lab, &[1, 2, 3], Duration::from_secs(options.seconds)).await
 }
 
 /// Returns what `nodes` cost during `watched`, which begins after half as long.

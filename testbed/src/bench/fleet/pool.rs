@@ -68,9 +68,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
         tokio::try_join!(watch(&lab, &nodes, watched), watch(&lab, &leader, watched))?;
     for batch in lab.switches.chunks(Lab::CONNECTING as usize) {
         batch.iter().for_each(|switch| switch.raise());
-        for switch in batch {
-            switch.settle(LONG).await?;
-        }
+        futures_util::future::try_join_all(batch.iter().map(|switch| switch.settle(LONG))).await?;
     }
     let after = cluster.baton(&["status"]).await?;
     let term =
