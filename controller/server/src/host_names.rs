@@ -43,9 +43,12 @@ impl HostNames {
     }
 }
 
+/// Paths that answer to any name, because Prometheus and load balancers use aliases.
+const MONITORED: [&str; 3] = ["/metrics", "/livez", "/readyz"];
+
 async fn check(State(names): State<HostNames>, request: Request, next: Next) -> Response {
     // No browser speaks HTTP/2 in plain text, so gRPC clients may use any name.
-    if request.version() == Version::HTTP_2 {
+    if request.version() == Version::HTTP_2 || MONITORED.contains(&request.uri().path()) {
         return next.run(request).await;
     }
     let headers = request.headers().get_all(header::HOST).iter();

@@ -1,5 +1,6 @@
 //! Requests on declared flows, groups, meters and ports.
 
+use super::file::rule_flows;
 use super::request::Attributed;
 use super::written::Changes;
 use super::{Operations, batches, clip, parse};
@@ -27,6 +28,8 @@ pub(super) type BySwitch = BTreeMap<Dpid, Arc<Declarations>>;
 const MAX_IN_REPLY: usize = 1_000;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 4;
+const RULES_ARE_A_LIST: &str = "the rules of this switch are a list now, which a client of release 0.2 cannot change; the switch is \
+                                unchanged; next: apply the file with baton 0.3 or later";
 
 impl Operations {
     /// Declares or withdraws flows, groups and meters of a switch.
@@ -100,6 +103,16 @@ impl Operations {
         self.catch_up_if(self.node.consensus.read(|state| state.level()) < Level::THIRD).await?;
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes)?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
+        // Only `apply` declares rules, and it always expects a revision.
+        if expects.is_some()
+            && self.node.consensus.read(|state| state.policy().rules_of(dpid).is_some())
+        {
+            let table = self.node.flow_tables.of(dpid).0.into();
+            let mut specs = changes.iter().filter_map(|it| Some((&it.name, it.spec.as_ref()?)));
+            if specs.any(|(name, spec)| rule_flows::is_first_rule(name, spec, table)) {
+                return Err(Status::failed_precondition(RULES_ARE_A_LIST));
+            }
+        }
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
         let room = self.check_quota(dpid, &changes, &requester.actor).await?;
         let checked = self.lookup(|state| {

@@ -33,6 +33,8 @@ impl Page {
             };
             match &*name {
                 name if fields.contains(&name) => {}
+                // Browsers' libraries add it to get past caches.
+                "_" if route.verb == "get" => {}
                 name if !known.contains(&name) => return Err(unknown(clip(name), &known)),
                 "offset" => page.offset = number()?,
                 "limit" => page.limit = Some(number()?),

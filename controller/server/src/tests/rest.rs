@@ -2,6 +2,7 @@
 
 use super::Bench;
 use baton_proto::http::{Request, send};
+use migration::ownership::{Level, Op};
 use serde_json::Value;
 
 /// Sends a request like `GET /v1/nodes`, and returns the status and the body.
@@ -38,7 +39,8 @@ async fn an_invalid_query_is_refused_before_the_operation_runs() {
         assert_eq!(status, 400, "{line}: {problem}");
         assert!(problem["detail"].as_str().unwrap().contains(why), "{line}: {problem}");
     }
-    let (_, list) = call(&bench, "GET /v1/nodes?id=2&cordoned=false&peer=127.0.0.1%3A1").await;
+    let (_, list) =
+        call(&bench, "GET /v1/nodes?_=123&id=2&cordoned=false&peer=127.0.0.1%3A1").await;
     assert_eq!(list["nodes"][0]["id"], 2, "{list}");
     assert_eq!(call(&bench, "GET /v1/switches/dec%3A10/history").await.0, 200);
 }
@@ -60,7 +62,7 @@ async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
             ("node1.example:1", 200),
             ("localhost", 200),
             ("[::1]:1", 200),
-            ("other.example:1", 403),
+            ("other.example:1", if path == "/metrics" { 200 } else { 403 }),
         ] {
             let request = Request::get(path).header("host", host).body(String::new()).unwrap();
             assert_eq!(
@@ -75,4 +77,18 @@ async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
         let response = send(admin, request.body("\0".repeat(5)).unwrap(), 1 << 20).await.unwrap();
         assert_eq!(response.status(), 403, "{name}");
     }
+}
+
+#[tokio::test]
+async fn rules_as_flows_are_refused_once_the_switch_has_a_list() {
+    let bench = Bench::with_switch().await;
+    let declare = async |priority: u16| {
+        let change = serde_json::json!({ "kind": "flow", "spec": format!("priority={priority},tcp,actions=drop") });
+        let body = serde_json::json!({ "expects": 0, "dry_run": true, "changes": [change] });
+        call_with(&bench, "POST /v1/switches/a/declared", body.to_string()).await.0
+    };
+    bench.propose(Op::Raise(Level::NEWEST)).await;
+    assert_eq!(declare(59_999).await, 200);
+    let (status, said) = call_with(&bench, "POST /v1/apply", "rules: [deny: udp]".to_owned()).await;
+    assert_eq!((status, declare(59_999).await, declare(100).await), (200, 409, 200), "{said}");
 }

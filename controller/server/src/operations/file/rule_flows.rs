@@ -58,6 +58,11 @@ pub(crate) fn left_by_rules(objects: &[Declared], table: u32) -> BTreeSet<String
     rules.map(|(_, name)| name).collect()
 }
 
+/// Returns whether this is the flow that a client of release 0.2 declares for the first rule of a list.
+pub(crate) fn is_first_rule(name: &str, spec: &str, table: u32) -> bool {
+    !rules_at(&BTreeMap::from([(name, spec)]), FIRST_RULE - 1, table).is_empty()
+}
+
 /// Returns the name of the flow that leads from table 0 to Baton's own flows, if it is declared.
 pub(crate) fn default_flow(objects: &[Declared], table: u32) -> Option<String> {
     let flow = flow(&(String::new(), true), 0, table).ok().filter(|_| table > 0)?;
