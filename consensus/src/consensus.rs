@@ -19,7 +19,7 @@ use crate::store::{
 use crate::support::Support;
 use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{election, pace, renewal, timing, voting};
+use crate::{compaction, election, pace, renewal, timing, voting};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
@@ -43,7 +43,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    handles: [JoinHandle<()>; 5],
+    handles: [JoinHandle<()>; 6],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -128,6 +128,7 @@ impl Consensus {
             tasks.spawn("heartbeats", pace::run(core.clone())),
             tasks.spawn("elections", election::run(core.clone(), resumed)),
             tasks.spawn("lease timing", timing::run(core.clone())),
+            tasks.spawn("compaction", compaction::run(core.clone())),
             tasks.spawn("votes", voting::run(core.clone())),
         ];
         let running = Arc::new(Mutex::new(Some(Running { handles, writer, lock })));

@@ -17,6 +17,7 @@
 mod audit;
 mod client;
 mod clock;
+mod compaction;
 mod compat;
 mod config;
 mod consensus;

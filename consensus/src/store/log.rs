@@ -10,17 +10,34 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use tokio::sync::watch;
 
 /// Vote and log of a node; a cheap handle.
 #[derive(Clone, Debug)]
 pub(crate) struct Log {
     memory: Arc<RwLock<LogData>>,
     disk: Queue,
+    appended: watch::Sender<usize>,
 }
 
 impl Log {
     pub(crate) fn new(memory: LogData, disk: Queue) -> Self {
-        Self { memory: Arc::new(RwLock::new(memory)), disk }
+        let appended = watch::Sender::new(memory.entries.values().map(size).sum());
+        Self { memory: Arc::new(RwLock::new(memory)), disk, appended }
+    }
+
+    /// Subscribes to the encoded bytes of all entries that this process has had.
+    pub(crate) fn appended_bytes(&self) -> watch::Receiver<usize> {
+        self.appended.subscribe()
+    }
+
+    /// Returns the newest entry that does not fit into the last `bytes` of the log.
+    pub(crate) fn index_before_last(&self, bytes: usize) -> Option<u64> {
+        let mut sum = 0;
+        self.read().entries.iter().rev().find_map(|(index, entry)| {
+            sum += size(entry);
+            (sum > bytes).then_some(*index)
+        })
     }
 
     /// Returns the newest vote of this node, durable or not.
@@ -51,6 +68,10 @@ impl Log {
     fn write(&self) -> RwLockWriteGuard<'_, LogData> {
         self.memory.write().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn size(entry: &Entry) -> usize {
+    postcard::experimental::serialized_size(entry).unwrap_or_default()
 }
 
 impl RaftLogReader<TypeConfig> for Log {
@@ -103,6 +124,7 @@ impl RaftLogStorage<TypeConfig> for Log {
         let entries: Vec<Entry> = entries.into_iter().collect();
         let indexed = entries.iter().map(|entry| (entry.log_id.index, entry.clone()));
         self.write().entries.extend(indexed);
+        self.appended.send_modify(|total| *total += entries.iter().map(size).sum::<usize>());
         self.disk.push(Op::Append(entries), done).await
     }
 

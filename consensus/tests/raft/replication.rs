@@ -257,3 +257,18 @@ async fn a_directory_in_use_or_of_another_node_is_refused() {
     assert!(matches!(refused, StartError::Identity(_)), "{refused}");
     assert!(refused.to_string().contains("belongs to node 1"), "{refused}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_few_large_entries_are_replaced_by_a_snapshot() {
+    let mut cluster = Cluster::start(3).await;
+    let (leader, absent) = (cluster.leader().await, cluster.follower().await);
+    cluster.stop(absent).await;
+    for n in 100..250 {
+        let large = Command { actor: "x".repeat(30_000), ..numbered(n) };
+        cluster.node(leader).propose(large).await.unwrap();
+    }
+    until("snapshot", || cluster.node(leader).status().snapshot.is_some()).await;
+    cluster.run(absent).await;
+    until("catching up", || (100..250).all(|n| has(cluster.node(absent), n))).await;
+    cluster.stop_all().await;
+}

@@ -83,9 +83,7 @@ impl Folder {
         let file = self.backup.dir.join(format!("{}{time}{SUFFIX}", self.prefix));
         fs::create_dir_all(&self.backup.dir)?;
         write(&file, &archive.to_bytes().map_err(io::Error::other)?)?;
-        // The new file stays even if the clock has gone back.
-        let older = self.files()?.into_iter().rev().filter(|older| *older != file);
-        older.skip(self.backup.keep - 1).try_for_each(fs::remove_file)?;
+        surplus(self.files()?, &file, self.backup.keep).try_for_each(fs::remove_file)?;
         Ok(file)
     }
 
@@ -111,8 +109,28 @@ impl Folder {
     }
 }
 
+/// Returns the files to remove. Those with a later date than the `newest` go first: they were saved before the clock went back.
+fn surplus(mut files: Vec<PathBuf>, newest: &Path, keep: usize) -> impl Iterator<Item = PathBuf> {
+    files.sort_by_key(|file| file.as_path() <= newest);
+    files.into_iter().rev().skip(keep)
+}
+
 const SUFFIX: &str = ".snapshot";
 /// Permissions of a file that only its owner can read and write.
 const PRIVATE_MODE: u32 = 0o600;
 /// Time after a failure until the next attempt.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn snapshots_from_the_future_go_first() {
+        let files = ["1", "2", "3", "8", "9"].map(PathBuf::from).to_vec();
+        assert_eq!(
+            Vec::from_iter(surplus(files, Path::new("3"), 2)),
+            ["1", "9", "8"].map(PathBuf::from)
+        );
+    }
+}

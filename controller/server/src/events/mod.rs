@@ -30,7 +30,8 @@ pub struct EventBuffer {
 struct Inner {
     /// The revision after which nothing is missing.
     after: u64,
-    events: VecDeque<Arc<WatchReply>>,
+    /// Each with its revision. Encoded, they take a fraction of the memory, and exactly what is counted.
+    events: VecDeque<(u64, Arc<[u8]>)>,
     /// Their encoded size.
     bytes: usize,
     builder: EventBuilder,
@@ -58,7 +59,7 @@ pub struct TooOld {
 /// Events in the buffer; the oldest is dropped first.
 const MAX_EVENTS: usize = 10_000;
 /// Their total encoded size. An event that declares flows has up to 64 KiB.
-const MAX_BYTES: usize = 64 << 20;
+const MAX_BYTES: usize = 16 << 20;
 
 impl Default for EventBuffer {
     fn default() -> Self {
@@ -85,12 +86,13 @@ impl EventBuffer {
             return;
         };
         let Some(event) = inner.builder.build(state, changes, revision) else { return };
-        inner.bytes += event.encoded_len();
-        inner.events.push_back(Arc::new(event));
+        let encoded = event.encode_to_vec();
+        inner.bytes += encoded.len();
+        inner.events.push_back((event.revision, encoded.into()));
         while inner.events.len() > MAX_EVENTS || inner.bytes > MAX_BYTES {
-            let Some(oldest) = inner.events.pop_front() else { break };
-            inner.bytes -= oldest.encoded_len();
-            inner.after = oldest.revision;
+            let Some((revision, oldest)) = inner.events.pop_front() else { break };
+            inner.bytes -= oldest.len();
+            inner.after = revision;
         }
         drop(inner);
         self.newest.send_replace(revision.index);
@@ -101,12 +103,22 @@ impl EventBuffer {
     /// # Errors
     /// Fails if some of them have been dropped.
     pub fn since(&self, revision: u64) -> Result<Vec<Arc<WatchReply>>, TooOld> {
+        Ok(self.each_since(revision)?.map(Arc::new).collect())
+    }
+
+    /// As [`Self::since`], but decodes one event at a time.
+    pub(crate) fn each_since(
+        &self,
+        revision: u64,
+    ) -> Result<impl Iterator<Item = WatchReply> + use<>, TooOld> {
         let inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         if revision < inner.after {
             return Err(TooOld { after: inner.after });
         }
-        let first = inner.events.partition_point(|event| event.revision <= revision);
-        Ok(inner.events.range(first..).cloned().collect())
+        let first = inner.events.partition_point(|(known, _)| *known <= revision);
+        let encoded = Vec::from_iter(inner.events.range(first..).cloned()).into_iter();
+        Ok(encoded
+            .map(|(_, bytes)| WatchReply::decode(&*bytes).expect("this process has encoded it")))
     }
 
     pub(crate) fn history_failure(&self) -> Option<String> {

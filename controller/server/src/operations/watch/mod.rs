@@ -57,7 +57,7 @@ impl Operations {
     pub(crate) async fn watch(&self, request: proto::WatchRequest) -> Result<Events, Status> {
         if let Some(since) = request.since {
             self.await_revision(since).await?;
-            self.node.chronicle.since(since).map_err(|gap| self.gap(since, gap))?;
+            self.node.chronicle.each_since(since).map(drop).map_err(|gap| self.gap(since, gap))?;
         }
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         let client = Client { sender, request, revision: request.since.unwrap_or_default() };
@@ -124,7 +124,7 @@ impl Operations {
 
     /// Sends the events that the client has not received.
     async fn send_events(&self, client: &mut Client) -> Result<(), Closed> {
-        let events = match self.node.chronicle.since(client.revision) {
+        let events = match self.node.chronicle.each_since(client.revision) {
             Ok(events) => events,
             Err(gap) => {
                 let _ = client.sender.send(Err(self.gap(client.revision, gap))).await;
@@ -133,7 +133,7 @@ impl Operations {
         };
         for event in events {
             client.revision = event.revision;
-            client.send((*event).clone()).await?;
+            client.send(event).await?;
         }
         Ok(())
     }
