@@ -80,6 +80,8 @@ impl Config {
             election_timeout_max: millis(self.timing.election_max + MAX_VOTE_LEASE),
             // A restarted leader must be elected again, because the proof of a lease counts from the start of a leadership.
             enable_leader_restore: Some(false),
+            // A follower whose data was set back is filled again. See `Progress::committed` for its vote.
+            allow_log_reversion: Some(true),
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             // Followers less far behind than this are still served from the log.
             max_in_snapshot_log_to_keep: self.snapshot_every / 5,

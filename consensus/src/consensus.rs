@@ -19,7 +19,7 @@ use crate::store::{
 use crate::support::Support;
 use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{compaction, election, pace, renewal, timing, voting};
+use crate::{compaction, election, pace, progress, renewal, timing, voting};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
@@ -43,7 +43,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    handles: [JoinHandle<()>; 6],
+    handles: [JoinHandle<()>; 7],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -110,6 +110,7 @@ impl Consensus {
             support: Mutex::new(Support::new(clock::Instant::now())),
             changing: Default::default(),
             voters_since: Mutex::new((vec![], clock::Instant::now())),
+            progress: Mutex::default(),
             runs: Mutex::default(),
             address: config.address,
             leader_seen_at: Mutex::default(),
@@ -129,6 +130,7 @@ impl Consensus {
             tasks.spawn("elections", election::run(core.clone(), resumed)),
             tasks.spawn("lease timing", timing::run(core.clone())),
             tasks.spawn("compaction", compaction::run(core.clone())),
+            tasks.spawn("progress of the log", progress::run(core.clone())),
             tasks.spawn("votes", voting::run(core.clone())),
         ];
         let running = Arc::new(Mutex::new(Some(Running { handles, writer, lock })));
@@ -274,6 +276,16 @@ impl Consensus {
     /// Returns what this node knows of the cluster; cheap.
     pub fn status(&self) -> Status {
         self.core.status()
+    }
+
+    /// As the leader, returns the members that are in contact, and have stored no new entry for seconds.
+    pub fn stalled(&self) -> Vec<NodeId> {
+        self.core.progress().stalled.clone()
+    }
+
+    /// Returns for how long this node's disk has been at its present write.
+    pub fn pending_sync(&self) -> Duration {
+        self.core.metrics.disk.busy_since().map(clock::Instant::elapsed).unwrap_or_default()
     }
 
     /// Returns the timing in force.

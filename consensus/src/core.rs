@@ -6,6 +6,7 @@ use crate::config::{Fixed, Timing};
 use crate::delays::{Inputs, RoundTrips};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
+use crate::progress::Progress;
 use crate::runs::Runs;
 use crate::status::{Leader, Member, Status};
 use crate::store::{Identity, Log, Replica, SharedState};
@@ -49,6 +50,7 @@ pub(crate) struct Core {
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// The sets of voters, and since when this node knows them.
     pub(crate) voters_since: Mutex<(Vec<BTreeSet<u64>>, Instant)>,
+    pub(crate) progress: Mutex<Progress>,
     pub(crate) support: Mutex<Support>,
     /// Set when a peer reports a cluster level that this build does not support.
     pub(crate) too_old: watch::Sender<Option<String>>,

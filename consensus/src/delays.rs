@@ -125,7 +125,8 @@ impl RoundTrips {
         let newest_first = || self.samples.iter().rev().map(|&(_, it)| it);
         let usual = nth_longest(newest_first().take(MEDIAN_OF), MEDIAN_OF / 2);
         // A single late answer uses half as much of a lease as a series of them does.
-        self.estimate = usual.max(nth_longest(newest_first(), IGNORED_PEAKS) / 2);
+        let jitter = newest_first().filter(|it| *it <= MAX_JITTER.max(4 * usual));
+        self.estimate = usual.max(nth_longest(jitter, IGNORED_PEAKS) / 2);
     }
 
     /// Returns the round trip that leases must allow for.
@@ -146,7 +147,7 @@ pub(crate) struct DiskActivity(Mutex<Activity>);
 #[derive(Debug, Default)]
 struct Activity {
     is_busy: bool,
-    idle_since: Option<Instant>,
+    since: Option<Instant>,
     syncs: VecDeque<Duration>,
     median: Duration,
 }
@@ -155,7 +156,7 @@ impl DiskActivity {
     /// Records that the writer begins or ends its work.
     pub(crate) fn set_busy(&self, is_busy: bool) {
         let mut activity = self.lock();
-        (activity.is_busy, activity.idle_since) = (is_busy, Some(Instant::now()));
+        (activity.is_busy, activity.since) = (is_busy, Some(Instant::now()));
     }
 
     pub(crate) fn record_sync(&self, took: Duration) {
@@ -170,11 +171,17 @@ impl DiskActivity {
         self.lock().median
     }
 
+    /// Returns when the writer began the work that it is at.
+    pub(crate) fn busy_since(&self) -> Option<Instant> {
+        let activity = self.lock();
+        activity.since.filter(|_| activity.is_busy)
+    }
+
     /// Returns for how long the writer has had nothing to do.
     pub(crate) fn idle_for(&self) -> Duration {
         match &*self.lock() {
             Activity { is_busy: true, .. } => Duration::ZERO,
-            Activity { idle_since, .. } => idle_since.map_or(Duration::MAX, Instant::elapsed),
+            Activity { since, .. } => since.map_or(Duration::MAX, Instant::elapsed),
         }
     }
 
@@ -205,6 +212,8 @@ const MAX_SAMPLES: usize = 64;
 const MEDIAN_OF: usize = 5;
 /// So many of the longest round trips that are kept do not count as jitter.
 const IGNORED_PEAKS: usize = 3;
+/// A round trip that takes longer, and far longer than usual, has waited for a broken link.
+const MAX_JITTER: Duration = Duration::from_millis(400);
 /// A longer delay is a failure, and counts as this.
 const MAX_DELAY: Duration = Duration::from_secs(5);
 
@@ -230,6 +239,11 @@ mod tests {
     #[test]
     fn three_long_round_trips_show_distance() {
         assert_eq!(estimate(&[1, 1, 1, 1, 1, 300, 310, 320]), 300);
+    }
+
+    #[test]
+    fn repeated_failures_of_a_cable_are_no_distance() {
+        assert_eq!(estimate(&[2, 2, 2, 2, 1_500].repeat(6)), 2);
     }
 
     #[test]

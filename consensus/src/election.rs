@@ -167,7 +167,9 @@ async fn pre_vote(core: Arc<Core>) -> bool {
         }
     }
     let waited = began.elapsed();
-    core.log.promise() == vote && core.unled_for() >= waited
+    core.log.promise() == vote
+        && core.unled_for() >= waited
+        && !core.is_incomplete(request.last_log_id)
 }
 
 impl Core {
@@ -198,15 +200,17 @@ impl Core {
     ) -> VoteResponse<TypeConfig> {
         let vote = self.log.promise().unwrap_or_else(|| Vote::new(0, self.node.0));
         let last = self.log.last_id();
-        let granted =
-            !self.has_live_leader() && request.last_log_id >= last && request.vote >= vote;
+        let granted = !self.has_live_leader()
+            && request.last_log_id >= last
+            && !self.is_incomplete(request.last_log_id)
+            && request.vote >= vote;
         VoteResponse::new(vote, last, granted)
     }
 
     /// Returns whether this node follows a leader that it has just heard from, or leads a majority that answers.
     pub(crate) fn has_live_leader(&self) -> bool {
         if self.server().state == ServerState::Leader {
-            return self.is_acknowledged();
+            return self.is_acknowledged() && !self.progress().is_aside;
         }
         let follows = self.has_seen_leader() && self.log.promise().is_some_and(|it| it.committed);
         follows && self.leader_silence() < self.timing().election_max / 2

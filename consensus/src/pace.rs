@@ -21,7 +21,8 @@ pub(crate) async fn run(core: Arc<Core>) {
             }
             continue;
         }
-        if core.raft.trigger().heartbeat().await.is_err() {
+        let is_aside = core.progress().is_aside;
+        if !is_aside && core.raft.trigger().heartbeat().await.is_err() {
             return;
         }
         core.beat.notify_waiters();

@@ -129,6 +129,9 @@ impl Core {
 
     /// Carries a request out as the leader.
     pub(crate) async fn answer(&self, ask: Ask) -> Result<Answer, Refusal> {
+        if self.progress().is_aside {
+            return Err(Refusal::NotLeader(None));
+        }
         match ask {
             Ask::Propose(command) => self.write(Proposal(command)).await,
             Ask::ReadIndex => self.read_index().await,

@@ -68,6 +68,7 @@ impl Renewer {
         match timeout(period.max(ANSWER_TIMEOUT), self.request(leader)).await {
             Ok(Ok(Renewed::Granted { leader, stamp, remaining_ns, committed })) => {
                 self.core.supports(leader);
+                self.core.note_commit(committed);
                 self.core.inputs().round_trips.record(sent.elapsed(), Instant::now());
                 if sent.elapsed() > period {
                     self.core.metrics.renewals_missed.add_one();

@@ -57,6 +57,7 @@ impl Core {
             let silence = status.contact.get(&id).copied().unwrap_or_default();
             let is_away = silence >= AWAY_AFTER.max(timing.detection())
                 || status.unreachable.contains_key(&id)
+                || self.progress().stalled.contains(&id)
                 || record.is_some_and(|node| node.life == Life::Left)
                 || state.retired().contains_key(&id);
             let stays = record.is_none_or(|node| node.is_up() && !node.is_leaving());

@@ -6,6 +6,7 @@
 use crate::clock::Instant;
 use crate::types::LeaderId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tokio::sync::watch;
 
 /// For each node, the leadership that it has last accepted, and when that heartbeat was sent; a cheap handle.
@@ -18,6 +19,11 @@ impl Confirmations {
         self.0.send_modify(|all| {
             all.insert(node, (leader, sent));
         });
+    }
+
+    /// Returns whether `node` has accepted a heartbeat that was sent `within` this time.
+    pub(crate) fn has_answered(&self, node: u64, within: Duration) -> bool {
+        self.0.borrow().get(&node).is_some_and(|(_, sent)| sent.elapsed() < within)
     }
 
     /// Waits until a majority of each set of voters has accepted a heartbeat that `leader` sent at `since` or later.
@@ -39,7 +45,6 @@ mod tests {
     use super::*;
     use std::pin::pin;
     use std::task::{Context, Waker};
-    use std::time::Duration;
 
     #[test]
     fn only_later_heartbeats_of_the_same_leadership_confirm_it() {

@@ -168,7 +168,8 @@ impl Consensus for Service {
         let requests = request.into_inner().map_while(move |envelope| {
             let opened = envelope.and_then(|envelope| service.open_raft(&connection, &envelope));
             // Heartbeats come this way, too.
-            if opened.is_ok() {
+            if let Ok(AppendEntriesRequest::<TypeConfig> { leader_commit, .. }) = &opened {
+                service.core.note_commit(leader_commit.map(|id| id.index));
                 service.core.note_leader_contact();
             }
             // The first refusal ends the stream, so the channel has space for it.
@@ -190,6 +191,9 @@ impl Consensus for Service {
     async fn vote(&self, request: Request<Envelope>) -> Answer {
         let mut request: VoteRequest<TypeConfig> =
             self.open_raft(request.extensions(), request.get_ref())?;
+        if self.core.is_incomplete(request.last_log_id) {
+            return wire::payload(&self.core.answer_pre_vote(&request)).map(Response::new);
+        }
         // The flag only lifts openraft's refusal to vote soon after a heartbeat: see `election`.
         request.leadership_transfer |= !self.core.has_live_leader();
         reply(self.core.raft.vote(request).await)

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -106,6 +107,11 @@ impl Cluster {
             .send_modify(|nodes| _ = if cut { nodes.insert(id) } else { nodes.remove(&id) });
     }
 
+    /// Damages the links of one node from now on.
+    pub(crate) fn damage(&self, fault: LinkFault) {
+        self.net.fault.send_replace(Some(fault));
+    }
+
     /// Returns how often node `id` was dialled.
     pub(crate) fn dialled(&self, id: u64) -> u64 {
         self.net.dialled.lock().unwrap().get(&id).copied().unwrap_or(0)
@@ -181,11 +187,21 @@ pub(crate) fn has(node: &Consensus, n: u64) -> bool {
     node.read(|state| state.nodes().contains_key(&NodeId(n)))
 }
 
+/// A failure that lets heartbeats pass.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum LinkFault {
+    /// Nothing reaches this node's port. Its own connections work.
+    PortBlocked(u64),
+    /// Each connection of this node hangs at its first large packet.
+    LargePacketsLost(u64),
+}
+
 /// The links between nodes, each direction a proxy of its own.
 #[derive(Default)]
 struct Net {
     servers: Mutex<BTreeMap<u64, SocketAddr>>,
     isolated: watch::Sender<BTreeSet<u64>>,
+    fault: watch::Sender<Option<LinkFault>>,
     proxies: Mutex<BTreeMap<(u64, u64), SocketAddr>>,
     /// How often each node was dialled.
     dialled: Mutex<BTreeMap<u64, u64>>,
@@ -223,13 +239,31 @@ async fn relay(net: Arc<Net>, from: u64, to: u64, listener: std::net::TcpListene
         let server = net.servers.lock().unwrap().get(&to).copied();
         let Some(server) = server.filter(|_| !is_cut(&net.isolated.borrow())) else { continue };
         let mut isolated = net.isolated.subscribe();
+        let fault = net.fault.subscribe();
+        let is_lost = move |bytes: usize| match *fault.borrow() {
+            Some(LinkFault::PortBlocked(node)) => node == to,
+            Some(LinkFault::LargePacketsLost(node)) => [from, to].contains(&node) && bytes > 1_400,
+            None => false,
+        };
         tokio::spawn(async move {
             let Ok(mut far) = TcpStream::connect(server).await else { return };
             let _ = near.set_nodelay(true).and(far.set_nodelay(true));
+            let ((mut asked, mut back), (mut answered, mut forth)) = (near.split(), far.split());
+            let forward = async {
+                let mut buffer = vec![0; 16 << 10];
+                while let bytes @ 1.. = asked.read(&mut buffer).await? {
+                    if is_lost(bytes) {
+                        std::future::pending::<()>().await;
+                    }
+                    forth.write_all(&buffer[..bytes]).await?;
+                }
+                std::io::Result::Ok(())
+            };
             tokio::select! {
                 biased;
                 _ = isolated.wait_for(is_cut) => {}
-                _ = tokio::io::copy_bidirectional(&mut near, &mut far) => {}
+                _ = forward => {}
+                _ = tokio::io::copy(&mut answered, &mut back) => {}
             }
         });
     }

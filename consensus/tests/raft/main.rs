@@ -4,6 +4,7 @@
 mod harness;
 mod kill;
 mod lease;
+mod progress;
 mod replication;
 mod timing;
 

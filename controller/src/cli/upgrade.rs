@@ -78,6 +78,10 @@ impl Check {
                 (state, _) => reasons.push(format!("node {id} is {state}: start it first")),
             }
         }
+        if reasons.is_empty() {
+            let stalls = status.alarms.iter().filter(|alarm| alarm.kind == "no-log");
+            reasons.extend(stalls.map(|alarm| format!("{} {}", alarm.subject, alarm.text)));
+        }
         if !status.orphans.is_empty() {
             reasons
                 .push(format!("{} switches have no owner that serves them", status.orphans.len()));

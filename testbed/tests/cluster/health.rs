@@ -131,3 +131,23 @@ async fn writes_that_do_not_commit_are_a_problem_until_the_disks_answer() {
     set_sync(Duration::ZERO);
     expect(&cluster, "wait --for healthy", DONE).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_leader_whose_disk_hangs_is_replaced_and_no_node_may_stop() {
+    let mut cluster = prepare_cluster(long_leases()).await;
+    cluster.allow_slow_disks().await.unwrap();
+    cluster.form().await.unwrap();
+    let old = cluster.leader().await.unwrap();
+    let at_another = async |arguments: &[&str]| cluster.baton_at(old % 3 + 1, arguments).await;
+    cluster.set_sync(old, Duration::from_secs(600)).unwrap();
+    at_another(&["flow", "add", "s1", "tcp,actions=drop", "--timeout", "1s"]).await.unwrap();
+    until("another leader", async || {
+        let status = at_another(&["status"]).await?;
+        let is_new = status.json["leader"].as_u64().is_some_and(|leader| leader != old);
+        ensure(is_new && status.json["verdict"] == "degraded", &status)
+    })
+    .await;
+    at_another(&["flow", "add", "s1", "udp,actions=drop"]).await.unwrap().done().unwrap();
+    assert_eq!(at_another(&["upgrade", "check"]).await.unwrap().json["ready"], false);
+}

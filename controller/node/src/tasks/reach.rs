@@ -16,6 +16,10 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
     loop {
         next_round(CHECK_INTERVAL).await;
         let mut silent = unreached(&log.consensus.status(), leader_timeout(&log));
+        silent.extend(log.consensus.stalled().into_iter().map(|id| (id, STALLED.to_owned())));
+        if log.consensus.pending_sync() >= leader_timeout(&log) {
+            silent.insert(log.id, DISK_HANGS.to_owned());
+        }
         // A graceful stop raises no alarm.
         log.consensus.read(|state| {
             silent.retain(|id, _| state.nodes().get(id).is_none_or(|it| it.life != Life::Left));
@@ -40,6 +44,8 @@ fn unreached(status: &Status, leader_timeout: Duration) -> BTreeMap<NodeId, Stri
     }
     let is_member = status.members.contains_key(&status.node);
     let leader = status.leader.node.filter(|_| is_member && status.unled_for >= leader_timeout);
+    // A leader that does not answer either is dead or cut off, which other problems say.
+    let leader = leader.filter(|leader| !status.unreachable.contains_key(leader));
     let text = leader.map(|leader| {
         let at = status.members.get(&status.node).map_or("", |member| &member.address);
         format!("gets no log: node {leader}, the leader, does not reach it at {at}; open the way from the leader to it")
@@ -47,5 +53,8 @@ fn unreached(status: &Status, leader_timeout: Duration) -> BTreeMap<NodeId, Stri
     text.map(|text| (status.node, text)).into_iter().collect()
 }
 
+const STALLED: &str = "is in contact, but stores no new entries of the log; look for a disk that hangs, or a link that loses large packets";
+const DISK_HANGS: &str =
+    "stores no new entries of the log, because its disk hangs; look at the kernel's messages";
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const MIN_LEADER_TIMEOUT: Duration = Duration::from_secs(3);
