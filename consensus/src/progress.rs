@@ -6,25 +6,13 @@
 
 use crate::clock::Instant;
 use crate::core::Core;
-use crate::status::Status;
+use crate::status::{Progress, Status};
 use crate::types::LogId;
 use migration::NodeId;
 use openraft::async_runtime::watch::WatchReceiver;
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
-
-/// What the rest of the node needs to know of it.
-#[derive(Debug, Default)]
-pub(crate) struct Progress {
-    /// The leader is silent.
-    pub(crate) is_aside: bool,
-    /// The members that ask for leases and store no entries.
-    pub(crate) stalled: Vec<NodeId>,
-    /// The newest entry that a leader has called committed. A node whose data was set back has forgotten some, and must help no
-    /// candidate that lacks them.
-    pub(crate) committed: Option<u64>,
-}
 
 /// Something that a leader waits for. It is another one after any progress.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]

@@ -58,3 +58,15 @@ pub struct Leader {
     /// Whether that is this node.
     pub is_me: bool,
 }
+
+/// What a node has found out about the progress of the log.
+#[derive(Debug, Default)]
+pub(crate) struct Progress {
+    /// The leader is silent.
+    pub(crate) is_aside: bool,
+    /// The members that ask for leases and store no entries.
+    pub(crate) stalled: Vec<NodeId>,
+    /// The newest entry that a leader has called committed. A node whose data was set back has forgotten some, and must help no
+    /// candidate that lacks them.
+    pub(crate) committed: Option<u64>,
+}

@@ -2,6 +2,7 @@
 //!
 //! Older releases serve only while they vote. So every member votes until the cluster is at the fourth level.
 
+use crate::clock::Instant;
 use crate::core::Core;
 use crate::propose::write_refusal;
 use crate::votes::{Candidate, Condition, Electorate, MIN_VOTERS, Voters};
@@ -119,9 +120,14 @@ impl Core {
         if node == self.node {
             return Ok(Answer::Changed);
         }
+        // A transfer cannot be taken back, and ends this leadership even if the node has just died.
+        let answers = self.answers_now(node).await;
+        self.must_lead()?;
         let electorate = self.electorate();
         let voters = electorate.choose(&[self.node.0, node.0]);
-        if electorate.0.get(&node.0).is_none_or(|node| node.condition == Condition::Away) {
+        if !answers
+            || electorate.0.get(&node.0).is_none_or(|node| node.condition == Condition::Away)
+        {
             let why = format!("node {node} is out of contact: start it, or choose another node");
             return Err(Refusal::Never(why));
         }
@@ -134,6 +140,13 @@ impl Core {
         }
         // The caller asks again, until `node` itself answers.
         Err(Refusal::NotLeader(self.leader.borrow().node))
+    }
+
+    /// Returns whether `node` answers one of the next heartbeats.
+    async fn answers_now(&self, node: NodeId) -> bool {
+        let (leader, only) = (self.server().vote.leader_id, [Voters::from([node.0])]);
+        let answered = self.confirmations.wait(leader, Instant::now(), &only);
+        timeout(2 * AWAY_AFTER + self.worst_delays().commit(), answered).await.is_ok()
     }
 
     /// Hands leadership to the voter in contact that has most of the log.

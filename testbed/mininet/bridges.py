@@ -9,7 +9,6 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
-import sandbox
 from baton import Cluster, start_open_vswitch, wait_until
 from harness import LONG_LEASES, REACTIVE, add_bridge, say, sh, vsctl
 
@@ -32,8 +31,7 @@ def number(switch, packet):
 
 
 def set_up(count):
-    """Continues in a sandbox with Open vSwitch; returns so many bridges."""
-    sandbox.enter()
+    """Starts Open vSwitch; returns so many bridges."""
     os.environ["PYTHONPATH"] = str(ROOT / "python/src")
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
     start_open_vswitch()

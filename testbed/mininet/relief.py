@@ -17,8 +17,10 @@ import random
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from statistics import median
 
+import sandbox
 from baton import wait_until
 from bridges import CAPACITY, ROOT, WAITING, fill, pool, send, set_up, until_answered
 from delivery import until_down, until_in_force
@@ -37,6 +39,7 @@ def main():
     parser.add_argument("--times", type=int, default=200, help="moves of each kind")
     parser.add_argument("--behind-s", type=int, default=5, help="the backlog before each move")
     arguments = parser.parse_args()
+    sandbox.enter()
     bridges = set_up(2)
     print(json.dumps({name: parts[name](bridges, arguments) for name in arguments.parts}), flush=True)
 
@@ -94,13 +97,19 @@ def choices(bridges, _):
         if owner(cluster) == busy:
             move(cluster)
         fill(second, 2)
-        waits = lambda: any(node["wait_ms"] > 200 for node in cluster.call("status")[1]["demands"])
-        wait_until("the waiting time in the status", waits)
+        wait_until("the waiting time in the status", lambda: load(cluster, busy).get("wait_ms", 0) > 200)
         for rule in ("first", "ready-first", "score") * 3:
             fill(second, 2)
             assert cluster.ask("migrate", "s1", "--candidates", "1,2,3", "--rule", rule)["winner"] != busy, rule
-        fill(first, 3)
-        finished = move(cluster, "--finish-backlog")
+        until_answered([second])
+        fill(first, 5)
+        wait_until("a long wait", lambda: load(cluster, owner(cluster)).get("wait_ms", 0) > 1_500)
+        began, winner = time.monotonic(), move(cluster)["winner"]
+        with ThreadPoolExecutor() as threads:
+            finishing = threads.submit(move, cluster, "--finish-backlog")
+            is_older = lambda: load(cluster, winner).get("wait_ms", 0) > 1e3 * (time.monotonic() - began) + 500
+            wait_until("the time that they waited at the source", is_older)
+            finished = finishing.result()
         assert finished["backlog_moved"] == 0 and first.sent - len(first.heard) < CAPACITY / 10, finished
         for bridge in bridges:
             assert_exact(bridge)
@@ -152,6 +161,10 @@ def limits(bridges, _):
 
 def owner(cluster, name="s1"):
     return cluster.ask("switch", "show", name)["switch"]["owner"]
+
+
+def load(cluster, node):
+    return next((one for one in cluster.call("status")[1]["demands"] if one["node"] == node), {})
 
 
 def move(cluster, *options):

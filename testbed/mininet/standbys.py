@@ -15,6 +15,7 @@ import re
 import subprocess
 import time
 
+import sandbox
 from baton import wait_until
 from bridges import CAPACITY, WAITING, fill, pool, send, set_up, until_answered
 from harness import kill
@@ -26,6 +27,7 @@ def main():
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--behind-s", type=int, default=5, help="the backlog of an owner that crashes")
     arguments = parser.parse_args()
+    sandbox.enter()
     bridges = set_up(9)
     print(json.dumps({name: parts[name](bridges, arguments) for name in arguments.parts}), flush=True)
 

@@ -114,7 +114,12 @@ impl Tracker {
         switch: Switch,
     ) -> Result<Self, Failure> {
         let asked = Instant::now();
-        let deadline = asked + common.timeout() + GRACE_PERIOD;
+        let limit = if options.finish_backlog {
+            common.timeout_or(FINISH_TIMEOUT)
+        } else {
+            common.timeout()
+        };
+        let deadline = asked + limit + GRACE_PERIOD;
         let opening = client.migrate(request_of(common, options, switch));
         let opened = match timeout_at(deadline, opening).await {
             Ok(opened) => opened,
@@ -263,5 +268,7 @@ fn still_running(switch: Switch, last: Option<&Migration>) -> Failure {
 
 /// Additional time after the deadline in which the migration's end may be reported.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
+/// How long the command waits for a source that finishes its backlog.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(600);
 /// Time between attempts to reach another node.
 const RETRY: Duration = Duration::from_millis(200);

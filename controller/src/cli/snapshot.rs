@@ -62,6 +62,10 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
             Failure::new(Exit::Refused, "nothing was restored", why)
                 .hint("restore a node that it has; this one then joins with an empty disk")
         })?;
+        if args.members.is_empty() {
+            let nodes = archive.state.nodes().iter();
+            config.members = nodes.map(|(id, node)| (*id, node.addresses.peer.clone())).collect();
+        }
     }
     let own = format!("{}={}", config.node, config.advertised.peer);
     let config = baton_node::node::consensus_config(&config);
@@ -90,7 +94,7 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
                 .hint("nothing has changed")
                 .hint("give that node a new number, or leave it out of --members"),
             Exit::Refused if !config.members.contains_key(&config.node) => {
-                failure.hint("nothing has changed").hint(format!("name them: --members {own}"))
+                failure.hint("nothing has changed").hint(format!("name them: --members {own}")).hint("list all members, and the same ones at each node")
             }
             Exit::Refused => failure
                 .hint("nothing has changed")

@@ -162,10 +162,15 @@ impl Relay {
             }
             self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
             // Guests answer in order, so no answer to an earlier copy follows.
-            if self.is_drained() {
+            if self.is_drained() && !was_copy {
                 self.doubts_until = Duration::ZERO;
             }
             Need::Needed
+        } else if is_copy && answered.is_some_and(|answered| !answered.is_copy) {
+            // The second answer to such a packet. Its changes are the ones that count.
+            self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
+            self.copies.remove(buffer_id, data);
+            Need::Needless
         } else if is_copy {
             for waiting in self.waiting.iter_mut().filter(|waiting| waiting.is_doubtful) {
                 waiting.is_standbys = true;

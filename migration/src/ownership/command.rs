@@ -574,7 +574,8 @@ pub enum Refusal {
     MayReturn(NodeId),
     /// The node was removed.
     #[error(
-        "node {0} was removed from the cluster, and a number is never used again: choose a new one"
+        "node {0} was removed from the cluster, and a number is never used again: choose a new one, or, for a node with a name, \
+         empty its data directory"
     )]
     Retired(NodeId),
     /// As many nodes were removed as the cluster remembers.

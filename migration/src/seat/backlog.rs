@@ -17,7 +17,7 @@ use std::time::Duration;
 pub struct Backlog {
     /// How many there are.
     pub packets: usize,
-    /// How long the oldest has waited at this node.
+    /// How long the oldest has waited.
     pub waited: Duration,
 }
 
@@ -112,6 +112,13 @@ impl Queue {
         self.debt = if self.is_long() { self.debt + ANSWERS_A_READ } else { 0 };
         self.bytes += held.bytes();
         self.entries.push_back((held, now));
+    }
+
+    /// Adds the time that the first entries have waited at another node. They are taken to have come at even intervals.
+    pub(super) fn backdate(&mut self, moved: Backlog) {
+        for (left, (_, since)) in (1..=moved.packets).rev().zip(&mut self.entries) {
+            *since = since.saturating_sub(moved.waited.mul_f64(left as f64 / moved.packets as f64));
+        }
     }
 
     /// Lets the switch be read, whatever the gate has just released.

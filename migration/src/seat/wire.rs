@@ -106,6 +106,8 @@ pub struct Ending {
     pub is_rest: bool,
     /// How many packet-ins of its backlog it has sent.
     pub backlog: u64,
+    /// How long the oldest of them has waited.
+    pub waited_ms: u64,
     /// Where it has cut.
     pub cut: Cut,
 }

@@ -26,10 +26,15 @@ async fn votes_follow_the_living_nodes_and_the_others_serve() {
     expect(&lab.cluster, &format!("apply -f {}", file.display()), DONE).await;
     until_voters(&lab.cluster, |voters| voters.len() == 5 && voters.contains(&far)).await;
 
+    let term = async |cluster: &Cluster| {
+        cluster.baton_at(spare, &["status"]).await.unwrap().json["term"].as_u64().unwrap()
+    };
+    let before = term(&lab.cluster).await;
     lab.cluster.kill(far).await.unwrap();
+    expect(&lab.cluster, &format!("node lead {far}"), REFUSED).await;
     let voters =
         until_voters(&lab.cluster, |voters| voters.len() == 5 && !voters.contains(&far)).await;
-    expect(&lab.cluster, &format!("node lead {far}"), REFUSED).await;
+    assert_eq!(term(&lab.cluster).await, before, "a refusal has caused an election");
     // Three of the five stop with no pause between them, the leader first.
     let others = voters.into_iter().filter(|&node| node != spare).take(2);
     for node in [spare].into_iter().chain(others) {
@@ -66,6 +71,19 @@ async fn one_configuration_founds_joins_and_replaces_a_lost_disk() {
     until_names(&cluster, "2=n2 3=n3 4=n4 5=n1").await;
     expect(&cluster, "node lead 5", DONE).await;
     same_digest(&cluster).await;
+
+    let file = cluster.directory().unwrap().join("state.snapshot").display().to_string();
+    expect(&cluster, &format!("snapshot save {file}"), DONE).await;
+    for machine in 1..=4 {
+        lose_disk(&mut cluster, machine).await;
+        let restore = format!(
+            "snapshot restore {file} --config {}",
+            cluster.configuration(machine).display()
+        );
+        expect(&cluster, &restore, DONE).await;
+    }
+    cluster.form().await.unwrap();
+    until_names(&cluster, "2=n2 3=n3 4=n4 5=n1").await;
 
     // With every seed empty, the last node still keeps them from founding another cluster.
     for machine in 1..=3 {

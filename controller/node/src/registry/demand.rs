@@ -22,7 +22,7 @@ pub(crate) struct Sample {
     pub(crate) waited: Duration,
     /// Packet-ins that wait before the seat, for admission or in the socket.
     pub(crate) unread: u64,
-    /// Whether the switch is on its way to or from this node. A backlog that is handed over neither arrives nor is answered.
+    /// Whether the switch is on its way to this node, or has left it at a cut. A backlog that is handed over neither arrives nor is answered.
     pub(crate) is_moving: bool,
 }
 

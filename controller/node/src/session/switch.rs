@@ -8,6 +8,7 @@ use super::setup;
 use super::task::SwitchIo;
 use crate::guest::Link;
 use crate::registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
+use migration::engine::Side;
 use migration::gate::Mode;
 use migration::seat::{Body, HandOver, Seat, Settings, Timer};
 use network::declared::{PortNames, Status};
@@ -278,7 +279,8 @@ impl Switch {
             backlog: backlog.packets as u64,
             waited: backlog.waited,
             unread: io.unread,
-            is_moving: self.state.is_party || self.seat.mode() != Mode::Process,
+            is_moving: self.seat.party().is_some_and(|party| party.engine().side() != Side::Source)
+                || self.seat.mode() != Mode::Process,
         };
         let mut meter = shared.demand.lock();
         meter.note(sample, now);

@@ -89,6 +89,7 @@ async fn rules_as_flows_are_refused_once_the_switch_has_a_list() {
     };
     bench.propose(Op::Raise(Level::NEWEST)).await;
     assert_eq!(declare(59_999).await, 200);
-    let (status, said) = call_with(&bench, "POST /v1/apply", "rules: [deny: udp]".to_owned()).await;
+    let (status, said) =
+        call_with(&bench, "POST /v1/apply", "switches: {a: }\nrules: [deny: udp]".to_owned()).await;
     assert_eq!((status, declare(59_999).await, declare(100).await), (200, 409, 200), "{said}");
 }

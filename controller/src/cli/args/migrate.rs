@@ -77,7 +77,8 @@ pub(in crate::cli) struct MigrateOptions {
     pub(in crate::cli) rule: Rule,
     /// Let the owner answer the packet-ins that wait there, instead of handing them to the winner
     ///
-    /// The migration then lasts as long as that takes, and is not aborted while the owner makes progress.
+    /// The migration then lasts as long as that takes, and is not aborted while the owner makes progress. The
+    /// default --timeout is 10m.
     #[arg(long)]
     pub(in crate::cli) finish_backlog: bool,
     /// Reason, recorded in the audit trail

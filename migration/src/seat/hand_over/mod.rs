@@ -13,7 +13,7 @@ pub(super) use transfer::earlier_packets;
 use super::cx::Cx;
 use super::packets::{Held, check_lease};
 use super::requests::Request;
-use super::{Body, Cut, HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
+use super::{Backlog, Body, Cut, HandOver, Io, Marker, Refused, Right, SeatEvent, Timer, roles};
 use crate::engine::{self, Outcome, PeerMessage, Proposal, Side, Standing, SwitchEvent};
 use crate::gate::Order;
 use crate::ownership::{Level, Migration, Op};
@@ -195,6 +195,13 @@ impl HandOvers {
                 released.iter().filter(|it| matches!(it, Held::Handed(..))).count() as u64;
             party.report.buffered = released.len() as u64 - party.moved;
         }
+    }
+
+    /// Returns how many packet-ins this party has got with a backlog, and how long the oldest had waited.
+    pub(super) fn moved_backlog(&self) -> Backlog {
+        self.party()
+            .map(|it| Backlog { packets: it.moved as usize, waited: it.waited })
+            .unwrap_or_default()
     }
 
     /// Returns how far the log says that the migration has come.

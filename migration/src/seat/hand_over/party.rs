@@ -32,6 +32,8 @@ pub struct Party {
     pub(super) has_progressed: bool,
     /// How many packet-ins of the source's backlog this party has taken over.
     pub(super) moved: u64,
+    /// How long the oldest of them had waited there.
+    pub(super) waited: Duration,
     /// Where the source has cut, once its last word has come.
     pub(super) cut_of_source: Option<Cut>,
     /// That word, while this party waits for a packet-in to compare it with, and since when it has.
@@ -70,6 +72,7 @@ impl Party {
             finishes_backlog: true,
             has_progressed: false,
             moved: 0,
+            waited: Duration::ZERO,
             cut_of_source: None,
             ending: None,
             compares_since: None,

@@ -10,6 +10,7 @@ use crate::seat::{Account, Body, Cut, Ending, HandOver, Io, SeatEvent};
 use crate::{MigrationId, NodeId};
 use network::{App, ImportError};
 use openflow::{Frame, Message, PacketIn, Version, Xid};
+use std::time::Duration;
 
 /// Bytes of application state, or of what was kept, in one message between nodes.
 const CHUNK: usize = 256 << 10;
@@ -86,7 +87,8 @@ impl HandOvers {
             {
                 None
             }
-            Body::Ending(Ending { account, is_rest, cut, backlog: _ }) => {
+            Body::Ending(Ending { account, is_rest, cut, waited_ms, backlog: _ }) => {
+                party.waited = Duration::from_millis(waited_ms);
                 party.cut_of_source.get_or_insert(cut);
                 let message = if is_rest { PeerMessage::Rest } else { PeerMessage::End };
                 return vec![Action::TakeOver(party.take_over(account)), drive(message)];
@@ -189,7 +191,9 @@ impl<O: Io> Peer<'_, '_, O> {
     ) {
         let version = self.cx.exit.version;
         let frames = messages.filter_map(|it| encode(version, it));
-        self.send_chunks(frames, Vec::len, |_, it| body(it));
+        if self.send_chunks(frames, Vec::len, |_, it| body(it)) == 0 {
+            self.send(body(Vec::new()));
+        }
     }
 
     /// Sends `items` in messages of bounded size; returns their number. `body` also gets the number of those that were sent before.
@@ -225,7 +229,8 @@ impl<O: Io> Peer<'_, '_, O> {
         });
         let body = |first, packets| Body::Backlog { first, packets };
         let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
-        Body::Ending(Ending { account, is_rest, backlog, cut })
+        let waited_ms = gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;
+        Body::Ending(Ending { account, is_rest, backlog, waited_ms, cut })
     }
 }
 

@@ -278,6 +278,7 @@ impl<A: App> Seat<A> {
             self.refill_tables(out);
         }
         self.pass_all(out, unanswered);
+        self.gate.backlog_mut().backdate(self.hand_over.moved_backlog());
         self.send_due_checkpoint(out);
     }
 

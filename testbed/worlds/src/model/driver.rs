@@ -255,7 +255,7 @@ impl Io for Driver<'_> {
         let mut body = message.body;
         if let Body::Ending(ending) = &mut body {
             // All nodes get the same stream here.
-            ending.cut = Cut::default();
+            (ending.cut, ending.waited_ms) = (Cut::default(), 0);
         }
         if let Body::End(account) | Body::Rest(account) | Body::Ending(Ending { account, .. }) =
             &mut body

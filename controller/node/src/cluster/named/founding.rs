@@ -42,7 +42,7 @@ pub(super) enum Next {
 
 /// Decides for the node with `disk`, from the greetings of all seeds in their order.
 ///
-/// `is_called` says that a cluster calls this node's address, as it does with a member that has lost its disk.
+/// `is_called` says that a cluster has called this node's address, as it does with a member that has lost its disk.
 pub(super) fn next(disk: u64, founders: usize, greetings: &[Greeting], is_called: bool) -> Next {
     let mut members = Vec::new();
     for (position, greeting) in greetings.iter().enumerate() {
@@ -56,7 +56,8 @@ pub(super) fn next(disk: u64, founders: usize, greetings: &[Greeting], is_called
         return Next::Join(members);
     }
     if is_called {
-        let what = "a seed in the cluster that calls this address: add a member to cluster.seeds";
+        let what = "a seed in the cluster that calls this address: add a member to cluster.seeds; if that cluster \
+                    is gone, restart this node";
         return Next::Wait(what.to_owned());
     }
     let (mut found, mut proposals, mut silent) = (Vec::new(), Vec::new(), String::new());

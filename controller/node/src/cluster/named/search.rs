@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use std::convert::Infallible;
 use std::future::{Ready, ready};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
@@ -49,7 +50,7 @@ impl Search {
         let (began, mut reported) = (Instant::now(), String::new());
         loop {
             let greetings = self.greet_all(&config.seeds).await;
-            let (disk, is_called) = (self.own.naming.disk, self.calls.are_recent());
+            let (disk, is_called) = (self.own.naming.disk, self.calls.0.load(Ordering::Relaxed));
             self.proposal.lock().clear();
             let what = match founding::next(disk, config.founders, &greetings, is_called) {
                 Next::Found(node, founders) => {
@@ -160,15 +161,10 @@ impl Seed for Search {
     }
 }
 
-/// Refuses the requests that members get, and records when a node last took this address for a member of its cluster.
+/// Refuses the requests that members get, and records that a node has taken this address for a member of its cluster. That
+/// cluster may live on when its calls end, because it has removed the member.
 #[derive(Clone, Default)]
-struct Calls(Arc<Mutex<Option<Instant>>>);
-
-impl Calls {
-    fn are_recent(&self) -> bool {
-        self.0.lock().is_some_and(|at| at.elapsed() < NEXT_CALL_TIMEOUT)
-    }
-}
+struct Calls(Arc<AtomicBool>);
 
 impl NamedService for Calls {
     const NAME: &'static str = peer_server::SERVICE_NAME;
@@ -185,7 +181,7 @@ impl Service<http::Request<Body>> for Calls {
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         if request.uri().path().ends_with("/HandOver") {
-            *self.0.lock() = Some(Instant::now());
+            self.0.store(true, Ordering::Relaxed);
         }
         ready(Ok(Status::unavailable(NO_CLUSTER).into_http()))
     }
@@ -194,5 +190,3 @@ impl Service<http::Request<Body>> for Calls {
 pub(super) const NO_CLUSTER: &str = "it belongs to no cluster yet";
 /// How long a founder listens before it proposes. Members call every 200 ms, and TCP repeats a lost SYN after a second.
 const FIRST_CALL_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// Time without a call after which the calling cluster counts as gone.
-const NEXT_CALL_TIMEOUT: Duration = Duration::from_secs(5);
