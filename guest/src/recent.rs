@@ -20,14 +20,10 @@ const MAX_YOUNG: usize = 32_768;
 
 impl Recent {
     pub(crate) fn insert(&mut self, packet: &PacketIn) {
-        self.insert_packet(packet.buffer_id, &packet.data);
-    }
-
-    pub(crate) fn insert_packet(&mut self, buffer_id: BufferId, data: &[u8]) {
         if self.young.len() == MAX_YOUNG {
             self.old = std::mem::take(&mut self.young);
         }
-        self.young.insert(digest(buffer_id, data));
+        self.young.insert(digest(packet.buffer_id, &packet.data));
     }
 
     /// Forgets a packet; returns whether it was known.

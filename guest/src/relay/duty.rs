@@ -45,7 +45,7 @@ pub(super) struct Pause {
 /// An echo request that separates answers, and awaits its reply.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Separator {
-    /// When it was sent, or the guest last answered a copy before it.
+    /// When it was sent, or the guest last answered a packet-in before it.
     since: Duration,
     /// Whether the answers before its reply are to copies.
     pub(super) follows_copies: bool,
@@ -66,7 +66,7 @@ pub(super) enum Need {
 pub(super) const DRAIN_XID: Xid = Xid(1);
 /// That of the echo requests which show how far the guest has read.
 pub(super) const WINDOW_XID: Xid = Xid(2);
-/// Time after which a pause ends anyway.
+/// Time without a packet-out after which a pause ends anyway.
 pub(super) const DRAIN_WITHIN: Duration = Duration::from_millis(200);
 /// Least time for which a former owner's answers are forwarded.
 const LINGER: Duration = Duration::from_millis(300);
@@ -144,33 +144,38 @@ impl Relay {
         }
     }
 
+    /// Keeps a pause and its separators from running out while the guest works through earlier packet-ins. Later ones would wait
+    /// behind those anyway, and a moved backlog has the very packets of which the guest still has copies.
+    fn note_progress(&mut self, now: Duration, is_copy: bool) {
+        if let (Duty::Draining(pause), true) | (Duty::Returning(pause), false) =
+            (&mut self.duty, is_copy)
+        {
+            pause.since = now;
+        }
+        if self.separators.front().is_some_and(|first| first.follows_copies == is_copy) {
+            self.separators.iter_mut().for_each(|separator| separator.since = now);
+        }
+    }
+
     /// Takes note of a packet that the guest sends, and judges it; nothing if the message is no such packet.
     pub(super) fn judge(&mut self, host: &mut impl Host, message: &Message) -> Option<Need> {
         let (buffer_id, data) = packet_of(message)?;
-        let answered = self.stopwatch.stop(buffer_id, data, host.now());
-        answered.into_iter().for_each(|answered| host.answered(answered));
-        let was_copy = answered.is_some_and(|answered| answered.is_copy);
+        if let Some(answered) = self.stopwatch.stop(buffer_id, data, host.now()) {
+            host.answered(answered);
+        }
         self.prolong_pause();
         let is_copy = self.copies.contains(buffer_id, data);
-        if is_copy || was_copy {
-            self.separators.iter_mut().for_each(|separator| separator.since = host.now());
+        let is_owed = self.owed.remove(buffer_id, data);
+        if is_copy || is_owed {
+            self.note_progress(host.now(), is_copy);
         }
-        Some(if self.owed.remove(buffer_id, data) {
-            // The guest has this packet twice, since it came with a backlog. One answer is enough.
-            if was_copy {
-                self.copies.insert_packet(buffer_id, data);
-            }
+        Some(if is_owed {
             self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
             // Guests answer in order, so no answer to an earlier copy follows.
-            if self.is_drained() && !was_copy {
+            if self.is_drained() {
                 self.doubts_until = Duration::ZERO;
             }
             Need::Needed
-        } else if is_copy && answered.is_some_and(|answered| !answered.is_copy) {
-            // The second answer to such a packet. Its changes are the ones that count.
-            self.waiting.iter_mut().for_each(|waiting| waiting.is_doubtful = false);
-            self.copies.remove(buffer_id, data);
-            Need::Needless
         } else if is_copy {
             for waiting in self.waiting.iter_mut().filter(|waiting| waiting.is_doubtful) {
                 waiting.is_standbys = true;
@@ -210,6 +215,9 @@ impl Relay {
                     match duty {
                         Duty::Off | Duty::Relieved(_) if is_own => self.go_on_duty(host),
                         Duty::On(_) | Duty::Relieved(_) if !is_own && self.is_needed(host) => {
+                            if self.skip_copies(host) {
+                                continue;
+                            }
                             self.duty =
                                 Duty::Returning(Pause { since: host.now(), is_quiet: false });
                             return self.separate(host);
@@ -225,6 +233,19 @@ impl Relay {
         if host.say() == Say::Ours {
             self.go_on_duty(host);
         }
+    }
+
+    /// Drops the copies that wait, if they would keep a slow guest from its own packet-ins for long; returns whether it has. They
+    /// are mostly the backlog that has left this node a moment ago, and now returns.
+    fn skip_copies(&mut self, host: &mut impl Host) -> bool {
+        let copies = self.delayed.iter().filter(|heard| matches!(heard, Heard::Copy(_))).count();
+        let work = self.stopwatch.work(host.now());
+        let skips = work.is_some_and(|(_, each)| each * copies as u32 > DRAIN_WITHIN);
+        if skips {
+            self.delayed.retain(|heard| matches!(heard, Heard::Own(_)));
+            (0..copies).for_each(|_| host.count(Count::Dropped));
+        }
+        skips
     }
 
     fn is_drained(&self) -> bool {

@@ -82,6 +82,14 @@ impl Roles {
         !self.reconciler.is_settled() || self.looks.is_multiple_of(log.slowness())
     }
 
+    /// Counts the next look now, if it would not ask the switch; returns whether it has.
+    pub(super) fn skip_look(&mut self, log: &LogView) -> bool {
+        let skips = self.reconciler.is_settled()
+            && !self.looks.wrapping_add(1).is_multiple_of(log.slowness());
+        self.looks = self.looks.wrapping_add(skips.into());
+        skips
+    }
+
     /// Takes in what happened; each of the steps that it returns goes to [`Self::apply`].
     pub(super) fn handle(&mut self, event: Event) -> Vec<reconcile::Action> {
         let mut steps = Vec::new();

@@ -1,6 +1,6 @@
 //! Routes timers, and asks the parts whether the seat may rest.
 
-use crate::gate::Order;
+use crate::gate::{Mode, Order};
 use crate::seat::cx::cx;
 use crate::seat::roles::LOOK_EVERY;
 use crate::seat::{Io, Seat, SeatEvent, Timer};
@@ -29,7 +29,14 @@ impl<A: App> Seat<A> {
 
     fn look(&mut self, out: &mut impl Io) {
         out.set_timer(Timer::Look, LOOK_EVERY);
-        if self.roles.is_look_due(&self.view.log) {
+        let log = &self.view.log;
+        let is_due = self.roles.is_look_due(log);
+        let is_idle =
+            self.gate.mode() == Mode::Discard && log.running.is_none() && !log.is_catching_up;
+        if is_idle && self.roles.skip_look(log) {
+            out.set_timer(Timer::Look, 2 * LOOK_EVERY);
+        }
+        if is_due {
             self.reconcile(out, reconcile::Event::Tick);
         }
         self.delivery.ask_owner(cx!(self, out));

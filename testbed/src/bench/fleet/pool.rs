@@ -66,6 +66,11 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     options.common.output.say("all nodes and switches are up");
     let (all, leader) =
         tokio::try_join!(watch(&lab, &nodes, watched), watch(&lab, &leader, watched))?;
+    let idle_lapses = cluster.total(LAPSES).await? - lapsed;
+    options
+        .common
+        .output
+        .say(format!("{idle_lapses} leases lapsed so far; each switch now sends a packet-in"));
     for batch in lab.switches.chunks(Lab::CONNECTING as usize) {
         batch.iter().for_each(|switch| switch.raise());
         futures_util::future::try_join_all(batch.iter().map(|switch| switch.settle(LONG))).await?;
