@@ -121,7 +121,13 @@ impl RoundTrips {
         while self.samples.len() >= MAX_SAMPLES || self.samples.front().is_some_and(is_stale) {
             self.samples.pop_front();
         }
-        self.samples.push_back((now, round_trip.min(MAX_DELAY)));
+        match self.samples.back_mut() {
+            // Requests that were on their way together have waited for the same thing.
+            Some((at, last)) if now - *at < round_trip / 2 => {
+                *last = round_trip.clamp(*last, MAX_DELAY)
+            }
+            _ => self.samples.push_back((now, round_trip.min(MAX_DELAY))),
+        }
         let newest_first = || self.samples.iter().rev().map(|&(_, it)| it);
         let usual = nth_longest(newest_first().take(MEDIAN_OF), MEDIAN_OF / 2);
         // A single late answer uses half as much of a lease as a series of them does.
@@ -221,11 +227,12 @@ const MAX_DELAY: Duration = Duration::from_secs(5);
 mod tests {
     use super::*;
 
-    /// Returns the estimate after round trips in milliseconds, 100 ms apart.
+    /// Returns the estimate after round trips in milliseconds, one after the other.
     fn estimate(samples: &[u64]) -> u128 {
-        let (mut round_trips, start) = (RoundTrips::default(), Instant::now());
-        for (n, &ms) in (0..).zip(samples) {
-            round_trips.record(Duration::from_millis(ms), start + Duration::from_millis(100 * n));
+        let (mut round_trips, mut now) = (RoundTrips::default(), Instant::now());
+        for &ms in samples {
+            now = now + Duration::from_millis(ms.max(100));
+            round_trips.record(Duration::from_millis(ms), now);
         }
         round_trips.estimate().as_millis()
     }
@@ -244,6 +251,11 @@ mod tests {
     #[test]
     fn repeated_failures_of_a_cable_are_no_distance() {
         assert_eq!(estimate(&[2, 2, 2, 2, 1_500].repeat(6)), 2);
+        let (mut round_trips, healed_at) = (RoundTrips::default(), Instant::now());
+        for ms in [1_500, 1_100, 900, 700] {
+            round_trips.record(Duration::from_millis(ms), healed_at);
+        }
+        assert_eq!(round_trips.estimate(), Duration::ZERO, "pre-votes are answered all at once");
     }
 
     #[test]

@@ -44,7 +44,7 @@ const STATES: [(Protocol, usize, usize); 9] = [
 ];
 const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_990];
 const ONE: [usize; 9] =
-    [543_615, 544_807, 684_627, 852_795, 834_387, 961_448, 378_517, 378_291, 445_740];
+    [543_615, 544_768, 684_556, 852_795, 834_241, 961_302, 378_441, 378_291, 445_740];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -109,9 +109,11 @@ fn a_backlog_survives_one_fault_of_any_kind() {
 }
 
 fn assert_one_fault(protocols: &[Protocol]) {
-    for (protocol, _, states) in STATES.into_iter().filter(|(p, ..)| protocols.contains(p)) {
-        assert_good(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL), states);
-    }
+    let chosen = STATES.into_iter().filter(|(protocol, ..)| protocols.contains(protocol));
+    let explore = |protocol| assert_holds(&Scenario::new(protocol, 1, 1).with(1, &FaultKind::ALL));
+    let (found, recorded): (Vec<_>, Vec<_>) =
+        chosen.map(|(protocol, _, states)| (explore(protocol), states)).unzip();
+    assert_eq!(found, recorded, "states of {protocols:?}");
 }
 
 #[test]

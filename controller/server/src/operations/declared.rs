@@ -85,6 +85,24 @@ impl Operations {
         Ok(ReceiverStream::new(replies))
     }
 
+    /// Refuses rules as flows at a switch whose list would stay in force. `apply` sends a flow's usual name, and `flow add` none.
+    fn refuse_old_rules(&self, dpid: Dpid, changes: &[proto::Declaration]) -> Result<(), Status> {
+        let table = self.node.flow_tables.of(dpid).0.into();
+        let is_rule = |it: &proto::Declaration| {
+            !it.adopts
+                && it
+                    .spec
+                    .as_ref()
+                    .is_some_and(|spec| rule_flows::is_first_rule(&it.name, spec, table))
+        };
+        if changes.iter().any(is_rule)
+            && self.node.consensus.read(|state| state.policy().rules_of(dpid).is_some())
+        {
+            return Err(Status::failed_precondition(RULES_ARE_A_LIST));
+        }
+        Ok(())
+    }
+
     async fn put_declarations(
         &self,
         call: &Attributed<proto::DeclareRequest>,
@@ -101,18 +119,9 @@ impl Operations {
         }
         // The level may have risen just now.
         self.catch_up_if(self.node.consensus.read(|state| state.level()) < Level::THIRD).await?;
+        self.refuse_old_rules(dpid, &changes)?;
         let Changes { changes, timeouts, warnings } = self.read_changes(dpid, changes)?;
         let names = changes.iter().map(|it| it.name.clone()).collect();
-        // Only `apply` declares rules, and it always expects a revision.
-        if expects.is_some()
-            && self.node.consensus.read(|state| state.policy().rules_of(dpid).is_some())
-        {
-            let table = self.node.flow_tables.of(dpid).0.into();
-            let mut specs = changes.iter().filter_map(|it| Some((&it.name, it.spec.as_ref()?)));
-            if specs.any(|(name, spec)| rule_flows::is_first_rule(name, spec, table)) {
-                return Err(Status::failed_precondition(RULES_ARE_A_LIST));
-            }
-        }
         let changes = batches::last_of_each(changes, |it| (it.kind, it.name.clone()));
         let room = self.check_quota(dpid, &changes, &requester.actor).await?;
         let checked = self.lookup(|state| {

@@ -2,8 +2,9 @@
 
 use super::Bench;
 use baton_proto::http::{Request, send};
-use migration::ownership::{Level, Op};
-use serde_json::Value;
+use migration::ownership::{Level, ObjectKind, Op};
+use network::declared::Written;
+use serde_json::{Value, json};
 
 /// Sends a request like `GET /v1/nodes`, and returns the status and the body.
 async fn call(bench: &Bench, line: &str) -> (u16, Value) {
@@ -82,14 +83,20 @@ async fn plain_ports_answer_only_to_addresses_and_their_own_names() {
 #[tokio::test]
 async fn rules_as_flows_are_refused_once_the_switch_has_a_list() {
     let bench = Bench::with_switch().await;
-    let declare = async |priority: u16| {
-        let change = serde_json::json!({ "kind": "flow", "spec": format!("priority={priority},tcp,actions=drop") });
-        let body = serde_json::json!({ "expects": 0, "dry_run": true, "changes": [change] });
+    let declare = async |name: &str| {
+        let spec = "priority=59999,tcp actions=drop";
+        let spec = Written::read(ObjectKind::Flow, spec).unwrap().text();
+        let body =
+            json!({ "dry_run": true, "changes": [{ "kind": "flow", "name": name, "spec": spec }] });
         call_with(&bench, "POST /v1/switches/a/declared", body.to_string()).await.0
     };
     bench.propose(Op::Raise(Level::NEWEST)).await;
-    assert_eq!(declare(59_999).await, 200);
+    assert_eq!(declare("priority=59999,tcp").await, 200);
     let (status, said) =
         call_with(&bench, "POST /v1/apply", "switches: {a: }\nrules: [deny: udp]".to_owned()).await;
-    assert_eq!((status, declare(59_999).await, declare(100).await), (200, 409, 200), "{said}");
+    assert_eq!(
+        (status, declare("priority=59999,tcp").await, declare("").await),
+        (200, 409, 200),
+        "{said}"
+    );
 }
