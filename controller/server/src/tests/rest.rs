@@ -85,7 +85,7 @@ async fn rules_as_flows_are_refused_once_the_switch_has_a_list() {
     let bench = Bench::with_switch().await;
     let declare = async |name: &str| {
         let spec = "priority=59999,tcp actions=drop";
-        let spec = Written::read(ObjectKind::Flow, spec).unwrap().text();
+        let spec = Written::read(ObjectKind::Flow, spec).unwrap().text().to_owned();
         let body =
             json!({ "dry_run": true, "changes": [{ "kind": "flow", "name": name, "spec": spec }] });
         call_with(&bench, "POST /v1/switches/a/declared", body.to_string()).await.0
