@@ -134,7 +134,7 @@ def guests(bridges, arguments):
 
 
 def limits(bridges, _):
-    """While the switch delays the packet-ins of the owner, a move is aborted, and loses nothing."""
+    """While the switch delays the packet-ins of the owner, a move is aborted or repaired, and loses nothing."""
     bridge, aborted = bridges[0], {}
     with pool(3, [bridge]) as cluster:
         target = f'target="tcp:127.0.0.1:{cluster.openflow_port(1)}"'
@@ -153,8 +153,12 @@ def limits(bridges, _):
                 codes.append(cluster.call("migrate", "s1", "--to", "2", "--protocol", protocol)[0])
                 send([bridge], 100 - bridge.sent + len(bridge.heard), 2_000)
             assert set(codes) == {1}, (delivery, codes)
+            code = cluster.call("migrate", "s1", "--to", "2", "--protocol", "direct")[0]
+            assert code == (0 if delivery == "best-effort" else 1), delivery
             until_answered([bridge])
-            assert not breaks([number for number, _ in bridge.heard]), (delivery, bridge.heard)
+            # A repair keeps no order.
+            numbers = [number for number, _ in bridge.heard]
+            assert not breaks(numbers if code else sorted(numbers)), (delivery, numbers)
             aborted[delivery] = len(codes)
     return aborted
 

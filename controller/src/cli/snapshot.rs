@@ -94,7 +94,10 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
                 .hint("nothing has changed")
                 .hint("give that node a new number, or leave it out of --members"),
             Exit::Refused if !config.members.contains_key(&config.node) => {
-                failure.hint("nothing has changed").hint(format!("name them: --members {own}")).hint("list all members, and the same ones at each node")
+                failure
+                    .hint("nothing has changed")
+                    .hint("each node needs the same list of all members")
+                    .hint(format!("name them: --members {own}"))
             }
             Exit::Refused => failure
                 .hint("nothing has changed")

@@ -6,6 +6,7 @@
 
 use super::Marker;
 use crate::delivery::{Name, Position};
+use crate::{MigrationId, NodeId};
 use openflow::PacketIn;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -35,6 +36,8 @@ pub(super) struct Cuts {
     streak: u8,
     /// Whether the switch sends packet-ins to this node as a slave too.
     hears_as_slave: bool,
+    /// The migration in which this node has lost its role, and its winner, while packet-ins from before that may still come.
+    pub(super) successor: Option<(MigrationId, NodeId)>,
     cuts: VecDeque<(Marker, Cut)>,
 }
 
@@ -71,6 +74,7 @@ impl Cuts {
             heard_at: Duration::ZERO,
             streak: 0,
             hears_as_slave: false,
+            successor: None,
             cuts,
         }
     }
@@ -144,7 +148,6 @@ fn digest(frame: &[u8]) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{MigrationId, NodeId};
 
     const MARKER: Marker = Marker { migration: MigrationId(1), target: NodeId(2), nonce: 3 };
 

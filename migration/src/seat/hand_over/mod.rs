@@ -8,7 +8,7 @@ mod party;
 mod transfer;
 
 pub use party::Party;
-pub(super) use transfer::earlier_packets;
+pub(super) use transfer::{earlier_packets, encode};
 
 use super::cx::Cx;
 use super::packets::{Held, check_lease};

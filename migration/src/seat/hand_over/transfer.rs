@@ -234,7 +234,7 @@ impl<O: Io> Peer<'_, '_, O> {
     }
 }
 
-fn encode(version: Version, message: Message) -> Option<Vec<u8>> {
+pub(crate) fn encode(version: Version, message: Message) -> Option<Vec<u8>> {
     let mut encoded = Vec::new();
     Frame { version, xid: Xid(0), message }.encode(&mut encoded).ok().map(|_| encoded)
 }

@@ -1,10 +1,14 @@
 //! Lets source and target compare their [cuts](crate::seat::cuts), and wait for the packet-in that they need for it.
 
-use crate::MigrationId;
 use crate::engine::{self, Side};
+use crate::ownership::Level;
 use crate::protocol::Fact;
-use crate::seat::{Cut, Io, Party, Seat, Timer};
+use crate::seat::cx::cx;
+use crate::seat::hand_over::encode;
+use crate::seat::{Body, Cut, Io, Seat, Timer};
+use crate::{MigrationId, NodeId};
 use network::App;
+use openflow::{Message, PacketIn, Role};
 use std::time::Duration;
 
 /// How long a target waits for a packet-in that its source already has.
@@ -13,13 +17,36 @@ const MAX_LAG: Duration = Duration::from_millis(200);
 impl<A: App> Seat<A> {
     /// Records a cut here, if the hand-over cuts by a change of role.
     pub(super) fn mark_by_role(&mut self, out: &impl Io) {
-        let is_by_role =
-            |party: &Party| party.engine().terms().protocol.table().needs_role_status();
-        if let Some(marker) =
-            self.hand_over.marker().filter(|_| self.party().is_some_and(is_by_role))
-        {
+        if let Some(marker) = self.hand_over.marker().filter(|_| self.cuts_by_role()) {
             self.cuts.mark(marker, out.now());
         }
+    }
+
+    fn cuts_by_role(&self) -> bool {
+        self.party()
+            .is_some_and(|party| party.engine().terms().protocol.table().needs_role_status())
+    }
+
+    /// Takes in that a source has sent its rest. Open vSwitch sends a slave without copies only what it had queued for the master,
+    /// and the winner never gets that.
+    pub(super) fn expect_stragglers(&mut self, winner: NodeId) {
+        let status = &self.view.status;
+        let is_deaf =
+            status.is_open_vswitch && status.role == Role::Slave && !self.delivery.is_on();
+        let expects = is_deaf
+            && self.cuts_by_role()
+            && self.hand_over.is(Side::Source)
+            && self.view.log.level >= Level::THIRD;
+        self.cuts.successor = self.hand_over.id().filter(|_| expects).map(|id| (id, winner));
+    }
+
+    /// Passes such a packet-in on; returns whether it is one.
+    pub(super) fn forward_straggler(&mut self, out: &mut impl Io, packet: &PacketIn) -> bool {
+        let Some((id, winner)) = self.cuts.successor else { return false };
+        let owner = self.view.log.owner.filter(|owner| *owner != out.me()).unwrap_or(winner);
+        let frame = encode(self.exit.version, Message::PacketIn(packet.clone()));
+        cx!(self, out).tell(owner, id, Body::Earlier(Vec::from_iter(frame)));
+        true
     }
 
     /// Returns where this node has cut, if it has.

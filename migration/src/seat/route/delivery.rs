@@ -39,6 +39,7 @@ impl<A: App> Seat<A> {
 
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
         self.delivery.follow_log(cx!(self, out));
+        self.cuts.successor.take_if(|_| self.delivery.is_on());
         if !self.delivery.is_on() || !self.delivery.has_feed() {
             self.cuts.set_hears_as_slave(false);
         }

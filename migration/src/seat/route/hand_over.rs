@@ -149,6 +149,9 @@ impl<A: App> Seat<A> {
             PeerMessage::Earlier if self.party().is_some() => earlier = self.gate.show_before(to),
             _ => {}
         }
+        if message == PeerMessage::Rest {
+            self.expect_stragglers(to);
+        }
         let cut = self.cut().unwrap_or_default();
         self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier, cut);
     }

@@ -68,6 +68,9 @@ impl<A: App> Seat<A> {
             }
             return;
         }
+        if self.forward_straggler(out, packet) {
+            return;
+        }
         self.keep_copy(out, packet, stamp);
         let disposition = self.gate.offer(packet, stamp);
         out.report(SeatEvent::Heard(disposition));

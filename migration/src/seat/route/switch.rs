@@ -8,8 +8,8 @@ use crate::seat::requests::Request;
 use crate::seat::{Io, Refused, Seat, SeatEvent, bundle, hand_over, refused, roles};
 use network::App;
 use openflow::{
-    Desc, ErrorCode, ErrorMessage, Frame, GenerationId, Message, MultipartReplyBody, RoleRequest,
-    Xid,
+    Desc, ErrorCode, ErrorMessage, Frame, GenerationId, Message, MultipartReplyBody, Role,
+    RoleRequest, Xid,
 };
 
 impl<A: App> Seat<A> {
@@ -97,6 +97,7 @@ impl<A: App> Seat<A> {
 
     fn handle_role(&mut self, out: &mut impl Io, request: Option<Request>, reply: &RoleRequest) {
         let &RoleRequest { role, generation_id, .. } = reply;
+        self.cuts.successor.take_if(|_| role != Role::Slave);
         if role != self.view.status.role || matches!(request, Some(Request::PartyRole(_))) {
             self.cuts.follow_role();
         }
