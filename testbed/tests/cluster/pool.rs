@@ -119,6 +119,20 @@ async fn a_node_with_a_number_takes_a_name_that_no_other_node_gets() {
     until_names(&cluster, "1=n1 2=").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn the_only_seed_joins_again_after_it_was_removed_and_emptied() {
+    let mut cluster = prepare_cluster(long_leases()).await;
+    cluster.ids().for_each(|machine| configure_by_name(&cluster, machine, 1));
+    cluster.form().await.unwrap();
+    until_voters(&cluster, |voters| voters.len() == 3).await;
+    cluster.stop(1).await.unwrap();
+    expect(&cluster, "node remove 1", DONE).await;
+    fs::remove_dir_all(cluster.data(1)).unwrap();
+    cluster.run(1).unwrap();
+    until_voters(&cluster, |voters| voters == [2, 3, 4]).await;
+}
+
 /// Gives a machine the name `nN`, and the first `founders` machines as its seeds.
 fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
     let seeds: Vec<_> = (1..=founders).map(|seed| cluster.peer(seed).to_string()).collect();

@@ -21,7 +21,7 @@ use crate::cluster::joining::{self, Join};
 use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
-use crate::cluster::named::{Enrolments, update_roster};
+use crate::cluster::named::{Enrolments, invite_seeds, update_roster};
 use crate::cluster::peers::Peers;
 use crate::cluster::releases::{self, Releases};
 use crate::config::{Config, Port};
@@ -338,6 +338,10 @@ async fn serve(
     tasks.spawn("cluster level", releases::run(log.clone(), releases.clone()));
     tasks.spawn("timing alarm", crate::tasks::timing::run(log.clone(), alarms.clone()));
     tasks.spawn("reach alarm", reach::run(log.clone(), alarms.clone()));
+    if let Some(own) = &config.by_name {
+        let (address, seeds) = (config.advertised.peer.clone(), own.seeds.clone());
+        tasks.spawn("invitations", invite_seeds(log.clone(), security.clone(), address, seeds));
+    }
     tasks.spawn("health", monitor.clone().run(consensus.clone()));
     tasks.spawn("audit", audit::run(audit.clone(), consensus.clone()));
     tasks.spawn(

@@ -10,9 +10,11 @@
 //! ```
 
 mod founding;
+mod invitation;
 mod search;
 mod seed;
 
+pub(crate) use invitation::invite_seeds;
 pub(crate) use search::Search;
 pub(crate) use seed::Enrolments;
 

@@ -33,11 +33,19 @@ pub(crate) struct Search {
     security: Security,
     proposal: Arc<Mutex<Vec<Founder>>>,
     calls: Calls,
+    /// The address of the last leader that has invited this node. It counts as a further seed.
+    inviter: Arc<Mutex<Option<String>>>,
 }
 
 impl Search {
     pub(crate) fn new(own: Founder, security: Security) -> Self {
-        Self { own, security, proposal: Arc::default(), calls: Calls::default() }
+        Self {
+            own,
+            security,
+            proposal: Arc::default(),
+            calls: Calls::default(),
+            inviter: Arc::default(),
+        }
     }
 
     /// Returns the services of the peer port.
@@ -49,7 +57,9 @@ impl Search {
     pub(crate) async fn run(&self, config: &ByName) -> Result<(Enrolled, u64), String> {
         let (began, mut reported) = (Instant::now(), String::new());
         loop {
-            let greetings = self.greet_all(&config.seeds).await;
+            let seeds =
+                Vec::from_iter(config.seeds.iter().cloned().chain(self.inviter.lock().clone()));
+            let greetings = self.greet_all(&seeds).await;
             let (disk, is_called) = (self.own.naming.disk, self.calls.0.load(Ordering::Relaxed));
             self.proposal.lock().clear();
             let what = match founding::next(disk, config.founders, &greetings, is_called) {
@@ -58,7 +68,7 @@ impl Search {
                     return Ok((self.enrolled(node, founders, vec![]), cluster));
                 }
                 Next::Join(members) => {
-                    let seeds = members.into_iter().map(|seed| config.seeds[seed].clone());
+                    let seeds = members.into_iter().map(|seed| seeds[seed].clone());
                     match self.enrol_at_any(seeds.collect()).await {
                         Ok(enrolled) => return Ok(enrolled),
                         Err(status) if joining::is_permanent(&status) => {
@@ -87,7 +97,7 @@ impl Search {
         let mut asked = JoinSet::new();
         for (position, seed) in seeds.iter().cloned().enumerate() {
             let security = self.security.clone();
-            asked.spawn(async move { (position, greet(&security, &seed).await) });
+            asked.spawn(async move { (position, greet(&security, &seed, None).await) });
         }
         let mut answers = asked.join_all().await;
         answers.sort_by_key(|(position, _)| *position);
@@ -128,10 +138,10 @@ impl Search {
     }
 }
 
-async fn greet(security: &Security, seed: &str) -> Greeting {
+pub(super) async fn greet(security: &Security, seed: &str, leader: Option<String>) -> Greeting {
     let asked = async {
         let channel = joining::connect(security, None, seed, CONNECT_TIMEOUT).await?;
-        SeedClient::new(channel).greet(GreetRequest {}).await.map(Response::into_inner)
+        SeedClient::new(channel).greet(GreetRequest { leader }).await.map(Response::into_inner)
     };
     match asked.await {
         Ok(GreetReply { applicant, founders }) => {
@@ -151,7 +161,11 @@ async fn greet(security: &Security, seed: &str) -> Greeting {
 
 #[tonic::async_trait]
 impl Seed for Search {
-    async fn greet(&self, _: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
+    async fn greet(&self, request: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
+        if let Some(leader) = request.into_inner().leader {
+            self.calls.0.store(true, Ordering::Relaxed);
+            *self.inviter.lock() = Some(leader);
+        }
         let founders = self.proposal.lock().iter().map(to_wire).collect();
         Ok(Response::new(GreetReply { applicant: Some(to_wire(&self.own)), founders }))
     }
