@@ -80,6 +80,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// With more other nodes than these, a node sends each of them less.
 const FEW_PEERS: usize = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
+const LARGE_PAYLOAD: usize = 16 << 10;
 
 impl Peers {
     pub(crate) fn new(
@@ -368,6 +369,7 @@ async fn stream_to(
             message = messages.recv() => match message {
                 Some(Outgoing::HandOver(message)) => {
                     let payload = message.encode();
+                    yield_after(&payload).await;
                     sender.send(Envelope { payload, ..Envelope::default() }).await?;
                 }
                 Some(Outgoing::Hosts(records)) => sender.send(envelope_of(&records)).await?,
@@ -427,6 +429,7 @@ impl Peer for Inbound {
             let stream = peers.releases.stream();
             while let Some(Ok(envelope)) = envelopes.next().await {
                 peers.receive(caller.as_ref(), who.as_ref(), &stream, &envelope);
+                yield_after(&envelope.payload).await;
             }
             drop(alive);
         });
@@ -570,6 +573,13 @@ impl Peer for Inbound {
 /// Returns the switch that another node asks about.
 fn dpid_of(dpid: &str) -> Result<Dpid, Status> {
     dpid.parse().map_err(|_| Status::invalid_argument("expected a datapath id"))
+}
+
+/// Lets heartbeats pass between the many large messages of a state or a backlog. They share the log's thread.
+async fn yield_after(payload: &[u8]) {
+    if payload.len() >= LARGE_PAYLOAD {
+        tokio::task::yield_now().await;
+    }
 }
 
 #[cfg(test)]
