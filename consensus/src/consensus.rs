@@ -9,7 +9,7 @@ use crate::lease::Lease;
 use crate::membership::Admitted;
 use crate::metrics::Metrics;
 use crate::net::service::Service;
-use crate::propose::ProposeError;
+use crate::propose::{ProposeError, unexpected};
 use crate::proto::consensus_server::ConsensusServer;
 use crate::status::{Leader, Status};
 use crate::store::{
@@ -19,7 +19,7 @@ use crate::store::{
 use crate::support::Support;
 use crate::tasks::Tasks;
 use crate::wire::{Answer, Ask, Newcomer};
-use crate::{compaction, election, pace, progress, renewal, timing, voting};
+use crate::{compaction, election, pace, probes, progress, renewal, timing, voting};
 use migration::NodeId;
 use migration::ownership::{Command, Level, Ownership, Refusal, Reply};
 use openraft::BasicNode;
@@ -43,7 +43,7 @@ pub struct Consensus {
 
 /// Resources that are released at shutdown.
 struct Running {
-    handles: [JoinHandle<()>; 7],
+    handles: [JoinHandle<()>; 8],
     writer: WriterThread,
     lock: DirLock,
 }
@@ -108,6 +108,7 @@ impl Consensus {
             leader: watch::Sender::default(),
             tenure: Mutex::default(),
             support: Mutex::new(Support::new(clock::Instant::now())),
+            proving: Default::default(),
             changing: Default::default(),
             voters_since: Mutex::new((vec![], clock::Instant::now())),
             progress: Mutex::default(),
@@ -131,6 +132,7 @@ impl Consensus {
             tasks.spawn("lease timing", timing::run(core.clone())),
             tasks.spawn("compaction", compaction::run(core.clone())),
             tasks.spawn("progress of the log", progress::run(core.clone())),
+            tasks.spawn("probes", probes::run(core.clone(), config.data_dir)),
             tasks.spawn("votes", voting::run(core.clone())),
         ];
         let running = Arc::new(Mutex::new(Some(Running { handles, writer, lock })));
@@ -247,10 +249,7 @@ impl Consensus {
     pub async fn read_linearizable(&self) -> Result<(), ProposeError> {
         let start = Instant::now();
         let limit = self.core.timing().request;
-        let index = match self.core.ask(Ask::ReadIndex).await? {
-            Answer::ReadIndex(index) => index,
-            other => return Err(unexpected(&other)),
-        };
+        let index = self.core.commit_index().await?;
         let left = limit.saturating_sub(start.elapsed());
         let wait = self.core.raft.wait(Some(left));
         let applied = wait.applied_index_at_least(Some(index), "to read").await;
@@ -285,7 +284,24 @@ impl Consensus {
 
     /// Returns for how long this node's disk has been at its present write.
     pub fn pending_sync(&self) -> Duration {
-        self.core.metrics.disk.busy_since().map(clock::Instant::elapsed).unwrap_or_default()
+        self.core.own_delays().pending_sync
+    }
+
+    /// As a voter, returns the other voters that are up, and do not get full-size packets from this node.
+    pub fn unreached_voters(&self) -> Vec<NodeId> {
+        self.core.unreached_voters()
+    }
+
+    /// Appends an entry without effect, and returns the voters that have not stored it within seconds.
+    pub async fn try_commit(&self, at_ms: u64) -> Result<Vec<NodeId>, ProposeError> {
+        self.core.try_commit(at_ms).await
+    }
+
+    /// Returns how many committed entries a node with these figures has not stored.
+    pub fn lag(&self, delays: &Delays) -> Option<u64> {
+        let committed = self.core.raft.metrics().borrow_watched().local_committed;
+        let committed = committed.map(|id| id.index).max(self.core.progress().committed);
+        Some(committed?.saturating_sub(delays.stored?))
     }
 
     /// Returns the timing in force.
@@ -524,10 +540,6 @@ fn applied(answer: Answer) -> Result<Reply, ProposeError> {
         Answer::Applied(reply) => Ok(reply),
         other => Err(unexpected(&other)),
     }
-}
-
-fn unexpected(answer: &Answer) -> ProposeError {
-    ProposeError::Unknown(format!("the leader answered another question: {answer:?}"))
 }
 
 /// Limit of proposals in flight; further ones wait.

@@ -47,6 +47,8 @@ pub(crate) struct Core {
     pub(crate) tenure: Mutex<Option<Tenure>>,
     /// Held while the membership changes, so that no change rests on an outdated one.
     pub(crate) changing: tokio::sync::Mutex<()>,
+    /// Held during a trial commit.
+    pub(crate) proving: tokio::sync::Mutex<()>,
     /// The sets of voters, and since when this node knows them.
     pub(crate) voters_since: Mutex<(Vec<BTreeSet<u64>>, Instant)>,
     pub(crate) progress: Mutex<Progress>,
@@ -98,8 +100,12 @@ impl Core {
     /// Returns whether this node may request a lease. Without the log it would act on stale state, so it lets its switches fail
     /// over.
     pub(crate) fn may_ask_for_lease(&self) -> bool {
-        let limit = LEADER_TIMEOUT.max(self.timing().election_max);
-        self.moved_to().is_none() && self.unled_for() < limit + 2 * self.worst_delays().commit()
+        self.moved_to().is_none() && self.unled_for() < self.log_timeout()
+    }
+
+    /// Returns for how long a node may serve without getting the log.
+    pub(crate) fn log_timeout(&self) -> Duration {
+        LEADER_TIMEOUT.max(self.timing().election_max) + 2 * self.worst_delays().commit()
     }
 
     /// Returns whether this process has ever received a message from a leader.
@@ -115,6 +121,7 @@ impl Core {
     /// Records a message from a leader.
     pub(crate) fn note_leader_contact(&self) {
         *self.leader_seen_at() = Some(Instant::now());
+        self.progress().leader_refused_at = None;
         self.beat.notify_waiters();
     }
 

@@ -21,6 +21,10 @@ pub struct Delays {
     pub sync: Duration,
     /// How often the node's lease has lapsed since its process began.
     pub leases_lapsed: u64,
+    /// For how long its oldest unfinished sync has run.
+    pub pending_sync: Duration,
+    /// The last entry on its disk, as the leader knows it. A leader before release 0.4 does not tell.
+    pub stored: Option<u64>,
 }
 
 impl Delays {
@@ -36,6 +40,7 @@ impl Delays {
             round_trip: worst.round_trip.max(it.round_trip),
             sync: worst.sync.max(it.sync),
             leases_lapsed: worst.leases_lapsed.max(it.leases_lapsed),
+            ..worst
         })
     }
 
@@ -45,6 +50,9 @@ impl Delays {
             round_trip_us: self.round_trip.as_micros() as u64,
             sync_us: self.sync.as_micros() as u64,
             leases_lapsed: self.leases_lapsed,
+            pending_sync_us: self.pending_sync.as_micros() as u64,
+            stored: self.stored,
+            awaits_probe: false,
         }
     }
 
@@ -53,6 +61,8 @@ impl Delays {
             round_trip: Duration::from_micros(wire.round_trip_us).min(MAX_DELAY),
             sync: Duration::from_micros(wire.sync_us).min(MAX_DELAY),
             leases_lapsed: wire.leases_lapsed,
+            pending_sync: Duration::from_micros(wire.pending_sync_us),
+            stored: wire.stored,
         }
     }
 }
@@ -154,6 +164,7 @@ pub(crate) struct DiskActivity(Mutex<Activity>);
 struct Activity {
     is_busy: bool,
     since: Option<Instant>,
+    probed_since: Option<Instant>,
     syncs: VecDeque<Duration>,
     median: Duration,
 }
@@ -163,6 +174,11 @@ impl DiskActivity {
     pub(crate) fn set_busy(&self, is_busy: bool) {
         let mut activity = self.lock();
         (activity.is_busy, activity.since) = (is_busy, Some(Instant::now()));
+    }
+
+    /// Records that a probe begins or ends.
+    pub(crate) fn set_probed(&self, is_probed: bool) {
+        self.lock().probed_since = is_probed.then(Instant::now);
     }
 
     pub(crate) fn record_sync(&self, took: Duration) {
@@ -177,10 +193,10 @@ impl DiskActivity {
         self.lock().median
     }
 
-    /// Returns when the writer began the work that it is at.
+    /// Returns when the oldest unfinished write or probe began.
     pub(crate) fn busy_since(&self) -> Option<Instant> {
         let activity = self.lock();
-        activity.since.filter(|_| activity.is_busy)
+        activity.since.filter(|_| activity.is_busy).into_iter().chain(activity.probed_since).min()
     }
 
     /// Returns for how long the writer has had nothing to do.

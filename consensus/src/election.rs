@@ -8,6 +8,8 @@
 //!                          refuses votes | grants votes          | asks for pre-votes; with a majority, stands
 //! ```
 //!
+//! A node whose leader refuses connections grants votes at once ([`crate::renewal`]).
+//!
 //! A leader sends its next heartbeat after the answer to the last, and that answer waits for the follower's disk. Silence
 //! therefore counts only while the disk is idle. Nothing here affects safety: Raft's and the lease's rest on votes alone.
 
@@ -213,7 +215,8 @@ impl Core {
             return self.is_acknowledged() && !self.progress().is_aside;
         }
         let follows = self.has_seen_leader() && self.log.promise().is_some_and(|it| it.committed);
-        follows && self.leader_silence() < self.timing().election_max / 2
+        let has_ended = self.progress().leader_refused_at.is_some();
+        follows && !has_ended && self.leader_silence() < self.timing().election_max / 2
     }
 
     /// As the leader, returns whether a majority is in contact, so that a new entry is likely to commit.

@@ -32,6 +32,7 @@ mod membership;
 mod metrics;
 mod named;
 mod pace;
+mod probes;
 mod progress;
 mod propose;
 mod recovery;

@@ -6,9 +6,13 @@
 
 use crate::clock::Instant;
 use crate::core::Core;
+use crate::delays::Delays;
+use crate::propose::ProposeError;
 use crate::status::{Progress, Status};
 use crate::types::LogId;
+use crate::wire::Ask;
 use migration::NodeId;
+use migration::ownership::{Command, Op};
 use openraft::async_runtime::watch::WatchReceiver;
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -18,6 +22,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 enum Wait {
     Renewals,
+    Probes,
     /// The write that began then.
     Disk(Instant),
     /// The commit of the entry after this one.
@@ -70,11 +75,17 @@ async fn until_stuck(core: &Core) -> &'static str {
         for (wait, _) in waits.iter().filter(|(_, age)| **age >= limit) {
             match wait {
                 Wait::Renewals => return "they do not reach its peer port",
+                Wait::Probes => return "its link loses full-size packets",
                 Wait::Disk(_) => return "its disk hangs",
                 Wait::Commit(_) => return "they get its heartbeats, but not its entries",
                 Wait::Member(node, _) => stalled.push(*node),
             }
         }
+        let hangs = |(node, it): (NodeId, Delays)| (it.pending_sync >= limit).then_some(node);
+        stalled
+            .extend(core.delays().into_iter().filter_map(hangs).filter(|node| *node != core.node));
+        stalled.sort();
+        stalled.dedup();
         core.progress().stalled = stalled;
     }
 }
@@ -82,6 +93,29 @@ async fn until_stuck(core: &Core) -> &'static str {
 impl Core {
     pub(crate) fn progress(&self) -> MutexGuard<'_, Progress> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Appends an entry without effect, and returns the voters that do not store it in time.
+    pub(crate) async fn try_commit(&self, at_ms: u64) -> Result<Vec<NodeId>, ProposeError> {
+        let _turn = self.proving.lock().await;
+        let limit = MIN_STALL + 3 * self.worst_delays().commit();
+        let (actor, op) = (format!("node {}", self.node), Op::Note(Vec::new()));
+        let mut behind = None;
+        let trial = async {
+            self.ask(Ask::Propose(Command { actor, at_ms, origin: None, op })).await?;
+            let index = self.commit_index().await?;
+            while behind.as_ref().is_none_or(|nodes: &Vec<_>| !nodes.is_empty()) {
+                self.rest(ROUND_INTERVAL / 4).await;
+                let (delays, voters) = (self.delays(), self.configs().pop().unwrap_or_default());
+                let is_told = delays.values().any(|it| it.stored.is_some());
+                let lacks =
+                    |id: &NodeId| is_told && delays.get(id).and_then(|it| it.stored) < Some(index);
+                behind = Some(voters.into_iter().map(NodeId).filter(lacks).collect());
+            }
+            Ok(())
+        };
+        tokio::time::timeout(limit, trial).await.unwrap_or(Ok(()))?;
+        behind.ok_or(ProposeError::NoLeader(limit))
     }
 
     /// Takes in the commit index of a leader's message.
@@ -109,7 +143,12 @@ impl Core {
         let renews = |id| status.contact.get(&NodeId(id)).is_none_or(|ago| *ago < timing.lease);
         let renewals = (!is_majority(&renews)).then_some(Wait::Renewals);
         let commit = (status.last_log > status.committed).then_some(Wait::Commit(status.committed));
-        [renewals, self.metrics.disk.busy_since().map(Wait::Disk), commit]
+        let answers = |id| {
+            let progress = self.progress();
+            !progress.awaits_probe(NodeId(id)) && progress.probing.get(&NodeId(id)) != Some(&true)
+        };
+        let probes = (!is_majority(&answers)).then_some(Wait::Probes);
+        [renewals, probes, self.metrics.disk.busy_since().map(Wait::Disk), commit]
             .into_iter()
             .flatten()
             .collect()

@@ -79,6 +79,14 @@ impl Core {
         Err(ProposeError::NoLeader(limit))
     }
 
+    /// Returns an index that covers all that any node has acknowledged.
+    pub(crate) async fn commit_index(&self) -> Result<u64, ProposeError> {
+        match self.ask(Ask::ReadIndex).await? {
+            Answer::ReadIndex(index) => Ok(index),
+            other => Err(unexpected(&other)),
+        }
+    }
+
     /// Handles a request at this node, without forwarding or retrying.
     pub(crate) async fn ask_here(&self, ask: Ask) -> Result<Answer, ProposeError> {
         let limit = self.timing().request;
@@ -213,6 +221,10 @@ pub(crate) fn write_refusal(error: RaftError<TypeConfig, ClientWriteError<TypeCo
         ClientWriteError::LogEntryDiscarded(_) => Refusal::Unknown("the leader changed".to_owned()),
         other => Refusal::Never(other.to_string()),
     }
+}
+
+pub(crate) fn unexpected(answer: &Answer) -> ProposeError {
+    ProposeError::Unknown(format!("the leader answered another question: {answer:?}"))
 }
 
 fn not_leader(to: &ForwardToLeader<TypeConfig>) -> Refusal {

@@ -1,7 +1,7 @@
 //! The task that renews this node's lease at the leader.
 //!
-//! A refused connection shows that the leader's process has ended. The node then skips the election timeout and campaigns as
-//! soon as the others may vote, before most leases expire. Voters start a heartbeat apart, so that they do not compete.
+//! A refused connection shows that the leader's process has ended. The node then grants votes and campaigns without waiting for the
+//! election timeout, so no lease expires. Voters start half a heartbeat apart, so that they do not compete.
 
 use crate::client::{self, Lane, RequestStream, Topic};
 use crate::clock::Instant;
@@ -20,14 +20,22 @@ use tonic::Status;
 
 /// Runs until openraft stops.
 pub(crate) async fn run(core: Arc<Core>) {
-    let mut renewer = Renewer { core, stream: None, echo: None, hint: None, campaigned: None };
+    let mut renewer = Renewer {
+        core,
+        stream: None,
+        echo: None,
+        hint: None,
+        campaigned: None,
+        quick_tries: 0,
+        behind: None,
+    };
     let mut changes = renewer.core.raft.server_metrics();
     loop {
         renewer.core.note_leadership();
         // A request may wait long for its answer, but not beyond a change of the leader.
         let round = async {
             let pause = renewer.ask().await;
-            renewer.core.rest(pause).await;
+            renewer.rest(pause).await;
         };
         tokio::select! {
             () = round => {}
@@ -48,9 +56,32 @@ struct Renewer {
     hint: Option<NodeId>,
     /// The last leader whose process ended, and when this node campaigned to replace it.
     campaigned: Option<(Leader, Instant)>,
+    /// Requests that follow each other at once, because the stream has just broken.
+    quick_tries: u8,
+    /// The last applied entry while this node serves and lacks later ones, and since when.
+    behind: Option<(Option<u64>, Instant)>,
 }
 
 impl Renewer {
+    /// Waits for the next renewal, or until the stream breaks.
+    async fn rest(&mut self, pause: Duration) {
+        let Some(stream) = &mut self.stream else { return self.core.rest(pause).await };
+        tokio::select! {
+            () = self.core.rest(pause) => {}
+            () = stream.closed() => self.stream = None,
+        }
+    }
+
+    /// Returns whether this node has served for too long without applying the entries that others commit.
+    fn is_stuck(&mut self) -> bool {
+        let applied = self.core.raft.metrics().borrow_watched().last_applied.map(|id| id.index);
+        self.behind.take_if(|(known, _)| *known != applied);
+        if applied < self.core.progress().committed && self.core.lease.is_valid() {
+            self.behind.get_or_insert((applied, Instant::now()));
+        }
+        self.behind.is_some_and(|(_, since)| since.elapsed() >= self.core.log_timeout())
+    }
+
     /// Asks the leader, if it is another node, and returns how long to wait before asking again.
     async fn ask(&mut self) -> Duration {
         let period = self.core.timing().renewal();
@@ -60,7 +91,7 @@ impl Renewer {
             self.note_lease();
             return period;
         }
-        if !self.core.may_ask_for_lease() {
+        if !self.core.may_ask_for_lease() || self.is_stuck() {
             return period;
         }
         let had_echo = self.echo.is_some();
@@ -73,7 +104,7 @@ impl Renewer {
                 if sent.elapsed() > period {
                     self.core.metrics.renewals_missed.add_one();
                 }
-                self.echo = Some((leader, stamp));
+                (self.echo, self.quick_tries) = (Some((leader, stamp)), QUICK_TRIES);
                 // While the lease is valid, this node cannot have been declared dead, so it need not wait for the log.
                 if self.core.lease.is_valid() || self.catches_up(committed).await {
                     self.core.lease.extend(sent + Duration::from_nanos(remaining_ns));
@@ -86,9 +117,13 @@ impl Renewer {
                 self.hint = hint.filter(|&hint| hint != leader);
                 if self.hint.is_some() { Duration::ZERO } else { period }
             }
-            Ok(Err(error)) if client::is_refused(&error) => {
+            Ok(Err(error)) if client::is_refused(&error) && Some(leader) == known.node => {
                 self.missed(leader, &error);
                 self.campaign(known)
+            }
+            Ok(Err(_)) if self.quick_tries > 0 => {
+                self.quick_tries -= 1;
+                QUICK_PAUSE
             }
             Ok(Err(error)) => self.missed(leader, &error),
             Err(_) => self.missed(leader, &Status::deadline_exceeded("no answer")),
@@ -111,7 +146,8 @@ impl Renewer {
         let echo = self.echo.filter(|&(by, _)| promise == Some(by)).map(|(_, stamp)| stamp);
         let since_others_ns = self.core.since_others_ns(promise);
         let renew = Renew { promise, echo, since_others_ns };
-        peer.delays = Some(self.core.own_delays().to_wire(self.core.node));
+        let delays = peer.delays.insert(self.core.own_delays().to_wire(self.core.node));
+        delays.awaits_probe = self.core.progress().awaits_probe(leader);
         let answer = if self.core.state.read().state.level() >= Level::SECOND {
             let (answer, stream) =
                 RequestStream::ask(self.stream.take(), peer, Topic::Renewals, &renew).await?;
@@ -146,22 +182,25 @@ impl Renewer {
         }
         let before = |id: &&u64| Some(NodeId(**id)) != leader.node && **id < self.core.node.0;
         let rank = u32::try_from(voters.iter().filter(before).count()).unwrap_or(u32::MAX);
-        // Voters grant no vote for half of `election_max` after the last heartbeat.
-        let delay = election_max / 2 + heartbeat / 5 + heartbeat.saturating_mul(rank);
+        let attempt = heartbeat / 5 + self.core.worst_delays().commit();
+        let delay = (heartbeat / 2).max(attempt).saturating_mul(rank);
+        let refused_for =
+            self.core.progress().leader_refused_at.get_or_insert_with(Instant::now).elapsed();
         let is_electing = self.core.log.promise().is_some_and(|vote| !vote.committed);
         if is_electing || silence >= 2 * election_max {
             // An election is under way, or a majority is missing. The usual elections go on.
             return period;
         }
-        if silence < delay {
-            return (delay - silence).min(period);
+        if refused_for < delay {
+            return (delay - refused_for).min(period);
         }
-        let has_campaigned = |&(of, at): &(Leader, Instant)| of == leader && at.elapsed() < period;
+        let has_campaigned = |&(of, at): &(Leader, Instant)| of == leader && at.elapsed() < attempt;
         if self.campaigned.as_ref().is_some_and(has_campaigned) {
             return heartbeat / 5;
         }
-        self.campaigned = Some((leader, Instant::now()));
-        tracing::info!(leader = ?leader.node, "the leader's process has ended: standing for election");
+        if self.campaigned.replace((leader, Instant::now())).is_none_or(|(of, _)| of != leader) {
+            tracing::info!(leader = ?leader.node, "the leader's process has ended: standing for election");
+        }
         self.core.leader_ended.notify_one();
         heartbeat / 5
     }
@@ -173,5 +212,8 @@ impl Renewer {
     }
 }
 
+/// A process that ends closes its sockets one by one, so its port may accept a few more connections.
+const QUICK_TRIES: u8 = 5;
+const QUICK_PAUSE: Duration = Duration::from_millis(2);
 /// Time for the leader's answer. A late answer still brings a stamp, and shows the round trip.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(2_500);

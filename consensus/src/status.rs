@@ -66,7 +66,19 @@ pub(crate) struct Progress {
     pub(crate) is_aside: bool,
     /// The members that ask for leases and store no entries.
     pub(crate) stalled: Vec<NodeId>,
+    /// Probes in a row without an answer, by voter and boot id.
+    pub(crate) unanswered: BTreeMap<(NodeId, u64), u64>,
+    /// At the leader: whether each follower waits for the answer to a probe.
+    pub(crate) probing: BTreeMap<NodeId, bool>,
+    /// When the leader's port began to refuse connections, unless a leader has been heard since.
+    pub(crate) leader_refused_at: Option<crate::clock::Instant>,
     /// The newest entry that a leader has called committed. A node whose data was set back has forgotten some, and must help no
     /// candidate that lacks them.
     pub(crate) committed: Option<u64>,
+}
+
+impl Progress {
+    pub(crate) fn awaits_probe(&self, of: NodeId) -> bool {
+        self.unanswered.keys().any(|(node, _)| *node == of)
+    }
 }

@@ -11,6 +11,7 @@ use crate::delays::{Delays, Inputs};
 use crate::wire::Ask;
 use migration::NodeId;
 use migration::ownership::{Command, LeaseTiming, LeaseTuner, Level, Op};
+use openraft::async_runtime::watch::WatchReceiver;
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -49,7 +50,13 @@ impl Core {
     /// Returns what this node and the others have measured lately.
     pub(crate) fn delays(&self) -> BTreeMap<NodeId, Delays> {
         let mut all: BTreeMap<_, _> = self.inputs().reports.recent(Instant::now()).collect();
-        all.insert(self.node, self.own_delays());
+        let stored = all.get(&self.node).and_then(|it| it.stored);
+        all.insert(self.node, Delays { stored, ..self.own_delays() });
+        if let Some(stored) = &self.raft.metrics().borrow_watched().replication {
+            for (node, delays) in &mut all {
+                delays.stored = stored.get(&node.0).map(|id| id.map_or(0, |id| id.index));
+            }
+        }
         all
     }
 
@@ -58,6 +65,8 @@ impl Core {
             round_trip: self.inputs().round_trips.estimate(),
             sync: self.metrics.disk.sync(),
             leases_lapsed: self.lease.lapses(),
+            pending_sync: self.metrics.disk.busy_since().map(Instant::elapsed).unwrap_or_default(),
+            stored: None,
         }
     }
 

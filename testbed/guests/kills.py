@@ -13,11 +13,14 @@ came back each time, the installed flows lost no ping, and the guest's policy st
 # scenario(long, alone): ryu ryu-stp ryu-rest os-ken os-ken-stp os-ken-rest faucet
 
 import argparse
+import sys
 import time
 from contextlib import contextmanager
 
 import lab
 import scenarios
+
+MOST_TWICE = 32
 
 
 def main():
@@ -49,6 +52,8 @@ def outage_ms(scenario, kill):
         killed_at = time.monotonic()
         with kill(scenario.cluster, owner):
             answered_at = pings.wait_for_streak(20)
+    print(f"{pings.duplicates} answers twice", file=sys.stderr)
+    assert pings.duplicates <= MOST_TWICE, pings.duplicates
     scenario.settle()
     return round(1000 * (answered_at - killed_at))
 

@@ -43,6 +43,7 @@ class Bridge:
 
     def __init__(self, number):
         self.number, self.name, self.sent, self.heard = number, f"s{number}", 0, []
+        self.heard_at = {}
         self.sender, self.receiver = (self.cable(port) for port in (1, 2))
         self.receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
         threading.Thread(target=self.listen, daemon=True).start()
@@ -66,7 +67,9 @@ class Bridge:
 
     def listen(self):
         while frame := self.receiver.recv(2_000):
-            self.heard.append(struct.unpack("!II", frame[14:18] + frame[-4:]))
+            number, last = struct.unpack("!II", frame[14:18] + frame[-4:])
+            self.heard.append((number, last))
+            self.heard_at.setdefault(number, time.monotonic())
 
 
 @contextmanager

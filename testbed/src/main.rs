@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::bench::fleet::{drain, idle, policy, pool, ranking};
+use testbed::bench::fleet::{drain, failover, idle, policy, pool, ranking};
 use testbed::harness::{Failure, Form};
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
@@ -64,6 +64,11 @@ async fn main() -> ExitCode {
         ),
         Verb::Bench(bench::Verb::Ranking(options)) => {
             finish(options.common.output, interruptible(ranking::run(&options)).await, |_| true)
+        }
+        Verb::Bench(bench::Verb::Failover(options)) => {
+            finish(options.common.output, interruptible(failover::run(&options)).await, |all| {
+                all.iter().all(|it| it.report.lost == 0)
+            })
         }
         Verb::Bench(bench::Verb::Drain(options)) => {
             finish(options.common.output, interruptible(drain::run(&options)).await, |all| {

@@ -29,7 +29,7 @@ pub(crate) enum Lane {
     Urgent,
     /// Log entries and forwarded requests.
     Log,
-    /// Snapshots.
+    /// Snapshots and probes.
     Snapshot,
 }
 
@@ -201,6 +201,7 @@ impl Peer {
             run: *run,
             leased: leased.load(Ordering::Relaxed),
             delays: self.delays,
+            padding: Vec::new(),
         }
     }
 

@@ -48,6 +48,11 @@ impl RequestStream {
         Self { peer, requests, answers }.answer().await
     }
 
+    /// Waits until the stream breaks.
+    pub(crate) async fn closed(&mut self) {
+        while let Ok(Some(_)) = self.answers.message().await {}
+    }
+
     async fn answer(mut self) -> Result<(Payload, Self), Status> {
         let ended = || Status::unavailable("the node ended the stream");
         let answer = self.answers.message().await.and_then(|answer| answer.ok_or_else(ended));

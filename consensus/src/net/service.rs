@@ -59,6 +59,7 @@ impl Service {
         let renewed = self.core.renew(Claimant { node: NodeId(from), run, leased }, ask);
         let mut answer = wire::payload(&renewed)?;
         if let (Renewed::Granted { .. }, Some(delays)) = (renewed, &envelope.delays) {
+            self.core.progress().probing.insert(NodeId(from), delays.awaits_probe);
             let delays = Delays::from_wire(delays);
             self.core.inputs().reports.record(NodeId(from), delays, Instant::now());
             if !self.core.inputs().shares_with(NodeId(from), Instant::now()) {
@@ -334,6 +335,33 @@ mod tests {
         assert_eq!(ask(2, 2).await, Ok(()));
         assert_eq!(ask(3, 3).await, Err(Code::PermissionDenied), "another's certificate");
         assert_eq!(ask(2, 3).await, Err(Code::PermissionDenied), "another's vote");
+    }
+
+    #[tokio::test]
+    async fn a_node_that_has_forgotten_entries_votes_for_no_candidate_without_them() {
+        let (consensus, _dir) = start().await;
+        consensus.read_linearizable().await.unwrap();
+        let (core, last) = (consensus.core.clone(), consensus.core.log.last_id().unwrap());
+        core.note_commit(Some(50));
+        let (cluster, service) =
+            (core.identity.cluster(), Service { core, authenticator: Authenticator::default() });
+        for index in [49, 50] {
+            let mut request = VoteRequest::<TypeConfig>::new(
+                Vote::new(9, 2),
+                Some(crate::types::LogId { index, ..last }),
+            );
+            request.leadership_transfer = true;
+            let envelope = Envelope {
+                cluster,
+                from: 2,
+                to: 1,
+                payload: wire::encode(&request).unwrap(),
+                ..Envelope::default()
+            };
+            let answer = service.vote(Request::new(envelope)).await.and_then(crate::client::open);
+            let answer: openraft::raft::VoteResponse<TypeConfig> = answer.unwrap();
+            assert_eq!(answer.vote_granted, index == 50);
+        }
     }
 
     #[tokio::test]

@@ -128,6 +128,7 @@ async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderM
     let health = Health::of(&node.consensus);
     metrics.refresh(&health, node.consensus.metrics());
     let own = node.consensus.delays().remove(&node.id).unwrap_or_default();
+    metrics.lag(node.consensus.lag(&own).unwrap_or_default());
     metrics.timing(&node.consensus.timing(), own);
     metrics.disk(node.consensus.free_bytes(), node.consensus.is_disk_full());
     metrics.certificates(expiry::left(&node.security.certificates()));

@@ -6,7 +6,7 @@
 //! ```
 
 use super::ofctl::{self, Ofctl};
-use super::operations::Operations;
+use super::operations::{MAX_WATCHERS, Operations};
 use super::rest::{self, Rest};
 use super::{Node, grpc as service, limits, probes};
 use baton_node::config::Port;
@@ -89,6 +89,6 @@ async fn dispatch(
 
 /// Time for clients to disconnect once the node stops.
 const GRACE: Duration = Duration::from_millis(500);
-/// Concurrent client connections.
-const MAX_CONNECTIONS: usize = 256;
+/// Concurrent client connections. Watchers leave room for other clients.
+const MAX_CONNECTIONS: usize = MAX_WATCHERS + 256;
 const MAX_STREAMS: u32 = 64;

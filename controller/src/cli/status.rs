@@ -78,6 +78,23 @@ pub(super) async fn ask_newest(
     Ok(newest.unwrap_or(first))
 }
 
+/// Has the node that gave `status` try a commit, and returns what went wrong. Releases before 0.4 try none.
+pub(super) async fn try_commit(
+    client: &mut Client,
+    common: &Common,
+    status: &StatusReply,
+) -> Result<Vec<String>, Failure> {
+    let trial = StatusRequest { brief: true, try_commit: true, ..StatusRequest::default() };
+    let mut reply = ask(client, common, trial).await?;
+    if let Some(node) =
+        status.nodes.iter().find(|it| it.id == status.answered_by && it.id != reply.answered_by)
+    {
+        let common = Common { admin: vec![node.admin.clone()], ..common.clone() };
+        reply = ask(&mut connect(&common).await?, &common, trial).await?;
+    }
+    Ok(reply.commit_failures)
+}
+
 fn describe(reply: &StatusReply, common: &Common) -> String {
     let colour = match reply.verdict.as_str() {
         "healthy" => Colour::Green,

@@ -98,7 +98,7 @@ impl Bundle {
         let linearizable = false;
         let asked = request(
             common,
-            StatusRequest { digest: true, ask_down: true, brief: false, bridges: true },
+            StatusRequest { digest: true, ask_down: true, bridges: true, ..Default::default() },
         );
         let status = self.add_reply("status.json", client.status(asked).await);
         let asked = request(common, ListNodesRequest { linearizable });

@@ -13,11 +13,15 @@ pub(super) fn describe(timing: &Timing) -> String {
          election {election_min_ms} to {election_max_ms} ms{elections}\n"
     );
     let ms = |us: u64| format!("{:.1} ms", us as f64 / 1e3);
-    for &NodeDelays { node, round_trip_us, sync_us, leases_lapsed } in &timing.nodes {
+    for &NodeDelays { node, round_trip_us, sync_us, leases_lapsed, pending_sync_us, lag } in
+        &timing.nodes
+    {
+        let lag = lag.map_or_else(|| "-".to_owned(), |lag| lag.to_string());
         let round_trip = if round_trip_us == 0 { "-".to_owned() } else { ms(round_trip_us) };
         text += &format!(
-            "  node {node}: round trip {round_trip}   sync {}   leases lapsed {leases_lapsed}\n",
-            ms(sync_us)
+            "  node {node}: round trip {round_trip}   sync {}   leases lapsed {leases_lapsed}   lag {lag}   pending sync {}\n",
+            ms(sync_us),
+            ms(pending_sync_us)
         );
     }
     text

@@ -27,7 +27,11 @@ pub(super) async fn execute(
     let wanted = ListSwitchesRequest { owner: None, linearizable: false, bridge: None };
     let switches = client.list_switches(request(common, wanted)).await;
     let switches = switches.map_err(failed)?.into_inner().switches;
-    let check = Check::of(&status, &switches);
+    let mut check = Check::of(&status, &switches);
+    if check.ready {
+        check.reasons = status::try_commit(&mut client, common, &status).await?;
+        check.ready = check.reasons.is_empty();
+    }
     out::show(common.output, &check, Check::describe)?;
     if check.reasons.is_empty() {
         return Ok(());

@@ -86,7 +86,11 @@ impl<P> Copies<P> {
 
     /// Returns the position of this node's last answer, unless another node has answered since.
     pub fn own_position(&self) -> Option<Position> {
-        self.answered.filter(|_| self.is_own).map(|stamp| stamp.position)
+        self.own_stamp().map(|stamp| stamp.position)
+    }
+
+    pub(crate) fn own_stamp(&self) -> Option<Stamp> {
+        self.answered.filter(|_| self.is_own)
     }
 
     /// Returns whether an entry is known to be answered.
@@ -247,7 +251,7 @@ impl<P> Copies<P> {
         self.queue.iter().position(|(stamp, ..)| stamp.position == *last)
     }
 
-    fn last_number(&self) -> u64 {
+    pub(crate) fn last_number(&self) -> u64 {
         self.head.map_or(self.dropped, |head| head.number)
     }
 

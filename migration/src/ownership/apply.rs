@@ -118,7 +118,7 @@ pub(super) struct Entry<'a> {
     /// How many switches each node serves, once that was asked: one entry may orphan thousands.
     served: Option<Loads>,
     /// Nodes that this entry gives switches to last.
-    stalling: Vec<NodeId>,
+    pub(super) stalling: Vec<NodeId>,
 }
 
 impl Entry<'_> {
@@ -144,6 +144,7 @@ impl Entry<'_> {
                 all.into_iter().for_each(|(dpid, token)| _ = self.assign(dpid, token));
                 Ok(Done::Applied)
             }
+            Op::Suspect(suspicion) => self.suspect(suspicion),
             Op::GiveBack { id, winner } => self.give_back(id, winner),
             Op::AdvanceEach(steps) => self.advance_each(steps),
             Op::InStep { dpid, token, node } => self.in_step(dpid, token, node),
@@ -268,7 +269,7 @@ impl Entry<'_> {
         }
     }
 
-    fn session_down(&mut self, node: NodeId, dpid: Dpid) {
+    pub(super) fn session_down(&mut self, node: NodeId, dpid: Dpid) {
         let Some(switch) = self.state.switches.get_mut(&dpid) else { return };
         if switch.connected.remove(&node).is_none() {
             return;
@@ -419,7 +420,13 @@ impl Entry<'_> {
         let Some(best) = self.state.best_owner(dpid, served) else { return };
         let Some(switch) = self.state.switches.get(&dpid) else { return };
         if switch.owner != Some(best) && switch.migration.is_none() {
-            let (token, reason) = (switch.token.next(), describe(cause, switch.owner));
+            let is_up = |node: &NodeId| self.state.nodes.get(node).is_some_and(Node::is_up);
+            let is_early = cause == Cause::OwnerDied && self.state.level() >= super::Level::FOURTH;
+            let reason = match switch.owner.filter(|owner| is_early && is_up(owner)) {
+                Some(suspect) => format!("the process of node {suspect} seemed to have ended"),
+                None => describe(cause, switch.owner),
+            };
+            let token = switch.token.next();
             self.change_owner(dpid, best, token, cause, &reason);
         }
     }

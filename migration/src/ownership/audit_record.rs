@@ -184,6 +184,7 @@ impl Op {
             Self::InStep { dpid, .. } => ("in-step", format!("switch {dpid}"), ""),
             Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
+            Self::Suspect(it) => ("suspect", format!("{} switches", it.switches.len()), ""),
             Self::AssignAll(all) => ("assign", format!("{} switches", all.len()), ""),
             Self::GiveBack { id, .. } => ("give back", format!("migration {id}"), ""),
             Self::Finish { id, .. } | Self::FinishWithBacklog { id, .. } => {

@@ -355,6 +355,8 @@ pub enum Op {
     },
     /// As [`Self::Assign`] for each switch in turn. Those that it would refuse are left out.
     AssignAll(Vec<(Dpid, Token)>),
+    /// Takes switches from owners that may still hold a lease.
+    Suspect(super::Suspicion),
 }
 
 /// A request to move a switch.

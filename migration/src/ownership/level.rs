@@ -104,6 +104,7 @@ impl Op {
             Self::OpenFinishing(_)
             | Self::FinishWithBacklog { .. }
             | Self::GiveBack { .. }
+            | Self::Suspect(_)
             | Self::AssignAll(_) => Level::FOURTH,
             Self::Alarms(change) => change.level(),
         }

@@ -39,6 +39,7 @@ mod restore;
 mod settings;
 mod sighting;
 mod standbys;
+mod suspicion;
 mod switch;
 mod tenancy;
 #[cfg(test)]
@@ -85,6 +86,7 @@ pub use restore::RESTORE_JUMP;
 pub use settings::{ClusterSettings, Setting};
 pub use sighting::{Identity, Sighting};
 pub use standbys::StandbyLimit;
+pub use suspicion::Suspicion;
 pub use switch::{Cause, Change, Switch, Token};
 pub use tenancy::MAX_CERTIFICATE;
 pub use timeouts::Timeouts;
@@ -148,6 +150,11 @@ impl Ownership {
     /// Returns running migrations and the last [`KEPT_MIGRATIONS`] finished ones, by id.
     pub fn migrations(&self) -> &BTreeMap<MigrationId, Migration> {
         &self.migrations
+    }
+
+    /// Returns whether a migration is over, and has left [`Self::migrations`].
+    pub fn has_forgotten(&self, id: MigrationId) -> bool {
+        (MigrationId(1)..=self.last_migration).contains(&id) && !self.migrations.contains_key(&id)
     }
 
     /// Returns the links between switches, each direction an entry of its own.

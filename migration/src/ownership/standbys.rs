@@ -177,7 +177,9 @@ impl Ownership {
 impl Scope {
     pub(super) fn of(op: &Op) -> Self {
         match op {
-            Op::Connected { .. } | Op::Assign { .. } | Op::AssignAll(_) => Self::Changed,
+            Op::Connected { .. } | Op::Assign { .. } | Op::AssignAll(_) | Op::Suspect(_) => {
+                Self::Changed
+            }
             Op::Raise(_)
             | Op::Set { .. }
             | Op::Constrain { .. }

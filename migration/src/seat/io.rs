@@ -31,6 +31,9 @@ pub trait Io {
     fn unix_us(&self) -> u64;
 
     /// Returns whether this node has a lease at this very moment.
+    ///
+    /// A lease counts only once the seat has followed all that the log held when its session began. The switch may have been taken
+    /// [on suspicion](crate::ownership::Suspicion) before, and have forgotten that in a restart.
     fn has_lease(&self) -> bool;
 
     /// Returns whether it had one at the last look at the clock.

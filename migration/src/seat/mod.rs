@@ -57,7 +57,7 @@ pub use ::tables::MeterChange;
 pub use apps::Obstacle;
 pub use backlog::Backlog;
 pub use cuts::Cut;
-pub use delivery::CopiesNote;
+pub use delivery::{CopiesNote, Unconfirmed};
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
@@ -243,6 +243,7 @@ impl<A: App> Seat<A> {
     /// Returns whether the fence lets a message of a guest through at this moment, and counts it if not.
     pub fn lets_guest(&mut self, out: &mut impl Io, message: &Message) -> bool {
         out.look_at_clock();
+        self.delivery.guest_sends(cx::cx!(self, out), message);
         self.sending(out).lets(message)
     }
 

@@ -198,6 +198,12 @@ impl LogView {
 }
 
 impl SwitchStatus {
+    /// Returns whether the switch has shown this standby that it would refuse a former master.
+    pub fn fences(&self) -> bool {
+        let Guarantees { roles, generations, .. } = self.guarantees;
+        roles && generations && self.generation != GenerationId::UNDEFINED
+    }
+
     /// Returns what a switch shows when it greets.
     pub fn of(info: &SwitchInfo) -> Self {
         Self {

@@ -95,6 +95,9 @@ pub enum Body {
     Ending(Ending),
     /// Source to winner: I am still answering my backlog. From the fourth level of the cluster on.
     Progress,
+    /// Standby to owner, outside of migrations: the switch has just answered me, and you confirm none of its packet-ins. From the
+    /// fourth level of the cluster on.
+    Unconfirmed,
 }
 
 /// The last word of a source.

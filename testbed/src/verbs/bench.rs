@@ -1,7 +1,7 @@
 //! `testbed bench`: experiments.
 
 use crate::bench::environment::{self, Environment};
-use crate::bench::fleet::{drain, idle, policy, pool, ranking};
+use crate::bench::fleet::{drain, failover, idle, policy, pool, ranking};
 use crate::bench::handover::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::handover::study::{self, Study, Wanted};
 use crate::bench::handover::{Cell, Outcome, Request, figure, table};
@@ -27,6 +27,8 @@ pub enum Verb {
     Pool(pool::Options),
     /// Measures drains of many switches under load
     Drain(drain::Options),
+    /// Measures failovers of many switches
+    Failover(failover::Options),
     /// Compares ways to decide where switches are
     Policy(policy::Options),
     /// Compares ranked candidates with random ones, while one node has bursts

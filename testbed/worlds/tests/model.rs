@@ -520,3 +520,28 @@ fn a_pool_loses_nothing_with_two_owners_in_a_row_or_around_a_move_to_another_nod
         assert_pool(delivery, 2, None, false);
     }
 }
+
+fn wrong_suspicion(
+    delivery: Delivery,
+    restarts: bool,
+    confirms_sessions: bool,
+) -> Vec<&'static str> {
+    let model = crashes::WrongSuspicion { delivery, restarts, confirms_sessions };
+    let (violations, states) = model.check();
+    eprintln!("{model:?}: {states} states");
+    violations
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn a_wrong_suspicion_loses_nothing_and_never_lets_two_nodes_write() {
+    assert_eq!(wrong_suspicion(ExactlyOnce, false, true), [""; 0]);
+    assert_eq!(wrong_suspicion(AtLeastOnce, false, true), ["disorder"]);
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn a_restart_of_the_switch_undoes_a_suspicion_only_if_new_sessions_do_not_wait_for_the_log() {
+    assert_eq!(wrong_suspicion(Delivery::BestEffort, true, true), [""; 0]);
+    assert_eq!(wrong_suspicion(Delivery::BestEffort, true, false), ["two writers"]);
+}

@@ -14,4 +14,5 @@ pub(crate) mod named;
 pub(crate) mod peers;
 pub mod proposal;
 pub mod query;
+pub(crate) mod refusals;
 pub mod releases;

@@ -10,6 +10,7 @@ use crate::cluster::hosts::{decode, encode, split};
 use crate::cluster::keys::{ANNOUNCE_INTERVAL, Discovery};
 use crate::cluster::membership::{self, Membership};
 use crate::cluster::proposal::Requester;
+use crate::cluster::refusals::Refusals;
 use crate::cluster::releases::{Release, Releases, Stream};
 use crate::log_target;
 use crate::metrics::Metrics;
@@ -56,6 +57,7 @@ pub(crate) struct Peers {
     roster: Roster,
     discovery: Arc<Discovery>,
     releases: Releases,
+    pub(crate) refusals: Refusals,
     /// Runs the streams, apart from the switch sessions.
     runtime: Handle,
     itself: Weak<Self>,
@@ -103,6 +105,7 @@ impl Peers {
             security,
             discovery,
             releases: Releases::default(),
+            refusals: Refusals::default(),
             runtime: Handle::current(),
             itself: Weak::clone(itself),
         })
@@ -312,12 +315,18 @@ async fn outbound(peers: Arc<Peers>, to: NodeId, mut messages: mpsc::Receiver<Ou
             || peers.consensus.status().members.get(&to).map(|member| member.address.clone());
         let address = address.or_else(member);
         if let Some(address) = address {
-            match stream_to(&peers, to, &address, &mut messages).await {
+            let mut was_open = false;
+            match stream_to(&peers, to, &address, &mut messages, &mut was_open).await {
                 Ok(()) => tracing::debug!(target: log_target::PEERS, %to, "stream to a node ended"),
                 Err(error) => {
                     let why = connector::why(&*error);
                     tracing::debug!(target: log_target::PEERS, %to, %why, "no stream to a node");
                 }
+            }
+            let boot =
+                |state: &Ownership| Some(state.nodes().get(&to).filter(|it| it.is_up())?.boot);
+            if was_open && let Some(boot) = peers.consensus.read(boot) {
+                peers.refusals.check(to, boot, &address, || peers.releases.of(to).is_some()).await;
             }
         }
         // Messages queued during the outage are stale.
@@ -338,6 +347,7 @@ async fn stream_to(
     to: NodeId,
     address: &str,
     messages: &mut mpsc::Receiver<Outgoing>,
+    was_open: &mut bool,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let slowness = peers.links.lock().len().div_ceil(FEW_PEERS).max(1) as u32;
     let endpoint = Endpoint::from_shared(format!("http://{address}"))?
@@ -350,6 +360,7 @@ async fn stream_to(
     let (sender, receiver) = mpsc::channel(64);
     let mut acks =
         PeerClient::new(channel).hand_over(ReceiverStream::new(receiver)).await?.into_inner();
+    *was_open = true;
     let mut key_due = tokio::time::interval(ANNOUNCE_INTERVAL);
     let mut knows_hosts = false;
     loop {

@@ -218,6 +218,11 @@ impl Metrics {
         }
     }
 
+    /// Counts a take-over that does not wait for a lease.
+    pub(crate) fn suspected(&self) {
+        self.0.raft.suspicions.inc();
+    }
+
     /// Counts a message to another node that could not be sent.
     pub fn peer_dropped(&self) {
         self.0.raft.peer_dropped.inc();
@@ -232,6 +237,11 @@ impl Metrics {
     /// by its source if it was aborted.
     pub fn migration_finished(&self, migration: &Migration) {
         self.0.migrations.finished(migration);
+    }
+
+    /// Updates how many committed entries this node has not stored, for a scrape.
+    pub fn lag(&self, entries: u64) {
+        self.0.timing.lag.set(entries as i64);
     }
 
     /// Updates the timing in force and this node's delays for a scrape.

@@ -29,6 +29,7 @@ pub(super) struct Raft {
     leader_changes: Counter,
     renewals_missed: Counter,
     pub(super) peer_dropped: Counter,
+    pub(super) suspicions: Counter,
 }
 
 impl Raft {
@@ -59,6 +60,8 @@ impl Raft {
         registry.register("raft_leader_changes", help, metrics.leader_changes.clone());
         let help = "Messages to other nodes that could not be sent";
         registry.register("peer_dropped", help, metrics.peer_dropped.clone());
+        let help = "Take-overs that this node began without waiting for a lease";
+        registry.register("suspicions", help, metrics.suspicions.clone());
         metrics
     }
 

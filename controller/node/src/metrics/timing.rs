@@ -13,6 +13,8 @@ type Seconds = Gauge<f64, AtomicU64>;
 pub(super) struct Timing {
     round_trip: Seconds,
     sync: Seconds,
+    pending_sync: Seconds,
+    pub(super) lag: Gauge,
     lease: Seconds,
     detect: Seconds,
     election_min: Seconds,
@@ -26,6 +28,11 @@ impl Timing {
         for (name, help, gauge) in [
             ("round_trip", "Recent round trip to the leader; 0 at the leader", &metrics.round_trip),
             ("sync", "Median of the last syncs of this node's log", &metrics.sync),
+            (
+                "pending_sync",
+                "Age of the oldest unfinished sync of this node",
+                &metrics.pending_sync,
+            ),
             ("lease", "Duration of a lease in force", &metrics.lease),
             ("detect", "Silence in force after which a node counts as dead", &metrics.detect),
             ("election_min", "Shortest election timeout in force", &metrics.election_min),
@@ -40,10 +47,13 @@ impl Timing {
         }
         let help = "Times that this node's lease ended before it was renewed";
         registry.register("leases_lapsed", help, metrics.leases_lapsed.clone());
+        let help = "Committed entries that this node has not stored";
+        registry.register("raft_lag_entries", help, metrics.lag.clone());
         metrics
     }
 
     pub(super) fn refresh(&self, timing: &consensus::Timing, own: Delays) {
+        self.pending_sync.set(own.pending_sync.as_secs_f64());
         self.round_trip.set(own.round_trip.as_secs_f64());
         self.sync.set(own.sync.as_secs_f64());
         self.lease.set(timing.lease.as_secs_f64());

@@ -37,7 +37,7 @@ use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
 use crate::tasks::load::{self, Load};
 use crate::tasks::presence::{self, Reporter};
-use crate::tasks::{drain, expiry, groups, hosts, reach, routes, timeouts, topology};
+use crate::tasks::{drain, expiry, groups, hosts, reach, routes, suspicion, timeouts, topology};
 use crate::transport::grpc;
 use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
@@ -293,6 +293,11 @@ async fn serve(
         registry: Arc::clone(&registry),
     };
     log.spawn("failure detector", failures::run(leader));
+    log.spawn(
+        "suspicions",
+        suspicion::run(log.clone(), Arc::clone(&registry), Arc::clone(&peers), metrics.clone()),
+    );
+    log.spawn("new sessions", suspicion::confirm_sessions(log.clone(), Arc::clone(&registry)));
     tasks.spawn(
         "drains",
         drain::run(member.clone(), Arc::clone(&registry), config.limits.inbound_migrations),

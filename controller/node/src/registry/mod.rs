@@ -43,7 +43,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot};
 
@@ -54,6 +54,11 @@ pub struct Registry {
     /// Switches whose sessions have opened, closed or changed in a way that the log records.
     touched: Mutex<BTreeSet<Dpid>>,
     changed: Notify,
+    /// Sessions that wait for [`SharedState::knows_log`].
+    new: Mutex<BTreeMap<Dpid, Arc<SharedState>>>,
+    opened: Notify,
+    /// Switches whose last session has ended because it alone was cut off.
+    pub(crate) cut_off: Mutex<BTreeSet<Dpid>>,
     pub(crate) unplugged: Unplugged,
     /// Host locations.
     pub hosts: Hosts,
@@ -137,6 +142,8 @@ pub struct SharedState {
     pub(crate) peer_addr: String,
     pub(crate) version: Version,
     pub(crate) since: Instant,
+    /// Whether this node has applied all that the log held at that time.
+    pub(crate) knows_log: AtomicBool,
     /// Packet-ins received, including shed ones.
     pub packet_ins: AtomicU64,
     /// Packet-ins shed.
@@ -244,10 +251,25 @@ impl Registry {
         if sessions.contains_key(&dpid) {
             return None;
         }
-        sessions.insert(dpid, Session { mailbox: Arc::clone(&mailbox), shared });
+        sessions
+            .insert(dpid, Session { mailbox: Arc::clone(&mailbox), shared: Arc::clone(&shared) });
         drop(sessions);
+        self.cut_off.lock().remove(&dpid);
+        self.new.lock().insert(dpid, shared);
+        self.opened.notify_one();
         self.touch(dpid);
         Some(Registration { registry: Arc::clone(self), dpid, mailbox })
+    }
+
+    /// Waits for sessions that have begun since the last call.
+    pub(crate) async fn new_sessions(&self) -> BTreeMap<Dpid, Arc<SharedState>> {
+        self.opened.notified().await;
+        std::mem::take(&mut self.new.lock())
+    }
+
+    /// Returns whether a switch has shown this node that it would refuse a former master.
+    pub(crate) fn is_fencing(&self, dpid: Dpid) -> bool {
+        self.sessions.lock().get(&dpid).is_some_and(|session| session.shared.status().fences())
     }
 
     /// Sends `command` to the session with `dpid`; returns it if there is no session or the mailbox is full.
@@ -290,6 +312,7 @@ impl Registry {
 
 impl Drop for Registration {
     fn drop(&mut self) {
+        self.registry.new.lock().remove(&self.dpid);
         self.registry.sessions.lock().remove(&self.dpid);
         self.registry.touch(self.dpid);
     }
@@ -308,6 +331,7 @@ impl SharedState {
             peer_addr: peer.to_string(),
             version,
             since: Instant::now(),
+            knows_log: AtomicBool::new(false),
             packet_ins: AtomicU64::new(0),
             shed: AtomicU64::new(0),
             guest_ms: AtomicU64::new(0),

@@ -32,6 +32,8 @@ pub(super) struct DriverState {
     pub(super) apps: super::apps::AppLinks,
     /// Whether this node takes part in a hand-over.
     pub(super) is_party: bool,
+    /// Whether the seat has followed all that the log held when this session began.
+    pub(super) knows_log: bool,
     /// This session's cursor in the events of unplugged hosts.
     unplugged: u64,
     /// Where hosts are.
@@ -60,6 +62,7 @@ impl DriverState {
             round_trip: Default::default(),
             apps: Default::default(),
             is_party: false,
+            knows_log: false,
             unplugged,
             directory,
             slot: None,
@@ -100,11 +103,11 @@ impl Io for Driver<'_> {
     }
 
     fn has_lease(&self) -> bool {
-        self.io.node.log.lease.is_valid()
+        self.state.knows_log && self.io.node.log.lease.is_valid()
     }
 
     fn had_lease(&self) -> bool {
-        self.io.node.log.lease.is_valid_at(self.io.lease_now)
+        self.state.knows_log && self.io.node.log.lease.is_valid_at(self.io.lease_now)
     }
 
     fn read<T>(&self, read: impl FnOnce(&Ownership) -> T) -> T {

@@ -9,17 +9,29 @@ use tokio_rustls::server::TlsStream;
 pub(super) trait Socket: AsyncRead + AsyncWrite + Unpin {
     /// Returns the bytes that the kernel has received, and the session has not read.
     fn unread_bytes(&mut self) -> u64;
+
+    /// Has the kernel drop what is unsent when the socket closes.
+    fn discard_on_close(&mut self);
 }
 
 impl Socket for TcpStream {
     fn unread_bytes(&mut self) -> u64 {
         platform::unread_bytes(self)
     }
+
+    fn discard_on_close(&mut self) {
+        // It fails only for a connection that is gone.
+        let _ = self.set_zero_linger();
+    }
 }
 
 impl Socket for Box<Secured<TlsStream<TcpStream>>> {
     fn unread_bytes(&mut self) -> u64 {
         self.tcp().unread_bytes()
+    }
+
+    fn discard_on_close(&mut self) {
+        self.tcp().discard_on_close();
     }
 }
 

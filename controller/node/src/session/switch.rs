@@ -10,7 +10,7 @@ use crate::guest::Link;
 use crate::registry::{Ceiling, DemandMeter, Query, Replies, Sample, SharedState, Smoother, Usage};
 use migration::engine::Side;
 use migration::gate::Mode;
-use migration::seat::{Body, HandOver, Seat, Settings, Timer};
+use migration::seat::{Body, HandOver, Seat, Settings, Timer, Unconfirmed};
 use network::declared::{PortNames, Status};
 use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
@@ -63,11 +63,25 @@ impl Switch {
         self.seat.packet_ins()
     }
 
+    /// Returns the copies that the owner has not confirmed to this standby.
+    pub(crate) fn unconfirmed(&self, io: &SwitchIo) -> Option<Unconfirmed> {
+        let copies = self.seat.unconfirmed(io.node.log.id)?;
+        let echoes = if self.guest.is_some() { guest::TICK_EVERY } else { Duration::ZERO };
+        Some(Unconfirmed { usual_wait: copies.usual_wait.max(echoes), ..copies })
+    }
+
+    /// Returns the shortest round trip to the switch.
+    pub(crate) fn round_trip(&self) -> Duration {
+        Duration::from_millis(self.state.shared.round_trip_ms.load(Ordering::Relaxed).into())
+    }
+
     /// Applies the current state of the log.
     pub(crate) fn follow_log(&mut self, io: &mut SwitchIo) {
+        let knows_log = self.state.shared.knows_log.load(Ordering::Acquire);
         let mut driver = Driver { io, state: &mut self.state };
         driver.follow_services(&mut self.seat);
         driver.follow_apps(&mut self.seat);
+        driver.state.knows_log = knows_log;
         self.seat.follow_log(&mut driver);
         self.end_call(io);
         self.with_guest(io, GuestSession::follow_log);

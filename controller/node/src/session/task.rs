@@ -1,5 +1,6 @@
 //! The task of one connection: does the I/O, runs timers, and drives the pure state machines.
 
+mod cut_off;
 mod guest_link;
 mod sorting;
 
@@ -21,7 +22,7 @@ use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls;
 use bytes::{Bytes, BytesMut};
 use migration::ownership::Identity;
-use migration::seat::{Obstacle, SwitchStatus};
+use migration::seat::{Body, HandOver, Obstacle, SwitchStatus};
 use openflow::channel::{Action, Channel, CloseReason, Event, SwitchInfo};
 use openflow::framing::Frames;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message, Version, Xid};
@@ -91,6 +92,7 @@ async fn run_session<S>(
         | End::GuestVersion(_)
         | End::Channel(_)
         | End::Framing(_)
+        | End::CutOff
         | End::Stalled => {
             session.connection.refuse(&Refused::Greeting(end.to_string()));
         }
@@ -122,6 +124,8 @@ enum End {
     Pinned { dpid: Dpid, pinned: String },
     #[error("the switch has read nothing for {} s", STALL_TIMEOUT.as_secs())]
     Stalled,
+    #[error("the switch answers other nodes, but not this one")]
+    CutOff,
     #[error(
         "the guest does not speak OpenFlow {0}: the switch is offered the guest's versions when it connects again"
     )]
@@ -185,6 +189,8 @@ struct Session {
     registration: Option<Registration>,
     /// Packet-ins above the ceiling.
     queue: Queue,
+    watch: cut_off::Watch,
+    silence: cut_off::Silence,
 }
 
 /// Minimum free bytes before each read. A read of this size selects the large buffer.
@@ -232,6 +238,8 @@ impl Session {
             switch: None,
             registration: None,
             queue,
+            watch: Default::default(),
+            silence: Default::default(),
         }
     }
 
@@ -326,12 +334,16 @@ impl Session {
             guest_was_last = matches!(wakeup, Wakeup::Guest(_));
             let result = match wakeup {
                 Wakeup::Guest(event) => self.handle_guest(event),
+                Wakeup::Mail(Mail::Command(Command::HandOver(HandOver {
+                    body: Body::Unconfirmed,
+                    ..
+                }))) => self.check_silence(&mut stream),
                 Wakeup::Mail(Mail::Command(command)) => self.handle_command(command),
                 Wakeup::Mail(Mail::Nudge) => self.follow_log(),
                 Wakeup::Read(Ok(0)) => Err(End::Closed),
                 Wakeup::Read(Ok(n)) => {
                     self.io.look_at_clock();
-                    last_read = n;
+                    (last_read, self.silence) = (n, Default::default());
                     counts.add(n);
                     should_yield = n >= FAIR_SHARE;
                     let result = self.read(&mut inbox);
@@ -356,6 +368,7 @@ impl Session {
                     _ => Ok(()),
                 },
             };
+            self.watch_owner();
             should_yield |= self.is_throttled();
             end = result.err();
         }
@@ -376,7 +389,10 @@ impl Session {
                         switch.handle_packet_ins(io, frame, &mut frames);
                     })?
                 }
-                Ok(frame) => self.drive(Event::Frame(frame))?,
+                Ok(frame) => {
+                    self.note_echo(&frame);
+                    self.drive(Event::Frame(frame))?
+                }
                 Err(refusal) => {
                     let is_lost = refusal.loses_framing();
                     self.drive(Event::Refused(refusal.clone()))?;
@@ -426,6 +442,7 @@ impl Session {
                 Timer::Channel(timer) => self.drive(Event::Timeout(timer))?,
                 // Every iteration checks the queue.
                 Timer::Admission => {}
+                Timer::Owner => self.handle_owner_timer(),
                 Timer::Guest => self.with_switch(|switch, io| {
                     switch.with_guest(io, GuestSession::tick);
                 })?,

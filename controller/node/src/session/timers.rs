@@ -16,6 +16,8 @@ pub(crate) enum Timer {
     Admission,
     /// Checks whether the guest keeps up.
     Guest,
+    /// Checks whether the owner confirms packet-ins.
+    Owner,
 }
 
 /// The window in which each timer may fire. Setting a timer again moves it.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `presence` | reports to the log that this node is up, and its sessions with switches |
 //! | `failures` | at the log's leader: declares nodes dead and assigns their switches to others |
+//! | `suspicion` | at standbys: asks for the switches of a node whose process has ended |
 //! | `drain` | at the log's leader: moves switches away from draining nodes |
 //! | `groups` | at the log's leader: moves the switches of group migrations |
 //! | `links`, `topology` | report links to the log, and compute the spanning tree from the log's links |
@@ -25,6 +26,7 @@ mod moves;
 pub(crate) mod presence;
 pub(crate) mod reach;
 pub mod routes;
+pub(crate) mod suspicion;
 pub(crate) mod timeouts;
 pub(crate) mod timing;
 pub(crate) mod topology;

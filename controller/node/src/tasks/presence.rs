@@ -65,7 +65,10 @@ pub(crate) async fn run(reporter: Reporter) -> String {
             }
             alone_since = None;
         }
+        let ends = dirty.since.values().flatten().map(|since| *since + reporter.grace);
+        let grace_ends = ends.filter(|end| *end > Instant::now()).min();
         tokio::select! {
+            () = tokio::time::sleep_until(grace_ends.unwrap_or_else(Instant::now)), if grace_ends.is_some() => {}
             () = registry.changed() => tokio::time::sleep(BATCH_DELAY).await,
             () = next_round(ROUND_INTERVAL) => {}
         }
@@ -246,7 +249,10 @@ impl DirtySwitches {
                 }
                 None if differs => {
                     let is_late = now - *absent_since.get_or_insert(now) >= grace;
-                    down.extend((is_late || registry.has_lost_guest(dpid)).then_some(dpid));
+                    let is_cut_off = registry.cut_off.lock().contains(&dpid);
+                    down.extend(
+                        (is_late || is_cut_off || registry.has_lost_guest(dpid)).then_some(dpid),
+                    );
                 }
                 Some(_) | None => {}
             }

@@ -17,6 +17,12 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
         next_round(CHECK_INTERVAL).await;
         let mut silent = unreached(&log.consensus.status(), leader_timeout(&log));
         silent.extend(log.consensus.stalled().into_iter().map(|id| (id, STALLED.to_owned())));
+        // Without a lease, this node may be the one that is cut off, or the others may be dead.
+        for id in log.consensus.unreached_voters().into_iter().filter(|_| log.lease.is_valid()) {
+            silent
+                .entry(id)
+                .or_insert_with(|| format!("would get no log from node {}; {NO_PROBES}", log.id));
+        }
         if log.consensus.pending_sync() >= leader_timeout(&log) {
             silent.insert(log.id, DISK_HANGS.to_owned());
         }
@@ -53,6 +59,8 @@ fn unreached(status: &Status, leader_timeout: Duration) -> BTreeMap<NodeId, Stri
     text.map(|text| (status.node, text)).into_iter().collect()
 }
 
+const NO_PROBES: &str =
+    "look for a firewall before its peer port, or a link that loses large packets";
 const STALLED: &str = "is in contact, but stores no new entries of the log; look for a disk that hangs, or a link that loses large packets";
 const DISK_HANGS: &str =
     "stores no new entries of the log, because its disk hangs; look at the kernel's messages";

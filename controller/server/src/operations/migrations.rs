@@ -82,7 +82,10 @@ impl Operations {
             self.record(id).await?;
         }
         let ((client, updates), operations) = (mpsc::channel(UPDATES), self.clone());
+        // The command line waits for single migrations this way, and those end.
+        let place = only.is_none().then(|| self.admit_watcher()).transpose()?;
         tokio::spawn(async move {
+            let _place = place;
             tokio::select! {
                 () = Follower::new(only).run(operations.node.clone(), client.clone()) => {}
                 status = operations.cut_off() => drop(client.send(Err(status)).await),
@@ -98,6 +101,7 @@ impl Operations {
     ) -> Result<proto::Migration, Status> {
         let run = async {
             let (id, requester) = (MigrationId(call.request.id), self.requester(&call)?);
+            self.check_kept(id)?;
             if call.request.dry_run {
                 self.catch_up().await?;
                 let state = self.lookup(|state| Ok(migration(state, id)?.state.clone())).await?;
@@ -159,7 +163,18 @@ impl Operations {
     }
 
     async fn record(&self, id: MigrationId) -> Result<proto::Migration, Status> {
+        self.check_kept(id)?;
         self.lookup(|state| Ok(record_of(state, id, migration(state, id)?, Marks::With))).await
+    }
+
+    fn check_kept(&self, id: MigrationId) -> Result<(), Status> {
+        if !self.node.consensus.read(|state| state.has_forgotten(id)) {
+            return Ok(());
+        }
+        Err(Status::not_found(format!(
+            "migration {id} is over, and has left the history of the last {}; next: see a switch's last owners: baton switch history",
+            migration::ownership::KEPT_MIGRATIONS
+        )))
     }
 
     fn follow(&self, only: Option<MigrationId>) -> Migrations {

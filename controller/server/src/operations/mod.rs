@@ -56,6 +56,7 @@ pub use connections::read as read_connection;
 pub(super) use migrations::Migrations;
 pub(super) use request::{Attributed, Summary, summarize};
 pub(super) use snapshot::Chunks;
+pub(super) use watch::MAX_WATCHERS;
 
 use super::Node;
 use baton_node::cluster::proposal::{refused, unavailable};
@@ -74,12 +75,14 @@ pub(crate) struct Operations {
     usage: Arc<quota::Usage>,
     /// Held while a file is applied.
     applying: Arc<tokio::sync::Mutex<()>>,
+    watchers: Arc<tokio::sync::Semaphore>,
 }
 
 impl Operations {
     /// Returns the operations of `node`.
     pub(crate) fn new(node: Node) -> Self {
-        Self { node, usage: Arc::default(), applying: Arc::default() }
+        let watchers = Arc::new(tokio::sync::Semaphore::new(MAX_WATCHERS));
+        Self { node, watchers, usage: Arc::default(), applying: Arc::default() }
     }
 
     /// Returns this node's id and its last applied log index.

@@ -20,7 +20,8 @@ use tonic::Status;
 impl Operations {
     /// Returns the cluster's status, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
-        let StatusRequest { digest, ask_down, brief, bridges } = request;
+        let StatusRequest { digest, ask_down, brief, bridges, try_commit } = request;
+        let commit_failures = if try_commit { self.commit_failures().await } else { Vec::new() };
         let health = Health::of(&self.node.consensus);
         let minimal = StatusReply {
             answered_by: self.node.id.0,
@@ -28,6 +29,7 @@ impl Operations {
             leader: health.leader.map(|leader| leader.0),
             timing: Some(self.timing()),
             serves_apply: true,
+            commit_failures,
             nodes_needed: self.node.registry.busy.nodes_needed(),
             ..StatusReply::default()
         };
@@ -72,6 +74,19 @@ impl Operations {
             }
         });
         Ok(reply)
+    }
+
+    /// Tries a commit, and returns what went wrong.
+    async fn commit_failures(&self) -> Vec<String> {
+        let lacks = |node| {
+            format!(
+                "node {node} did not store a trial entry of the log: look at its disk and its link"
+            )
+        };
+        match self.node.consensus.try_commit(unix_ms()).await {
+            Ok(behind) => behind.into_iter().map(lacks).collect(),
+            Err(_) => vec!["a trial entry of the log did not commit".to_owned()],
+        }
     }
 
     /// Returns a note for each switch where a declared flow takes every packet, and for what else is no problem of the cluster.

@@ -16,6 +16,8 @@ impl Operations {
             round_trip_us: delays.round_trip.as_micros() as u64,
             sync_us: delays.sync.as_micros() as u64,
             leases_lapsed: delays.leases_lapsed,
+            pending_sync_us: delays.pending_sync.as_micros() as u64,
+            lag: consensus.lag(&delays),
         };
         Timing {
             lease_ms: millis(timing.lease),

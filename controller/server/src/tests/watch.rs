@@ -1,4 +1,4 @@
-//! Watches at a node without a majority.
+//! Watches that a node ends or refuses.
 
 use super::rest::call_with;
 use super::*;
@@ -34,4 +34,17 @@ async fn every_watch_at_a_node_without_a_majority_ends() {
         "{stream}"
     );
     assert_eq!(resumed, 503);
+}
+
+#[tokio::test]
+async fn watchers_leave_room_for_other_clients() {
+    let (bench, mut watchers) = (Bench::start().await, Vec::new());
+    let refusal = loop {
+        match bench.client().await.watch(proto::WatchRequest::default()).await {
+            Ok(watcher) => watchers.push(watcher),
+            Err(status) => break status,
+        }
+    };
+    assert_eq!((refusal.code(), watchers.len()), (Code::ResourceExhausted, crate::operations::MAX_WATCHERS));
+    bench.client().await.status(proto::StatusRequest::default()).await.unwrap();
 }

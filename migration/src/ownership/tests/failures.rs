@@ -168,3 +168,31 @@ fn the_switches_of_the_dead_are_spread_over_the_living_whatever_these_had() {
     let served = [T, U].map(|node| replica.0.served_by(node));
     assert_eq!(served, [15, 15]);
 }
+
+#[test]
+fn a_suspicion_takes_only_a_switch_that_fences_its_owner() {
+    let moves = |mut replica: Replica, token_step: u64, also: &[NodeId]| {
+        let (owner, Token(token)) = replica.owner_and_token(W);
+        let nodes: Vec<_> = owner.into_iter().chain(also.iter().copied()).collect();
+        let (switches, stalling) = (vec![(W, Token(token - token_step))], vec![]);
+        replica.apply(Op::Raise(Level::FOURTH)).unwrap();
+        replica.apply(Op::Suspect(Suspicion { nodes, switches, stalling })).unwrap();
+        replica.owner_and_token(W).0.filter(|now| Some(*now) != owner)
+    };
+    assert_eq!(moves(Replica::with_an_owner(), 0, &[T]), Some(U));
+    assert_eq!(moves(Replica::with_an_owner(), 1, &[]), None, "the report is stale");
+    assert_eq!(moves(Replica::with_an_open_migration(), 0, &[]), None);
+    let mut without_master = Replica::with_an_owner();
+    without_master.move_by("erc-e2s-s2e".parse().unwrap(), T);
+    assert_eq!(moves(without_master, 0, &[]), None);
+}
+
+#[test]
+fn a_migration_that_has_left_the_history_differs_from_one_that_never_was() {
+    let mut replica = Replica::with_an_owner();
+    for winner in [T, S].into_iter().cycle().take(KEPT_MIGRATIONS + 1) {
+        replica.move_by(Protocol::Erc, winner);
+    }
+    let is_forgotten = [0, 1, 2, 5_000].map(|id| replica.state.has_forgotten(MigrationId(id)));
+    assert_eq!(is_forgotten, [false, true, false, false]);
+}

@@ -179,6 +179,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::FinishWithBacklog { .. }
         | Op::GiveBack { .. }
         | Op::AssignAll(_)
+        | Op::Suspect(_)
         | Op::Links(_)
         | Op::Paths(_)
         | Op::Retime(_)

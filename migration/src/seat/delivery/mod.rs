@@ -2,6 +2,7 @@
 
 mod backlog;
 mod catch_up;
+mod given;
 mod masks;
 mod packed;
 mod replay;
@@ -20,6 +21,7 @@ use crate::delivery::{
 use crate::gate::Limit;
 use crate::{MigrationId, NodeId};
 use catch_up::{Askers, CatchUp, Feed};
+use given::Given;
 use openflow::{Message, PacketIn, Role, Version};
 use packed::Packed;
 use replay::Recovery;
@@ -58,8 +60,7 @@ pub(super) struct Checkpoints {
     recovery: Option<Recovery>,
     /// The last migration that this node has ended with a replay.
     replayed_in: Option<MigrationId>,
-    /// The last packet-in before each of the guest's last two echo requests, if it is news.
-    given: [Option<Position>; 2],
+    given: Given,
 }
 
 /// What must follow a checkpoint that has come in.
@@ -71,6 +72,19 @@ pub(super) struct Due {
     pub(super) release: bool,
 }
 
+/// The copies at a standby that its owner has not confirmed.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Unconfirmed {
+    /// The owner.
+    pub owner: NodeId,
+    /// The number of the oldest one.
+    pub first: u64,
+    /// The number of the newest entry of the stream.
+    pub last: u64,
+    /// The time that an owner without a backlog takes to confirm one.
+    pub usual_wait: Duration,
+}
+
 /// Answers after which a checkpoint is due. A crash repeats at most so many.
 const MAX_UNCONFIRMED: u32 = 32;
 /// What each switch of the cluster adds to the pause between the checkpoints of ticks, and the longest such pause. Thousands of switches
@@ -78,6 +92,11 @@ const MAX_UNCONFIRMED: u32 = 32;
 const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(8));
 /// Bundles after which a switch that carries out none is left alone.
 const MAX_TRIALS: u8 = 3;
+
+/// Returns the time between the checkpoints of ticks in a cluster of so many switches.
+fn pause(switches: usize) -> Duration {
+    (PAUSE.0 * switches as u32).clamp(TICK_EVERY, PAUSE.1)
+}
 
 impl Checkpoints {
     pub(super) fn new(limit: Limit, first: Name, is_catching_up: bool) -> Self {
@@ -100,7 +119,7 @@ impl Checkpoints {
             cursor: None,
             recovery: None,
             replayed_in: None,
-            given: [None; 2],
+            given: Given::default(),
         }
     }
 
@@ -138,8 +157,7 @@ impl Checkpoints {
     pub(super) fn tick(&mut self, now: Duration, switches: usize) -> bool {
         let is_due = self.is_due_at(now);
         if is_due {
-            let pause = (PAUSE.0 * switches as u32).min(PAUSE.1);
-            self.quiet_until = now + pause.saturating_sub(TICK_EVERY);
+            self.quiet_until = now + pause(switches) - TICK_EVERY;
         }
         is_due
     }
@@ -196,7 +214,7 @@ impl Checkpoints {
     /// Drops the copies, and tells the switch whether to send further ones.
     fn forget_stream(&mut self, cx: &mut Cx<'_, impl Io>) {
         self.copies.reset();
-        (self.asked, self.given) = (None, [None; 2]);
+        (self.asked, self.given) = (None, Given::default());
         cx.out.send(&self.async_masks(cx.out, cx.exit));
     }
 
@@ -226,18 +244,34 @@ impl Checkpoints {
 
     /// Takes in that another node answers for the switch from now on.
     pub(super) fn disown(&mut self) {
-        self.given = [None; 2];
+        self.given = Given::default();
     }
 
     pub(super) fn guest_was_asked(&mut self) {
         if std::mem::take(&mut self.unconfirmed) > 0 {
-            self.given[1] = self.copies.own_position();
+            self.given.ask(self.copies.own_stamp());
         }
     }
 
     pub(super) fn guest_has_replied(&mut self, cx: &mut Cx<'_, impl Io>) {
-        let [answered, next] = self.given;
-        self.given = [next, None];
+        let answered = self.given.handle_reply();
+        self.confirm_guest(cx, answered);
+    }
+
+    pub(super) fn guest_gets(&mut self, packet: &PacketIn, stamp: Option<Stamp>) {
+        if let Some(stamp) = stamp.filter(|_| self.is_on()) {
+            self.given.give(stamp, &packet.data);
+        }
+    }
+
+    pub(super) fn guest_sends(&mut self, cx: &mut Cx<'_, impl Io>, message: &Message) {
+        if let Message::PacketOut(packet) = message {
+            let answered = self.given.handle_packet_out(&packet.data);
+            self.confirm_guest(cx, answered);
+        }
+    }
+
+    fn confirm_guest(&mut self, cx: &mut Cx<'_, impl Io>, answered: Option<Position>) {
         if answered.is_some() && cx.gate.may_write(cx.out) {
             let checkpoint = Checkpoint { answered, ..self.next_checkpoint(cx.out) };
             cx.out.send(&checkpoint.packet_out());
@@ -291,6 +325,11 @@ impl Checkpoints {
             self.unconfirmed = self.unconfirmed.saturating_add(1);
         }
         self.unconfirmed >= MAX_UNCONFIRMED
+    }
+
+    pub(super) fn unconfirmed(&self, owner: NodeId, switches: usize) -> Option<Unconfirmed> {
+        let (first, last) = (self.copies.unanswered().next()?.0.number, self.copies.last_number());
+        Some(Unconfirmed { owner, first, last, usual_wait: pause(switches) })
     }
 
     pub(super) fn is_answered(&self, stamp: Option<Stamp>) -> bool {

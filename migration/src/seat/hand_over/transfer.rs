@@ -36,6 +36,7 @@ impl HandOvers {
             | Body::Late(_)
             | Body::Guest(_)
             | Body::WantCheckpoint
+            | Body::Unconfirmed
             | Body::Copies(_)
             | Body::App(_)
             | Body::Earlier(_) => None,

@@ -2,8 +2,9 @@
 
 use crate::NodeId;
 use crate::delivery::{Checkpoint, Gap};
+use crate::ownership::Level;
 use crate::seat::cx::cx;
-use crate::seat::{CopiesNote, Io, Seat, SeatEvent};
+use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Unconfirmed};
 use network::App;
 use openflow::FlowStats;
 
@@ -25,6 +26,13 @@ impl<A: App> Seat<A> {
     /// Returns whether this node gets the packet-ins that another node answers.
     pub fn follows(&self) -> bool {
         self.view.log.follows
+    }
+
+    /// Returns the copies that the owner has not confirmed, if that is another node than `me`, and can be told so.
+    pub fn unconfirmed(&self, me: NodeId) -> Option<Unconfirmed> {
+        let log = &self.view.log;
+        let owner = log.owner.filter(|owner| *owner != me && log.level >= Level::FOURTH)?;
+        self.delivery.unconfirmed(owner, log.switches)
     }
 
     /// Takes in that the guest was sent an echo request, behind all of its packet-ins.

@@ -108,6 +108,7 @@ impl<A: App> Seat<A> {
         let fenced = self.exit.fenced();
         if self.exit.has_guest {
             self.guest.answer(packet);
+            self.delivery.guest_gets(packet, stamp);
         } else if self.apps.is_some() && !out.had_lease() {
             return false;
         } else {

@@ -54,6 +54,8 @@ class NodeDelays(Answer):
     """To the leader; 0 at the leader."""
     sync_us: int
     leases_lapsed: int
+    pending_sync_us: int = 0
+    lag: int | None = None
 
 
 class Timing(Answer):
@@ -151,6 +153,8 @@ class Status(Answer):
     """The nodes that are busy."""
     nodes_needed: int = 0
     """How many nodes the load needs; 0 from releases before 0.4."""
+    commit_failures: list[str] = msgspec.field(default_factory=list)
+    """What went wrong with a trial commit, if one was asked for."""
 
 
 class LinkCount(Answer):

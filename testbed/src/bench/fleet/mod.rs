@@ -1,6 +1,7 @@
 //! Benchmarks with many switches: idle cost, drains, placement policies and the ranking of candidates.
 
 pub mod drain;
+pub mod failover;
 pub mod idle;
 pub mod policy;
 pub mod pool;

@@ -4,8 +4,10 @@
 
 mod node;
 mod pool;
+mod suspicion;
 
 pub use pool::Pool;
+pub use suspicion::WrongSuspicion;
 
 use bytes::Bytes;
 use migration::NodeId;
@@ -13,11 +15,11 @@ use migration::delivery::Delivery;
 use migration::ownership::{Command, Level, Op, Ownership, Setting};
 use migration::seat::{HandOver, Timer};
 use node::{Node, SWITCH};
-use openflow::{GenerationId, PortNo};
+use openflow::{GenerationId, PortNo, Role};
 use stateright::{Checker, Model, Property};
 use std::sync::Arc;
 use std::time::Duration;
-use vswitch::{ConnectionId, Output, Switch};
+use vswitch::{Change, ConnectionId, Output, Switch};
 
 /// What is explored.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +54,8 @@ pub struct World {
     raised: u8,
     /// The packets that have left the switch.
     answered: Vec<u8>,
+    /// The nodes that the switch has obeyed, one after the other, if that is recorded.
+    writers: Option<Vec<usize>>,
     has_ticked: bool,
     ended: bool,
 }
@@ -161,6 +165,7 @@ impl World {
             log,
             raised: 0,
             answered: Vec::new(),
+            writers: None,
             has_ticked: false,
             ended: false,
         };
@@ -178,7 +183,7 @@ impl World {
         }
         for (place, node) in nodes.enumerate() {
             world.switch.connect(connection(place), &mut Vec::new());
-            world.nodes.push(Arc::new(Node::new(node, Arc::clone(&world.log))));
+            world.nodes.push(Arc::new(Node::new(node, Arc::clone(&world.log), false)));
             world.settle();
         }
         world.step(0, |seat, io| seat.handle_timer(io, Timer::Tick));
@@ -261,7 +266,13 @@ impl World {
                     self.change(to.0 as usize, |node| node.receive(frame))
                 }
                 Output::Emit { data, .. } => self.answered.push(data[0]),
-                Output::Close(_) | Output::Changed { .. } => {}
+                Output::Close(_) | Output::Changed { what: Change::Role(Role::Slave, _), .. } => {}
+                Output::Changed { by, .. } => {
+                    if let Some(writers) = &mut self.writers {
+                        writers.push(by.0 as usize);
+                        writers.dedup();
+                    }
+                }
             }
         }
     }
@@ -272,16 +283,23 @@ impl World {
 
     /// Returns whether the log has accepted the command.
     fn append(&mut self, op: Op) -> bool {
-        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
-        let is_accepted = Arc::make_mut(&mut self.log).apply(command).result.is_ok();
-        for n in 0..self.nodes.len() {
-            let log = Arc::clone(&self.log);
-            self.step(n, |seat, io| {
-                io.log = log;
-                seat.follow_log(io);
-            });
-        }
+        let is_accepted = self.commit(op);
+        (0..self.nodes.len()).for_each(|n| self.learn(n));
         is_accepted
+    }
+
+    /// The same, but no node knows of it yet.
+    fn commit(&mut self, op: Op) -> bool {
+        let command = Command { actor: String::new(), at_ms: 0, origin: None, op };
+        Arc::make_mut(&mut self.log).apply(command).result.is_ok()
+    }
+
+    fn learn(&mut self, n: usize) {
+        let log = Arc::clone(&self.log);
+        self.step(n, |seat, io| {
+            (io.log, io.awaits_log) = (log, false);
+            seat.follow_log(io);
+        });
     }
 
     /// Calls a seat. What it tells other nodes arrives at once.

@@ -31,6 +31,8 @@ pub(super) struct Node {
 pub(super) struct Driver {
     pub(super) me: NodeId,
     pub(super) log: Arc<Ownership>,
+    /// Whether the session is newer than what the node knows of the log.
+    pub(super) awaits_log: bool,
     pub(super) to_switch: VecDeque<Bytes>,
     pub(super) has_gap: bool,
     pub(super) has_replayed: bool,
@@ -42,8 +44,8 @@ pub(super) struct Driver {
 }
 
 impl Node {
-    pub(super) fn new(me: NodeId, log: Arc<Ownership>) -> Self {
-        let mut io = Driver { me, log, ..Driver::default() };
+    pub(super) fn new(me: NodeId, log: Arc<Ownership>, awaits_log: bool) -> Self {
+        let mut io = Driver { me, log, awaits_log, ..Driver::default() };
         io.send(&Message::Hello(Hello { highest: VERSION.wire(), elements: Vec::new() }));
         let settings = Settings {
             held: Limit::default(),
@@ -88,6 +90,7 @@ impl Node {
         let Driver { to_switch, has_gap, has_replayed, last_xid, .. } = &self.io;
         (
             self.seat.as_ref().map(|(_, digest)| digest),
+            (self.io.awaits_log, self.io.log.owner_of(SWITCH)),
             &self.unread,
             &self.io.proposals,
             to_switch,
@@ -128,11 +131,11 @@ impl Io for Driver {
     }
 
     fn has_lease(&self) -> bool {
-        true
+        !self.awaits_log
     }
 
     fn had_lease(&self) -> bool {
-        true
+        !self.awaits_log
     }
 
     fn read<T>(&self, read: impl FnOnce(&Ownership) -> T) -> T {

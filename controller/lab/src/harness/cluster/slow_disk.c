@@ -7,13 +7,20 @@
 #include <time.h>
 #include <unistd.h>
 
-static void delay(void) {
+static long wanted_ms(void) {
     const char *path = getenv("SLOW_DISK_FILE");
     FILE *file = path ? fopen(path, "re") : NULL;
     long ms = 0;
-    if (!file) return;
+    if (!file) return 0;
     if (fscanf(file, "%ld", &ms) != 1) ms = 0;
     fclose(file);
+    return ms;
+}
+
+/* The disk hangs for as long as the number is negative. */
+static void delay(void) {
+    long ms;
+    while ((ms = wanted_ms()) < 0) usleep(20000);
     struct timespec left = {ms / 1000, ms % 1000 * 1000000};
     while (ms > 0 && nanosleep(&left, &left) != 0 && errno == EINTR) {}
 }

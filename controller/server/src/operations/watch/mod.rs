@@ -20,6 +20,8 @@ use tonic::Status;
 /// A stream of events.
 pub(crate) type Events = ReceiverStream<Result<proto::WatchReply, Status>>;
 
+/// Endless streams at one node.
+pub(crate) const MAX_WATCHERS: usize = 768;
 /// Replies that wait for a client that reads slowly.
 const MAX_WAITING: usize = 64;
 /// Declared objects in one reply.
@@ -61,8 +63,9 @@ impl Operations {
         }
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         let client = Client { sender, request, revision: request.since.unwrap_or_default() };
-        let operations = self.clone();
+        let (operations, place) = (self.clone(), self.admit_watcher()?);
         tokio::spawn(async move {
+            let _place = place;
             let sender = client.sender.clone();
             tokio::select! {
                 _ = operations.stream(client) => {}
@@ -70,6 +73,14 @@ impl Operations {
             }
         });
         Ok(ReceiverStream::new(receiver))
+    }
+
+    /// Takes one of the places for endless streams.
+    pub(super) fn admit_watcher(&self) -> Result<tokio::sync::OwnedSemaphorePermit, Status> {
+        self.watchers.clone().try_acquire_owned().map_err(|_| {
+            let node = self.node.id;
+            Status::resource_exhausted(format!("node {node} has {MAX_WATCHERS} watchers, which is its limit; next: end some, or watch at another node"))
+        })
     }
 
     /// Waits until this node has applied a revision that the client saw at another node. A node that is cut off refuses.

@@ -1,0 +1,87 @@
+//! Tries what the next election and the next commit will need, and an idle cluster does not use: each voter's disk, and full-size
+//! packets from each voter to each other one.
+
+use crate::client::Lane;
+use crate::core::Core;
+use crate::proto::Envelope;
+use crate::types::{TypeConfig, Vote};
+use migration::NodeId;
+use openraft::raft::VoteRequest;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Enough to fill a jumbo frame.
+const PADDING_BYTES: usize = 9_000;
+/// Probes that a near voter may leave unanswered.
+const MAX_UNANSWERED: u64 = 2;
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Probes for as long as this node and another one vote.
+pub(crate) async fn run(core: Arc<Core>, data_dir: PathBuf) {
+    let (mut calls, mut sync, mut file) = (JoinSet::new(), JoinSet::new(), None);
+    loop {
+        core.rest(INTERVAL).await;
+        while calls.try_join_next().is_some() {}
+        let voters = core.other_live_voters();
+        core.progress().unanswered.retain(|run, _| voters.contains(run));
+        for &run in &voters {
+            *core.progress().unanswered.entry(run).or_default() += 1;
+            calls.spawn(tokio::time::timeout(ANSWER_TIMEOUT, probe_link(core.clone(), run)));
+        }
+        if let Some(Ok(returned)) = sync.try_join_next() {
+            file = returned;
+        }
+        if sync.is_empty() && !voters.is_empty() && core.metrics.disk.idle_for() >= INTERVAL / 2 {
+            let (metrics, dir, file) = (core.metrics.clone(), data_dir.clone(), file.take());
+            sync.spawn_blocking(move || {
+                metrics.disk.set_probed(true);
+                let file = probe_disk(&dir, file);
+                metrics.disk.set_probed(false);
+                file
+            });
+        }
+    }
+}
+
+/// Syncs one byte of a file without a name. Only the time counts: errors are left to the log's own writes.
+fn probe_disk(dir: &Path, file: Option<File>) -> Option<File> {
+    let path = dir.join("probe");
+    let file =
+        file.or_else(|| File::create(&path).ok().filter(|_| fs::remove_file(path).is_ok()))?;
+    file.write_all_at(&[0], 0).and_then(|()| file.sync_data()).ok().map(|()| file)
+}
+
+/// Sends a padded pre-vote, which every release answers from memory.
+async fn probe_link(core: Arc<Core>, run @ (node, _): (NodeId, u64)) -> Option<()> {
+    let mut peer = core.peers.to(node, &core.peers.address_of(node)?, Lane::Snapshot).ok()?;
+    let request = VoteRequest::<TypeConfig>::new(Vote::new(0, core.node.0), None);
+    let padded = Envelope { padding: vec![0; PADDING_BYTES], ..peer.seal(&request).ok()? };
+    peer.client.pre_vote(padded).await.ok()?;
+    core.progress().unanswered.remove(&run).map(drop)
+}
+
+impl Core {
+    /// Returns the voters that are up, and have answered no probe for seconds.
+    pub(crate) fn unreached_voters(&self) -> Vec<NodeId> {
+        let most = MAX_UNANSWERED + (4 * self.worst_delays().round_trip).as_secs();
+        let is_silent = |run: &_| self.progress().unanswered.get(run).is_some_and(|it| *it > most);
+        self.other_live_voters().into_iter().filter(is_silent).map(|(node, _)| node).collect()
+    }
+
+    /// Returns the other voters that are up, each with its boot id; none if this node has no vote.
+    fn other_live_voters(&self) -> Vec<(NodeId, u64)> {
+        let mut voters = self.configs().pop().unwrap_or_default();
+        if !voters.remove(&self.node.0) {
+            return Vec::new();
+        }
+        let applied = self.state.read();
+        let up =
+            applied.state.nodes().iter().filter(|(id, it)| it.is_up() && voters.contains(&id.0));
+        up.map(|(id, it)| (*id, it.boot)).collect()
+    }
+}

@@ -1,0 +1,152 @@
+//! Finds an owner that is cut off from its switch, but not from the cluster.
+//!
+//! ```text
+//!   standby                    switch                    owner
+//!      |<────── packet-in ───────|───────x                 |   no checkpoint follows
+//!      |─────── echo ───────────>|                         |
+//!      |<────── reply ───────────|                         |   the switch works
+//!      |─────── Unconfirmed ──────────────────────────────>|
+//!      |                         |       x──── echo ───────|   after several rounds, it ends its session
+//! ```
+//!
+//! The owner decides, because only it can tell a silent connection from its own backlog.
+
+use super::{End, Session};
+use crate::session::socket::Socket;
+use crate::session::timers::Timer;
+use bytes::Bytes;
+use migration::MigrationId;
+use migration::seat::{Body, HandOver, Unconfirmed};
+use openflow::{Frame, Message, Xid};
+use std::time::Duration;
+
+/// What a standby has seen of its owner.
+#[derive(Debug, Default)]
+pub(super) struct Watch {
+    /// The copies at the start of this series of rounds, and when the next round is due.
+    copies: Option<(Unconfirmed, Duration)>,
+    rounds: u32,
+    has_timer: bool,
+    echo: Option<Xid>,
+}
+
+/// The reports that an owner has had since it last read from the switch.
+#[derive(Debug, Default)]
+pub(super) struct Silence {
+    reports: u32,
+    first_at: Duration,
+    last_at: Duration,
+}
+
+/// Rounds in the time of a lease. An owner gives up after so many reports.
+const ROUNDS: u32 = 5;
+/// Rounds of one series, and the pause before the next. An owner that is only behind has enough to do.
+const SERIES: (u32, Duration) = (ROUNDS + 2, Duration::from_secs(1));
+/// How late a checkpoint may be.
+const TOLERANCE: Duration = Duration::from_millis(30);
+
+impl Silence {
+    /// Takes in a report; returns whether the switch has been silent for too long.
+    fn is_over(&mut self, now: Duration, lease: Duration, round_trip: Duration) -> bool {
+        if self.reports == 0 {
+            self.first_at = now;
+        } else if now - self.last_at < lease / ROUNDS * 2 / 3 {
+            // It is another standby's, or has waited for this node.
+            return false;
+        }
+        (self.reports, self.last_at) = (self.reports + 1, now);
+        self.reports >= ROUNDS && now - self.first_at >= lease * 3 / 4 + 2 * round_trip
+    }
+}
+
+impl Session {
+    /// As a standby, plans the next round.
+    pub(super) fn watch_owner(&mut self) {
+        let (watch, now) = (&mut self.watch, self.io.uptime);
+        let Some(copies) = self.switch.as_ref().and_then(|it| it.unconfirmed(&self.io)) else {
+            return watch.copies = None;
+        };
+        let is_same = |it: &Unconfirmed| (it.owner, it.first) == (copies.owner, copies.first);
+        let due = match watch.copies.filter(|(known, _)| is_same(known)) {
+            Some((_, due)) if watch.rounds < SERIES.0 => due,
+            Some((known, _)) if known.last == copies.last => return,
+            known => {
+                let due = now + known.map_or(copies.usual_wait + TOLERANCE, |_| SERIES.1);
+                watch.has_timer &= watch.copies.is_some_and(|(_, before)| before <= due);
+                (watch.copies, watch.rounds) = (Some((copies, due)), 0);
+                due
+            }
+        };
+        if !std::mem::replace(&mut watch.has_timer, true) {
+            self.io.timers.set(Timer::Owner, due.saturating_sub(now));
+        }
+    }
+
+    /// As a standby, begins a round if it is due.
+    pub(super) fn handle_owner_timer(&mut self) {
+        self.io.look_at_clock();
+        let (watch, now) = (&mut self.watch, self.io.uptime);
+        if let Some((_, due)) = watch.copies.as_mut().filter(|(_, due)| *due <= now) {
+            *due = now + self.io.node.log.consensus.timing().lease / ROUNDS;
+            if watch.echo.is_none() {
+                watch.echo = Some(self.io.send(&Message::EchoRequest(Bytes::new())));
+                watch.rounds += 1;
+            }
+        }
+        watch.has_timer = false;
+        self.watch_owner();
+    }
+
+    /// As a standby, reports to the owner if `frame` ends a round.
+    pub(super) fn note_echo(&mut self, frame: &Frame) {
+        let is_reply =
+            |xid: &mut Xid| *xid == frame.xid && matches!(frame.message, Message::EchoReply(_));
+        if self.watch.echo.take_if(is_reply).is_some()
+            && let (Some((copies, _)), Some(switch)) = (self.watch.copies, &self.switch)
+        {
+            let (node, dpid, migration) = (&self.io.node, switch.dpid(), MigrationId::default());
+            node.peers.send(
+                copies.owner,
+                HandOver { dpid, migration, from: node.log.id, body: Body::Unconfirmed },
+            );
+        }
+    }
+
+    /// As the owner, takes in a standby's report.
+    pub(super) fn check_silence(&mut self, stream: &mut impl Socket) -> Result<(), End> {
+        let is_reading = self.queue.len() == 0 && stream.unread_bytes() == 0;
+        let Some(switch) = self.switch.as_ref().filter(|it| is_reading && !it.is_congested())
+        else {
+            return Ok(());
+        };
+        self.io.look_at_clock();
+        if self.silence.reports == 0 {
+            self.io.send(&Message::EchoRequest(Bytes::new()));
+        }
+        let lease = self.io.node.log.consensus.timing().lease;
+        if !self.silence.is_over(self.io.uptime, lease, switch.round_trip()) {
+            return Ok(());
+        }
+        stream.discard_on_close();
+        self.io.node.registry.cut_off.lock().insert(switch.dpid());
+        self.io.node.metrics.suspected();
+        Err(End::CutOff)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn gives_up_at(reports_ms: impl IntoIterator<Item = u64>, round_trip_ms: u64) -> Option<u64> {
+        let (mut silence, ms) = (Silence::default(), Duration::from_millis);
+        reports_ms.into_iter().find(|at| silence.is_over(ms(*at), ms(320), ms(round_trip_ms)))
+    }
+
+    #[test]
+    fn an_owner_gives_up_only_after_reports_throughout_its_silence() {
+        assert_eq!(gives_up_at((0..2_000).step_by(64), 0), Some(256));
+        assert_eq!(gives_up_at((0..2_000).step_by(64), 300), Some(896), "a distant switch");
+        assert_eq!(gives_up_at([0, 900, 900, 901, 901, 902, 903], 0), None, "it stood still");
+    }
+}

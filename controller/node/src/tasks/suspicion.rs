@@ -1,0 +1,77 @@
+//! Take-overs on [suspicion](Suspicion): proposes them, and keeps new sessions from undoing them.
+
+use crate::cluster::log::Log;
+use crate::cluster::peers::Peers;
+use crate::log_target;
+use crate::metrics::Metrics;
+use crate::registry::Registry;
+use migration::NodeId;
+use migration::ownership::{Level, Op, Ownership, Suspicion};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// Switches in one entry of the log; each takes at most 20 bytes.
+const MAX_SWITCHES: usize = consensus::MAX_COMMAND_BYTES / 24;
+const RETRY_AFTER: Duration = Duration::from_millis(10);
+
+/// Asks for the switches of nodes that refuse connections, where this node is a standby.
+pub(crate) async fn run(log: Log, registry: Arc<Registry>, peers: Arc<Peers>, metrics: Metrics) {
+    loop {
+        let detection = log.consensus.timing().detection();
+        let refused = peers.refusals.recent(detection);
+        let mut suspicion =
+            log.consensus.read(|state| suspicion(state, log.id, &refused, &registry));
+        if suspicion.nodes.is_empty() {
+            peers.refusals.added().await;
+            continue;
+        }
+        suspicion.switches.retain(|(dpid, _)| registry.is_fencing(*dpid));
+        suspicion.switches.truncate(MAX_SWITCHES);
+        let (nodes, switches) = (suspicion.nodes.clone(), suspicion.switches.len());
+        // A report that has waited for a leader for long is stale.
+        if switches > 0
+            && let Ok(Ok(reply)) = timeout(detection, log.propose(Op::Suspect(suspicion))).await
+            && !reply.touched.is_empty()
+        {
+            tracing::warn!(target: log_target::FAILURES, ?nodes, switches, "nodes refuse connections: standbys take their switches");
+            metrics.suspected();
+        }
+        // A migration to a suspect may end, and another node's report may choose one.
+        sleep(RETRY_AFTER).await;
+    }
+}
+
+fn suspicion(
+    state: &Ownership,
+    me: NodeId,
+    refused: &[(NodeId, u64)],
+    registry: &Registry,
+) -> Suspicion {
+    let is_up = |(node, boot): &&(NodeId, u64)| {
+        state.nodes().get(node).is_some_and(|it| it.is_up() && it.boot == *boot)
+    };
+    let nodes: Vec<_> = refused.iter().filter(is_up).map(|(node, _)| *node).collect();
+    if nodes.is_empty() || state.level() < Level::FOURTH {
+        return Suspicion::default();
+    }
+    let followed = state.switches().iter().filter(|(_, switch)| switch.standbys.contains(&me));
+    let due = followed.filter(|(dpid, _)| state.may_take_over(**dpid, &nodes));
+    let switches = due.map(|(dpid, switch)| (*dpid, switch.token)).collect();
+    Suspicion { nodes, switches, stalling: registry.busy.stalling(state) }
+}
+
+/// Tells new sessions when this node has applied all that the log held at their start.
+pub(crate) async fn confirm_sessions(log: Log, registry: Arc<Registry>) {
+    loop {
+        let sessions = registry.new_sessions().await;
+        while log.consensus.read_linearizable().await.is_err() {
+            sleep(RETRY_AFTER).await;
+        }
+        for (dpid, shared) in sessions {
+            shared.knows_log.store(true, Ordering::Release);
+            registry.nudge(dpid);
+        }
+    }
+}

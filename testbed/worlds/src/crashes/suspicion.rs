@@ -1,0 +1,133 @@
+//! A take-over on a wrong suspicion. The old owner lives, its lease never ends, and it may learn of nothing for any time, like one
+//! that is frozen. The switch may restart at any moment.
+
+use super::node::{Node, SWITCH};
+use super::{Move, World, connection};
+use migration::NodeId;
+use migration::delivery::Delivery;
+use migration::ownership::{Op, Suspicion};
+use stateright::{Checker, Model, Property};
+use std::sync::Arc;
+
+/// What is explored.
+#[derive(Clone, Copy, Debug)]
+pub struct WrongSuspicion {
+    /// The cluster's setting.
+    pub delivery: Delivery,
+    /// Whether the switch restarts once. It then forgets its packet-ins, so none is raised.
+    pub restarts: bool,
+    /// Whether a new session waits for the log, as the shipped one does.
+    pub confirms_sessions: bool,
+}
+
+/// A [`World`] of the suspect and its heir.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub struct State {
+    world: World,
+    has_restarted: bool,
+}
+
+/// What happens next.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Step {
+    Usual(Move),
+    Suspect,
+    /// A node applies the log.
+    Learn(usize),
+    Restart,
+    Connect(usize),
+}
+
+const VIOLATIONS: [&str; 4] = ["two writers", "no master", "loss", "disorder"];
+
+impl WrongSuspicion {
+    /// Visits every state; returns what has gone wrong in any, and how many there are.
+    pub fn check(self) -> (Vec<&'static str>, usize) {
+        let checker = self.checker().spawn_dfs().join();
+        let found = VIOLATIONS.into_iter().filter(|name| checker.discovery(name).is_some());
+        (found.collect(), checker.unique_state_count())
+    }
+}
+
+impl Model for WrongSuspicion {
+    type State = State;
+    type Action = Step;
+
+    fn init_states(&self) -> Vec<State> {
+        let world = World { writers: Some(vec![0]), ..World::new(self.delivery, 2) };
+        vec![State { world, has_restarted: false }]
+    }
+
+    fn actions(&self, State { world, has_restarted }: &State, steps: &mut Vec<Step>) {
+        if world.ended || world.has_two_writers() {
+            return;
+        }
+        let mut moves = Vec::new();
+        world.transfers(&mut moves);
+        moves.extend((world.raised == 0 && !self.restarts).then_some(Move::Raise));
+        steps.extend(moves.into_iter().map(Step::Usual));
+        steps.extend((world.owner() == 0).then_some(Step::Suspect));
+        steps.extend((self.restarts && !has_restarted).then_some(Step::Restart));
+        for (n, node) in world.nodes.iter().enumerate() {
+            let is_behind = node.io.log != world.log || node.io.awaits_log;
+            steps.extend(if node.is_alive() {
+                is_behind.then_some(Step::Learn(n))
+            } else {
+                Some(Step::Connect(n))
+            });
+        }
+        steps.extend(steps.is_empty().then_some(Step::Usual(Move::End)));
+    }
+
+    fn next_state(&self, state: &State, step: Step) -> Option<State> {
+        let mut world = state.world.clone();
+        match step {
+            Step::Usual(next) => world.take(next),
+            Step::Suspect => {
+                let (nodes, switches) =
+                    (vec![NodeId(1)], vec![(SWITCH, world.log.switches()[&SWITCH].token)]);
+                world.commit(Op::Suspect(Suspicion { nodes, switches, ..Suspicion::default() }));
+                assert_eq!(world.owner(), 1);
+            }
+            Step::Learn(n) => world.learn(n),
+            Step::Restart => {
+                world.switch.restart();
+                for n in 0..world.nodes.len() {
+                    world.take(Move::Crash(n));
+                    world.take(Move::Cut(n));
+                }
+            }
+            Step::Connect(n) => {
+                world.switch.connect(connection(n), &mut Vec::new());
+                world.change(n, |node| {
+                    *node = Node::new(node.io.me, Arc::clone(&node.io.log), self.confirms_sessions)
+                });
+                // The hello, the masks and the request for a description concern no other node.
+                (0..3).for_each(|_| world.take(Move::Take(n)));
+                world.take(Move::Read(n, world.nodes[n].unread.len()));
+            }
+        }
+        Some(State { world, has_restarted: state.has_restarted || step == Step::Restart })
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        let conditions: [fn(&Self, &State) -> bool; 4] = [
+            |_, State { world, .. }| world.has_two_writers(),
+            |_, State { world, .. }| world.ended && world.switch.master() != Some(connection(1)),
+            |_, State { world, .. }| world.ended && world.answered.len() < world.raised.into(),
+            |_, State { world, .. }| world.answered.len() > world.raised.into(),
+        ];
+        VIOLATIONS
+            .into_iter()
+            .zip(conditions)
+            .map(|(name, is_so)| Property::sometimes(name, is_so))
+            .collect()
+    }
+}
+
+impl World {
+    /// Returns whether the switch has obeyed the suspect after its heir.
+    fn has_two_writers(&self) -> bool {
+        self.writers.as_ref().is_some_and(|writers| !writers.is_sorted())
+    }
+}
