@@ -134,7 +134,7 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	testbed/scenarios.sh short all tutorial.sh mininet/apps.py
+	testbed/scenarios.sh short all tutorial.sh mininet/apps.py mininet/app_examples.py mininet/app_histories.py
 
 services: setup build ## The five services on real Open vSwitch, at full length
 	PATH=/usr/bin:$$PATH testbed/mininet/services.py

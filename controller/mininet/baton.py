@@ -46,6 +46,7 @@ import atexit
 import contextlib
 import ctypes
 import fcntl
+import importlib
 import json
 import os
 import re
@@ -64,11 +65,20 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mininet import clean, net
-from mininet.log import info
-from mininet.node import Controller, Node, OVSSwitch, Switch
-from mininet.topo import Topo
-from mininet.util import splitArgs
+# The Python library is called `baton` too. Where this file hides it, `baton.app` and `baton.Client` come from there.
+__path__ = [str(Path(it, "baton")) for it in sys.path if __name__ == "baton" and os.path.exists(f"{it}/baton/client.py")][:1]
+if __path__:
+    __getattr__ = lambda name: getattr(importlib.import_module("baton.__init__"), name)  # noqa: E731
+try:
+    from mininet import clean, net
+    from mininet.log import info
+    from mininet.node import Controller, Node, OVSSwitch, Switch
+    from mininet.topo import Topo
+    from mininet.util import splitArgs
+except ImportError:
+    if not __path__:
+        raise
+    Controller = OVSSwitch = Topo = net = type("NoMininet", (), {})
 
 # `mn --custom` executes this file without importing it, so that it has no `__file__`.
 HERE = sys._getframe().f_code.co_filename

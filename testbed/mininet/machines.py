@@ -67,11 +67,13 @@ class Machines(Cluster):
             return next(float(line.split()[1]) for line in reply.read().decode().splitlines() if line.startswith(f"{series} "))
 
     def is_whole(self):
-        """Returns whether every node says healthy, and is in step at every switch."""
+        """Returns whether every node says healthy, and every standby is in step."""
 
         def is_in_step(dpid):
             shown = self.request(1, f"switches/{dpid}")
-            return shown and len(shown["switch"]["connected"]) == len(NODES) and all((it["session"] or {}).get("is_in_step") for it in shown["seats"])
+            if not shown or len(shown["switch"]["connected"]) != len(NODES):
+                return False
+            return all((it["session"] or {}).get("is_in_step") for it in shown["seats"] if it["node"] != shown["switch"]["owner"])
 
         verdicts = {(self.request(node, "status") or {}).get("verdict") for node in NODES}
         return self.is_healthy() and verdicts == {"healthy"} and all(map(is_in_step, self.switches()))

@@ -18,6 +18,10 @@ pub struct Network {
     shared: Shared,
     revision: u64,
     unix_ms: u64,
+    /// When each timer is due, and its interval if it repeats.
+    timers: std::collections::BTreeMap<String, (u64, Option<u64>)>,
+    /// The commands so far that nothing here carries out: groups, meters, questions, responses, and those for other switches.
+    pub others: Vec<Command>,
     /// The flow commands so far, as `ovs-ofctl` writes them.
     pub flows: Vec<String>,
 }
@@ -44,6 +48,8 @@ impl Network {
             revision: 0,
             unix_ms: 0,
             flows: Vec::new(),
+            timers: Default::default(),
+            others: Vec::new(),
         };
         network.move_switch().map(|()| network)
     }
@@ -53,10 +59,20 @@ impl Network {
         self.event(Event::Packet(OwnedPacket::new(PortNo(in_port), data.to_vec())))
     }
 
-    /// Lets time pass, and then ticks once.
+    /// Lets time pass with the timers that are due, and then ticks once.
     pub fn pass(&mut self, time: Duration) -> Outcome<Answer> {
-        self.unix_ms += time.as_millis() as u64;
-        self.event(Event::Tick)
+        let (end, mut sent) = (self.unix_ms + time.as_millis() as u64, Vec::new());
+        while let Some((name, &(due, interval))) =
+            self.timers.iter().filter(|it| it.1.0 <= end).min_by_key(|it| it.1)
+        {
+            let name = name.clone();
+            self.unix_ms = due;
+            self.timers.remove(&name);
+            self.timers.extend(interval.map(|ms| (name.clone(), (due + ms, interval))));
+            sent.extend(self.event(Event::Timer(name))?.sent);
+        }
+        self.unix_ms = end;
+        self.event(Event::Tick).map(|last| Answer { sent: [sent, last.sent].concat(), ..last })
     }
 
     /// Moves the switch to a new copy.
@@ -79,8 +95,13 @@ impl Network {
             .into());
         }
         self.runner = Runner::new(app);
-        let port =
-            |number| Port { number: PortNo(number), name: format!("eth{number}"), is_up: true };
+        let port = |number| Port {
+            number: PortNo(number),
+            name: format!("eth{number}"),
+            is_up: true,
+            speed_kbps: 1_000_000,
+            mac: Default::default(),
+        };
         let (state, ports) = (self.state.clone(), (1..=4).map(port).collect());
         self.runner.handle(Input::Load { dpid: SWITCH, state, ports });
         self.runner.handle(Input::Shared(Arc::new(self.shared.clone())));
@@ -156,7 +177,21 @@ impl Network {
                         self.set(&key, value.as_deref())?;
                     }
                 }
+                Command::Timer { name, after_ms, repeats } => {
+                    let interval = after_ms.filter(|_| repeats);
+                    let running =
+                        self.timers.remove(&name).filter(|it| repeats && it.1 == interval);
+                    let new = after_ms.map(|ms| (self.unix_ms.saturating_add(ms.max(1)), interval));
+                    self.timers.extend(running.or(new).map(|timer| (name, timer)));
+                }
+                Command::Work { name, json } => {
+                    self.event(Event::Work { name: name.clone(), json })?;
+                    if let Some(Command::Respond { json, .. }) = self.others.pop() {
+                        sent.extend(self.event(Event::Result { name, json })?.sent);
+                    }
+                }
                 Command::TickSoon | Command::Declare { flow: None, .. } => {}
+                other => self.others.push(other),
             }
         }
         Ok(Answer { sent, verdict })

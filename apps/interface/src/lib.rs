@@ -31,10 +31,12 @@
 //! A [`service`] plans the flows of the whole network from a section of the `apply` file. [`Forwarding`] is the application that ends
 //! every chain.
 
+mod actions;
 mod forwarding;
 pub mod kit;
 pub mod limits;
 pub mod protocol;
+mod question;
 mod runner;
 pub mod service;
 mod state;
@@ -44,14 +46,21 @@ mod view;
 pub use forwarding::Forwarding;
 pub use network::{Egress, Route};
 pub use openflow;
+pub use question::Question;
 pub use runner::Runner;
+pub use serde_json::Value;
 pub use state::{Change, State};
-pub use switch::Switch;
-pub use view::{Host, Item, Link, Packet, Port, Shared};
+pub use switch::{Remote, Switch};
+pub use view::{Host, Item, Link, Packet, Port, Removal, Request, Shared};
 
 /// The key of the cluster's state that holds an application's section of the `apply` file.
 pub const SECTION: &str = "config";
 
+/// The datapath id in the events of the [copy for the cluster](Application::cluster_copy).
+pub const CLUSTER: openflow::Dpid = openflow::Dpid(u64::MAX);
+
+/// Work that runs beside the handlers.
+pub type Work = Box<dyn FnOnce() -> Outcome<Value> + Send>;
 /// Why a handler has failed. Any error converts to it.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
 /// The result of a handler. After an error or a panic nothing of the event takes effect, and its packet is dropped.
@@ -82,12 +91,40 @@ pub struct Manifest {
     pub wants_network: bool,
 }
 
+/// What an application needs of its node besides the [`Manifest`].
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Options {
+    /// Whether the packets that applications' flows send are dropped while it is down.
+    pub guards: bool,
+    /// The beginnings of the keys that the log keeps too. An event that changes one waits for the log.
+    pub durable: Vec<String>,
+    /// Whether it has a [copy for the cluster](Application::cluster_copy). The node finds that out by itself.
+    pub has_cluster_copy: bool,
+}
+
+impl Options {
+    /// Returns whether the log keeps this key.
+    pub fn is_durable(&self, key: &str) -> bool {
+        self.durable.iter().any(|start| key.starts_with(start))
+    }
+}
+
 /// The handlers of an application. One value serves all switches of its node, on a thread of its own.
 #[allow(unused_variables, reason = "the names document the parameters")]
 pub trait Application: Send {
     /// Returns what the node must know.
     fn manifest(&self) -> Manifest {
         Manifest::default()
+    }
+
+    /// Changes the default options.
+    fn options(&self, options: &mut Options) {}
+
+    /// Returns handlers that run at one node for the whole cluster. Their [`Switch`] is [`CLUSTER`]: it has no ports and takes no flows,
+    /// all of its state is durable, and its timers and questions end when it fails over.
+    fn cluster_copy(&self) -> Option<Box<dyn Application>> {
+        None
     }
 
     /// Converts state of an older version, just before [`Self::gained`].
@@ -118,7 +155,32 @@ pub trait Application: Send {
         Ok(())
     }
 
-    /// The switch has refused a flow of this application. The node logs that too.
+    /// The same, with the reason and the counters.
+    fn removed(&mut self, switch: &mut Switch<'_>, flow: &Removal) -> Outcome {
+        self.flow_removed(switch, &flow.fields)
+    }
+
+    /// A timer of [`Switch::after`] or [`Switch::every`] is due.
+    fn timer(&mut self, switch: &mut Switch<'_>, name: &str) -> Outcome {
+        Ok(())
+    }
+
+    /// The result of [`Switch::ask`] or [`Switch::background`] has come.
+    fn result(&mut self, switch: &mut Switch<'_>, name: &str, value: Value) -> Outcome {
+        Ok(())
+    }
+
+    /// Returns the work for [`Switch::background`]. After a move or a crash it may run again.
+    fn work(&mut self, name: &str, argument: Value) -> Outcome<Work> {
+        Err(format!("the application has no background work {name:?}").into())
+    }
+
+    /// Somebody calls the endpoint of the copy for the cluster. Returns the HTTP status and the body.
+    fn request(&mut self, cluster: &mut Switch<'_>, request: &Request) -> Outcome<(u16, Value)> {
+        Ok((404, Value::Null))
+    }
+
+    /// A switch has refused a command of this application or is away, or background work has failed. The node logs that too.
     fn error(&mut self, switch: &mut Switch<'_>, why: &str) -> Outcome {
         Ok(())
     }

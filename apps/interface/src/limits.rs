@@ -20,6 +20,16 @@ pub const MAX_CLUSTER_VALUE: usize = 16 << 10;
 pub const MAX_SECTION: usize = 1 << 20;
 /// Bytes of the cluster's state of all applications.
 pub const MAX_CLUSTER_STATE: usize = 4 << 20;
+/// Bytes of the durable state of all applications at all switches.
+pub const MAX_DURABLE: usize = 32 << 20;
+/// Bytes of the argument of background work, and of a response.
+pub const MAX_JSON: usize = 512 << 10;
+/// The shortest interval of a timer that repeats.
+pub const MIN_INTERVAL_MS: u64 = 10;
+/// The highest number of a group. Baton's own lie above it.
+pub const MAX_GROUP: u32 = tables::layout::groups::ADDRESSES.first - 1;
+/// The highest number of a meter. Baton's own lie above it.
+pub const MAX_METER: u32 = tables::layout::meters::OVERLOAD.0 - 1;
 /// The highest priority of a flow. Access rules lie above it.
 pub const MAX_PRIORITY: u16 = tables::layout::priorities::RULES.first - 1;
 /// The highest table of a flow. Baton's pipeline lies above it.
@@ -58,6 +68,18 @@ pub enum Exceeded {
     /// See [`MAX_TABLE`].
     #[error("a flow is in table {0}, and the last for applications is {MAX_TABLE}")]
     Table(u8),
+    /// See [`MAX_JSON`].
+    #[error("an argument or a response has {0} bytes, and may have {MAX_JSON}")]
+    Json(usize),
+    /// See [`MIN_INTERVAL_MS`].
+    #[error("a timer repeats every {0} ms, and the shortest interval is {MIN_INTERVAL_MS} ms")]
+    Interval(u64),
+    /// See [`MAX_GROUP`].
+    #[error("a group has number {0}, and the last for applications is {MAX_GROUP}")]
+    Group(usize),
+    /// See [`MAX_METER`].
+    #[error("a meter has number {0}, and the last for applications is {MAX_METER}")]
+    Meter(usize),
 }
 
 /// Returns whether an application may have this name: letters, digits, `-` and `_`.
@@ -69,16 +91,36 @@ pub fn is_name(name: &str) -> bool {
 /// Checks a reply to an event that found this state.
 pub fn check(reply: &Reply, state: &State) -> Result<(), Exceeded> {
     within(reply.commands.len(), MAX_COMMANDS, Exceeded::Commands)?;
-    for command in &reply.commands {
-        match command {
-            Command::Flow(flow) | Command::Declare { flow: Some(flow), .. } => check_flow(flow)?,
-            Command::Set { key, value, .. } => check_cluster_item(key, value.as_deref())?,
-            Command::TickSoon | Command::Send { .. } | Command::Declare { flow: None, .. } => {}
-        }
-    }
+    reply.commands.iter().try_for_each(check_command)?;
     reply.changes.iter().try_for_each(|change| check_key(&change.key))?;
     within(reply.changes.iter().map(Change::bytes).sum(), MAX_CHANGES, Exceeded::Changes)?;
     within(state.bytes_after(&reply.changes), MAX_STATE, Exceeded::State)
+}
+
+fn check_command(command: &Command) -> Result<(), Exceeded> {
+    match command {
+        Command::Flow(flow) | Command::Declare { flow: Some(flow), .. } => check_flow(flow),
+        Command::Set { key, value, .. } => check_cluster_item(key, value.as_deref()),
+        Command::Group(group) => {
+            within(group.group_id.0 as usize, MAX_GROUP as usize, Exceeded::Group)
+        }
+        Command::Meter(meter) => {
+            within(meter.meter_id.0 as usize, MAX_METER as usize, Exceeded::Meter)
+        }
+        Command::At(_, command) => check_command(command),
+        Command::Timer { after_ms: Some(ms @ ..MIN_INTERVAL_MS), repeats: true, .. } => {
+            Err(Exceeded::Interval(*ms))
+        }
+        Command::Timer { name, .. } | Command::Ask(name, _) => check_key(name),
+        Command::Work { name, json } => {
+            check_key(name).and(within(json.len(), MAX_JSON, Exceeded::Json))
+        }
+        Command::Respond { json, .. } => within(json.len(), MAX_JSON, Exceeded::Json),
+        Command::TickSoon
+        | Command::Send { .. }
+        | Command::Forward(_)
+        | Command::Declare { flow: None, .. } => Ok(()),
+    }
 }
 
 /// Checks a key and a value of the cluster's state.

@@ -3,9 +3,12 @@
 //! The node asks ahead: it sends many events before the first reply has taken effect. If one does not take effect, the node sends the
 //! state again, and asks the rest again under new numbers.
 
-use crate::{Change, Packet, Port, Route, Shared, State, Verdict};
+pub use crate::actions::tag_of;
+use crate::{
+    Change, Item, Packet, Port, Question, Removal, Request, Route, Shared, State, Verdict,
+};
 use bytes::Bytes;
-use openflow::{Action, Dpid, FlowMod, PortNo};
+use openflow::{Action, Dpid, FlowMod, GroupMod, MeterMod, PortNo};
 use std::sync::Arc;
 
 /// From the node to the application.
@@ -35,6 +38,9 @@ pub enum Input {
     Lost(Dpid),
     /// What all switches share has changed.
     Shared(Arc<Shared>),
+    /// The next event sees these keys of the cluster's state as they were before its own write. That has committed, and a crash
+    /// has kept the rest of the event from taking effect.
+    Rewind(Vec<(String, Option<Item>)>),
 }
 
 /// What has happened at a switch. Each has a handler in [`Application`](crate::Application).
@@ -48,6 +54,18 @@ pub enum Event {
     Error(String),
     Tick,
     Changed,
+    Removed(Box<Removal>),
+    Timer(String),
+    Result {
+        name: String,
+        json: String,
+    },
+    /// Its reply has only a [`Command::Respond`], and may come after those of later events.
+    Work {
+        name: String,
+        json: String,
+    },
+    Request(Box<Request>),
 }
 
 /// A [`Packet`] on its way to an application.
@@ -56,6 +74,9 @@ pub enum Event {
 pub struct OwnedPacket {
     pub in_port: PortNo,
     pub metadata: u64,
+    pub table: u8,
+    pub cookie: u64,
+    pub vlan: u16,
     pub route: Route,
     pub data: Bytes,
 }
@@ -63,13 +84,15 @@ pub struct OwnedPacket {
 impl OwnedPacket {
     /// Returns a packet without metadata, whose receiver is unknown.
     pub fn new(in_port: PortNo, data: impl Into<Bytes>) -> Self {
-        Self { in_port, metadata: 0, route: Route::Unknown, data: data.into() }
+        let data = data.into();
+        let vlan = tag_of(&data).unwrap_or(0);
+        Self { in_port, metadata: 0, table: 0, cookie: 0, vlan, route: Route::Unknown, data }
     }
 
     /// Returns it as a handler sees it.
     pub fn view(&self) -> Packet<'_> {
-        let Self { in_port, metadata, route, ref data } = *self;
-        Packet { in_port, metadata, route, data }
+        let Self { in_port, metadata, table, cookie, vlan, route, ref data } = *self;
+        Packet { in_port, metadata, table, cookie, vlan, route, data }
     }
 }
 
@@ -102,7 +125,7 @@ pub enum Command {
     },
     /// Asks for a tick in a tenth of a second.
     TickSoon,
-    /// Writes the cluster's state, if the key still has this revision.
+    /// Writes the cluster's state, if the key still has this revision. Otherwise nothing of the event takes effect, and it comes again.
     Set {
         /// The key.
         key: String,
@@ -119,6 +142,39 @@ pub enum Command {
         name: String,
         /// The flow; none to take it back.
         flow: Option<Box<FlowMod>>,
+    },
+    /// Sends the packet of the event on, with actions that can be read only beside it.
+    Forward(String),
+    /// Adds, replaces or deletes a group.
+    Group(Box<GroupMod>),
+    /// Adds, replaces or deletes a meter.
+    Meter(Box<MeterMod>),
+    /// Has another switch carry out a command. The later commands of the event wait for that.
+    At(Dpid, Box<Command>),
+    /// Sets or cancels a timer.
+    Timer {
+        /// Its name.
+        name: String,
+        /// The time until it is due; none to cancel it.
+        after_ms: Option<u64>,
+        /// Whether it repeats. One that does so at this interval already stays as it is.
+        repeats: bool,
+    },
+    /// Asks the switch; the result has this name.
+    Ask(String, Question),
+    /// Begins background work.
+    Work {
+        /// The name of the work and of its result.
+        name: String,
+        /// Its argument.
+        json: String,
+    },
+    /// Answers a request, or ends background work.
+    Respond {
+        /// The HTTP status for a request.
+        status: u16,
+        /// The body, or the result.
+        json: String,
     },
 }
 
@@ -137,14 +193,31 @@ impl Command {
         text: &str,
         ports: &dyn openflow::ofctl::Ports,
     ) -> Result<Vec<Action>, String> {
-        if let Some(Ok(port)) = text.strip_prefix("output:").map(str::parse) {
-            return Ok(vec![Action::output(PortNo(port))]);
-        }
-        let flow = openflow::ofctl::parse_flow(&format!("actions={text}"), ports);
-        match &flow.map_err(|error| format!("the actions {text:?}: {error}"))?.instructions[..] {
-            [] => Ok(Vec::new()),
-            [openflow::Instruction::ApplyActions(actions)] => Ok(actions.to_vec()),
-            _ => Err(format!("the actions {text:?}: a packet-out takes no instructions")),
-        }
+        Self::read_actions_for(text, &[], ports)
+    }
+
+    /// The same for this frame, whose headers they may rewrite.
+    pub fn read_actions_for(
+        text: &str,
+        frame: &[u8],
+        ports: &dyn openflow::ofctl::Ports,
+    ) -> Result<Vec<Action>, String> {
+        crate::actions::read(text, frame, ports)
+    }
+
+    /// Reads a group as `ovs-ofctl` does.
+    pub fn read_group(text: &str, ports: &dyn openflow::ofctl::Ports) -> Result<Self, String> {
+        let group = openflow::ofctl::parse_group(text, ports);
+        group
+            .map(|it| Self::Group(Box::new(it)))
+            .map_err(|error| format!("the group {text:?}: {error}"))
+    }
+
+    /// Reads a meter as `ovs-ofctl` does.
+    pub fn read_meter(text: &str) -> Result<Self, String> {
+        let meter = openflow::ofctl::parse_meter(text);
+        meter
+            .map(|it| Self::Meter(Box::new(it)))
+            .map_err(|error| format!("the meter {text:?}: {error}"))
     }
 }

@@ -1,7 +1,9 @@
 //! Calls the handlers of an application, each as a transaction.
 
-use crate::protocol::{Event, Input, Reply};
-use crate::{Application, Outcome, Packet, Port, Shared, State, Switch, Verdict, limits};
+use crate::protocol::{Command, Event, Input, Reply};
+use crate::{
+    Application, CLUSTER, Options, Outcome, Packet, Port, Shared, State, Switch, Verdict, limits,
+};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,12 +14,52 @@ pub struct Runner {
     app: Box<dyn Application>,
     switches: BTreeMap<Dpid, (State, Vec<Port>)>,
     shared: Arc<Shared>,
+    cluster_copy: Option<Box<dyn Application>>,
+    /// What the next event sees in place of `shared`.
+    rewound: Option<Shared>,
 }
 
 impl Runner {
     /// Returns the runner of an application that knows no switch yet.
     pub fn new(app: Box<dyn Application>) -> Self {
-        Self { app, switches: BTreeMap::new(), shared: Arc::default() }
+        Self {
+            cluster_copy: app.cluster_copy(),
+            app,
+            switches: BTreeMap::new(),
+            shared: Arc::default(),
+            rewound: None,
+        }
+    }
+
+    /// Returns the application's options.
+    pub fn options(&self) -> Options {
+        let mut options = Options::default();
+        self.app.options(&mut options);
+        Options { has_cluster_copy: self.cluster_copy.is_some(), ..options }
+    }
+
+    /// Returns what makes the reply to an [`Event::Work`], for another thread. [`Self::handle`] would run it at once.
+    pub fn begin_work(
+        &mut self,
+        dpid: Dpid,
+        number: u64,
+        name: &str,
+        json: &str,
+    ) -> impl FnOnce() -> Reply + Send + use<> {
+        let work = caught(|| self.handlers(dpid).work(name, serde_json::from_str(json)?));
+        move || {
+            let result = work
+                .and_then(caught)
+                .map(|it| Command::Respond { status: 0, json: it.to_string() });
+            or_failed(
+                number,
+                result.map(|result| Reply { number, commands: vec![result], ..Reply::default() }),
+            )
+        }
+    }
+
+    fn handlers(&mut self, dpid: Dpid) -> &mut Box<dyn Application> {
+        self.cluster_copy.as_mut().filter(|_| dpid == CLUSTER).unwrap_or(&mut self.app)
     }
 
     /// Handles an input; returns the reply to an event.
@@ -28,16 +70,21 @@ impl Runner {
             Input::Lost(dpid) => {
                 self.switches.remove(&dpid);
                 // The panic hook has reported it, and there is nothing to undo.
-                let _ = catch_unwind(AssertUnwindSafe(|| self.app.lost(dpid)));
+                let _ = catch_unwind(AssertUnwindSafe(|| self.handlers(dpid).lost(dpid)));
+            }
+            Input::Rewind(items) => {
+                let cluster =
+                    Arc::make_mut(&mut self.rewound.insert((*self.shared).clone()).cluster);
+                for (key, item) in items {
+                    cluster.remove(&key);
+                    cluster.extend(item.map(|item| (key, item)));
+                }
+            }
+            Input::Event { dpid, number, event: Event::Work { name, json }, .. } => {
+                return Some((dpid, self.begin_work(dpid, number, &name, &json)()));
             }
             Input::Event { dpid, number, unix_ms, event } => {
-                let reply = self.answer(dpid, number, unix_ms, &event);
-                let failed = |error: crate::Error| Reply {
-                    number,
-                    error: Some(error.to_string()),
-                    ..Reply::default()
-                };
-                return Some((dpid, reply.unwrap_or_else(failed)));
+                return Some((dpid, or_failed(number, self.answer(dpid, number, unix_ms, &event))));
             }
         }
         None
@@ -48,7 +95,8 @@ impl Runner {
     pub fn verdict(app: &mut impl Application, dpid: Dpid, packet: &Packet<'_>) -> Verdict {
         static EMPTY: LazyLock<(State, Shared)> = LazyLock::new(Default::default);
         let ((state, shared), changes, commands) = (&*EMPTY, None, Vec::new());
-        let mut switch = Switch { dpid, unix_ms: 0, ports: &[], shared, state, changes, commands };
+        let mut switch =
+            Switch { dpid, unix_ms: 0, ports: &[], shared, state, frame: &[], changes, commands };
         app.packet(&mut switch, packet).unwrap_or_default()
     }
 
@@ -60,32 +108,53 @@ impl Runner {
             ports.push(port.clone());
         }
         let (changes, commands) = (None, Vec::new());
-        let mut switch =
-            Switch { dpid, unix_ms, ports, shared: &self.shared, state, changes, commands };
-        let verdict = catch_unwind(AssertUnwindSafe(|| call(&mut *self.app, &mut switch, event)));
-        let verdict = verdict.map_err(|panic| {
-            let text = panic.downcast_ref::<String>().map(String::as_str);
-            format!(
-                "it panicked: {}",
-                text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default()
-            )
-        })??;
+        let (rewound, frame) =
+            (self.rewound.take(), if let Event::Packet(it) = event { &it.data[..] } else { &[] });
+        let shared = rewound.as_ref().unwrap_or(&self.shared);
+        let mut switch = Switch { dpid, unix_ms, ports, shared, state, frame, changes, commands };
+        let version = self.app.manifest().version;
+        let app = self.cluster_copy.as_mut().filter(|_| dpid == CLUSTER).unwrap_or(&mut self.app);
+        let verdict = caught(|| call(&mut **app, version, &mut switch, event))?;
         let reply = switch.into_reply(number, verdict);
         limits::check(&reply, state)?;
         reply.changes.iter().for_each(|change| state.apply(change));
         if *event == Event::Gained {
-            state.version = self.app.manifest().version;
+            state.version = version;
         }
         Ok(reply)
     }
 }
 
-fn call(app: &mut dyn Application, switch: &mut Switch<'_>, event: &Event) -> Outcome<Verdict> {
+fn or_failed(number: u64, reply: Outcome<Reply>) -> Reply {
+    reply.unwrap_or_else(|error| Reply {
+        number,
+        error: Some(error.to_string()),
+        ..Reply::default()
+    })
+}
+
+/// Turns a panic into an error.
+fn caught<T>(run: impl FnOnce() -> Outcome<T>) -> Outcome<T> {
+    catch_unwind(AssertUnwindSafe(run)).map_err(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str);
+        format!(
+            "it panicked: {}",
+            text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default()
+        )
+    })?
+}
+
+fn call(
+    app: &mut dyn Application,
+    version: u32,
+    switch: &mut Switch<'_>,
+    event: &Event,
+) -> Outcome<Verdict> {
     match event {
         Event::Packet(packet) => return app.packet(switch, &packet.view()),
         Event::Gained => {
             let from = switch.state.version;
-            if from != app.manifest().version && !switch.state.is_empty() {
+            if from != version && !switch.state.is_empty() {
                 app.upgrade(switch, from)?;
             }
             app.gained(switch)
@@ -93,6 +162,13 @@ fn call(app: &mut dyn Application, switch: &mut Switch<'_>, event: &Event) -> Ou
         Event::Port(port) => app.port(switch, port),
         Event::FlowRemoved(fields) => app.flow_removed(switch, fields),
         Event::Error(why) => app.error(switch, why),
+        Event::Removed(flow) => app.removed(switch, flow),
+        Event::Timer(name) => app.timer(switch, name),
+        Event::Result { name, json } => app.result(switch, name, serde_json::from_str(json)?),
+        Event::Request(request) => app.request(switch, request).map(|(status, body)| {
+            switch.commands.push(Command::Respond { status, json: body.to_string() });
+        }),
+        Event::Work { .. } => Err("background work is no transaction".into()),
         Event::Tick => app.tick(switch),
         Event::Changed => app.changed(switch),
     }

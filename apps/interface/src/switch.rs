@@ -1,7 +1,7 @@
 //! A switch, as a handler sees it during one event.
 
 use crate::protocol::{Command, Reply};
-use crate::{Change, Outcome, Port, Shared, State, Verdict};
+use crate::{Change, Outcome, Port, Question, Shared, State, Verdict};
 use bytes::Bytes;
 use openflow::ofctl::Ports;
 use openflow::{Dpid, PortNo};
@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The state of a switch, and the commands for it. Nothing takes effect before the handler has returned.
 #[derive(Debug)]
@@ -23,6 +24,8 @@ pub struct Switch<'a> {
     /// The cluster's state, links and hosts.
     pub shared: &'a Shared,
     pub(crate) state: &'a State,
+    /// The packet of the event, if it has one.
+    pub(crate) frame: &'a [u8],
     /// None until the first change: even an empty map takes time to drop.
     pub(crate) changes: Option<BTreeMap<String, Option<Arc<[u8]>>>>,
     pub(crate) commands: Vec<Command>,
@@ -73,15 +76,65 @@ impl Switch<'_> {
 
     /// Sends the packet of this event on, with actions such as `output:2` or `flood`.
     pub fn forward(&mut self, actions: &str) -> Outcome {
-        self.commands
-            .push(Command::Send { actions: Command::read_actions(actions, self)?, data: None });
+        self.commands.push(Command::Send {
+            actions: Command::read_actions_for(actions, self.frame, self)?,
+            data: None,
+        });
         Ok(())
     }
 
     /// Sends a new packet.
     pub fn send(&mut self, actions: &str, data: impl Into<Bytes>) -> Outcome {
-        let actions = Command::read_actions(actions, self)?;
-        self.commands.push(Command::Send { actions, data: Some(data.into()) });
+        self.commands.push(new_packet(actions, data.into(), self)?);
+        Ok(())
+    }
+
+    /// Adds or replaces a group, written as for `ovs-ofctl`. With `delete` in front, it deletes one.
+    pub fn group(&mut self, group: &str) -> Outcome {
+        self.commands.push(Command::read_group(group, self)?);
+        Ok(())
+    }
+
+    /// The same for a meter.
+    pub fn meter(&mut self, meter: &str) -> Outcome {
+        self.commands.push(Command::read_meter(meter)?);
+        Ok(())
+    }
+
+    /// Asks the switch. [`Application::result`](crate::Application::result) gets the answer under `name`.
+    pub fn ask(&mut self, name: &str, question: Question) {
+        self.commands.push(Command::Ask(name.to_owned(), question));
+    }
+
+    /// Returns the way to any switch. The later commands of this event wait until that switch has carried these out.
+    pub fn at(&mut self, dpid: Dpid) -> Remote<'_> {
+        Remote { dpid, commands: &mut self.commands }
+    }
+
+    /// Sets a timer, in place of one with this name. It follows the switch.
+    pub fn after(&mut self, time: Duration, name: &str) {
+        self.set_timer(name, Some(time), false);
+    }
+
+    /// Sets a timer that repeats, unless it does so already.
+    pub fn every(&mut self, interval: Duration, name: &str) {
+        self.set_timer(name, Some(interval), true);
+    }
+
+    /// Cancels a timer.
+    pub fn cancel(&mut self, name: &str) {
+        self.set_timer(name, None, false);
+    }
+
+    fn set_timer(&mut self, name: &str, after: Option<Duration>, repeats: bool) {
+        let after_ms = after.map(|after| u64::try_from(after.as_millis()).unwrap_or(u64::MAX));
+        self.commands.push(Command::Timer { name: name.to_owned(), after_ms, repeats });
+    }
+
+    /// Has [`Application::work`](crate::Application::work) run on another thread. Its result comes under the same name.
+    pub fn background<T: Serialize + ?Sized>(&mut self, name: &str, argument: &T) -> Outcome {
+        self.commands
+            .push(Command::Work { name: name.to_owned(), json: serde_json::to_string(argument)? });
         Ok(())
     }
 
@@ -107,8 +160,8 @@ impl Switch<'_> {
             .transpose()?)
     }
 
-    /// Sets or deletes a key of the cluster's state, unless somebody has changed it since this node's copy.
-    /// [`Application::changed`](crate::Application::changed) shows who has won.
+    /// Sets or deletes a key of the cluster's state. If somebody has changed it since this node's copy, nothing of the event takes
+    /// effect, and the handler runs again.
     pub fn compare_and_set<T: Serialize + ?Sized>(
         &mut self,
         key: &str,
@@ -131,6 +184,55 @@ impl Switch<'_> {
             .collect();
         Reply { number, verdict, commands: self.commands, changes, error: None }
     }
+}
+
+/// Any switch, during an event of one. Its commands are those of [`Switch`], with ports by number.
+#[derive(Debug)]
+pub struct Remote<'a> {
+    dpid: Dpid,
+    commands: &'a mut Vec<Command>,
+}
+
+impl Remote<'_> {
+    /// As [`Switch::flow`].
+    pub fn flow(&mut self, flow: &str) -> Outcome {
+        self.push(Command::Flow(Command::read_flow(flow, &())?));
+        Ok(())
+    }
+
+    /// As [`Switch::group`].
+    pub fn group(&mut self, group: &str) -> Outcome {
+        self.push(Command::read_group(group, &())?);
+        Ok(())
+    }
+
+    /// As [`Switch::meter`].
+    pub fn meter(&mut self, meter: &str) -> Outcome {
+        self.push(Command::read_meter(meter)?);
+        Ok(())
+    }
+
+    /// As [`Switch::send`].
+    pub fn send(&mut self, actions: &str, data: impl Into<Bytes>) -> Outcome {
+        self.push(new_packet(actions, data.into(), &())?);
+        Ok(())
+    }
+
+    /// As [`Switch::ask`]. The result is an event of the switch that has asked.
+    pub fn ask(&mut self, name: &str, question: Question) {
+        self.push(Command::Ask(name.to_owned(), question));
+    }
+
+    fn push(&mut self, command: Command) {
+        self.commands.push(Command::At(self.dpid, Box::new(command)));
+    }
+}
+
+fn new_packet(actions: &str, data: Bytes, ports: &dyn Ports) -> Result<Command, String> {
+    Ok(Command::Send {
+        actions: Command::read_actions_for(actions, &data, ports)?,
+        data: Some(data),
+    })
 }
 
 impl Ports for Switch<'_> {

@@ -15,6 +15,12 @@ pub struct Packet<'a> {
     pub in_port: PortNo,
     /// What a flow has written into the field `metadata`; otherwise 0.
     pub metadata: u64,
+    /// The table of the flow that has sent it.
+    pub table: u8,
+    /// The cookie of that flow.
+    pub cookie: u64,
+    /// Its VLAN, by its tag or by the settings of its port; 0 for none.
+    pub vlan: u16,
     /// Where its receiver is. The packets just before it may not have been learnt from yet.
     pub route: Route,
     /// The packet from its Ethernet header on. A crate such as `etherparse` reads it.
@@ -46,6 +52,57 @@ pub struct Port {
     pub name: String,
     /// Whether it carries frames. A port that is deleted does not.
     pub is_up: bool,
+    /// Its speed; 0 if unknown.
+    pub speed_kbps: u32,
+    /// Its Ethernet address.
+    pub mac: MacAddr,
+}
+
+/// A flow that is gone.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Removal {
+    /// Its match, as `ovs-ofctl` writes it.
+    pub fields: String,
+    /// `idle`, `hard`, `delete`, `group_delete`, `meter_delete`, `eviction` or `unknown`.
+    pub reason: &'static str,
+    /// Its table.
+    pub table: u8,
+    /// Its priority.
+    pub priority: u16,
+    /// The packets that it has matched.
+    pub packets: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// How long it has lasted.
+    pub age: std::time::Duration,
+}
+
+impl From<&openflow::FlowRemoved> for Removal {
+    fn from(flow: &openflow::FlowRemoved) -> Self {
+        const REASONS: [&str; 6] =
+            ["idle", "hard", "delete", "group_delete", "meter_delete", "eviction"];
+        Self {
+            fields: openflow::ofctl::fields(&flow.fields).to_string(),
+            reason: REASONS.get(usize::from(flow.reason.0)).unwrap_or(&"unknown"),
+            table: flow.table_id.0,
+            priority: flow.priority,
+            packets: flow.packet_count,
+            bytes: flow.byte_count,
+            age: std::time::Duration::new(flow.duration_sec.into(), flow.duration_nsec),
+        }
+    }
+}
+
+/// A call of an application's endpoint.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Request {
+    /// `GET`, `POST` and so on.
+    pub method: String,
+    /// The path below the endpoint with its query, as it was sent: `/rules?port=22`.
+    pub path: String,
+    /// The body.
+    pub body: String,
 }
 
 /// What is the same at all switches, as far as this node knows it.

@@ -24,6 +24,8 @@ mod tests;
 mod traffic;
 
 pub use apps::Factory;
+#[doc(hidden)]
+pub use apps::check::check_reply;
 pub use compat::*;
 pub use convert::{marks_from, place_from, trail_from};
 pub use events::{EventBuffer, log_observer};

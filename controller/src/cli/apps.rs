@@ -2,7 +2,7 @@
 
 use super::args::{AppKey, AppVerb, ChangeOptions, Common};
 use super::exit::Failure;
-use super::{actor, out, request, table_request};
+use super::{actor, app_programs, out, request, table_request};
 use baton_proto::admin::{
     App, AppItem, AppState, ListAppsReply, ListAppsRequest, Service, SetAppStateRequest,
     ShowAppStateRequest,
@@ -34,6 +34,14 @@ pub(super) async fn execute(
             (key, Some(if is_json { value } else { Value::from(value).to_string() }))
         }
         AppVerb::Unset(key) => (key, None),
+        AppVerb::Reload { app, options } => {
+            let copies = list(&mut client, common).await?.apps;
+            return app_programs::reload(&mut client, common, &app, copies, options).await;
+        }
+        AppVerb::Logs { app, node, follow } => {
+            return app_programs::logs(&mut client, common, app, node, follow).await;
+        }
+        AppVerb::Check => return app_programs::check(),
     };
     let done = match (key.options.dry_run, value.is_some()) {
         (true, _) => format!("{} could be changed; nothing was changed\n", key.key),

@@ -4,6 +4,7 @@
 //! ([`Exit`]). An error says what failed, why, what has not changed, and what to try next.
 
 mod advice;
+mod app_programs;
 mod apply;
 mod apps;
 mod args;
@@ -114,6 +115,7 @@ fn execute(
     match verb {
         Verb::Context(verb) => context::execute(&common, explicit, verb),
         Verb::Run(args) => run::run(args, program),
+        Verb::App(args::AppVerb::Check) => app_programs::check(),
         Verb::Decode => decode(),
         Verb::Mininet => mininet::print(),
         Verb::Lab(args) => block_on(lab::run(&common, &args)),

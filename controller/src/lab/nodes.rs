@@ -211,6 +211,7 @@ impl Lab {
                 command.env_remove(name);
             }
         }
+        command.env("BATON_APPS__WATCH", "true");
         // The terminal sends Ctrl-C to the whole group, and the nodes are to end last.
         command.stdin(Stdio::null()).stdout(out).stderr(err).process_group(0);
         command

@@ -8,6 +8,7 @@
 //! Each application gets its events in the order in which they take effect, and answers each as if the earlier ones had. If one does
 //! not, the chain [restarts](Chain::restart).
 
+use super::agenda::Source;
 use baton_app::protocol::{Event, Reply};
 use baton_app::{Manifest, Verdict};
 use std::collections::VecDeque;
@@ -45,6 +46,8 @@ struct Member {
     is_loaded: bool,
     /// Whether its answer to [`Event::Gained`] has taken effect.
     has_gained: bool,
+    /// Whether packets are dropped instead of skipping it.
+    guards: bool,
 }
 
 /// One event on its way along the chain.
@@ -54,6 +57,10 @@ pub struct Job {
     pub event: Event,
     /// The replies so far, each with the place of its application.
     pub replies: Vec<(usize, Reply)>,
+    /// The item of an application's agenda that has caused it.
+    pub(crate) source: Option<(usize, Source)>,
+    /// Its time, once an application has been asked.
+    pub(crate) unix_ms: Option<u64>,
     /// The applications that are still to see it.
     ahead: std::ops::Range<usize>,
     /// The number under which the first of them was asked.
@@ -72,6 +79,8 @@ pub struct Question<'a> {
     pub number: u64,
     /// The event.
     pub event: &'a Event,
+    /// Its time, which the first question sets.
+    pub unix_ms: &'a mut Option<u64>,
 }
 
 /// Events of one switch that are asked at once.
@@ -82,7 +91,8 @@ const MAX_JOBS: usize = 16_384;
 impl Chain {
     /// Returns a chain of applications that are away. Events get numbers above `number`.
     pub fn new(apps: usize, number: u64) -> Self {
-        let member = Member { presence: Presence::Away, is_loaded: false, has_gained: false };
+        let member =
+            Member { presence: Presence::Away, is_loaded: false, has_gained: false, guards: false };
         Self { apps: vec![member; apps], jobs: VecDeque::new(), number }
     }
 
@@ -96,7 +106,8 @@ impl Chain {
         let has_changed = self.apps[app].presence != presence;
         if has_changed {
             self.restart();
-            self.apps[app] = Member { presence, is_loaded: false, has_gained: false };
+            self.apps[app] =
+                Member { presence, is_loaded: false, has_gained: false, ..self.apps[app] };
         }
         has_changed
     }
@@ -124,6 +135,28 @@ impl Chain {
         }
     }
 
+    /// Adds an event of an application's agenda. A restart drops it, and the agenda adds it again.
+    pub(crate) fn push_due(&mut self, app: usize, event: Event, source: Source) {
+        self.jobs.push_back(Job { source: Some((app, source)), ..Job::new(event, app..app + 1) });
+    }
+
+    pub(crate) fn set_guards(&mut self, app: usize, guards: bool) {
+        self.apps[app].guards = guards;
+    }
+
+    /// Returns the next event, if all its replies are there.
+    pub(crate) fn complete(&self) -> Option<&Job> {
+        self.jobs.front().filter(|job| job.ahead.is_empty())
+    }
+
+    /// Makes the replies of these applications to the next event failed ones.
+    pub(crate) fn fail(&mut self, apps: &[usize], why: &str) {
+        let replies = self.jobs.front_mut().into_iter().flat_map(|job| &mut job.replies);
+        replies
+            .filter(|(app, _)| apps.contains(app))
+            .for_each(|(_, reply)| reply.error = Some(why.to_owned()));
+    }
+
     /// Puts [`Event::Gained`] first for each application that lacks it. To be called before the first question after a restart.
     pub fn greet(&mut self) {
         for (app, member) in self.apps.iter().enumerate().rev() {
@@ -149,7 +182,13 @@ impl Chain {
             while job.ahead.clone().next().is_some_and(|app| {
                 matches!(self.apps[app].presence, Presence::Out | Presence::Idle)
             }) {
+                let app = job.ahead.start;
                 job.ahead.start += 1;
+                if self.apps[app].guards && job.is_guarded() {
+                    job.replies
+                        .push((app, Reply { verdict: Verdict::Consume, ..Reply::default() }));
+                    job.ahead.start = job.ahead.end;
+                }
             }
             let Some(app) = job.ahead.clone().next() else { continue };
             let member = &mut self.apps[app];
@@ -157,7 +196,13 @@ impl Chain {
                 self.number += 1;
                 job.asked = Some(self.number);
                 let needs_state = !std::mem::replace(&mut member.is_loaded, true);
-                ask(Question { app, needs_state, number: self.number, event: &job.event });
+                ask(Question {
+                    app,
+                    needs_state,
+                    number: self.number,
+                    event: &job.event,
+                    unix_ms: &mut job.unix_ms,
+                });
             }
             open = open.min(app + usize::from(job.asked.is_some()));
         }
@@ -198,12 +243,14 @@ impl Chain {
         Some(job)
     }
 
-    /// Forgets all questions and replies. The caller adds the packets again; other events stay.
+    /// Forgets all questions and replies. The caller adds the packets and the agendas' events again; other events stay.
     pub fn restart(&mut self) {
         if self.jobs.iter().any(|job| !job.is_new()) {
             self.reload();
         }
-        self.jobs.retain(|job| !matches!(job.event, Event::Packet(_) | Event::Gained));
+        self.jobs.retain(|job| {
+            job.source.is_none() && !matches!(job.event, Event::Packet(_) | Event::Gained)
+        });
         self.jobs.iter_mut().for_each(|job| {
             (job.ahead, job.asked, job.replies) = (job.places.clone(), None, Vec::new())
         });
@@ -225,7 +272,21 @@ impl Chain {
 
 impl Job {
     fn new(event: Event, places: std::ops::Range<usize>) -> Self {
-        Self { event, replies: Vec::new(), ahead: places.clone(), asked: None, places }
+        Self {
+            event,
+            source: None,
+            unix_ms: None,
+            replies: Vec::new(),
+            ahead: places.clone(),
+            asked: None,
+            places,
+        }
+    }
+
+    /// Returns whether it is a packet that a guard may have wanted: Baton's own flows have not sent it.
+    fn is_guarded(&self) -> bool {
+        use tables::Owner;
+        matches!(&self.event, Event::Packet(it) if !matches!(Owner::of(it.cookie), Owner::Forwarding | Owner::Pipeline(_)))
     }
 
     fn is_new(&self) -> bool {

@@ -144,6 +144,9 @@ impl Entry<'_> {
                 all.into_iter().for_each(|(dpid, token)| _ = self.assign(dpid, token));
                 Ok(Done::Applied)
             }
+            Op::WriteEvent(last) => self.write_event(&last),
+            Op::MarkApp(dpid, app, marks) => self.mark_app(dpid, app, marks),
+            Op::HostApp(app, from, to) => self.host_app(app, from, to),
             Op::Suspect(suspicion) => self.suspect(suspicion),
             Op::GiveBack { id, winner } => self.give_back(id, winner),
             Op::AdvanceEach(steps) => self.advance_each(steps),

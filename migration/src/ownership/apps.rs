@@ -49,7 +49,7 @@ impl Ownership {
     /// Returns the bytes of all maps after a write, or why it is refused.
     pub fn check_app_write(
         &self,
-        AppWrite { app, key, value, expects }: &AppWrite,
+        write @ AppWrite { app, key, value, expects }: &AppWrite,
     ) -> Result<usize, Refusal> {
         if !limits::is_name(app) {
             return Err(Refusal::BadAppWrite(format!(
@@ -63,22 +63,41 @@ impl Ownership {
         if let Some(asked) = expects.filter(|asked| *asked != now) {
             return Err(Refusal::AppKeyChanged { now, asked });
         }
+        within_limit(self.app_bytes_after(write))
+    }
+
+    /// Checks writes that are made together.
+    pub(crate) fn check_app_writes(&self, writes: &[AppWrite]) -> Result<(), Refusal> {
+        let (now, mut growth) = (self.later.apps.bytes, 0);
+        for write in writes {
+            growth += self.check_app_write(write)?.saturating_sub(now);
+        }
+        within_limit(now + growth).map(drop)
+    }
+
+    fn app_bytes_after(&self, AppWrite { app, key, value, .. }: &AppWrite) -> usize {
+        let known = self.apps().get(app).and_then(|map| map.get(key)).map(|item| &item.value);
         let bytes_of =
             |value: Option<&String>| value.map_or(0, |value| app.len() + key.len() + value.len());
-        let bytes = (self.later.apps.bytes + bytes_of(value.as_ref()))
-            .saturating_sub(bytes_of(known.map(|item| &item.value)));
-        if bytes > MAX_CLUSTER_STATE {
-            return Err(Refusal::BadAppWrite(format!(
-                "all applications together may keep {MAX_CLUSTER_STATE} bytes; delete old keys"
-            )));
-        }
-        Ok(bytes)
+        (self.later.apps.bytes + bytes_of(value.as_ref())).saturating_sub(bytes_of(known))
     }
+}
+
+fn within_limit(bytes: usize) -> Result<usize, Refusal> {
+    let why =
+        || format!("all applications together may keep {MAX_CLUSTER_STATE} bytes; delete old keys");
+    if bytes > MAX_CLUSTER_STATE { Err(Refusal::BadAppWrite(why())) } else { Ok(bytes) }
 }
 
 impl Entry<'_> {
     pub(super) fn set_app(&mut self, write: AppWrite) -> Outcome {
-        let bytes = self.state.check_app_write(&write)?;
+        self.state.check_app_write(&write)?;
+        self.put_app(write);
+        Ok(Done::Applied)
+    }
+
+    pub(super) fn put_app(&mut self, write: AppWrite) {
+        let bytes = self.state.app_bytes_after(&write);
         let (all, AppWrite { app, key, value, .. }) = (&mut self.state.later.apps, write);
         (all.bytes, all.revision) = (bytes, all.revision + 1);
         let map = Arc::make_mut(all.maps.entry(app).or_default());
@@ -88,6 +107,5 @@ impl Entry<'_> {
         };
         all.maps.retain(|_, map| !map.is_empty());
         self.changes.apps = true;
-        Ok(Done::Applied)
     }
 }

@@ -184,6 +184,9 @@ impl Op {
             Self::InStep { dpid, .. } => ("in-step", format!("switch {dpid}"), ""),
             Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
+            Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) => {
+                ("app", String::new(), "")
+            }
             Self::Suspect(it) => ("suspect", format!("{} switches", it.switches.len()), ""),
             Self::AssignAll(all) => ("assign", format!("{} switches", all.len()), ""),
             Self::GiveBack { id, .. } => ("give back", format!("migration {id}"), ""),

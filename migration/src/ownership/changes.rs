@@ -34,6 +34,8 @@ pub struct Changes {
     pub policy: bool,
     /// Whether an application's state of the cluster has.
     pub apps: bool,
+    /// Switches of whose applications the log keeps something else.
+    pub ledgers: BTreeSet<Dpid>,
 }
 
 impl Changes {
@@ -49,6 +51,7 @@ impl Changes {
             connections,
             policy,
             apps,
+            ledgers,
         } = later;
         for (dpid, objects) in declared {
             self.declared.entry(dpid).or_default().extend(objects);
@@ -61,6 +64,7 @@ impl Changes {
         self.connections |= connections;
         self.policy |= policy;
         self.apps |= apps;
+        self.ledgers.extend(ledgers);
     }
 }
 

@@ -357,6 +357,12 @@ pub enum Op {
     AssignAll(Vec<(Dpid, Token)>),
     /// Takes switches from owners that may still hold a lease.
     Suspect(super::Suspicion),
+    /// The last piece of an [`EventWrite`](super::EventWrite).
+    WriteEvent(super::Piece),
+    /// Sets the marks of an application at a switch.
+    MarkApp(Dpid, String, super::AppMarks),
+    /// Moves an application's copy for the cluster from the first node to the second.
+    HostApp(String, Option<NodeId>, Option<NodeId>),
 }
 
 /// A request to move a switch.

@@ -42,6 +42,7 @@ pub(super) struct Later {
     pub(super) standbys: super::standbys::Standbys,
     pub(super) settings: super::ClusterSettings,
     pub(super) apps: super::apps::AppMaps,
+    pub(super) ledgers: super::ledger::Ledgers,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -87,6 +88,7 @@ const SETTINGS: u32 = 15;
 const APPS: u32 = 16;
 const STANDBYS: u32 = 17;
 const WITHDRAWN: u32 = 18;
+const LEDGERS: u32 = 19;
 const NAMES: u32 = 20;
 const RELIEFS: u32 = 30;
 
@@ -113,6 +115,7 @@ impl Later {
         put(&mut sections, WITHDRAWN, &self.withdrawn)?;
         put(&mut sections, SETTINGS, &self.settings)?;
         put(&mut sections, APPS, &self.apps)?;
+        put(&mut sections, LEDGERS, &self.ledgers)?;
         Ok(sections)
     }
 
@@ -141,6 +144,7 @@ impl Later {
             withdrawn: take(&mut sections, WITHDRAWN)?,
             settings: take(&mut sections, SETTINGS)?,
             apps: take(&mut sections, APPS)?,
+            ledgers: take(&mut sections, LEDGERS)?,
         };
         match sections.first_key_value() {
             Some((&unknown, _)) => Err(NoState::Section(unknown)),
@@ -264,6 +268,8 @@ mod tests {
             .with::<super::super::Withdrawn>("withdrawn")
             .with::<super::super::ClusterSettings>("settings")
             .with::<super::super::apps::AppMaps>("apps")
+            .with::<super::super::ledger::Ledgers>("ledgers")
+            .with::<super::super::EventWrite>("event-write")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

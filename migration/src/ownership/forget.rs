@@ -36,6 +36,7 @@ impl Entry<'_> {
             self.changes.links |= self.state.later.switching.remove(&dpid);
             self.state.later.settings.switches.remove(&dpid);
             self.state.later.withdrawn.remove(&dpid);
+            self.state.later.ledgers.remove(&dpid);
             self.forget_links(dpid);
         }
         Ok(Done::Applied)

@@ -26,6 +26,7 @@ mod encoding;
 mod forget;
 mod group;
 mod interference;
+mod ledger;
 mod level;
 mod membership;
 mod migration;
@@ -73,6 +74,8 @@ pub use drain::{
 };
 pub use encoding::NoState;
 pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KEPT_GROUPS};
+pub(crate) use ledger::Receipt;
+pub use ledger::{AppMarks, AppRecord, EventWrite, Stub};
 pub use level::Level;
 pub use migration::{AbortReason, Migration, MigrationId, Rule, State};
 pub use names::{MAX_TENANT, is_tenant};

@@ -113,12 +113,16 @@ impl Entry<'_> {
     pub(super) fn set_large_app(&mut self, last: &Piece) -> Outcome {
         let write = postcard::from_bytes(&self.joined(last)?).map_err(|_| Refusal::UploadLost)?;
         let done = self.set_app(write)?;
-        self.state.later.uploads.retain(|it| it.id != last.upload);
+        self.end_upload(last);
         Ok(done)
     }
 
+    pub(super) fn end_upload(&mut self, last: &Piece) {
+        self.state.later.uploads.retain(|it| it.id != last.upload);
+    }
+
     /// Returns the bytes of an upload up to the end of `piece`.
-    fn joined(&self, piece: &Piece) -> Result<Vec<u8>, Refusal> {
+    pub(super) fn joined(&self, piece: &Piece) -> Result<Vec<u8>, Refusal> {
         let known = self.state.later.uploads.iter().find(|it| it.id == piece.upload);
         let before = known.map_or(&[][..], |it| &it.bytes).get(..piece.offset as usize);
         let before = before.filter(|it| it.len() + piece.bytes.len() <= 2 * MAX_POLICY_BYTES);

@@ -100,11 +100,19 @@ pub trait Io {
     /// Cancels a timer.
     fn clear_timer(&mut self, timer: Timer);
 
-    /// Sends a message to another node; it may be lost.
+    /// Sends a message to a seat of any node; it may be lost.
     fn tell(&mut self, to: NodeId, message: HandOver);
 
     /// Proposes an entry of the log; the proposal may be lost.
     fn propose(&mut self, op: Op);
+
+    /// Proposes entries, each after the one before it.
+    fn propose_in_order(&mut self, ops: Vec<Op>) {
+        ops.into_iter().for_each(|op| self.propose(op));
+    }
+
+    /// Gives the applications the cluster's state as this node has it now, before their next events.
+    fn share_with_apps(&mut self) {}
 
     /// Takes one of this node's places for hand-overs that it is a candidate of, or says why there is none.
     fn take_place(&mut self) -> Result<(), String>;
@@ -160,6 +168,8 @@ pub enum Timer {
     Early,
     /// Time to see whether the lease has come back, a replay can begin, or this node may enter a race.
     Lease,
+    /// Something in the agenda of an application is due.
+    Apps,
 }
 
 /// How far a switch exceeds its packet-in limit.
@@ -276,6 +286,8 @@ pub enum SeatEvent<'a> {
     MeterChanged(MeterChange),
     /// An event of the user's application at this place has had no effect, for this reason.
     AppFailed(usize, &'a str),
+    /// The application at this place has had state, and no node has it any more.
+    StateLost(usize),
 }
 
 /// How a packet-in was handled.

@@ -177,6 +177,8 @@ mod tests {
         Formats::default()
             .with::<HandOver>("hand-over")
             .with::<crate::delivery::Excerpt<Vec<u8>>>("copies")
+            .with::<crate::apps::agenda::Step>("agenda-step")
+            .with::<crate::apps::agenda::Alarm>("agenda-timer")
             .check(&folder, Level::NEWEST.0);
     }
 

@@ -147,6 +147,24 @@ impl Vlans {
         }
     }
 
+    /// Returns the actions that send a frame of a VLAN, which has this `tag`, to those of `ports` that are in the VLAN.
+    pub fn outputs(
+        &self,
+        vlan: u16,
+        mut tag: Option<u16>,
+        ports: impl IntoIterator<Item = PortNo>,
+    ) -> Vec<Action> {
+        let mut ports: Vec<_> =
+            ports.into_iter().filter_map(|port| Some((self.leave(port, vlan)?, port))).collect();
+        ports.sort();
+        let mut actions = Vec::new();
+        for (wanted, port) in ports {
+            actions.extend(retag(tag, wanted).into_iter().chain([Action::output(port)]));
+            tag = wanted.or(tag.filter(|tag| *tag == 0));
+        }
+        actions
+    }
+
     /// Returns the egress tag for a VLAN; `None` if the port is not in it.
     pub fn leave(&self, port: PortNo, vlan: u16) -> Option<Option<u16>> {
         match self.ports.get(&port) {

@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 from .answers import (
     App,
+    AppLine,
     ApplyReply,
     AppState,
     AuditTrail,
@@ -215,6 +216,14 @@ class Client:
     def apps(self) -> list[App]:
         """Returns the users' applications at every node that answers."""
         return self._nodes.read("/v1/apps", list[App], "apps")
+
+    def app_logs(self, app: str) -> list[AppLine]:
+        """Returns the last lines that an application has printed at each node."""
+        return self._nodes.read(f"/v1/apps/{quote(app, safe='')}/logs", list[AppLine], "lines")
+
+    def reload_app(self, app: str, node: int, *, reason: str = "", dry_run: bool = False) -> App:
+        """Starts an application's file anew at one node. The running copy stays if the new one is refused."""
+        return self._change("POST", f"/v1/apps/{quote(app, safe='')}/reload", App, reason, dry_run, {"node": node})
 
     def app_state(self, app: str, switch: str | int | None = None) -> AppState:
         """Returns an application's state of the cluster, or of one switch."""

@@ -257,3 +257,42 @@ fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
         assert!(count >= *least, "{activity:?} was hardly tried: {tally:?}");
     }
 }
+
+fn compare_histories(seeds: u64) {
+    let all = Vec::from_iter(
+        (1..=seeds).map(|seed| (seed, sim::histories::compare(seed, Delivery::ExactlyOnce))),
+    );
+    let wrong = all.iter().filter(|(_, it)| !it.differences.is_empty());
+    let wrong = Vec::from_iter(
+        wrong.map(|(seed, it)| format!("seed {seed}: {}", it.differences.join("\n    "))),
+    );
+    assert!(
+        wrong.is_empty(),
+        "{} differ:\n{}",
+        wrong.len(),
+        wrong[..wrong.len().min(12)].join("\n")
+    );
+    let (moves, crashes) =
+        all.iter().fold((0, 0), |sum, (_, it)| (sum.0 + it.moves, sum.1 + it.crashes));
+    assert!(moves > 4 * all.len() && crashes > all.len(), "{moves} moves, {crashes} crashes");
+    for kind in ["stream", "removed", "remote", "durable", "timer", "result", "error", "ticket"] {
+        assert!(
+            all[0].1.parts.iter().any(|part| part.starts_with(kind)),
+            "no frame of the kind {kind}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "test-all: slow"]
+fn no_move_or_crash_shows_in_a_history() {
+    compare_histories(300);
+    let shows = |seed| !sim::histories::compare(seed, Delivery::BestEffort).differences.is_empty();
+    assert!((1..=10).any(shows), "the comparison misses lost events");
+}
+
+#[test]
+#[ignore = "long: 10,000 histories"]
+fn no_move_or_crash_shows_in_many_histories() {
+    compare_histories(10_000);
+}

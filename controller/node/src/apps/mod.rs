@@ -1,7 +1,10 @@
 //! Looks after users' applications: starts their programs, ends those that hang, and tells them what all switches share.
 
 mod capacity;
+pub(crate) mod central;
+mod output;
 mod program;
+mod reload;
 pub mod services;
 pub mod view;
 
@@ -10,11 +13,11 @@ use crate::cluster::feed::Feed;
 use crate::config::Config;
 use crate::log_target;
 use crate::metrics::Metrics;
-use crate::registry::Registry;
-use baton_app::protocol::Input;
+use crate::registry::{Registry, Slot};
 use baton_app::{Link, Shared};
 use consensus::{Consensus, StateChange};
 use migration::apps::chain::Presence;
+use migration::apps::digest;
 use migration::ownership::{AlarmKind, Subject};
 use program::Program;
 use std::sync::Arc;
@@ -35,8 +38,11 @@ pub(crate) struct Supervisor {
 #[derive(Default)]
 struct Watch {
     program: Option<Program>,
-    shared: Arc<Shared>,
-    /// The revision of the hosts in `shared`.
+    reloads: reload::Reloads,
+    /// The digest of what all switches share, as the sessions know it.
+    announced: u64,
+    /// The links that it has been told of, and the revision of the hosts.
+    links: Vec<Link>,
     hosts: Option<u64>,
     heard: u64,
     silent_for: Duration,
@@ -58,20 +64,8 @@ pub(crate) async fn run(mut node: Supervisor) {
         let server = capacity::run(per_second, Arc::clone(&node.registry));
         node.consensus.tasks().spawn("capacity", server);
     }
-    let program = |name: &str| {
-        node.config
-            .apps
-            .chain
-            .iter()
-            .find(|app| app.name == name)
-            .and_then(|app| Program::of(app, &node.config))
-    };
-    let mut watches: Vec<Watch> = node
-        .registry
-        .apps
-        .names()
-        .map(|name| Watch { program: program(name), ..Watch::default() })
-        .collect();
+    let watch = |slot| Watch { program: node.program(slot), ..Watch::default() };
+    let mut watches: Vec<Watch> = node.registry.apps.slots.iter().map(watch).collect();
     let subject = Subject::Node(node.config.node);
     loop {
         node.feed.take();
@@ -108,6 +102,14 @@ pub(crate) async fn run(mut node: Supervisor) {
     }
 }
 
+impl Supervisor {
+    /// Returns the program of an application, not started yet, if the node starts it.
+    fn program(&self, slot: &Slot) -> Option<Program> {
+        let app = self.config.apps.chain.iter().find(|app| app.name == slot.name)?;
+        Program::of(app, &self.config, &slot.output)
+    }
+}
+
 impl Watch {
     /// Returns what is wrong with the application, if anything.
     fn round(&mut self, node: &Supervisor, place: usize) -> Option<String> {
@@ -125,10 +127,12 @@ impl Watch {
             }
             return None;
         }
+        self.reloads.round(node, slot, &mut self.program, !self.error_for.is_zero());
         let link = slot.link.lock().clone();
         let ended = self
             .program
             .as_mut()
+            .filter(|_| !self.reloads.is_starting())
             .and_then(|program| program.keep_running(link.inputs.is_some(), ROUND));
         let Presence::Up { connection, manifest } = link.greeting.unwrap_or(link.presence) else {
             (self.silent_for, self.away_for) = (Duration::ZERO, self.away_for + ROUND);
@@ -142,18 +146,17 @@ impl Watch {
             }
             return (self.heard > 0 || self.away_for >= HOLD_FOR).then_some(trouble);
         };
-        let has_changed = self.follow_cluster(node, &slot.name, manifest.wants_network);
-        let is_news = has_changed || link.greeting.is_some();
-        let inputs = Vec::from_iter(is_news.then(|| Input::Shared(Arc::clone(&self.shared))));
-        // If the connection has just ended, its attachment says so.
-        let _ = link.inputs.map(|sender| sender.send(inputs));
+        slot.share(&node.consensus, self.network(node, manifest.wants_network));
+        let shared = slot.link.lock().digest();
+        let is_news =
+            std::mem::replace(&mut self.announced, shared) != shared || link.greeting.is_some();
+        link.send(Vec::new());
         if is_news {
             let mut current = slot.link.lock();
             current.presence = current
                 .greeting
                 .take_if(|it| Some(*it) == link.greeting)
                 .unwrap_or(current.presence);
-            current.changes += u64::from(has_changed);
             drop(current);
             node.registry.apps.follow_presence();
             node.registry.nudge_all();
@@ -175,22 +178,23 @@ impl Watch {
             .then(|| format!("events of application {} have failed", slot.name))
     }
 
-    /// Updates what all switches share; returns whether it has changed.
-    fn follow_cluster(&mut self, node: &Supervisor, name: &str, wants_network: bool) -> bool {
-        let (cluster, links) = node.consensus.read(|state| {
-            let links: Vec<Link> =
-                state.links().iter().filter(|_| wants_network).map(view::link).collect();
-            (state.apps().get(name).cloned().unwrap_or_default(), links)
-        });
-        let directory = wants_network.then(|| node.registry.hosts.directory());
+    /// Returns the links and hosts with their digest, if they may have changed.
+    fn network(&mut self, node: &Supervisor, is_wanted: bool) -> Option<(Shared, u64)> {
+        let links: Vec<Link> = node
+            .consensus
+            .read(|state| state.links().iter().filter(|_| is_wanted).map(view::link).collect());
+        let directory = is_wanted.then(|| node.registry.hosts.directory());
         let revision = directory.as_ref().map(|directory| directory.revision());
-        if std::mem::replace(&mut self.hosts, revision) == revision
-            && (&cluster, &links) == (&self.shared.cluster, &self.shared.links)
-        {
-            return false;
+        if std::mem::replace(&mut self.hosts, revision) == revision && links == self.links {
+            return None;
         }
+        self.links.clone_from(&links);
         let hosts = directory.as_deref().map(view::hosts).unwrap_or_default();
-        let shared = Arc::new(Shared { cluster, links, hosts });
-        std::mem::replace(&mut self.shared, Arc::clone(&shared)) != shared
+        let of_hosts =
+            Vec::from_iter(hosts.iter().map(|it| (it.mac.0, it.vlan, it.at, &it.addresses)));
+        let of_links = Vec::from_iter(links.iter().map(|it| (it.from, it.to)));
+        let digest =
+            if links.is_empty() && hosts.is_empty() { 0 } else { digest(&(of_links, of_hosts)) };
+        Some((Shared { links, hosts, ..Shared::default() }, digest))
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::config::{App, Config};
 use crate::log_target;
+use crate::registry::Output;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -11,6 +12,7 @@ use std::time::Duration;
 pub(super) struct Program {
     name: String,
     command: Command,
+    output: Output,
     child: Option<Child>,
     was_connected: bool,
     /// Time since it was started or has ended.
@@ -27,12 +29,12 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 const START_WITHIN: Duration = Duration::from_secs(60);
 
 impl Program {
-    pub(super) fn of(app: &App, config: &Config) -> Option<Self> {
+    pub(super) fn of(app: &App, config: &Config, output: &Output) -> Option<Self> {
         let file = std::path::absolute(app.program.as_ref()?).ok()?;
         let mut command = Command::new(&file);
         if file.extension().is_some_and(|it| it.eq_ignore_ascii_case("py")) {
             command = Command::new(&config.apps.python);
-            command.args(["-c", PYTHON]).arg(&file);
+            command.args(["-u", "-c", PYTHON]).arg(&file);
         }
         let mut admin = config.listen.admin;
         match admin {
@@ -55,11 +57,19 @@ impl Program {
         Some(Self {
             name: app.name.clone(),
             command,
+            output: Output::clone(output),
             child: None,
             was_connected: false,
             age,
             pause,
         })
+    }
+
+    fn spawn(&mut self) -> std::io::Result<Child> {
+        let pipe = super::output::pipe(self.name.clone(), Output::clone(&self.output))?;
+        let child = self.command.stdout(pipe.try_clone()?).stderr(pipe).spawn();
+        self.command.stdout(Stdio::null()).stderr(Stdio::null());
+        child
     }
 
     /// Does what is due after `elapsed`; returns how the process has ended, if it just has.
@@ -68,7 +78,7 @@ impl Program {
         self.was_connected |= is_connected;
         let why = match &mut self.child {
             None if self.age < self.pause => return None,
-            None => match self.command.spawn() {
+            None => match self.spawn() {
                 Ok(child) => {
                     tracing::info!(target: log_target::APPS, app = self.name, pid = child.id(), "started an application");
                     (self.child, self.was_connected, self.age) =
@@ -82,7 +92,10 @@ impl Program {
             },
             Some(child) => match child.try_wait() {
                 Ok(Some(status)) => {
-                    format!("its process has ended ({status}); the node's log has its output")
+                    format!(
+                        "its process has ended ({status}); for its output: baton app logs {}",
+                        self.name
+                    )
                 }
                 _ => {
                     if !is_connected && (self.was_connected || self.age >= START_WITHIN) {

@@ -6,7 +6,7 @@ use crate::log_target;
 use crate::metrics::Metrics;
 use consensus::{Consensus, Lease, ProposeError};
 use migration::NodeId;
-use migration::ownership::{Command, Op, Reply};
+use migration::ownership::{Command, Op, Refusal, Reply};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::runtime::Handle;
@@ -81,6 +81,19 @@ impl Log {
     /// Proposes `op` in this node's name, and waits until it is carried out.
     pub(crate) async fn propose(&self, op: Op) -> Result<Reply, ProposeError> {
         self.measured(self.consensus.propose(self.command(op))).await
+    }
+
+    /// Proposes `ops` one after the other, until one is refused.
+    pub(crate) async fn propose_all(
+        &self,
+        ops: Vec<Op>,
+    ) -> Result<Result<(), Refusal>, ProposeError> {
+        for op in ops {
+            if let Err(refusal) = self.propose(op).await?.result {
+                return Ok(Err(refusal));
+            }
+        }
+        Ok(Ok(()))
     }
 
     /// Proposes `op` as the leader; it is void once another node leads.

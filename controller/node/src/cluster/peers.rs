@@ -18,15 +18,18 @@ use crate::registry::{self, Command, HostEvent, Registry, own_loads, own_session
 use crate::transport::grpc::Caller;
 use crate::transport::security::Security;
 use baton_pki::tls::{Identity, Roster};
-use baton_proto::admin::{AppState, ListAppsReply, ListAppsRequest, Session, ShowAppStateRequest};
+use baton_proto::admin::{
+    App, AppLogs, AppState, ListAppsReply, ListAppsRequest, ReloadAppRequest, Session,
+    ShowAppLogsRequest, ShowAppStateRequest,
+};
 use baton_proto::connector;
 use baton_proto::peer::Busy;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::peer_server::{Peer, PeerServer};
 use baton_proto::peer::{
-    Ack, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply, GuestRequest, JoinReply,
-    JoinRequest, Loads, LoadsRequest, OvsdbReply, OvsdbRequest, SessionRequest, StandingReply,
-    StandingRequest, SwitchAnswer, SwitchQuestion,
+    Ack, AppCall, AppResponse, DeclaredStates, DiscoveryKey, Envelope, FlowRemoval, GuestReply,
+    GuestRequest, JoinReply, JoinRequest, Loads, LoadsRequest, OvsdbReply, OvsdbRequest,
+    SessionRequest, StandingReply, StandingRequest, SwitchAnswer, SwitchQuestion,
 };
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
@@ -124,7 +127,9 @@ impl Peers {
 
     /// Sends `message` to node `to`, after all that was sent to it before.
     pub(crate) fn send(&self, to: NodeId, message: HandOver) {
-        if self.link(to).try_send(Outgoing::HandOver(message)).is_err() {
+        if to == self.me {
+            drop(self.registry.post(message.dpid, Command::HandOver(message)));
+        } else if self.link(to).try_send(Outgoing::HandOver(message)).is_err() {
             tracing::warn!(target: log_target::PEERS, %to, "hand-over message dropped: the node reads too slowly");
             self.metrics.peer_dropped();
         }
@@ -552,6 +557,24 @@ impl Peer for Inbound {
         _: Request<ListAppsRequest>,
     ) -> Result<Response<ListAppsReply>, Status> {
         Ok(Response::new(self.0.registry.apps.list(self.0.me)))
+    }
+
+    async fn reload_app(
+        &self,
+        request: Request<ReloadAppRequest>,
+    ) -> Result<Response<App>, Status> {
+        self.0.registry.apps.reload(request.get_ref()).await.map(Response::new)
+    }
+
+    async fn show_app_logs(
+        &self,
+        request: Request<ShowAppLogsRequest>,
+    ) -> Result<Response<AppLogs>, Status> {
+        self.0.registry.apps.logs(self.0.me, &request.get_ref().app).map(Response::new)
+    }
+
+    async fn call_app(&self, request: Request<AppCall>) -> Result<Response<AppResponse>, Status> {
+        self.0.registry.apps.call(request.into_inner()).await.map(Response::new)
     }
 
     async fn show_app_state(

@@ -18,6 +18,9 @@ pub struct AppsSection {
     pub timeout_ms: u64,
     /// The interpreter of `.py` files.
     pub python: String,
+    /// Whether a program is reloaded when its file is saved.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub watch: bool,
     /// The certificate folder of the programs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls: Option<PathBuf>,
@@ -25,7 +28,13 @@ pub struct AppsSection {
 
 impl Default for AppsSection {
     fn default() -> Self {
-        Self { chain: Vec::new(), timeout_ms: 1_000, python: "python3".to_owned(), tls: None }
+        Self {
+            chain: Vec::new(),
+            timeout_ms: 1_000,
+            python: "python3".to_owned(),
+            watch: false,
+            tls: None,
+        }
     }
 }
 
@@ -38,6 +47,8 @@ pub struct Apps {
     pub timeout: Duration,
     /// The interpreter of `.py` files.
     pub python: PathBuf,
+    /// Whether a program is reloaded when its file is saved.
+    pub watch: bool,
     /// The certificate folder of the programs.
     pub tls: Option<PathBuf>,
     /// Packet-ins a second that the node answers at most, in an experiment.
@@ -76,6 +87,7 @@ impl Apps {
             timeout: Duration::from_millis(section.timeout_ms),
             python: path("apps.python", Path::new(&section.python))?,
             tls: section.tls.map(|tls| path("apps.tls", &tls)).transpose()?,
+            watch: section.watch,
             capacity: NonZeroU32::new(capacity),
         };
         if capacity > 0 {

@@ -334,6 +334,7 @@ async fn serve(
             alarms: alarms.clone(),
         }),
     );
+    crate::apps::central::start(&log, &registry, &peers);
     crate::apps::services::start(&member, &registry, &config.flow_tables);
     if let Some(settings) = config.backup.clone() {
         tasks.spawn("backups", backup::run(id, settings, consensus.clone(), alarms.clone()));
@@ -491,7 +492,11 @@ fn observer(
                 if changes.policy {
                     registry.nudge_all();
                 }
-                changes.declared.keys().for_each(|&dpid| registry.nudge(dpid));
+                changes
+                    .declared
+                    .keys()
+                    .chain(&changes.ledgers)
+                    .for_each(|&dpid| registry.nudge(dpid));
                 for &dpid in &changes.switches {
                     registry.nudge(dpid);
                     if !state.switches().contains_key(&dpid) {

@@ -5,18 +5,22 @@ use super::{Command, Registry};
 use crate::config;
 use baton_app::protocol::{Input, Reply};
 use baton_app::service::Service;
-use baton_app::{Manifest, State, limits};
+use baton_app::{Manifest, Options, Request, Shared, State, limits};
 use baton_proto::admin as proto;
+use baton_proto::peer::AppResponse;
+use consensus::Consensus;
 use migration::NodeId;
 use migration::apps::chain::Presence;
 use migration::apps::replica::Replica;
+use migration::apps::{AppNote, digest};
+use migration::seat::{Body, HandOver};
 use openflow::Dpid;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{Sender, UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tonic::Status;
 
@@ -63,6 +67,34 @@ pub(crate) struct Slot {
     pub(crate) busy_us: AtomicU64,
     pub(crate) errors: AtomicU64,
     pub(crate) last_error: Mutex<String>,
+    pub(crate) output: Output,
+    /// A reload that waits to begin.
+    pub(crate) reload: Mutex<Option<Reload>>,
+    /// The way to its copy for the cluster, while that runs here.
+    pub(crate) central: Mutex<Option<Central>>,
+}
+
+/// The last lines of a program, each with its time in microseconds.
+pub(crate) type Output = Arc<Mutex<VecDeque<(u64, String)>>>;
+/// Whether it is a dry run, and who waits for the outcome.
+pub(crate) type Reload = (bool, oneshot::Sender<Result<(), String>>);
+/// A call of an endpoint, and who waits for the response.
+pub(crate) type Call = (Request, oneshot::Sender<Result<AppResponse, Status>>);
+
+/// The queues of the task that drives a copy for the cluster.
+#[derive(Debug)]
+pub(crate) struct Central {
+    pub(crate) mail: Sender<Command>,
+    pub(crate) calls: Sender<Call>,
+}
+
+/// A connection that is to replace the one that serves.
+#[derive(Clone, Debug)]
+pub(crate) struct Successor {
+    pub(crate) manifest: Manifest,
+    options: Options,
+    inputs: UnboundedSender<Vec<Input>>,
+    connection: u64,
 }
 
 /// The way to an application.
@@ -71,8 +103,15 @@ pub(crate) struct Link {
     pub(crate) presence: Presence,
     /// Each session has a bounded number of events in it, and a connection that does not read is ended.
     pub(crate) inputs: Option<UnboundedSender<Vec<Input>>>,
-    /// Counts the changes of what all switches share.
-    pub(crate) changes: u64,
+    pub(crate) options: Options,
+    /// What it has been told of the cluster.
+    pub(crate) shared: Arc<Shared>,
+    /// The digests of the cluster's state in that, and of the links and hosts.
+    digests: [u64; 2],
+    /// During a reload: the new copy, once it has connected.
+    pub(crate) successor: Option<Option<Successor>>,
+    /// The connection of `inputs`.
+    current: u64,
     /// Why it is not up.
     pub(crate) why: String,
     /// What it becomes once it has what all switches share.
@@ -112,7 +151,11 @@ impl Apps {
             link: Mutex::new(Link {
                 presence,
                 inputs: None,
-                changes: 0,
+                options: Options::default(),
+                shared: Arc::default(),
+                digests: [0; 2],
+                successor: None,
+                current: 0,
                 why: "it has not connected yet".to_owned(),
                 greeting: None,
                 connections: 0,
@@ -122,6 +165,9 @@ impl Apps {
             busy_us: AtomicU64::new(0),
             errors: AtomicU64::new(0),
             last_error: Mutex::default(),
+            output: Output::default(),
+            reload: Mutex::default(),
+            central: Mutex::default(),
         };
         let slots =
             services.map(|(name, _)| (name, Presence::Idle)).chain(chain).map(slot).collect();
@@ -143,6 +189,21 @@ impl Apps {
             self.slots.iter().any(|slot| slot.link.lock().presence != Presence::Idle),
             Ordering::Relaxed,
         );
+    }
+
+    /// Passes a command for [`baton_app::CLUSTER`] to the application that it concerns.
+    pub(super) fn post(&self, command: Command) -> Result<(), Command> {
+        let slot = match &command {
+            Command::AppReplies(replies) => self.slots.get(replies.app),
+            Command::HandOver(HandOver { body: Body::App(AppNote::Done(done)), .. }) => {
+                self.slots.iter().find(|slot| slot.name == done.app)
+            }
+            _ => None,
+        };
+        match slot.and_then(|slot| Some(slot.central.lock().as_ref()?.mail.clone())) {
+            Some(mail) => mail.try_send(command).map_err(|error| error.into_inner()),
+            None => Err(command),
+        }
     }
 
     /// Returns the names of the applications.
@@ -183,7 +244,51 @@ impl Apps {
     }
 }
 
+impl Link {
+    /// Returns a digest of what the application knows of the cluster; 0 for nothing.
+    pub(crate) fn digest(&self) -> u64 {
+        self.digests[0] ^ self.digests[1]
+    }
+
+    /// Sends inputs. If the connection has ended, its attachment says so.
+    pub(crate) fn send(&self, inputs: Vec<Input>) {
+        let _ = self.inputs.as_ref().map(|sender| sender.send(inputs));
+    }
+
+    /// Makes `new` the connection that serves, without a time in which none does.
+    pub(crate) fn promote(&mut self, new: Successor) {
+        self.connect(new);
+        self.presence = self.greeting.take().unwrap_or(self.presence);
+    }
+
+    fn connect(&mut self, Successor { manifest, options, inputs, connection }: Successor) {
+        (self.inputs, self.current, self.options, self.why) =
+            (Some(inputs), connection, options, String::new());
+        self.greeting = Some(Presence::Up { connection, manifest });
+        self.send(vec![Input::Shared(Arc::clone(&self.shared))]);
+    }
+}
+
 impl Slot {
+    /// Tells the application of the cluster's state, and of a `network` with its digest, if either has changed.
+    pub(crate) fn share(&self, consensus: &Consensus, network: Option<(Shared, u64)>) {
+        // Under the lock, so that no older state follows a newer one.
+        let mut link = self.link.lock();
+        let cluster =
+            consensus.read(|state| state.apps().get(&self.name).cloned()).unwrap_or_default();
+        let of_cluster = match cluster.len() {
+            0 => 0,
+            _ if Arc::ptr_eq(&cluster, &link.shared.cluster) => link.digests[0],
+            keys => digest(&(keys, cluster.values().map(|item| item.revision).max())),
+        };
+        let digests = [of_cluster, network.as_ref().map_or(link.digests[1], |(_, digest)| *digest)];
+        if digests != link.digests {
+            let network = network.map_or_else(|| (*link.shared).clone(), |(network, _)| network);
+            (link.shared, link.digests) = (Arc::new(Shared { cluster, ..network }), digests);
+            link.send(vec![Input::Shared(Arc::clone(&link.shared))]);
+        }
+    }
+
     /// Counts an event without effect; returns how many there have been.
     pub(crate) fn fail(&self, why: &str) -> u64 {
         why[..why.floor_char_boundary(SHOWN.1)].clone_into(&mut self.last_error.lock());
@@ -198,6 +303,16 @@ impl Registry {
         name: &str,
         manifest: Manifest,
     ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
+        self.attach_with(name, manifest, Options::default())
+    }
+
+    /// The same with options.
+    pub fn attach_with(
+        self: &Arc<Self>,
+        name: &str,
+        manifest: Manifest,
+        options: Options,
+    ) -> Result<(Attachment, UnboundedReceiver<Vec<Input>>), Status> {
         let Some(place) = self.apps.names().position(|known| known == name) else {
             let is_users = |name: &&str| self.apps.extensions.service(name).is_none();
             let known = self.apps.names().filter(is_users).collect::<Vec<_>>().join(", ");
@@ -209,21 +324,32 @@ impl Registry {
             return Err(Status::invalid_argument("the oldest version is newer than the version"));
         }
         let mut link = self.apps.slots[place].link.lock();
-        if link.inputs.is_some() {
+        let is_successor = matches!(link.successor, Some(None));
+        if link.inputs.is_some() && !is_successor {
             return Err(Status::already_exists(format!(
                 "a copy of {name} is connected; end that first"
             )));
         }
-        let ((sender, receiver), connection) = (unbounded_channel(), link.connections + 1);
-        (link.inputs, link.connections, link.why) = (Some(sender), connection, String::new());
-        link.greeting = Some(Presence::Up { connection, manifest });
+        link.connections += 1;
+        let ((inputs, receiver), connection) = (unbounded_channel(), link.connections);
+        let new = Successor { manifest, options, inputs, connection };
+        if is_successor {
+            link.successor = Some(Some(new));
+        } else {
+            link.connect(new);
+        }
         Ok((Attachment { registry: Arc::clone(self), place, connection }, receiver))
+    }
+
+    /// Returns whether a switch is connected, and an application keeps this node from telling the log.
+    pub fn waits_for_app(&self, dpid: Dpid) -> bool {
+        self.sessions.lock().get(&dpid).is_some_and(|it| it.shared.app_obstacle.lock().is_some())
     }
 
     /// Ends a connection of an application, unless it has ended.
     pub(crate) fn detach(&self, place: usize, connection: u64, why: String) {
         let mut link = self.apps.slots[place].link.lock();
-        if link.connections == connection && link.inputs.take().is_some() {
+        if link.current == connection && link.inputs.take().is_some() {
             (link.presence, link.greeting, link.why) = (Presence::Away, None, why);
             drop(link);
             self.nudge_all();

@@ -1,5 +1,6 @@
 //! The sessions of this node: which task serves which switch, and how to reach it.
 
+mod app_requests;
 mod apps;
 mod busy;
 mod ceiling;
@@ -15,7 +16,7 @@ mod unplugged;
 mod usage;
 
 pub use apps::{Apps, Attachment, Extensions};
-pub(crate) use apps::{Link, Replies};
+pub(crate) use apps::{Call, Central, Link, Output, Reload, Replies, Slot};
 pub(crate) use ceiling::{Cause, Ceiling, SharedCeiling};
 pub use databases::Databases;
 pub(crate) use demand::{DemandMeter, Sample};
@@ -277,6 +278,7 @@ impl Registry {
         let session = self.sessions.lock().get(&dpid).cloned();
         match session {
             Some(session) => session.mailbox.post(command),
+            None if dpid == baton_app::CLUSTER => self.apps.post(command),
             None => Err(command),
         }
     }

@@ -4,7 +4,7 @@ use super::driver::Driver;
 use crate::clock::millis;
 use crate::log_target;
 use crate::registry::{Link, Replies};
-use baton_app::protocol::{Event, Input};
+use baton_app::protocol::Input;
 use migration::apps::chain::Presence;
 use migration::ownership::{AlarmKind, Subject};
 use migration::seat::{Obstacle, Seat};
@@ -38,9 +38,7 @@ impl AppLinks {
 
     fn send(&mut self) {
         for (link, inputs) in self.links.iter_mut().filter(|(_, inputs)| !inputs.is_empty()) {
-            let inputs = std::mem::take(inputs);
-            // If the connection has ended, the session hears of that next.
-            let _ = link.inputs.as_ref().map(|sender| sender.send(inputs));
+            link.send(std::mem::take(inputs));
         }
     }
 }
@@ -88,9 +86,7 @@ impl Driver<'_> {
         {
             let mut link = slot.link.lock().clone();
             seat.follow_app(app, link.presence);
-            if link.changes != self.state.apps.links[app].0.changes {
-                seat.tell_apps(Event::Changed, Some(app));
-            }
+            seat.describe_app(app, &link.options, link.digest());
             // A connection gets no event before it is up.
             link.inputs.take_if(|_| !matches!(link.presence, Presence::Up { .. }));
             self.state.apps.links[app].0 = link;
@@ -105,7 +101,10 @@ impl Driver<'_> {
         self.io.node.load.add(busy);
         self.io.tally.guest_busy += busy;
         self.state.shared.guest_ms.store(millis(self.io.tally.guest_busy), Ordering::Relaxed);
-        seat.note_app_cost(app, busy / replies.len().max(1) as u32);
+        // Results of background work take none.
+        if !busy.is_zero() {
+            seat.note_app_cost(app, busy / replies.len().max(1) as u32);
+        }
         seat.take_replies(app, replies);
     }
 
@@ -153,6 +152,15 @@ impl Driver<'_> {
         if errors < 10 || errors.is_power_of_two() {
             tracing::warn!(target: log_target::APPS, app = slot.name, dpid = %self.state.dpid, errors, why, "an event has had no effect");
         }
+    }
+
+    pub(super) fn report_lost_state(&self, app: usize) {
+        let (slot, dpid) = (&self.io.node.registry.apps.slots[app], self.state.dpid);
+        let why = format!(
+            "the state of switch {dpid} was lost with the nodes that had it; only durable keys are kept"
+        );
+        tracing::warn!(target: log_target::APPS, app = slot.name, "{why}");
+        *slot.last_error.lock() = why;
     }
 
     fn report_obstacle(&self) {

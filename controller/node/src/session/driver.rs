@@ -227,6 +227,20 @@ impl Io for Driver<'_> {
         }
     }
 
+    fn propose_in_order(&mut self, ops: Vec<Op>) {
+        let log = self.io.node.log.clone();
+        // The seat reads the outcome in the log, and proposes again.
+        self.io
+            .node
+            .log
+            .spawn("write of an application", async move { drop(log.propose_all(ops).await) });
+    }
+
+    fn share_with_apps(&mut self) {
+        let node = &self.io.node;
+        node.registry.apps.slots.iter().for_each(|slot| slot.share(&node.log.consensus, None));
+    }
+
     fn take_place(&mut self) -> Result<(), String> {
         self.state.slot = Some(self.io.node.slots.take()?);
         Ok(())

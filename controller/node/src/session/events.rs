@@ -34,6 +34,7 @@ impl Driver<'_> {
                 }
             }
             SeatEvent::AppFailed(app, why) => self.report_app_error(app, why),
+            SeatEvent::StateLost(app) => self.report_lost_state(app),
             SeatEvent::Fenced(kind) => {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);

@@ -36,7 +36,11 @@ const STANDBY_LEEWAY: Duration = Duration::from_secs(1);
 impl Timers {
     pub(crate) fn set(&mut self, timer: Timer, after: Duration) {
         let due = Instant::now() + after;
-        let due = if after < COARSE { due } else { aligned(due.into_std(), SLACK).into() };
+        let due = if after < COARSE || timer == Timer::Seat(migration::seat::Timer::Apps) {
+            due
+        } else {
+            aligned(due.into_std(), SLACK).into()
+        };
         let leeway = match timer {
             Timer::Seat(migration::seat::Timer::Look) if after >= COARSE => LEEWAY,
             Timer::Seat(migration::seat::Timer::Tick) if after > 2 * COARSE => STANDBY_LEEWAY,

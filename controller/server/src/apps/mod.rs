@@ -1,15 +1,21 @@
 //! Runs the two kinds of users' applications: those in this process, each on a thread, and those behind a gRPC [`stream`].
 
+pub(crate) mod check;
 mod messages;
 pub(crate) mod stream;
 
+use baton_app::protocol::{Event, Input};
 use baton_app::{Application, Runner};
-use baton_node::registry::Registry;
+use baton_node::registry::{Attachment, Registry};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
 
 /// Makes a new copy of an application that is part of this program.
 pub type Factory = Arc<dyn Fn() -> Box<dyn Application> + Send + Sync>;
+
+/// Time after which the replies so far are sent, as a sign of life.
+const ANSWER_AFTER: Duration = Duration::from_millis(50);
 
 /// Starts the thread of an application. If the node ends its connection because it hung, a new copy connects once the handler returns.
 pub(crate) fn start(
@@ -18,26 +24,47 @@ pub(crate) fn start(
     registry: Arc<Registry>,
 ) -> std::io::Result<()> {
     let thread = std::thread::Builder::new().name(format!("app-{name}"));
+    let runtime = Handle::current();
     let run = move || {
         while let Some(app) = factory() {
-            let (attachment, mut batches) = match registry.attach(&name, app.manifest()) {
-                Ok(attached) => attached,
-                Err(status) => {
-                    return tracing::error!(target: crate::log_target::APPS,
-                        app = name,
-                        why = status.message(),
-                        "an application cannot run"
-                    );
-                }
-            };
-            let mut runner = Runner::new(app);
+            let (manifest, mut runner) = (app.manifest(), Runner::new(app));
+            let (attachment, mut batches) =
+                match registry.attach_with(&name, manifest, runner.options()) {
+                    Ok(attached) => attached,
+                    Err(status) => {
+                        return tracing::error!(target: crate::log_target::APPS,
+                            app = name,
+                            why = status.message(),
+                            "an application cannot run"
+                        );
+                    }
+                };
+            let attachment = Arc::new(attachment);
             while let Some(inputs) = batches.blocking_recv().filter(|_| !batches.is_closed()) {
-                let began = Instant::now();
-                let replies: Vec<_> =
-                    inputs.into_iter().filter_map(|input| runner.handle(input)).collect();
-                attachment.answer(replies, began.elapsed());
+                answer(&mut runner, inputs, &attachment, &runtime);
             }
         }
     };
     thread.spawn(run).map(drop)
+}
+
+fn answer(runner: &mut Runner, inputs: Vec<Input>, attachment: &Arc<Attachment>, runtime: &Handle) {
+    let (mut began, mut replies) = (Instant::now(), Vec::new());
+    for input in inputs {
+        if let Input::Event { dpid, number, event: Event::Work { name, json }, .. } = input {
+            let (work, attachment) =
+                (runner.begin_work(dpid, number, &name, &json), Arc::downgrade(attachment));
+            runtime.spawn_blocking(move || {
+                let reply = work();
+                attachment.upgrade().inspect(|it| it.answer([(dpid, reply)], Duration::ZERO));
+            });
+            continue;
+        }
+        replies.extend(runner.handle(input));
+        if began.elapsed() >= ANSWER_AFTER {
+            attachment
+                .answer(replies.drain(..), std::mem::replace(&mut began, Instant::now()).elapsed());
+        }
+    }
+    attachment.answer(replies, began.elapsed());
 }

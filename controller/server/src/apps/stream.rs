@@ -3,11 +3,14 @@
 use super::messages;
 use crate::Node;
 use crate::grpc::permit;
-use baton_app::Manifest;
+use baton_app::protocol::Input;
+use baton_app::{Manifest, Options};
 use baton_proto::MAX_REPLY;
 use baton_proto::app::applications_server::{Applications, ApplicationsServer};
 use baton_proto::app::{FromApp, Hello, ToApp};
 use openflow::Dpid;
+use prost::Message;
+use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -21,6 +24,8 @@ pub(crate) struct Service(Node);
 const HELLO_WITHIN: Duration = Duration::from_secs(10);
 /// Inputs after which no further waiting batch joins a message.
 const BATCH: usize = 256;
+/// Bytes after which no further input does.
+const BATCH_BYTES: usize = 1 << 20;
 /// The longest time that one message may claim to have taken.
 const MAX_BUSY: Duration = Duration::from_secs(10);
 
@@ -43,26 +48,44 @@ impl Applications for Service {
         }
         let mut messages = request.into_inner();
         let first = timeout(HELLO_WITHIN, messages.message()).await.unwrap_or(Ok(None))?;
-        let Some(Hello { name, version, oldest, wants_ticks, wants_network }) =
-            first.and_then(|it| it.hello)
+        let Some(Hello {
+            name,
+            version,
+            oldest,
+            wants_ticks,
+            wants_network,
+            guards,
+            durable,
+            has_cluster_copy,
+        }) = first.and_then(|it| it.hello)
         else {
             return Err(Status::invalid_argument("the first message must have a hello"));
         };
         let registry = self.0.registry.clone();
-        let (attachment, mut batches) =
-            registry.attach(&name, Manifest { version, oldest, wants_ticks, wants_network })?;
+        let mut options = Options::default();
+        (options.guards, options.durable, options.has_cluster_copy) =
+            (guards, durable, has_cluster_copy);
+        let (attachment, mut batches) = registry.attach_with(
+            &name,
+            Manifest { version, oldest, wants_ticks, wants_network },
+            options,
+        )?;
         let (sender, receiver) = mpsc::channel(1);
+        let consensus = self.0.consensus.clone();
         let write = async move {
-            while let Ok(permit) = sender.reserve().await
-                && let Some(mut inputs) = batches.recv().await
-            {
-                while inputs.len() < BATCH
+            let mut waiting = VecDeque::new();
+            while let Ok(permit) = sender.reserve().await {
+                if waiting.is_empty() {
+                    let Some(inputs) = batches.recv().await else { return };
+                    waiting.extend(inputs);
+                }
+                while waiting.len() < BATCH
                     && let Ok(more) = batches.try_recv()
                 {
-                    inputs.extend(more);
+                    waiting.extend(more);
                 }
-                permit
-                    .send(Ok(ToApp { inputs: inputs.into_iter().map(messages::input).collect() }));
+                let level = consensus.read(|state| state.level().0);
+                permit.send(Ok(ToApp { inputs: next_message(&mut waiting), level }));
             }
         };
         let read = async move {
@@ -86,5 +109,33 @@ impl Applications for Service {
             }
         });
         Ok(Response::new(ReceiverStream::new(receiver)))
+    }
+}
+
+fn next_message(waiting: &mut VecDeque<Input>) -> Vec<baton_proto::app::Input> {
+    let (mut inputs, mut bytes) = (Vec::new(), 0);
+    while bytes < BATCH_BYTES
+        && let Some(input) = waiting.pop_front().map(messages::input)
+    {
+        bytes += input.encoded_len();
+        inputs.push(input);
+    }
+    inputs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_states_travel_one_to_a_message() {
+        let mut state = baton_app::State::default();
+        state.apply(&baton_app::Change {
+            key: "big".to_owned(),
+            value: Some(vec![0; 6 << 20].into()),
+        });
+        let load = Input::Load { dpid: Dpid(1), state, ports: Vec::new() };
+        let mut waiting = VecDeque::from([Input::Lost(Dpid(2)), load.clone(), load]);
+        assert_eq!([(); 3].map(|()| next_message(&mut waiting).len()), [2, 1, 0]);
     }
 }

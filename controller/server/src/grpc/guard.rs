@@ -125,7 +125,7 @@ fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {
 
 /// Returns the role and command of a method. An unknown method requires the highest role.
 fn known(method: &str) -> (Role, &'static str) {
-    let known = METHODS.iter().chain([&SERVE]).find(|(known, ..)| *known == method);
+    let known = METHODS.iter().chain(&OF_APPS).find(|(known, ..)| *known == method);
     known.map_or((Role::Admin, "unknown"), |&(_, role, action)| (role, action))
 }
 
@@ -136,11 +136,15 @@ fn article(role: Role) -> &'static str {
     }
 }
 
-/// The one method of `app.proto`.
-const SERVE: (&str, Role, &str) = ("Serve", Role::Operator, "app connect");
+/// The one method of `app.proto`, and the calls of an application's endpoint.
+const OF_APPS: [(&str, Role, &str); 3] = [
+    ("Serve", Role::Operator, "app connect"),
+    ("ReadEndpoint", Role::Viewer, "app call"),
+    ("CallEndpoint", Role::Operator, "app call"),
+];
 
 /// Every method, its minimum role, and its name on the command line.
-const METHODS: [(&str, Role, &str); 50] = [
+const METHODS: [(&str, Role, &str); 52] = [
     ("Status", Role::Viewer, "status"),
     ("ListNodes", Role::Viewer, "node list"),
     ("ShowNode", Role::Viewer, "node show"),
@@ -164,6 +168,7 @@ const METHODS: [(&str, Role, &str); 50] = [
     ("ShowSettings", Role::Viewer, "cluster show"),
     ("ListApps", Role::Viewer, "app list"),
     ("ShowAppState", Role::Viewer, "app state"),
+    ("ShowAppLogs", Role::Viewer, "app logs"),
     ("WatchMigrations", Role::Viewer, "migration watch"),
     ("ListAudit", Role::Viewer, "audit list"),
     ("Watch", Role::Viewer, "events"),
@@ -184,6 +189,7 @@ const METHODS: [(&str, Role, &str); 50] = [
     ("Balance", Role::Operator, "balance"),
     ("CancelMigration", Role::Operator, "migration cancel"),
     ("ChangeSettings", Role::Operator, "set"),
+    ("ReloadApp", Role::Operator, "app reload"),
     ("SetAppState", Role::Operator, "app set"),
     ("LabelSwitch", Role::Operator, "switch label"),
     ("ForgetSwitch", Role::Operator, "switch forget"),

@@ -243,6 +243,14 @@ impl Admin for Service {
         self.0.show_app_state(request.into_inner()).await.map(Response::new)
     }
 
+    async fn reload_app(&self, request: Request<ReloadAppRequest>) -> Reply<App> {
+        self.0.reload_app(Attributed::of(request)).await.map(Response::new)
+    }
+
+    async fn show_app_logs(&self, request: Request<ShowAppLogsRequest>) -> Reply<AppLogs> {
+        self.0.show_app_logs(request.into_inner()).await.map(Response::new)
+    }
+
     async fn set_app_state(&self, request: Request<SetAppStateRequest>) -> Reply<AppState> {
         self.0.set_app_state(Attributed::of(request)).await.map(Response::new)
     }

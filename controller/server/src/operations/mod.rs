@@ -17,6 +17,7 @@
 //! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
 //! | `follow`, `watch` | streams of migrations, and of all events |
 
+mod app_programs;
 mod apply;
 mod apps;
 mod audit;

@@ -115,6 +115,7 @@ change_requests! {
     SetLogLevelRequest: "node log-level", |it| node(it.node), it.dry_run;
     ChangeSettingsRequest: "set", |it| it.dpid.as_deref().map(switch).unwrap_or_default(), it.dry_run;
     SetAppStateRequest: "app set", |it| format!("{} {}", it.app, it.key), it.dry_run;
+    ReloadAppRequest: "app reload", |it| format!("{} at node {}", it.app, it.node), it.dry_run;
     LabelSwitchRequest: "switch label", |it| switch(&it.dpid), it.dry_run;
     PinSwitchRequest: "switch pin", |it| switch(&it.dpid), it.dry_run;
     ForgetSwitchRequest: "switch forget", |it| switch(&it.dpid), it.dry_run;

@@ -12,7 +12,7 @@ use baton_node::health::{Health, Problem, Verdict, judge, unconnected};
 use baton_pki::utc::unix_ms;
 use baton_proto::admin::{StatusReply, StatusRequest};
 use migration::NodeId;
-use migration::ownership::{Alarm, Details, NodeState, Ownership};
+use migration::ownership::{Alarm, Details, NodeState, Ownership, Subject};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use tonic::Status;
@@ -58,7 +58,10 @@ impl Operations {
                 nodes: self.nodes(state),
                 switches: state.switches().len() as u64,
                 orphans: state.orphans().map(|(dpid, _)| dpid.to_string()).collect(),
-                unreachable: unconnected(state).map(|dpid| dpid.to_string()).collect(),
+                unreachable: unconnected(state)
+                    .filter(|dpid| !self.node.registry.waits_for_app(*dpid))
+                    .map(|dpid| dpid.to_string())
+                    .collect(),
                 migrations: records(state, |_, migration| !migration.state.is_final()),
                 level: state.level().0,
                 alarms: alarms.iter().map(alarm_of).collect(),
@@ -98,9 +101,11 @@ impl Operations {
             )
         };
         let all = state.declared().iter();
-        let gone = unconnected(state).next().map(|_| {
-            "if the unreachable switches are gone for good: baton switch forget --gone".to_owned()
-        });
+        let gone =
+            unconnected(state).find(|dpid| !self.node.registry.waits_for_app(*dpid)).map(|_| {
+                "if the unreachable switches are gone for good: baton switch forget --gone"
+                    .to_owned()
+            });
         all.filter(|(dpid, it)| takes_all(it, self.node.flow_tables.of(**dpid)))
             .map(|(dpid, _)| note(*dpid))
             .chain(gone)
@@ -117,6 +122,16 @@ impl Operations {
     ) -> (Verdict, Vec<Problem>) {
         let texts = alarms.iter().map(|(alarm, it)| (alarm.subject.clone(), it.text.clone()));
         let (_, mut problems) = judge(self.node.id, health, state, texts);
+        for problem in &mut problems {
+            if let Problem::Unconnected(dpid) = *problem
+                && self.node.registry.waits_for_app(dpid)
+            {
+                *problem = Problem::Alarm(
+                    Subject::Switch(dpid),
+                    "it waits for a node whose applications run; next: baton app list".to_owned(),
+                );
+            }
+        }
         problems.extend(self.obstacles(health, state));
         problems.extend(self.node.monitor.reconnecting(state));
         problems.sort_by_key(|problem| Reverse(problem.verdict()));

@@ -7,6 +7,7 @@
 //! [`routes`] has every route. Errors are `application/problem+json` (RFC 9457).
 
 mod body;
+mod endpoints;
 mod list;
 mod openapi;
 mod origin;

@@ -39,6 +39,7 @@ macro_rules! routes {
                 let router = router.route($stream_path, $stream_verb(answer));
             )*
             router
+                .route("/apps/{*path}", any(super::endpoints::call))
                 .route("/v1/openapi.json", get(describe))
                 .route("/v1/{*unknown}", any(not_found))
                 .with_state(rest)
@@ -80,6 +81,8 @@ routes! {
         get "/v1/apps" ListApps, list_apps;
         get "/v1/apps/{app}/state" ShowAppState, show_app_state;
         post "/v1/apps/{app}/state" SetAppState, set_app_state;
+        post "/v1/apps/{app}/reload" ReloadApp, reload_app;
+        get "/v1/apps/{app}/logs" ShowAppLogs, show_app_logs;
         get "/v1/placement" ShowPlacement, show_placement;
         put "/v1/placement" SetPlacement, set_placement;
         post "/v1/group-migrations" MigrateGroup, migrate_group;

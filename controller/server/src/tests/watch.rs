@@ -45,6 +45,9 @@ async fn watchers_leave_room_for_other_clients() {
             Err(status) => break status,
         }
     };
-    assert_eq!((refusal.code(), watchers.len()), (Code::ResourceExhausted, crate::operations::MAX_WATCHERS));
+    assert_eq!(
+        (refusal.code(), watchers.len()),
+        (Code::ResourceExhausted, crate::operations::MAX_WATCHERS)
+    );
     bench.client().await.status(proto::StatusRequest::default()).await.unwrap();
 }

@@ -37,6 +37,41 @@ pub(in crate::cli) enum AppVerb {
     #[command(after_help = "Examples:
   baton app unset scans limit")]
     Unset(AppKey),
+    /// Start an application's changed file node by node, and stop at the first refusal
+    #[command(after_help = "Each node reads the file that its apps.chain names.
+
+Examples:
+  baton app reload learn
+  baton app reload learn --dry-run")]
+    Reload {
+        /// Name of the application
+        app: String,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// Show what an application has printed at each node
+    #[command(after_help = "Examples:
+  baton app logs learn
+  baton app logs learn --follow --node 2")]
+    Logs {
+        /// Name of the application
+        app: String,
+        /// Only the lines of this node
+        #[arg(long)]
+        node: Option<u64>,
+        /// Go on showing new lines
+        #[arg(short, long)]
+        follow: bool,
+    },
+    /// Check an application's replies as a node would; test kits call this
+    #[command(
+        after_help = "Standard input has pairs of an Input and its Reply of app.proto, each after its length in 4 bytes, big-endian.
+Each pair gets a line with a JSON string: the reason for a refusal, or an empty one.
+
+Examples:
+  baton app check"
+    )]
+    Check,
 }
 
 #[derive(Args, Clone, Debug)]

@@ -193,6 +193,6 @@ fn a_migration_that_has_left_the_history_differs_from_one_that_never_was() {
     for winner in [T, S].into_iter().cycle().take(KEPT_MIGRATIONS + 1) {
         replica.move_by(Protocol::Erc, winner);
     }
-    let is_forgotten = [0, 1, 2, 5_000].map(|id| replica.state.has_forgotten(MigrationId(id)));
+    let is_forgotten = [0, 1, 2, 5_000].map(|id| replica.0.has_forgotten(MigrationId(id)));
     assert_eq!(is_forgotten, [false, true, false, false]);
 }

@@ -180,6 +180,9 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::GiveBack { .. }
         | Op::AssignAll(_)
         | Op::Suspect(_)
+        | Op::WriteEvent(_)
+        | Op::MarkApp(..)
+        | Op::HostApp(..)
         | Op::Links(_)
         | Op::Paths(_)
         | Op::Retime(_)

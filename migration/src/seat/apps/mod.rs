@@ -5,26 +5,31 @@
 //!               └─ ask ahead ─> applications ──┘
 //! ```
 
+mod conditions;
+mod desk;
+mod errands;
 mod replies;
 mod state;
 mod window;
 
+pub(super) use conditions::Turn;
 pub(super) use replies::Occasion;
 pub use state::Obstacle;
 
+use super::Io;
 use super::backlog::Queue;
 use super::cx::Cx;
 use super::packets::Held;
-use super::{Io, SeatEvent};
 use crate::NodeId;
+use crate::apps::agenda::Agenda;
 use crate::apps::chain::{Chain, Job, Presence, Question, WINDOW};
 use crate::apps::replica::Replica;
-use baton_app::protocol::{Event, Input, OwnedPacket, Reply};
+use baton_app::protocol::{Event, Input, OwnedPacket, Reply, tag_of};
 use baton_app::{Port, Route};
 use network::declared::cookie;
 use network::pipeline::Stage;
-use network::{PortEntry, PortTable, TokenBucket};
-use openflow::{ErrorCode, Message, PacketIn, PortNo, key, ofctl};
+use network::{PortEntry, TokenBucket, Vlans};
+use openflow::{Message, PacketIn, PortNo, Xid, key};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use window::Window;
@@ -36,6 +41,16 @@ pub(super) struct Apps {
     chain: Chain,
     replica: Replica,
     window: Window,
+    desks: Vec<desk::Desk>,
+    conditions: conditions::Conditions,
+    errands: Vec<errands::Open>,
+    /// When the timer of the agendas runs out.
+    wakes_at_ms: Option<u64>,
+    /// The application that has last sent a group or a meter. Those have no cookie.
+    last_numbered: Option<usize>,
+    /// Entries of the backlog that have been handled.
+    turns: u64,
+    last_packet: Option<crate::delivery::Stamp>,
     /// How many entries of the backlog the chain knows of.
     scanned: usize,
     /// The replies to the packet-in at hand.
@@ -69,6 +84,13 @@ impl Apps {
             // Replies to an earlier session may still come.
             chain: Chain::new(names.len(), out.unix_us()),
             window: Window::new(names.len()),
+            desks: names.iter().map(|name| desk::Desk::new(name)).collect(),
+            conditions: Default::default(),
+            errands: Vec::new(),
+            wakes_at_ms: None,
+            last_numbered: None,
+            turns: 0,
+            last_packet: None,
             names,
             replica,
             scanned: 0,
@@ -88,6 +110,7 @@ impl Apps {
     /// Returns whether nothing is on its way to the applications, and none needs a tick.
     pub(super) fn is_calm(&self) -> bool {
         self.chain.is_empty()
+            && self.conditions.is_calm()
             && self.awaited.is_none()
             && !self.peers.is_searching()
             && !self.is_hurried()
@@ -118,11 +141,13 @@ impl Apps {
 
     pub(super) fn set_presence(&mut self, app: usize, presence: Presence) {
         if self.chain.set_presence(app, presence) {
-            self.scanned = 0;
+            self.restart();
+            self.desks[app].agenda.iter_mut().for_each(Agenda::repeat_work);
         }
     }
 
-    pub(super) fn take_replies(&mut self, app: usize, replies: Vec<Reply>) {
+    pub(super) fn take_replies(&mut self, app: usize, mut replies: Vec<Reply>) {
+        self.desks[app].agenda.iter_mut().for_each(|agenda| agenda.take_results(&mut replies));
         self.chain.take_replies(app, replies);
     }
 
@@ -133,34 +158,21 @@ impl Apps {
         }
     }
 
-    /// Tells the applications of a message of the switch that concerns them.
-    pub(super) fn report(&mut self, message: &Message, ports: &PortTable) {
-        match message {
-            Message::PortStatus(status) => {
-                let gone = PortEntry { port: status.port.clone(), up_since: None };
-                let port = port_of(ports.get(status.port.port_no).unwrap_or(&gone));
-                self.tell(Event::Port(port), None);
-            }
-            Message::FlowRemoved(removed) => {
-                if let Some(app) = self.owner_of(removed.cookie) {
-                    let fields = ofctl::fields(&removed.fields).to_string();
-                    self.tell(Event::FlowRemoved(fields), Some(app));
-                }
-            }
-            _ => {}
-        }
+    /// Takes in a message of the switch; returns whether it is a reply that only the applications wait for.
+    pub(super) fn handle_reply(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        xid: Xid,
+        message: &Message,
+    ) -> bool {
+        let ends_barrier = matches!(message, Message::BarrierReply | Message::Error(_));
+        (ends_barrier && self.conditions.handle_reply(cx.out, xid))
+            || self.end_errand(cx, xid, message)
     }
 
-    /// Tells an application that the switch has refused its flow.
-    pub(super) fn report_refused(&mut self, out: &mut impl Io, command: &Message, code: ErrorCode) {
-        if let Message::FlowMod(flow) = command
-            && let Some(app) = self.owner_of(flow.cookie)
-            && code != ErrorCode::BAD_REQUEST_IS_SLAVE
-        {
-            let why = format!("the switch refused {}: {code}", ofctl::flow(flow));
-            out.report(SeatEvent::AppFailed(app, &why));
-            self.tell(Event::Error(why), Some(app));
-        }
+    /// Takes in that the timer of the agendas has run out.
+    pub(super) fn wake(&mut self) {
+        self.wakes_at_ms = None;
     }
 
     /// Returns the place of the application whose flows have this cookie.
@@ -173,13 +185,15 @@ impl Apps {
         self.window.tick();
         cx.out.look_at_clock();
         if !self.leads {
-            return;
+            return self.follow_cursors(cx.out.now());
         }
+        self.tick_ledger(cx);
         for app in std::mem::take(&mut self.hurried) {
             self.chain.push(Event::Tick, Some(app));
         }
         if cx.out.now() >= self.ticked_at + TICK_EVERY {
             self.ticked_at = cx.out.now();
+            self.propose_marks(cx);
             for app in 0..self.names.len() {
                 if matches!(self.chain.presence(app), Presence::Up { manifest, .. } if manifest.wants_ticks)
                 {
@@ -193,6 +207,15 @@ impl Apps {
     pub(super) fn restart(&mut self) {
         self.chain.restart();
         self.scanned = 0;
+        self.conditions.ask_again();
+        self.desks.iter_mut().for_each(desk::Desk::ask_again);
+    }
+
+    /// The same from the true state, after a reply that has not taken effect. Few events are asked at first, in case it happens again.
+    fn start_over(&mut self) {
+        self.restart();
+        self.chain.reload();
+        self.window.shrink();
     }
 
     /// Asks about the events that are under way, and if this node `may_begin` more, about the backlog up to the next marker.
@@ -200,10 +223,16 @@ impl Apps {
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         may_begin: bool,
+        vlans: &Vlans,
         route: impl Fn(&PacketIn) -> Route,
     ) {
+        // What is asked now would rest on a state of the cluster that is about to change.
+        if self.conditions.is_pending() {
+            return;
+        }
         self.chain.greet();
         while may_begin
+            && (!cx.gate.is_open() || self.ask_reports(cx.gate.backlog()))
             && self.scanned < self.window.size()
             && let Some(packet) = cx.gate.backlog().get(self.scanned).and_then(Held::packet)
             && self.chain.len() < WINDOW
@@ -211,17 +240,37 @@ impl Apps {
             self.scanned += 1;
             if let Some((packet, in_port, metadata)) = for_apps(packet) {
                 let (route, data) = (route(packet), packet.data.clone());
-                self.chain
-                    .push(Event::Packet(OwnedPacket { in_port, metadata, route, data }), None);
+                let (table, cookie, tag) = (packet.table_id.0, packet.cookie, tag_of(&data));
+                let vlan = vlans.enter(in_port, tag).or(tag).unwrap_or(0);
+                self.chain.push(
+                    Event::Packet(OwnedPacket {
+                        in_port,
+                        metadata,
+                        table,
+                        cookie,
+                        vlan,
+                        route,
+                        data,
+                    }),
+                    None,
+                );
             }
         }
-        let (dpid, unix_ms) = (cx.view.dpid, cx.out.unix_us() / 1_000);
-        self.chain.ask(|Question { app, needs_state, number, event }| {
+        let (dpid, now_ms) = (cx.view.dpid, cx.out.unix_us() / 1_000);
+        if cx.gate.may_write(cx.out) {
+            self.follow_agendas(cx, now_ms);
+        }
+        self.chain.ask(|Question { app, needs_state, number, event, unix_ms }| {
             if needs_state {
                 let state = self.replica.state(&self.names[app]).cloned().unwrap_or_default();
                 let ports = cx.view.ports.iter().map(port_of).collect();
                 cx.out.ask_app(app, Input::Load { dpid, state, ports });
             }
+            if let Some((then_ms, rewind)) = self.conditions.rewind(app, &self.names[app], event) {
+                *unix_ms = Some(then_ms);
+                cx.out.ask_app(app, rewind);
+            }
+            let unix_ms = *unix_ms.get_or_insert(now_ms);
             cx.out.ask_app(app, Input::Event { dpid, number, unix_ms, event: event.clone() });
         });
     }
@@ -229,7 +278,11 @@ impl Apps {
     /// Returns the next event with all its replies, unless it is a packet: that waits for its packet-in.
     pub(super) fn pop_event(&mut self) -> Option<Job> {
         let (event, is_complete) = self.chain.next()?;
-        if is_complete && !matches!(event, Event::Packet(_)) { self.chain.pop() } else { None }
+        if !is_complete || matches!(event, Event::Packet(_)) {
+            return None;
+        }
+        self.window.note_answer(self.chain.len());
+        self.chain.pop()
     }
 
     /// Returns whether the oldest entry of the backlog may be handled. If it is a packet for applications, their replies are made
@@ -247,7 +300,7 @@ impl Apps {
             self.ready = self.chain.pop();
             self.window.note_answer(backlog.len());
         }
-        self.scanned = self.scanned.saturating_sub(1);
+        (self.scanned, self.turns) = (self.scanned.saturating_sub(1), self.turns + 1);
         true
     }
 
@@ -268,7 +321,7 @@ impl Apps {
 
 /// Returns a packet-in with its port and metadata, if applications see it. They see neither discovery frames, nor copies of
 /// what the switch has forwarded, nor truncated packets, which forwarding drops and counts.
-fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
+pub(super) fn for_apps(packet: &PacketIn) -> Option<(&PacketIn, PortNo, u64)> {
     let is_batons =
         network::is_discovery(&packet.data) || Stage::of(packet.cookie) == Some(Stage::Copy);
     let in_port = packet.in_port().filter(|_| !is_batons && !packet.is_truncated())?;
@@ -280,6 +333,8 @@ fn port_of(entry: &PortEntry) -> Port {
         number: entry.port.port_no,
         name: entry.port.name.to_string(),
         is_up: entry.up_since.is_some(),
+        speed_kbps: entry.port.ethernet().map_or(0, |it| it.curr_speed),
+        mac: entry.port.hw_addr,
     }
 }
 

@@ -2,16 +2,15 @@
 
 use super::{Apps, LOG_WRITES};
 use crate::apps::chain::{Job, Presence};
-use crate::ownership::{AppWrite, Declaration, Level, ObjectKind, Op};
+use crate::apps::effects::{Arrival, Effects};
+use crate::ownership::{Level, Op};
 use crate::seat::cx::Cx;
 use crate::seat::{Io, Right, SeatEvent};
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{State, Verdict, limits};
-use network::declared::{Reconciler, cookie};
+use network::declared::{self, Kind, Reconciler};
 use network::rules::ParsedList;
-use openflow::{
-    Action, BufferId, FlowModCommand, Message, PacketIn, PacketOut, PortNo, Version, ofctl,
-};
+use openflow::{Action, FlowModCommand, Instruction, Message, PacketIn, PortNo, Version, ofctl};
 
 /// What the replies to one event are checked against, and sent with.
 #[derive(Clone, Copy)]
@@ -20,16 +19,9 @@ pub(crate) struct Occasion<'a> {
     pub(crate) packet: Option<&'a PacketIn>,
     /// The rules of the switch.
     pub(crate) rules: Option<&'a ParsedList>,
-    /// Knows the places of declared flows.
+    /// Knows the declared objects.
     pub(crate) tables: &'a Reconciler,
     pub(crate) right: Right,
-}
-
-/// What a command becomes.
-enum Effect {
-    Switch(Message),
-    Log(Op),
-    TickSoon,
 }
 
 impl Apps {
@@ -40,153 +32,195 @@ impl Apps {
         job: Job,
         occasion: Occasion<'_>,
     ) -> Verdict {
-        let mut verdict = Verdict::Pass;
-        let is_first = job.event == Event::Gained;
-        for (app, reply) in job.replies {
+        let (mut verdict, unix_ms) = (Verdict::Pass, job.unix_ms.unwrap_or_default());
+        self.use_grant(cx);
+        if let Some((app, source)) = job.source {
+            self.finish(app, source, unix_ms);
+            if let Event::Error(why) = &job.event {
+                cx.out.report(SeatEvent::AppFailed(app, why));
+            }
+        }
+        let mut replies = job.replies.into_iter();
+        while let Some((app, mut reply)) = replies.next() {
             verdict = reply.verdict;
-            let has_changes = !reply.changes.is_empty();
-            if let Err(why) = self.carry_out_reply(cx, app, reply, is_first, occasion) {
-                cx.out.report(SeatEvent::AppFailed(app, &why));
-                // Later replies rest on changes that have not been made.
-                if has_changes || self.names.len() > 1 {
-                    self.restart();
-                    self.chain.reload();
+            let Presence::Up { manifest, .. } = self.chain.presence(app) else { continue };
+            match self.prepare(cx, app, &mut reply, &job.event, occasion) {
+                Ok(effects) => {
+                    let desk = &mut self.desks[app];
+                    desk.marks[0].has_state |=
+                        reply.changes.iter().any(|it| !desk.options.is_durable(&it.key));
+                    self.replica.change(&self.names[app], manifest.version, reply.changes);
+                    self.conditions.unaligned.extend((job.event == Event::Gained).then_some(app));
+                    self.apply(cx, app, effects, unix_ms, occasion);
                 }
-                return Verdict::Consume;
+                Err(why) => {
+                    cx.out.report(SeatEvent::AppFailed(app, &why));
+                    // Later replies rest on changes that have not been made.
+                    if !reply.changes.is_empty()
+                        || replies.any(|(_, later)| !later.changes.is_empty())
+                    {
+                        self.start_over();
+                    }
+                    return Verdict::Consume;
+                }
             }
         }
         verdict
     }
 
-    fn carry_out_reply(
-        &mut self,
-        cx: &mut Cx<'_, impl Io>,
+    /// Checks a reply, and takes its commands.
+    pub(super) fn prepare(
+        &self,
+        cx: &Cx<'_, impl Io>,
         app: usize,
-        reply: Reply,
-        is_first: bool,
-        Occasion { packet, rules, tables, right }: Occasion<'_>,
-    ) -> Result<(), String> {
-        let Presence::Up { manifest, .. } = self.chain.presence(app) else { return Ok(()) };
-        let (name, empty) = (&self.names[app], State::default());
+        reply: &mut Reply,
+        event: &Event,
+        occasion: Occasion<'_>,
+    ) -> Result<Effects, String> {
+        let (name, empty, level) = (&self.names[app], State::default(), cx.view.log.level);
         let state = self.replica.state(name).unwrap_or(&empty);
-        if let Some(error) = reply.error {
+        if let Some(error) = reply.error.take() {
             return Err(error);
         }
-        if state.version != manifest.version && !state.is_empty() && !is_first {
+        let is_older = matches!(self.chain.presence(app), Presence::Up { manifest, .. } if manifest.version != state.version);
+        if is_older && !state.is_empty() && *event != Event::Gained {
             return Err(format!("it has not converted the state of version {}", state.version));
         }
-        limits::check(&reply, state).map_err(|error| error.to_string())?;
-        if let Some(rules) = rules {
-            reply.commands.iter().try_for_each(|command| check_rules(rules, command))?;
+        limits::check(reply, state).map_err(|error| error.to_string())?;
+        let (ports, vlans) = (&cx.view.ports, &*occasion.tables.target().vlans);
+        let packet = occasion.packet.filter(|_| matches!(event, Event::Packet(_)));
+        let arrival = packet.map(|packet| Arrival { packet, ports, vlans });
+        let effects =
+            Effects::of(name, cx.view.dpid, std::mem::take(&mut reply.commands), arrival)?;
+        effects.messages.iter().try_for_each(|message| occasion.check(message, cx.exit.version))?;
+        if !effects.additions.is_empty() && level < Level::FOURTH {
+            return Err(
+                "timers, questions and other switches need cluster level 4: finish the upgrade"
+                    .to_owned(),
+            );
         }
-        let effect = |command| effect(name, command, packet, cx.exit.version);
-        let effects: Vec<Effect> =
-            reply.commands.into_iter().map(effect).collect::<Result<_, _>>()?;
-        let writes = effects.iter().filter(|effect| matches!(effect, Effect::Log(_))).count();
-        if writes > 0 && cx.view.log.level < Level::THIRD {
+        effects.additions.check_room(self.replica.state(&self.desks[app].key).unwrap_or(&empty))?;
+        let writes = effects.declarations.len()
+            + if level < Level::FOURTH { effects.writes.len() } else { 0 };
+        if writes > 0 && level < Level::THIRD {
             return Err("the cluster's state needs cluster level 3: finish the upgrade".to_owned());
         }
         // A refused event takes no tokens, so it succeeds when it is repeated later.
-        if writes > 0 && self.log_writes.look(cx.out.now()) < writes {
+        if writes > 0 && self.log_writes.clone().look(cx.out.now()) < writes {
             return Err(format!(
                 "a switch may cause {} writes to the log in a second",
                 LOG_WRITES.0
             ));
         }
-        self.log_writes.take(writes, cx.out.now());
-        self.replica.change(name, manifest.version, reply.changes);
-        for effect in effects {
-            match effect {
-                Effect::Switch(Message::FlowMod(flow))
-                    if flow.command == FlowModCommand::Add && tables.has_place_of(&flow) =>
-                {
-                    let why = format!("a declared flow has the place of {}", ofctl::flow(&flow));
-                    cx.out.report(SeatEvent::AppFailed(app, &why));
-                }
-                Effect::Switch(message) => drop(cx.sending(right).command(&message)),
-                Effect::Log(op) => cx.out.propose(op),
-                Effect::TickSoon => drop(self.hurried.insert(app)),
-            }
+        Ok(effects)
+    }
+
+    fn apply(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        app: usize,
+        effects: Effects,
+        unix_ms: u64,
+        occasion: Occasion<'_>,
+    ) {
+        let Effects { messages, additions, writes, declarations: mut ops, ticks_soon, .. } =
+            effects;
+        self.send(cx, app, messages, occasion);
+        if let Some(agenda) = self.desks[app].agenda.as_mut().filter(|_| !additions.is_empty()) {
+            agenda.add(additions, unix_ms);
+            self.save(app);
         }
-        Ok(())
+        if cx.view.log.level < Level::FOURTH {
+            let reason = || format!("application {}", self.names[app]);
+            ops.extend(writes.into_iter().map(|write| Op::SetApp { write, reason: reason() }));
+        }
+        if !ops.is_empty() {
+            self.log_writes.take(ops.len(), cx.out.now());
+            ops.into_iter().for_each(|op| cx.out.propose(op));
+        }
+        self.hurried.extend(ticks_soon.then_some(app));
+    }
+
+    pub(super) fn send(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        app: usize,
+        messages: Vec<Message>,
+        occasion: Occasion<'_>,
+    ) {
+        for message in messages {
+            match &message {
+                Message::FlowMod(flow)
+                    if flow.command == FlowModCommand::Add
+                        && occasion.tables.has_place_of(flow) =>
+                {
+                    let why = format!("a declared flow has the place of {}", ofctl::flow(flow));
+                    cx.out.report(SeatEvent::AppFailed(app, &why));
+                    continue;
+                }
+                Message::GroupMod(_) | Message::MeterMod(_) => self.last_numbered = Some(app),
+                _ => {}
+            }
+            cx.sending(occasion.right).command(&message);
+        }
     }
 }
 
-/// Refuses a new packet that leaves the switch against the rules. One that goes through the flow tables is judged there.
-fn check_rules(rules: &ParsedList, command: &Command) -> Result<(), String> {
-    let Command::Send { actions, data: Some(data) } = command else { return Ok(()) };
-    let leaves = |action: &Action| match action {
+impl Occasion<'_> {
+    /// Checks that an application may send this to the switch.
+    pub(super) fn check(&self, message: &Message, version: Version) -> Result<(), String> {
+        let target = self.tables.target();
+        match message {
+            Message::FlowMod(flow) if flow.command != FlowModCommand::Add && version == Version::V1_0 => {
+                Err("OpenFlow 1.0 cannot change the flows of one application alone; give them timeouts".to_owned())
+            }
+            Message::GroupMod(group) if target.groups.iter().any(|it| it.spec.group_id == group.group_id) => {
+                Err(format!("group {} is a declared one; take another number", group.group_id.0))
+            }
+            Message::MeterMod(meter) if target.meters.iter().any(|it| it.spec.meter_id == meter.meter_id) => {
+                Err(format!("meter {} is a declared one; take another number", meter.meter_id.0))
+            }
+            // One that goes through the flow tables is judged there.
+            Message::PacketOut(new)
+                if new.in_port == PortNo::CONTROLLER
+                    && let Some(rules) = self.rules.filter(|_| new.actions.iter().any(leaves))
+                    && let Some(rule) = rules.denies(&new.data) =>
+            {
+                Err(format!("rule {rule} of the switch denies a packet that it has made"))
+            }
+            _ => ofctl::can_say(version, message).map_err(|error| error.to_string()),
+        }
+    }
+
+    /// Returns whether a reply may use a declared group or meter that is not installed yet.
+    #[inline]
+    pub(super) fn awaits_declared(&self, reply: &Reply) -> bool {
+        let has_group =
+            |actions: &[Action]| actions.iter().any(|action| matches!(action, Action::Group(_)));
+        let uses = |command: &Command| match command {
+            Command::Send { actions, .. } => has_group(actions),
+            Command::Flow(flow) => flow.instructions.iter().any(|instruction| match instruction {
+                Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => {
+                    has_group(actions)
+                }
+                other => matches!(other, Instruction::Meter(_)),
+            }),
+            _ => false,
+        };
+        let is_pending = |it: &declared::Status| {
+            matches!(it.kind, Kind::Group | Kind::Meter) && it.state == declared::State::Pending
+        };
+        let target = self.tables.target();
+        self.right == Right::Owner
+            && !(target.groups.is_empty() && target.meters.is_empty())
+            && reply.commands.iter().any(uses)
+            && self.tables.states().iter().any(is_pending)
+    }
+}
+
+fn leaves(action: &Action) -> bool {
+    match action {
         Action::Output { port, .. } => !matches!(*port, PortNo::TABLE | PortNo::CONTROLLER),
         action => matches!(action, Action::Group(_)),
-    };
-    match actions.iter().any(leaves).then(|| rules.denies(data)).flatten() {
-        Some(rule) => Err(format!("rule {rule} of the switch denies a packet that it has made")),
-        None => Ok(()),
     }
-}
-
-fn effect(
-    app: &str,
-    command: Command,
-    packet: Option<&PacketIn>,
-    version: Version,
-) -> Result<Effect, String> {
-    let reason = format!("application {app}");
-    let message = match command {
-        Command::Flow(mut flow) => {
-            flow.cookie = cookie::of_app(app);
-            if flow.command == FlowModCommand::Add {
-                // Priority 0 is that of Baton's own table-miss flow.
-                (flow.priority, flow.cookie_mask) = (flow.priority.max(1), 0);
-            } else if version == Version::V1_0 {
-                return Err("OpenFlow 1.0 cannot change the flows of one application alone; give them timeouts".to_owned());
-            } else {
-                flow.cookie_mask = u64::MAX;
-            }
-            Message::FlowMod(*flow)
-        }
-        Command::Send { actions, data: Some(data) } => {
-            Message::PacketOut(PacketOut::new(actions, data))
-        }
-        Command::Send { actions, data: None } => {
-            let packet = packet.ok_or("this event has no packet to forward")?;
-            let (buffer_id, data) = if packet.is_whole() {
-                (BufferId::NO_BUFFER, packet.data.clone())
-            } else {
-                (packet.buffer_id, Default::default())
-            };
-            let sent = PacketOut::new(actions, data);
-            Message::PacketOut(PacketOut {
-                buffer_id,
-                in_port: packet.in_port().unwrap_or(sent.in_port),
-                ..sent
-            })
-        }
-        Command::TickSoon => return Ok(Effect::TickSoon),
-        Command::Set { key, value, expects } => {
-            let write = AppWrite { app: app.to_owned(), key, value, expects: Some(expects) };
-            return Ok(Effect::Log(Op::SetApp { write, reason }));
-        }
-        Command::Declare { dpid, name, flow } => {
-            if flow.as_ref().is_some_and(|it| {
-                it.command != FlowModCommand::Add || it.hard_timeout > 0 || it.idle_timeout > 0
-            }) {
-                return Err(format!(
-                    "the declared flow {name:?} must be one to add, without timeouts"
-                ));
-            }
-            let (name, spec) =
-                (format!("{app}/{name}"), flow.map(|flow| ofctl::flow(&flow).to_string()));
-            if name.len() + spec.as_ref().map_or(0, String::len) > limits::MAX_CLUSTER_VALUE {
-                return Err(format!(
-                    "a declared flow may have {} bytes",
-                    limits::MAX_CLUSTER_VALUE
-                ));
-            }
-            let changes = vec![Declaration { kind: ObjectKind::Flow, name, spec, adopts: false }];
-            return Ok(Effect::Log(Op::Declare { dpid, expects: None, changes, reason }));
-        }
-    };
-    ofctl::can_say(version, &message).map_err(|error| error.to_string())?;
-    Ok(Effect::Switch(message))
 }

@@ -4,7 +4,7 @@ use super::Apps;
 use crate::apps::AppNote;
 use crate::apps::chain::Presence;
 use crate::apps::replica::{Piece, Replica, Version};
-use crate::delivery::Gap;
+use crate::delivery::{Delivery, Gap};
 use crate::gate::Mode;
 use crate::ownership::Level;
 use crate::seat::cx::Cx;
@@ -136,7 +136,15 @@ impl Apps {
             self.peers.search = None;
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
             // An owner whose session begins anew has missed nothing.
-            is_stale = !self.replica.lead(log.token) && cx.view.stood_by && log.token != Token(1);
+            let (is_lost, was_current) =
+                (self.replica.version().is_none(), self.replica.lead(log.token));
+            is_stale = !was_current && cx.view.stood_by && log.token != Token(1);
+            self.open_desks(cx);
+            self.open_ledger(
+                cx,
+                was_current && cx.view.status.delivery != Delivery::BestEffort,
+                is_lost,
+            );
             for node in std::mem::take(&mut self.peers.early) {
                 self.send_copy(cx, node, None);
             }
@@ -213,6 +221,8 @@ impl Apps {
             self.restart();
             self.chain.clear();
             self.hurried.clear();
+            self.desks.iter_mut().for_each(|desk| desk.agenda = None);
+            self.conditions = Default::default();
             // Changes that nobody has heard of make this version one of its own.
             if self.replica.unsent_bytes() > 0 {
                 self.replica.publish(own_token(cx));
@@ -315,6 +325,8 @@ impl Apps {
             && self.peers.target.is_some_and(|(node, _)| node == from)
             && cx.view.log.owner != Some(cx.out.me());
         match note {
+            AppNote::Done(done) => self.handle_done(cx.out, done),
+            AppNote::Errand(_) => {}
             AppNote::Search if self.replica.version().is_none() => {
                 send_note(cx, from, AppNote::Nothing)
             }

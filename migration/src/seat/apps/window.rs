@@ -65,6 +65,10 @@ impl Window {
         }
     }
 
+    pub(super) fn shrink(&mut self) {
+        self.size = 1;
+    }
+
     pub(super) fn tick(&mut self) {
         self.answers = (0, self.answers.0);
         self.size = self.size.min(std::mem::take(&mut self.needed).max(FIRST));

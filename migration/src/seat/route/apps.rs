@@ -3,16 +3,18 @@
 use crate::NodeId;
 use crate::apps::AppNote;
 use crate::apps::chain::{Job, Presence};
+use crate::apps::errand::Errand;
 use crate::apps::replica::{Piece, Replica};
 use crate::delivery::Checkpoint;
 use crate::gate::Mode;
-use crate::seat::apps::{Apps, Occasion};
+use crate::seat::apps::{Apps, Occasion, Turn, for_apps};
 use crate::seat::cx::cx;
+use crate::seat::tables::Tables;
 use crate::seat::{Io, Obstacle, Right, Seat};
-use baton_app::Verdict;
-use baton_app::protocol::{Event, Reply};
+use baton_app::protocol::{Command, Event, Reply};
+use baton_app::{Options, Verdict};
 use network::App;
-use openflow::PacketIn;
+use openflow::{Dpid, PacketIn};
 use std::time::Duration;
 
 impl<A: App> Seat<A> {
@@ -57,6 +59,13 @@ impl<A: App> Seat<A> {
     pub fn follow_app(&mut self, app: usize, presence: Presence) {
         if let Some(apps) = &mut self.apps {
             apps.set_presence(app, presence);
+        }
+    }
+
+    /// Takes in an application's options, and a digest of what it has been told of the cluster: 0 for nothing.
+    pub fn describe_app(&mut self, app: usize, options: &Options, shared: u64) {
+        if let Some(apps) = &mut self.apps {
+            apps.describe(app, options, shared);
         }
     }
 
@@ -124,12 +133,52 @@ impl<A: App> Seat<A> {
         let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && answers) else { return };
         self.view.follow_directory(out);
         let context = self.view.context(out.now(), self.tables.target());
-        apps.ask_ahead(cx!(self, out), may_begin, |packet| self.app.route(&context, packet));
+        apps.ask_ahead(cx!(self, out), may_begin, context.vlans, |packet| {
+            self.app.route(&context, packet)
+        });
     }
 
-    pub(super) fn step_event(&mut self, out: &mut impl Io, right: Right) -> bool {
-        let job = self.apps.as_mut().and_then(|apps| apps.pop_event());
-        job.map(|job| self.carry_out_job(out, job, None, right)).is_some()
+    /// Handles the next event; returns whether it has got further, or nothing if it is the backlog's turn.
+    pub(super) fn step_event(&mut self, out: &mut impl Io, right: Right) -> Option<bool> {
+        let apps = self.apps.as_mut()?;
+        let packet = self.gate.backlog().iter().find_map(|held| Some(for_apps(held.packet()?)?.0));
+        match apps.next_turn(cx!(self, out), occasion(&self.tables, self.view.dpid, packet, right))
+        {
+            Turn::Proceed => {
+                let job = apps.pop_event()?;
+                self.carry_out_job(out, job, None, right);
+            }
+            Turn::Wait => return Some(false),
+            Turn::Again => {}
+            Turn::Confirm => {
+                if self.delivery.is_on() {
+                    self.send_checkpoint(out);
+                }
+                self.apps.as_mut()?.send_barrier(out);
+                self.wake(out);
+            }
+        }
+        Some(true)
+    }
+
+    fn handle_errand(&mut self, out: &mut impl Io, from: NodeId, errand: Errand) {
+        self.flush(out);
+        out.look_at_clock();
+        let Some(apps) = &mut self.apps else { return };
+        if !apps.takes_errand(cx!(self, out), from, &errand) {
+            return;
+        }
+        self.exit.bundles.is_filling = self.delivery.bundles();
+        let request = apps.run_errand(
+            cx!(self, out),
+            &errand,
+            occasion(&self.tables, self.view.dpid, None, Right::Owner),
+        );
+        self.exit.bundles.is_filling = false;
+        self.publish_state(out);
+        if let Some(apps) = &mut self.apps {
+            apps.open_errand(cx!(self, out), from, errand, request);
+        }
     }
 
     /// Lets the replies to one event take effect; returns the last verdict on its packet. The caller has checked the lease.
@@ -141,13 +190,16 @@ impl<A: App> Seat<A> {
         right: Right,
     ) -> Verdict {
         // The changes of this event must not be published before its packet counts as answered.
-        if self.apps.as_ref().is_some_and(|apps| apps.must_publish()) {
+        // Groups and meters are not bundled, and must not overtake earlier events.
+        let mut commands = job.replies.iter().flat_map(|(_, reply)| &reply.commands);
+        let overtakes = self.exit.bundles.is_open()
+            && commands.any(|it| matches!(it, Command::Group(_) | Command::Meter(_)));
+        if overtakes || self.apps.as_ref().is_some_and(|apps| apps.must_publish()) {
             self.publish_state(out);
         }
         let Some(apps) = &mut self.apps else { return Verdict::Pass };
-        let rules = self.tables.setup().policy.rules_of(self.view.dpid).map(AsRef::as_ref);
         self.exit.bundles.is_filling = self.delivery.bundles();
-        let occasion = Occasion { packet, rules, tables: self.tables.reconciler(), right };
+        let occasion = occasion(&self.tables, self.view.dpid, packet, right);
         let verdict = apps.carry_out(cx!(self, out), job, occasion);
         self.exit.bundles.is_filling = false;
         if apps.is_hurried() {
@@ -175,6 +227,9 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn handle_app_note(&mut self, out: &mut impl Io, from: NodeId, note: AppNote) {
+        if let AppNote::Errand(errand) = note {
+            return self.handle_errand(out, from, errand);
+        }
         if self.apps.as_ref().is_some_and(|apps| apps.will_copy(&note)) {
             self.publish_state(out);
         }
@@ -191,4 +246,14 @@ impl<A: App> Seat<A> {
             apps.stop_leading(cx!(self, out));
         }
     }
+}
+
+fn occasion<'a>(
+    tables: &'a Tables,
+    dpid: Dpid,
+    packet: Option<&'a PacketIn>,
+    right: Right,
+) -> Occasion<'a> {
+    let rules = tables.setup().policy.rules_of(dpid).map(AsRef::as_ref);
+    Occasion { packet, rules, tables: tables.reconciler(), right }
 }

@@ -114,8 +114,8 @@ impl<A: App> Seat<A> {
         if !out.had_lease() {
             return self.pause_answers(out);
         }
-        if self.step_event(out, right) {
-            return true;
+        if let Some(has_stepped) = self.step_event(out, right) {
+            return has_stepped;
         }
         let backlog = self.gate.backlog_mut();
         let is_ready = !backlog.is_empty()

@@ -15,6 +15,9 @@ impl<A: App> Seat<A> {
         let owns = self.view.log.owner == Some(out.me());
         self.follow_delivery(out);
         self.tables.follow_log(cx!(self, out));
+        if let Some(apps) = &mut self.apps {
+            apps.follow_ledger(cx!(self, out));
+        }
         out.report(SeatEvent::Owns(owns.then_some(self.view.log.token)));
         if let Some(migration) = &self.view.log.ours {
             let standing = self.hand_over.follow(cx!(self, out), migration);

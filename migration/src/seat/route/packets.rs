@@ -35,6 +35,9 @@ impl<A: App> Seat<A> {
             Reading::Ordinary | Reading::Forged => self.cuts.hear(&packet.data, out.now()),
         }
         let (stamp, status) = (self.delivery.stamp(packet), &self.view.status);
+        if let (Some(apps), Reading::Ordinary) = (&mut self.apps, &reading) {
+            apps.note_packet(stamp, self.delivery.is_on());
+        }
         if (self.exit.has_guest && self.guest.overhear(packet, status, self.gate.mode()))
             || self.delivery.hears_copies(status)
         {
@@ -136,7 +139,18 @@ impl<A: App> Seat<A> {
         }
         let (dpid, is_replay) = (self.view.dpid, origin == Origin::Replay);
         let egress = &mut |in_port, route| match chosen {
-            None => forward(dpid, Packet { in_port, metadata: 0, route, data: &packet.data }),
+            None => forward(
+                dpid,
+                Packet {
+                    in_port,
+                    metadata: 0,
+                    table: 0,
+                    cookie: 0,
+                    vlan: 0,
+                    route,
+                    data: &packet.data,
+                },
+            ),
             // A flow would outlast the route that it was chosen for.
             Some((asked, Egress::Flow(port))) if asked != route => Egress::Once(port),
             Some((_, egress)) => egress,

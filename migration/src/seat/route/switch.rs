@@ -25,6 +25,11 @@ impl<A: App> Seat<A> {
 
     fn handle_message(&mut self, out: &mut impl Io, xid: Xid, message: &Message) {
         self.flush(out);
+        if let Some(apps) = &mut self.apps
+            && apps.handle_reply(cx!(self, out), xid, message)
+        {
+            return;
+        }
         let is_awaited = |request: &Request| {
             !matches!(request, Request::PartyRole(_)) || self.hand_over.has_asked_role()
         };
@@ -87,7 +92,7 @@ impl<A: App> Seat<A> {
             _ => {}
         }
         if let Some(apps) = &mut self.apps {
-            apps.report(message, &self.view.ports);
+            apps.report(cx!(self, out), message);
         }
         out.look_at_clock();
         if !self.is_calm(out) {
@@ -183,7 +188,7 @@ impl<A: App> Seat<A> {
             return out.report(SeatEvent::Refused(Refused::Other, code));
         };
         if let Some(apps) = &mut self.apps {
-            apps.report_refused(out, &command, code);
+            apps.report_refused(cx!(self, out), &command, code);
         }
         out.report(SeatEvent::Refused(Refused::Command, code));
         if self.party().is_some() {

@@ -22,6 +22,7 @@ impl<A: App> Seat<A> {
                     self.order(out, Order::Release);
                 }
             }
+            Timer::Apps => self.apps.iter_mut().for_each(|apps| apps.wake()),
             Timer::Look => self.look(out),
             Timer::Tick => self.tick(out),
         }

@@ -1,7 +1,7 @@
 """Typed objects for every answer of a node."""
 
 from .answer import Answer
-from .apps import App, AppItem, AppState
+from .apps import App, AppItem, AppLine, AppState
 from .audit import AuditEntry, AuditPlace, AuditTrail
 from .declared import (
     AccessChange,
@@ -52,6 +52,7 @@ __all__ = [
     "Answer",
     "App",
     "AppItem",
+    "AppLine",
     "AppState",
     "ApplyReply",
     "AuditEntry",

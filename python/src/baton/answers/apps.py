@@ -39,3 +39,11 @@ class AppState(Answer):
     bytes: int
     max_bytes: int
     version: int
+
+
+class AppLine(Answer):
+    """A line that an application has printed."""
+
+    node: int
+    at_us: int
+    text: str

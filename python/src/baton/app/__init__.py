@@ -16,20 +16,25 @@ needs the extra `baton-client[apps]`. `baton.app.testing` runs an application wi
 """
 
 from .app import PASS, App, Verdict
+from .endpoint import Request, Response
 from .main import main, serve
 from .state import ClusterState, LimitError, State
-from .switch import Switch
-from .view import Host, Link, Packet, Port
+from .switch import Commands, Switch
+from .view import Host, Link, Packet, Port, RemovedFlow
 
 __all__ = [
     "PASS",
     "App",
     "ClusterState",
+    "Commands",
     "Host",
     "LimitError",
     "Link",
     "Packet",
     "Port",
+    "RemovedFlow",
+    "Request",
+    "Response",
     "State",
     "Switch",
     "Verdict",

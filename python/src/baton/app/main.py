@@ -11,6 +11,7 @@ import sys
 import threading
 import traceback
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NoReturn
 
@@ -26,6 +27,7 @@ from .runner import Runner
 METHOD = "/baton.app.v1.Applications/Serve"
 MAX_MESSAGE = 64 << 20
 CONNECT_WITHIN_S = 10
+WORKERS = 8
 
 
 def main() -> NoReturn:
@@ -59,14 +61,17 @@ def load(file: Path) -> App:
 
 def serve(app: App, name: str, admin: str, tls: Path | None = None) -> None:
     """Serves the node with this admin address until the connection ends. `tls` is an operator's certificate folder."""
-    runner, outbox = Runner(app, _Tracebacks().show), queue.SimpleQueue["pb.FromApp | None"]()
+    outbox, pool = queue.SimpleQueue["pb.FromApp | None"](), ThreadPoolExecutor(WORKERS)
+    runner = Runner(app, _Tracebacks().show, lambda work: pool.submit(lambda: outbox.put(work())))
     outbox.put(runner.hello(name))
     with _channel(admin, tls) as channel:
         call = channel.stream_stream(METHOD, pb.FromApp.SerializeToString, pb.ToApp.FromString)
         try:
             for batch in call(iter(outbox.get, None)):
-                outbox.put(runner.answer(batch))
+                for answer in runner.answer(batch):
+                    outbox.put(answer)
         finally:
+            pool.shutdown(wait=False, cancel_futures=True)
             outbox.put(None)
 
 

@@ -3,64 +3,107 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING
 
 from . import app_pb2 as pb
+from . import values
 from .app import PASS
-from .switch import Shared, Switch
-from .view import Packet
+from .endpoint import respond
+from .switch import CLUSTER, Shared, Switch
+from .view import Packet, RemovedFlow
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from .app import App
+
+# The node takes silence for a hang, so replies do not wait longer for the rest of their message.
+ANSWER_WITHIN_NS = 5_000_000
+# The level from which all copies read the tags of `values`.
+TAGS_FROM_LEVEL = 4
 
 
 class Runner:
     """An application, with its copies of what the node has told it."""
 
-    def __init__(self, app: App, report: Callable[[Exception], str]) -> None:
-        """`report` shows the exception of a handler, and returns one line for the node."""
+    def __init__(
+        self, app: App, report: Callable[[Exception], str], begin: Callable[[Callable[[], pb.FromApp]], object]
+    ) -> None:
+        """`report` shows an exception, and returns one line for the node. `begin` starts background work."""
         self._app = app
         self._report = report
+        self._begin = begin
         self._switches: dict[int, Switch] = {}
         self._shared = Shared()
 
     def hello(self, name: str) -> pb.FromApp:
         """Returns the first message to the node."""
-        app, ticks = self._app, "tick" in self._app.handlers
+        app = self._app
         hello = pb.Hello(
-            name=name, version=app.version, oldest=app.oldest, wants_ticks=ticks, wants_network=app.network
+            name=name,
+            version=app.version,
+            oldest=app.oldest,
+            wants_ticks="tick" in app.handlers,
+            wants_network=app.network,
+            guards=app.guards,
+            durable=app.durable,
+            has_cluster_copy=bool(app.cluster.handlers),
         )
         return pb.FromApp(hello=hello)
 
-    def answer(self, batch: pb.ToApp) -> pb.FromApp:
-        """Handles the inputs of one message."""
+    def answer(self, batch: pb.ToApp) -> Iterator[pb.FromApp]:
+        """Handles the inputs of one message, and yields at least one answer."""
+        self._shared.encode = values.encode if batch.level >= TAGS_FROM_LEVEL else values.encode_plainly
         answer, began = pb.FromApp(), time.perf_counter_ns()
         for it in batch.inputs:
+            if (now := time.perf_counter_ns()) - began > ANSWER_WITHIN_NS:
+                answer.busy_us = (now - began) // 1_000
+                yield answer
+                answer, began = pb.FromApp(), now
             kind = it.WhichOneof("kind")
-            if it.number:
+            if kind == "work":
+                self._begin(partial(self._work, it))
+            elif it.number:
                 self._transact(it, kind, answer.replies.add(dpid=it.dpid, number=it.number))
             elif kind == "load":
                 self._switches[it.dpid] = Switch(it.dpid, it.load, self._shared)
             elif kind == "shared":
                 self._shared.update(it.shared)
+            elif kind == "rewind":
+                self._shared.rewound = self._shared.cluster._with(it.rewind.cluster)
             elif kind == "lost" and self._switches.pop(it.dpid, None):
                 self._lose(it.dpid)
         answer.busy_us = (time.perf_counter_ns() - began) // 1_000
-        return answer
+        yield answer
 
     def _lose(self, dpid: int) -> None:
         try:
-            self._call("lost", dpid)
+            self._handler(dpid, "lost")(dpid)
         except Exception as error:
             self._report(error)
 
+    def _work(self, event: pb.Input) -> pb.FromApp:
+        reply = pb.Reply(dpid=event.dpid, number=event.number)
+        try:
+            if (worker := self._app.workers.get(event.work.name)) is None:
+                raise LookupError(f"the function {event.work.name} needs the decorator @app.worker")
+            result = worker(values.decode(event.work.json.encode()))
+            reply.commands.add(respond=pb.Respond(json=values.encode(result).decode()))
+        except Exception as error:
+            reply.error = self._report(error)
+        return pb.FromApp(replies=[reply])
+
     def _transact(self, event: pb.Input, kind: str | None, reply: pb.Reply) -> None:
         switch = self._switches[event.dpid]
-        switch._reply, switch.time = reply, event.unix_ms / 1_000
+        switch._reply, switch.time, switch.state._encode = reply, event.unix_ms / 1_000, self._shared.encode
         try:
-            reply.passes = self._handle(switch, event, kind)
+            if kind == "packet":
+                handler, packet = self._app.handlers.get(kind), event.packet
+                reply.passes = handler is None or handler(switch, Packet(packet.in_port, packet.data, packet)) is PASS
+            elif kind:
+                self._handle(switch, event, kind)
+                reply.passes = True
             switch.state._commit(reply)
         except Exception as error:
             switch.state._roll_back()
@@ -70,24 +113,26 @@ class Runner:
             if kind == "gained":
                 switch._version = self._app.version
         finally:
-            switch._reply = None
+            switch._reply = self._shared.rewound = None
 
-    def _handle(self, switch: Switch, event: pb.Input, kind: str | None) -> bool:
-        """Returns whether the next application gets the event."""
-        if kind == "packet":
-            handler, packet = self._app.handlers.get(kind), event.packet
-            return handler is None or handler(switch, Packet(packet.in_port, packet.data)) is PASS
+    def _handle(self, switch: Switch, event: pb.Input, kind: str) -> None:
+        handler = self._handler(switch.dpid, kind)
         if kind == "gained" and switch._version != self._app.version and switch.state:
-            self._call("upgrade", switch, switch._version)
+            self._handler(switch.dpid, "upgrade")(switch, switch._version)
         if kind == "port":
             switch._note_ports([event.port])
-            self._call(kind, switch, switch.ports[event.port.number])
-        elif kind in ("flow_removed", "error"):
-            self._call(kind, switch, getattr(event, kind))
-        elif kind:
-            self._call(kind, switch)
-        return True
+            handler(switch, switch.ports[event.port.number])
+        elif kind == "flow_removed":
+            handler(switch, RemovedFlow(event.flow_removed, event.removal))
+        elif kind in ("error", "timer"):
+            handler(switch, getattr(event, kind))
+        elif kind == "result":
+            handler(switch, event.result.name, values.decode(event.result.json.encode()))
+        elif kind == "request":
+            endpoint = partial(handler, switch) if kind in self._app.cluster.handlers else None
+            switch._add(respond=respond(event.request, endpoint))
+        else:
+            handler(switch)
 
-    def _call(self, kind: str, *arguments: object) -> None:
-        if handler := self._app.handlers.get(kind):
-            handler(*arguments)
+    def _handler(self, dpid: int, kind: str) -> Callable[..., object]:
+        return (self._app.cluster if dpid == CLUSTER else self._app).handlers.get(kind, lambda *_: None)

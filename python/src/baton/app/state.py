@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, MutableMapping
 from typing import TYPE_CHECKING, Any
 
-from msgspec import json
+from .values import IMMUTABLE, decode, encode
 
 if TYPE_CHECKING:
     from . import app_pb2 as pb
@@ -20,9 +20,9 @@ class LimitError(Exception):
 
 
 class State(MutableMapping[str, Any]):
-    """The state of one switch: a dictionary of JSON values that follows the switch from node to node.
+    """The state of one switch: a dictionary that follows the switch from node to node.
 
-    Each read returns a new copy of the value. After you change a list or a dictionary, assign it again.
+    A handler may change a value in place. A changed value is stored whole, so small keys are faster than one table.
     """
 
     def __init__(self, items: dict[str, bytes]) -> None:
@@ -31,17 +31,37 @@ class State(MutableMapping[str, Any]):
         self._bytes = sum(map(self._size, items))
         # The value that each key had before this event, if the event has written it.
         self._before: dict[str, bytes | None] = {}
+        # The values that the handler has, and may still change.
+        self._lent: dict[str, object] = {}
+        self._encode = encode
 
-    def __getitem__(self, key: str) -> Any:  # noqa: ANN401 - any JSON value
-        """Returns a copy of a value."""
-        return json.decode(self._items[key])
+    def __getitem__(self, key: str) -> Any:
+        """Returns a value."""
+        if key in self._lent:
+            return self._lent[key]
+        value = decode(self._items[key])
+        if type(value) not in IMMUTABLE:
+            self._lent[key] = value
+        return value
+
+    def get(self, key: str, default: object = None) -> Any:
+        """Returns a value, or else `default`."""
+        return self[key] if key in self._items else default
 
     def __setitem__(self, key: str, value: object) -> None:
         """Sets a value."""
-        encoded = json.encode(value)
+        self._store(key, value)
+        if type(value) not in IMMUTABLE or key in self._lent:
+            self._lent[key] = value
+
+    def _store(self, key: str, value: object) -> None:
+        try:
+            encoded = self._encode(value)
+        except TypeError as error:
+            raise TypeError(f"state[{key!r}]: {error}") from None
         if self._items.get(key) != encoded:
             if not isinstance(key, str):
-                raise TypeError(f"a key of the state is a str, not {type(key).__name__}")
+                raise TypeError(f"a key of the state is a str, and {key!r} is not; use str() or an inner dictionary")
             if not 0 < len(key.encode()) <= MAX_KEY:
                 raise LimitError(f"a key has {len(key.encode())} bytes, and may have 1 to {MAX_KEY}")
             self._before.setdefault(key, self._items.get(key))
@@ -51,14 +71,15 @@ class State(MutableMapping[str, Any]):
         """Deletes a key."""
         self._before.setdefault(key, self._items[key])
         self._put(key, None)
+        self._lent.pop(key, None)
 
     def __contains__(self, key: object) -> bool:
         """Returns whether there is such a key."""
         return key in self._items
 
     def __iter__(self) -> Iterator[str]:
-        """Returns the keys as they are now, so a loop may delete some."""
-        return iter(list(self._items))
+        """Returns the keys in order, as they are now, so a loop may delete some."""
+        return iter(sorted(self._items))
 
     def __len__(self) -> int:
         """Returns the number of keys."""
@@ -76,6 +97,8 @@ class State(MutableMapping[str, Any]):
             self._bytes += self._size(key)
 
     def _commit(self, reply: pb.Reply) -> None:
+        while self._lent:
+            self._store(*self._lent.popitem())
         if not self._before:
             return
         changed = sum(self._size(key) or len(key.encode()) for key in self._before)
@@ -88,6 +111,7 @@ class State(MutableMapping[str, Any]):
         self._before.clear()
 
     def _roll_back(self) -> None:
+        self._lent.clear()
         for key, value in self._before.items():
             self._put(key, value)
         self._before.clear()
@@ -101,11 +125,11 @@ class ClusterState(Mapping[str, Any]):
 
     def __init__(self, items: Mapping[str, pb.Item]) -> None:
         """Takes the encoded values."""
-        self._items = dict(items)
+        self._items = {key: items[key] for key in sorted(items)}
 
-    def __getitem__(self, key: str) -> Any:  # noqa: ANN401 - any JSON value
+    def __getitem__(self, key: str) -> Any:
         """Returns a copy of a value."""
-        return json.decode(self._items[key].value)
+        return decode(self._items[key].value.encode())
 
     def __iter__(self) -> Iterator[str]:
         """Returns the keys."""
@@ -118,3 +142,6 @@ class ClusterState(Mapping[str, Any]):
     def revision(self, key: str) -> int:
         """Returns the revision of a key's last write, or 0 if there is no such key."""
         return self._items[key].revision if key in self._items else 0
+
+    def _with(self, earlier: Mapping[str, pb.Item]) -> ClusterState:
+        return ClusterState({key: it for key, it in {**self._items, **earlier}.items() if it.revision})

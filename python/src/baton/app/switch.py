@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, SupportsBytes
-
-from msgspec import json
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, SupportsBytes
 
 from . import app_pb2 as pb
+from . import values
 from .state import ClusterState, State
 from .view import Host, Link, Port
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
+
+# The datapath id of the copy for the whole cluster.
+CLUSTER = 2**64 - 1
 
 
 class Shared:
@@ -20,6 +23,9 @@ class Shared:
     def __init__(self) -> None:
         """Starts without anything."""
         self.update(pb.Shared())
+        self.encode = values.encode
+        # What an event that a crash has interrupted sees instead of `cluster`.
+        self.rewound: ClusterState | None = None
 
     def update(self, shared: pb.Shared) -> None:
         """Takes what the node has sent."""
@@ -28,7 +34,45 @@ class Shared:
         self.hosts = [Host(it.mac, it.vlan, it.dpid, it.port, tuple(it.addresses)) for it in shared.hosts]
 
 
-class Switch:
+class Commands(ABC):
+    """The commands that an event can have for any switch. They are carried out in their order."""
+
+    def flow(self, flow: str) -> None:
+        """Adds a flow, written as for `ovs-ofctl`. With `delete` or `modify` in front, changes this application's."""
+        self._add(flow=flow)
+
+    def group(self, group: str) -> None:
+        """Adds or replaces a group, written as for `ovs-ofctl`. `delete group_id=1` deletes one."""
+        self._add(group=group)
+
+    def meter(self, meter: str) -> None:
+        """Adds or replaces a meter, written as for `ovs-ofctl`. `delete meter=1` deletes one."""
+        self._add(meter=meter)
+
+    def send(self, actions: str, data: bytes | SupportsBytes) -> None:
+        """Sends a new packet."""
+        self._add(send=pb.Send(actions=actions, data=bytes(data)))
+
+    def ask(self, question: str, name: str | None = None) -> None:
+        """Asks for `flows`, `flows MATCH`, `ports`, `groups`, `meters`, `queues`, `tables`, `echo` or `barrier`.
+
+        `App.on_result` gets the answer under `name`, which is the question by default.
+        """
+        self._add(ask=pb.Ask(name=name or question, question=question))
+
+    @abstractmethod
+    def _add(self, **command: Any) -> None: ...
+
+
+class _Elsewhere(Commands):
+    def __init__(self, switch: Switch, dpid: int) -> None:
+        self._switch, self._dpid = switch, dpid
+
+    def _add(self, **command: Any) -> None:
+        self._switch._add(at=self._dpid, **command)
+
+
+class Switch(Commands):
     """The state of a switch, and the commands for it. Nothing takes effect before the handler has returned.
 
     Attributes:
@@ -52,7 +96,7 @@ class Switch:
     @property
     def cluster(self) -> ClusterState:
         """The application's state of the cluster."""
-        return self._shared.cluster
+        return self._shared.cluster if self._shared.rewound is None else self._shared.rewound
 
     @property
     def links(self) -> list[Link]:
@@ -64,34 +108,46 @@ class Switch:
         """The hosts at all switches, with `App(network=True)`."""
         return self._shared.hosts
 
-    def flow(self, flow: str) -> None:
-        """Adds a flow, written as for `ovs-ofctl`. With `delete` or `modify` in front, changes this application's."""
-        self._open().commands.add(flow=flow)
-
     def forward(self, actions: str) -> None:
         """Sends the packet of this event on, with actions such as `output:2` or `flood`."""
-        self._open().commands.add(forward=actions)
+        self._add(forward=actions)
 
-    def send(self, actions: str, data: bytes | SupportsBytes) -> None:
-        """Sends a new packet."""
-        self._open().commands.add(send=pb.Send(actions=actions, data=bytes(data)))
+    def at(self, dpid: int) -> Commands:
+        """Returns the commands for any switch. Later commands of this event wait until those are carried out."""
+        return self if dpid == self.dpid else _Elsewhere(self, dpid)
+
+    def after(self, seconds: float, name: str) -> None:
+        """Sets a timer for `App.on_timer`, in place of any other of this name."""
+        self._add(timer=pb.Timer(name=name, after_ms=max(round(seconds * 1_000), 0)))
+
+    def every(self, seconds: float, name: str) -> None:
+        """Sets a timer that repeats. One that repeats at this interval already stays as it is."""
+        self._add(timer=pb.Timer(name=name, after_ms=max(round(seconds * 1_000), 0), repeats=True))
+
+    def cancel(self, name: str) -> None:
+        """Ends a timer."""
+        self._add(timer=pb.Timer(name=name))
+
+    def background(self, worker: Callable[[Any], object], argument: object = None) -> None:
+        """Runs a function of `App.worker`. `App.on_result` gets its result under its name."""
+        self._add(work=pb.Named(name=worker.__name__, json=values.encode(argument).decode()))
 
     def declare(self, dpid: int, name: str, flow: str | None) -> None:
         """Declares a flow at any switch, or takes it back. The log keeps it, and the switch's owner installs it."""
-        self._open().commands.add(declare=pb.Declare(dpid=dpid, name=name, flow=flow))
+        self._add(declare=pb.Declare(dpid=dpid, name=name, flow=flow))
 
     def compare_and_set(self, key: str, value: object) -> None:
-        """Sets a key of the cluster's state, unless somebody has changed it since this node's copy. None deletes it.
+        """Sets a key of the cluster's state. None deletes it.
 
-        The handler of `App.on_change` sees who has won.
+        If somebody has changed the key since this node's copy, the event has no effect, and its handler runs again.
         """
-        text = None if value is None else json.encode(value).decode()
-        self._open().commands.add(set=pb.Set(key=key, value=text, expects=self.cluster.revision(key)))
+        text = None if value is None else self._shared.encode(value).decode()
+        self._add(set=pb.Set(key=key, value=text, expects=self.cluster.revision(key)))
 
-    def _open(self) -> pb.Reply:
+    def _add(self, **command: Any) -> None:
         if self._reply is None:
-            raise RuntimeError("a switch takes commands only during its own event; next: switch.declare()")
-        return self._reply
+            raise RuntimeError("a switch takes commands only during its own event; next: switch.at(dpid)")
+        self._reply.commands.add(**command)
 
     def _note_ports(self, ports: Iterable[pb.Port]) -> None:
-        self.ports.update({it.number: Port(it.number, it.name, it.is_up) for it in ports})
+        self.ports.update({it.number: Port(it.number, it.name, it.is_up, it.speed_kbps, it.mac) for it in ports})

@@ -7,14 +7,39 @@ from typing import Any, NamedTuple
 
 import dpkt
 
+from . import app_pb2 as pb
+
+_NO_ORIGIN = pb.Packet()
+
 
 class Packet:
     """A packet that a switch has sent to its controller."""
 
-    def __init__(self, in_port: int, data: bytes) -> None:
+    def __init__(self, in_port: int, data: bytes, origin: pb.Packet = _NO_ORIGIN) -> None:
         """Takes the port by which it came in, and its bytes from the Ethernet header on."""
         self.in_port = in_port
         self.data = data
+        self._origin = origin
+
+    @property
+    def vlan(self) -> int:
+        """Its VLAN, by its tag or by the settings of its port; 0 for none."""
+        return self._origin.vlan
+
+    @property
+    def table(self) -> int:
+        """The table of the flow that has sent it."""
+        return self._origin.table
+
+    @property
+    def cookie(self) -> int:
+        """The cookie of that flow. All flows of an application have the same one."""
+        return self._origin.cookie
+
+    @property
+    def metadata(self) -> int:
+        """What flows have written into its field `metadata`."""
+        return self._origin.metadata
 
     @property
     def dst(self) -> str:
@@ -31,7 +56,7 @@ class Packet:
         """The packet as dpkt reads it."""
         return dpkt.ethernet.Ethernet(self.data)
 
-    def find(self, protocol: type[dpkt.Packet]) -> Any:  # noqa: ANN401 - dpkt has no types
+    def find(self, protocol: type[dpkt.Packet]) -> Any:
         """Returns the header of a protocol such as `dpkt.tcp.TCP`, or None if the packet has no whole one."""
         try:
             layer = self.ethernet
@@ -44,12 +69,50 @@ class Packet:
         return None
 
 
-class Port(NamedTuple):
-    """A port of a switch. One that is deleted is not up."""
-
+class _Port(NamedTuple):
     number: int
     name: str
     is_up: bool
+
+
+class Port(_Port):
+    """A port of a switch. One that is deleted is not up. It unpacks into `number`, `name` and `is_up`."""
+
+    speed_kbps = 0
+    mac = ""
+
+    def __new__(cls, number: int, name: str, is_up: bool, speed_kbps: int = 0, mac: str = "") -> Port:
+        """Takes what the node has sent."""
+        port = super().__new__(cls, number, name, is_up)
+        port.speed_kbps, port.mac = speed_kbps, mac
+        return port
+
+
+class RemovedFlow(str):
+    """The match of a flow that is gone, with its counters and its age.
+
+    Attributes:
+        reason: `idle`, `hard`, `delete`, `group_delete`, `meter_delete` or `eviction`.
+    """
+
+    reason: str
+    table: int
+    priority: int
+    packets: int
+    bytes: int
+    seconds: float
+
+    def __new__(cls, match: str, removal: pb.Removal | None = None) -> RemovedFlow:
+        """Takes what the node has sent."""
+        flow, it = super().__new__(cls, match), removal or pb.Removal()
+        flow.reason, flow.table, flow.priority = it.reason, it.table, it.priority
+        flow.packets, flow.bytes, flow.seconds = it.packets, it.bytes, it.seconds
+        return flow
+
+    @property
+    def fields(self) -> dict[str, str]:
+        """The match by its parts, like `{"tcp": "", "tp_dst": "80"}`."""
+        return {name: value for name, _, value in (it.partition("=") for it in self.split(",") if it)}
 
 
 class Link(NamedTuple):

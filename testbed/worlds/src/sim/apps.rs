@@ -15,6 +15,7 @@ const COUNT: &str = "count";
 /// One application beside one node.
 pub(super) struct Process {
     place: usize,
+    make: fn() -> Box<dyn Application>,
     pub(super) runner: Runner,
     /// Grows each time that it starts. What is on its way to an earlier run is lost.
     pub(super) connection: u64,
@@ -33,13 +34,28 @@ impl Process {
     pub(super) fn new(place: usize, rng: &mut Seeded) -> Self {
         let mean = Link::draw_mean(rng);
         let (inputs, replies) = (Link::new(mean), Link::new(mean));
-        Self { place, runner: runner(place), connection: 1, is_up: true, inputs, replies }
+        let make: fn() -> Box<dyn Application> =
+            if place == 0 { || Box::new(Counter) } else { || Box::new(Recorder) };
+        Self {
+            place,
+            make,
+            runner: Runner::new(make()),
+            connection: 1,
+            is_up: true,
+            inputs,
+            replies,
+        }
+    }
+
+    /// Puts another application in its place.
+    pub(super) fn running(self, make: fn() -> Box<dyn Application>) -> Self {
+        Self { make, runner: Runner::new(make()), ..self }
     }
 
     /// Starts it anew, without memory.
     pub(super) fn start(&mut self) {
         (self.runner, self.connection, self.is_up) =
-            (runner(self.place), self.connection + 1, true);
+            (Runner::new((self.make)()), self.connection + 1, true);
     }
 
     pub(super) fn presence(&self) -> Presence {
@@ -94,10 +110,6 @@ pub(super) fn times_seen(state: &State, number: u64) -> u64 {
 /// Returns the count that the recorder has put behind a packet.
 pub(super) fn count_behind(packet: &[u8]) -> u64 {
     value(Some(packet))
-}
-
-fn runner(place: usize) -> Runner {
-    Runner::new(if place == 0 { Box::new(Counter) } else { Box::new(Recorder) })
 }
 
 fn increment(switch: &mut Switch<'_>, key: &str) -> u64 {

@@ -48,6 +48,7 @@ mod declared;
 mod event_queue;
 mod faults;
 mod guest;
+pub mod histories;
 mod link;
 mod log;
 mod mutant;

@@ -285,6 +285,17 @@ impl seat::Io for Driver<'_, '_> {
         }
     }
 
+    fn share_with_apps(&mut self) {
+        for (app, name) in crate::sim::apps::NAMES.into_iter().enumerate() {
+            if let Some(cluster) = self.io.log.apps().get(name).cloned() {
+                self.ask_app(
+                    app,
+                    Input::Shared(Arc::new(baton_app::Shared { cluster, ..Default::default() })),
+                );
+            }
+        }
+    }
+
     fn show(&mut self, status: &SwitchStatus) {
         self.kept.target.is_open_vswitch = status.is_open_vswitch;
         let shown = Some((status.generation, status.probed));

@@ -183,8 +183,12 @@ impl Session {
             driver.kept.apps = driver.io.apps.iter().map(apps::Process::presence).collect();
             on_seat!(any, seat => {
                 for (app, presence) in driver.kept.apps.iter().enumerate() {
+                    let cluster = driver.io.log.apps().get(apps::NAMES[app]);
+                    let revision = cluster.and_then(|all| all.values().map(|it| it.revision).max());
                     seat.follow_app(app, *presence);
+                    seat.describe_app(app, &driver.io.apps[app].runner.options(), revision.unwrap_or(0));
                 }
+                seat::Io::share_with_apps(driver);
                 seat.follow_log(driver);
             });
         });

@@ -1,0 +1,54 @@
+//! What an application at one switch wants of any switch, its own included. It is sent again until it is answered.
+
+use super::AppNote;
+use crate::NodeId;
+use crate::ownership::Ownership;
+use baton_app::Question;
+use openflow::Dpid;
+use serde::{Deserialize, Serialize};
+
+/// A request to the owner of a switch.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Errand {
+    pub(crate) app: String,
+    /// The switch whose event has caused it.
+    pub(crate) from: Dpid,
+    /// It grows, so the owner knows which commands it has carried out.
+    pub(crate) id: u64,
+    pub(crate) task: Task,
+}
+
+/// What an errand asks for.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub(crate) enum Task {
+    /// Commands, as a stream of OpenFlow messages. The answer follows a barrier.
+    Commands(Vec<u8>),
+    Question(Question),
+}
+
+/// The answer to an errand.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Done {
+    /// The application.
+    pub app: String,
+    /// The errand.
+    pub id: u64,
+    /// JSON, or why it has failed.
+    pub result: Result<String, String>,
+}
+
+impl Errand {
+    /// Returns the node that serves the switch `to` and the note for it, or the answer if no node can.
+    pub fn route(self, to: Dpid, state: &Ownership) -> Result<(NodeId, AppNote), Done> {
+        let switch = state.switches().get(&to);
+        // A node that is connected is about to become the owner, or has been replaced when the errand is sent again.
+        match switch.and_then(|it| Some(it.owner.unwrap_or(*it.connected.keys().next()?))) {
+            Some(owner) => Ok((owner, AppNote::Errand(self))),
+            None => Err(Done {
+                app: self.app,
+                id: self.id,
+                result: Err("no node serves it".to_owned()),
+            }),
+        }
+    }
+}
