@@ -34,6 +34,8 @@ fi
 block applications 2 >learn.py
 block applications 4 >test_learn.py
 cmp learn.py "$root/apps/examples/learn.py"
+# The plugin has the name of the library.
+baton mininet >baton.py
 cp -r "$root/python" .
 python3 -m venv venv
 export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1
@@ -43,5 +45,5 @@ while read -r install; do
     bash -ec "$install"
     pytest --quiet test_learn.py
 done < <(block applications 1)
-{ block applications 3; block application-reference 2; } | in_a_lab | tee said
+{ block applications 3; block application-reference 2; block application-reference 3; } | in_a_lab | tee said
 grep -q 'limit .* 50' said

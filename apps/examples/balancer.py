@@ -17,8 +17,8 @@ app = App()
 @app.on_gained
 def listen(switch: Switch) -> None:
     """Asks for new connections, and for ARP."""
-    switch.flow(f"priority=10,tcp,nw_dst={ADDRESS},tp_dst=80,actions=controller")
-    switch.flow(f"priority=10,arp,arp_tpa={ADDRESS},actions=controller")
+    switch.flow(f"priority=30,tcp,nw_dst={ADDRESS},tp_dst=80,actions=controller")
+    switch.flow(f"priority=30,arp,arp_tpa={ADDRESS},actions=controller")
 
 
 @app.on_packet
@@ -37,7 +37,7 @@ def balance(switch: Switch, packet: Packet) -> Verdict | None:
     server, mac, port = SERVERS[switch.state[key]]
     there = f"mod_dl_dst:{mac},mod_nw_dst:{server},output:{port}"
     back = f"mod_dl_src:{MAC.hex(':')},mod_nw_src:{ADDRESS},output:{packet.in_port}"
-    flow = "priority=20,idle_timeout=60,tcp"
+    flow = "priority=40,idle_timeout=60,tcp"
     switch.flow(f"{flow},nw_src={server},tp_src=80,nw_dst={client},tp_dst={tcp.sport},actions={back}")
     switch.flow(f"{flow},send_flow_rem,nw_src={client},tp_src={tcp.sport},nw_dst={ADDRESS},tp_dst=80,actions={there}")
     switch.forward(there)

@@ -16,7 +16,7 @@ app = App()
 @app.on_gained
 def watch(switch: Switch) -> None:
     """Asks for pings."""
-    switch.flow("priority=10,icmp,icmp_type=8,actions=controller")
+    switch.flow("priority=30,icmp,icmp_type=8,actions=controller")
 
 
 @app.on_packet
@@ -42,4 +42,4 @@ def judge(samples: tuple[str, list[int]]) -> str | None:
 def block(switch: Switch, _name: str, source: str | None) -> None:
     """Drops that sender's ICMP for ten minutes."""
     if source:
-        switch.flow(f"priority=20,hard_timeout=600,icmp,nw_src={source},actions=drop")
+        switch.flow(f"priority=40,hard_timeout=600,icmp,nw_src={source},actions=drop")

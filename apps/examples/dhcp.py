@@ -19,7 +19,7 @@ app = App()
 @app.on_gained
 def listen(switch: Switch) -> None:
     """Asks for what clients send."""
-    switch.flow("priority=10,udp,tp_dst=67,actions=controller")
+    switch.flow("priority=30,udp,tp_dst=67,actions=controller")
 
 
 @app.on_packet

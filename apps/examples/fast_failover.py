@@ -14,9 +14,9 @@ app = App()
 def protect(switch: Switch) -> None:
     """Sends the host's IPv4 along the first cable that is up."""
     switch.group("group_id=1,type=ff," + ",".join(f"bucket=watch_port:{it},actions=output:{it}" for it in CABLES))
-    switch.flow(f"priority=10,ip,in_port={HOST},actions=group:1")
+    switch.flow(f"priority=30,ip,in_port={HOST},actions=group:1")
     for cable in CABLES:
-        switch.flow(f"priority=10,ip,in_port={cable},actions=output:{HOST}")
+        switch.flow(f"priority=30,ip,in_port={cable},actions=output:{HOST}")
 
 
 @app.on_port

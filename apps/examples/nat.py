@@ -22,8 +22,8 @@ app = App(durable=True, guards=True)
 @app.on_gained
 def listen(switch: Switch) -> None:
     """Asks for what leaves, and for ARP."""
-    switch.flow(f"priority=10,ip,dl_dst={ROUTER},actions=controller")
-    switch.flow(f"priority=10,arp,arp_tpa={ADDRESS},actions=controller")
+    switch.flow(f"priority=30,ip,dl_dst={ROUTER},actions=controller")
+    switch.flow(f"priority=30,arp,arp_tpa={ADDRESS},actions=controller")
 
 
 @app.on_packet
@@ -40,7 +40,7 @@ def translate(switch: Switch, packet: Packet) -> Verdict | None:
         if (inner := f"{kind} {host} {port}") not in switch.state:
             switch.state[inner] = free = next(it for it in PORTS if str(it) not in switch.state)
             switch.state[str(free)] = inner
-        outer, flow = switch.state[inner], f"priority=20,{kind}"
+        outer, flow = switch.state[inner], f"priority=40,{kind}"
         out = f"mod_dl_src:{MAC.hex(':')},mod_nw_src:{ADDRESS},mod_tp_src:{outer},dec_ttl,output:{UPLINK}"
         back = f"mod_dl_dst:{packet.src},mod_nw_dst:{host},mod_tp_dst:{port},dec_ttl,output:{packet.in_port}"
         switch.flow(f"{flow},nw_dst={ADDRESS},tp_dst={outer},actions={back}")

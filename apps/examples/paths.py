@@ -19,7 +19,7 @@ def start_over(switch: Switch) -> None:
     if switch.state.get("network") != network:
         switch.state["network"] = network
         switch.flow("delete ip")
-    switch.flow("priority=10,ip,actions=controller")
+    switch.flow("priority=30,ip,actions=controller")
 
 
 @app.on_packet
@@ -30,7 +30,7 @@ def route(switch: Switch, packet: Packet) -> Verdict | None:
         return PASS
     pair = f"ip,dl_src={packet.src},dl_dst={packet.dst}"
     for dpid, port in hops:
-        switch.at(dpid).flow(f"priority=20,idle_timeout={IDLE_S},{pair},actions=output:{port}")
+        switch.at(dpid).flow(f"priority=40,idle_timeout={IDLE_S},{pair},actions=output:{port}")
     switch.forward(f"output:{hops[-1][1]}")
     return None
 

@@ -68,7 +68,7 @@ from typing import Any, NamedTuple
 # The Python library is called `baton` too. Where this file hides it, `baton.app` and `baton.Client` come from there.
 __path__ = [str(Path(it, "baton")) for it in sys.path if __name__ == "baton" and os.path.exists(f"{it}/baton/client.py")][:1]
 if __path__:
-    __getattr__ = lambda name: getattr(importlib.import_module("baton.__init__"), name)  # noqa: E731
+    __getattr__ = lambda name: getattr(importlib.import_module("baton.__init__"), name)
 try:
     from mininet import clean, net
     from mininet.log import info

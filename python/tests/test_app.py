@@ -12,7 +12,7 @@ from dpkt.tcp import TCP
 from dpkt.udp import UDP
 
 from baton.app import LimitError
-from baton.app.testing import Network
+from baton.app.testing import CommandError, Network
 
 EXAMPLES = Path(__file__).parents[2] / "apps" / "examples"
 SCRIPT = """
@@ -111,3 +111,22 @@ def test_a_new_version_converts_what_it_reads_and_refuses_the_rest(tmp_path: Pat
     network.move_switch(script(tmp_path, version=1))
     network.move_switch()
     assert network.state == {"count": 1, "seen": "me", "from": 0}
+
+
+@pytest.mark.parametrize("code", [b"switch.flow('actions=fly')", b"switch.every(0.001, 'x')", b"switch.ask('weather')"])
+def test_the_kit_refuses_what_a_node_refuses(tmp_path: Path, code: bytes) -> None:
+    network = Network(script(tmp_path))
+    with pytest.raises(CommandError):
+        network.packet(1, code)
+    network.packet(1, b"switch.state.setdefault('t', {})[3] = (1, 2)")
+    network.packet(1, b"switch.state['t'][4] = {5}")
+    assert network.state == {"count": 2, "t": {3: (1, 2), 4: {5}}}
+
+
+def test_a_kill_also_ends_what_a_second_file_keeps(tmp_path: Path) -> None:
+    (tmp_path / "second.py").write_text("seen = []")
+    network = Network(script(tmp_path))
+    for _ in range(2):
+        network.packet(1, b"import second; second.seen.append(1); switch.state['seen'] = second.seen")
+        network.kill_owner()
+    assert network.state["seen"] == [1]

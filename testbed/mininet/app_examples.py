@@ -100,7 +100,7 @@ def qos(net):
     """Of 4 Mbit/s, the receiver gets 1. A meter that is replaced allows a further burst."""
     flood = "import socket, time; s = socket.socket(2, 2); [(s.sendto(bytes(958), ('10.0.0.2', 5001)), time.sleep(0.002)) for _ in range(400)]"
     received = lambda: json.loads(run(net["h2"], "ip", "-s", "-j", "link", "show", "h2-eth0"))[0]["stats64"]["rx"]["bytes"]
-    wait_until("the meter", lambda: run(net["h1"], sys.executable, "-c", flood) or "meter:1" in ofctl("dump-flows", "s1"))
+    wait_until("the meter", lambda: run(net["h1"], sys.executable, "-c", flood) or "meter:2" in ofctl("dump-flows", "s1"))
     while True:
         before, began = received(), time.monotonic()
         run(net["h1"], sys.executable, "-c", flood)

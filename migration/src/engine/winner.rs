@@ -47,6 +47,11 @@ impl Engine {
         }
     }
 
+    /// Returns whether this is a target whose marker has not come. A switch drops packet-ins for a congested connection.
+    pub(crate) fn lacks_marker(&self) -> bool {
+        self.side == Side::Target && self.table.probe == Probe::Marker && !self.has_cut()
+    }
+
     /// Returns whether this target knows which packet-ins are its own.
     fn has_cut(&self) -> bool {
         let cut = if self.table.probe == Probe::None { Fact::Granted } else { Fact::Marked };

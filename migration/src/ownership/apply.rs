@@ -93,8 +93,12 @@ impl Ownership {
         let heirs = self.heirs(dpid);
         let takes = |node: &&NodeId| self.nodes.get(node).is_some_and(Node::takes_switches);
         let willing = heirs.iter().filter(takes);
+        let deposed = self.lately_deposed(dpid);
         willing
-            .min_by_key(|&&node| self.rank(dpid, node, served))
+            .min_by_key(|&&node| {
+                let rank @ (breaks, ..) = self.rank(dpid, node, served);
+                (breaks, Some(node) == deposed, rank)
+            })
             .or_else(|| heirs.iter().find(|&&node| self.can_serve(node, dpid)))
             .copied()
     }

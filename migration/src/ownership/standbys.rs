@@ -60,6 +60,8 @@ struct Chooser {
 
 /// A standby is replaced if it has more switches than another node by over this fraction. Each replacement copies state.
 const TOLERANCE_DIVISOR: usize = 8;
+/// The sources of older moves have long got in step.
+const RECENT_MOVES: usize = 128;
 
 impl StandbyLimit {
     /// All limits, the lowest first.
@@ -154,6 +156,19 @@ impl Ownership {
         let best = best.filter(|_| switch.owner.is_some() && self.level() >= Level::FOURTH);
         let connected = switch.connected.keys().copied();
         connected.filter(|node| best.is_none_or(|list| list.contains(node))).collect()
+    }
+
+    /// Returns the source of a recent move in which the switch may have refused its answers. It needs the owner to get in step again.
+    pub(super) fn lately_deposed(&self, dpid: Dpid) -> Option<NodeId> {
+        let last = self
+            .migrations
+            .values()
+            .rev()
+            .take(RECENT_MOVES)
+            .find(|it| it.dpid == dpid && it.winner.is_some())?;
+        let is_abrupt = last.protocol.table().needs_role_status();
+        (is_abrupt && self.level() >= Level::FOURTH && last.winner == self.owner_of(dpid))
+            .then_some(last.source)
     }
 
     fn is_wanted(&self, node: NodeId, dpid: Dpid) -> bool {

@@ -56,6 +56,10 @@ impl Bundles {
         self.committed.iter().any(|(_, commands)| commands.contains(&xid))
     }
 
+    pub(super) fn awaits_any(&self) -> bool {
+        self.committed.iter().any(|(_, commands)| !commands.is_empty())
+    }
+
     /// Takes in the reply to a commit, or its error; returns the bundle's commands, if `xid` was a commit.
     pub(super) fn settle(&mut self, xid: Xid) -> Option<Vec<Xid>> {
         let place = self.committed.iter().position(|(commit, _)| *commit == xid)?;

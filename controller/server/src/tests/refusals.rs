@@ -24,6 +24,7 @@ fn valid_body(method: &str, bench: &Bench) -> Value {
         "SetLogLevel" => json!({ "level": "info" }),
         "ChangeSettings" => json!({ "delivery": "exactly-once" }),
         "SetAppState" => json!({ "key": "limit", "value": "3" }),
+        "ReloadApp" => json!({ "node": 1 }),
         "LabelSwitch" => json!({ "tenant": "blue" }),
         "PinSwitch" => json!({ "certificate": "s10" }),
         "Declare" => json!({ "changes": [

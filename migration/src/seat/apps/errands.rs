@@ -82,6 +82,7 @@ impl Apps {
             (open.by, open.id, &open.app) == ((node, errand.from), errand.id, &errand.app)
         };
         self.leads
+            && !self.is_any_away()
             && cx.gate.may_write(cx.out)
             && self.errands.len() < MAX_OPEN
             && !self.errands.iter().any(is_same)

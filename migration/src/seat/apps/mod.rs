@@ -126,7 +126,7 @@ impl Apps {
         self.scanned > 0 && self.leads && !self.is_any_away()
     }
 
-    fn is_any_away(&self) -> bool {
+    pub(super) fn is_any_away(&self) -> bool {
         (0..self.names.len()).any(|app| self.chain.presence(app) == Presence::Away)
     }
 

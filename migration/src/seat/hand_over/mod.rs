@@ -281,6 +281,11 @@ impl HandOvers {
             engine::Action::Tell { to, message } => return vec![Action::Tell(to, message)],
             engine::Action::Propose(proposal) => self.propose(cx, proposal),
             engine::Action::Gate(order) => return vec![Action::Gate(order)],
+            engine::Action::SetTimer(timer @ engine::Timer::Forward)
+                if self.party().is_some_and(|it| it.engine.lacks_marker()) =>
+            {
+                cx.out.set_timer(Timer::Engine(timer), MARKER_WITHIN);
+            }
             engine::Action::SetTimer(timer) => restart(cx.out, timer),
             engine::Action::ClearTimer(timer) => cx.out.clear_timer(Timer::Engine(timer)),
             engine::Action::Over(outcome) => return self.leave(cx, outcome),
@@ -360,6 +365,9 @@ pub(super) fn role_refusal(out: &mut impl Io, role: Role, code: ErrorCode) -> Sw
         SwitchEvent::RoleReply(role)
     }
 }
+
+/// The timer `Forward` while a target lacks the marker that its source has seen.
+const MARKER_WITHIN: Duration = Duration::from_secs(1);
 
 fn restart(out: &mut impl Io, timer: engine::Timer) {
     out.set_timer(Timer::Engine(timer), timeout(timer));

@@ -14,7 +14,7 @@ use crate::seat::{Io, Obstacle, Right, Seat};
 use baton_app::protocol::{Command, Event, Reply};
 use baton_app::{Options, Verdict};
 use network::App;
-use openflow::{Dpid, PacketIn};
+use openflow::{Dpid, PacketIn, Role};
 use std::time::Duration;
 
 impl<A: App> Seat<A> {
@@ -52,7 +52,14 @@ impl<A: App> Seat<A> {
 
     /// Returns the first application that keeps this node from serving the switch, and why.
     pub fn app_obstacle(&self) -> Option<(usize, Obstacle)> {
-        self.apps.as_ref()?.obstacle()
+        let apps = self.apps.as_ref()?;
+        // A new master does not fence an `EQUAL` owner, so that must not give up while its answers are on their way.
+        let is_early = || {
+            apps.is_any_away()
+                && self.view.status.role == Role::Equal
+                && self.exit.bundles.awaits_any()
+        };
+        apps.obstacle().filter(|_| !is_early())
     }
 
     /// Takes in how an application serves.
