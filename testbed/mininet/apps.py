@@ -12,6 +12,7 @@ Ends with one JSON object; exits 0 only if all is well.
 # scenario(short, alone, tls): versions
 # scenario(short, alone, tls): examples
 # scenario(short, alone, tls): started
+# scenario(short, alone): absent
 # scenario(long, alone, tls): python rust --migrations 1000 --kills 50
 
 import argparse
@@ -71,6 +72,13 @@ def changed(switch):
     with Path(__file__).with_suffix(".seen").open("a") as seen:
         print(len(switch.links), len(switch.hosts), file=seen)
 """
+GUARD = """
+import os
+from baton.app import App
+app = App(guards=True)
+app.on_gained(lambda switch: switch.flow("icmp,actions=controller"))
+print(os.getpid())
+"""
 UPGRADE = """
 @app.on_upgrade
 def upgrade(switch, version):
@@ -79,7 +87,7 @@ def upgrade(switch, version):
 
 
 def main():
-    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started)}
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--migrations", type=int, default=30)
@@ -237,6 +245,29 @@ def started(_):
             assert [(it["whose"], it["application"]) for it in rows if "tp_dst=23" in it["what"]] == [("application", "viewer")], rows
     for program in programs:
         program.kill()
+    return "ok"
+
+
+def absent(_):
+    """A guard is down at all nodes, and its switch loses its flows. Its packets stay out, and another application still gets answers."""
+    file = Path(tempfile.mkdtemp(), "guard.py")
+    file.write_text(GUARD)
+    with network(file, EXAMPLES / "monitor.py") as net:
+        cluster, has_flow = net.cluster, lambda: "icmp" in net["s1"].dpctl("dump-flows table=0")
+        wait_until("the guard", lambda: has_flow() and not lost(net["h1"], "10.0.0.2", 1))
+        file.write_text("1 / 0")
+        assert "ZeroDivisionError" in cluster.call("app", "reload", "guard")[2] and not lost(net["h1"], "10.0.0.2", 1)
+        for line in cluster.ask("app", "logs", "guard")["lines"]:
+            if line["text"].isdigit():
+                os.kill(int(line["text"]), signal.SIGKILL)
+        wait_until("its absence", lambda: "waits for a node whose applications run" in net.problems())
+        net["s1"].dpctl("del-flows")
+        net["s1"].cmd("ovs-appctl bridge/reconnect s1")
+        wait_until("its flow", has_flow)
+        rates = lambda: (cluster.call("app", "state", "monitor", "s1")[1] or {}).get("items")
+        before = rates()
+        wait_until("new statistics", lambda: rates() not in (None, before))
+        assert lost(net["h1"], "10.0.0.2", 1)
     return "ok"
 
 

@@ -113,7 +113,7 @@ def machines(switches):
         cluster.start()
         for bridge in bridges:
             bridge.start(None)
-            vsctl("set", "bridge", bridge.name, "other_config:disable-in-band=true")
+            vsctl("set", "bridge", bridge.name, "fail_mode=secure", "other_config:disable-in-band=true")
             vsctl("set-controller", bridge.name, *(f"tcp:{address(node)}:{PORTS['openflow']}" for node in NODES))
         reconnect_quickly()
         wait_until("flooding at the new ports", lambda: send(bridges, 1, 100) or all(bridge.heard for bridge in bridges))

@@ -37,7 +37,7 @@ pub(super) async fn reload(
                 continue;
             }
             Err(status) => {
-                Failure::from_status(&format!("the reload of {app} has stopped"), &status)
+                Failure::from_status(format!("the reload of {app} has stopped"), &status)
             }
         };
         let failure = Failure { hints: Vec::new(), ..failure }
@@ -45,7 +45,7 @@ pub(super) async fn reload(
         return Err(match done.apps.is_empty() || dry_run {
             true => failure.hint("no other node was changed"),
             false => Failure { exit: Exit::Partly, ..failure }
-                .hint(format!("these nodes run the new file: {}", nodes(&done))),
+                .hint(format!("these nodes were reloaded before it: {}", nodes(&done))),
         });
     }
     if done.apps.is_empty() {

@@ -91,8 +91,8 @@ pub enum Source {
 /// What must be sent.
 #[derive(Debug)]
 pub enum Outgoing {
-    /// To the owner of this switch.
-    Errand(Dpid, Errand),
+    /// To the owner of this switch, so many milliseconds after the first time.
+    Errand(Dpid, Errand, u64),
     /// To the application.
     Work(Input),
 }
@@ -250,6 +250,7 @@ impl Agenda {
                 outgoing.push(Outgoing::Errand(
                     to,
                     Errand { app: self.app.clone(), from: self.dpid, id, task },
+                    age,
                 ));
             }
         }

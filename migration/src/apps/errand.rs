@@ -1,6 +1,5 @@
 //! What an application at one switch wants of any switch, its own included. It is sent again until it is answered.
 
-use super::AppNote;
 use crate::NodeId;
 use crate::ownership::Ownership;
 use baton_app::Question;
@@ -37,13 +36,17 @@ pub struct Done {
     pub result: Result<String, String>,
 }
 
+/// Time for a switch that has no session in the log. Its owner still answers if that is because an application is down everywhere.
+const UNSERVED_MS: u64 = 300;
+
 impl Errand {
-    /// Returns the node that serves the switch `to` and the note for it, or the answer if no node can.
-    pub fn route(self, to: Dpid, state: &Ownership) -> Result<(NodeId, AppNote), Done> {
-        let switch = state.switches().get(&to);
+    /// Returns the node that serves the switch `to` with the errand, or the answer if no node can.
+    pub fn route(self, to: Dpid, age_ms: u64, state: &Ownership) -> Result<(NodeId, Self), Done> {
+        let switch =
+            state.switches().get(&to).filter(|it| !it.connected.is_empty() || age_ms < UNSERVED_MS);
         // A node that is connected is about to become the owner, or has been replaced when the errand is sent again.
-        match switch.and_then(|it| Some(it.owner.unwrap_or(*it.connected.keys().next()?))) {
-            Some(owner) => Ok((owner, AppNote::Errand(self))),
+        match switch.and_then(|it| it.owner.or(it.connected.keys().next().copied())) {
+            Some(owner) => Ok((owner, self)),
             None => Err(Done {
                 app: self.app,
                 id: self.id,

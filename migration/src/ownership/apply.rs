@@ -358,8 +358,11 @@ impl Entry<'_> {
                 self.end_aborted(dpid, id, reason);
             }
             (false, Some(winner)) if !serves(winner) => {
+                let deposed = state
+                    .lately_deposed(dpid)
+                    .filter(|_| state.delivery_of(dpid) == crate::delivery::Delivery::ExactlyOnce);
                 let heir = candidate
-                    .or(source.filter(|&node| state.stands_by(node, dpid)))
+                    .or(source.filter(|&node| state.stands_by(node, dpid) && Some(node) != deposed))
                     .or_else(|| state.best_owner(dpid, &state.served()));
                 match heir {
                     Some(heir) => {

@@ -542,6 +542,6 @@ fn a_wrong_suspicion_loses_nothing_and_never_lets_two_nodes_write() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_restart_of_the_switch_undoes_a_suspicion_only_if_new_sessions_do_not_wait_for_the_log() {
-    assert_eq!(wrong_suspicion(Delivery::BestEffort, true, true), [""; 0]);
-    assert_eq!(wrong_suspicion(Delivery::BestEffort, true, false), ["two writers"]);
+    assert_eq!(wrong_suspicion(BestEffort, true, true), [""; 0]);
+    assert_eq!(wrong_suspicion(BestEffort, true, false), ["two writers"]);
 }

@@ -155,7 +155,7 @@ fn moves_neither_lose_nor_double_the_state_of_applications(scale: u64) {
 fn with_copies_crashes_neither_lose_nor_double_the_state_of_applications(scale: u64) {
     let apps = Scenario { workload: Workload::Apps, power_cuts: true, ..Scenario::default() };
     for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
-        let tally = campaign(&Scenario { delivery, ..apps.clone() }, 8 * scale);
+        let tally = campaign(&Scenario { delivery, ..apps.clone() }, 12 * scale);
         assert!(tally.faults > 15 * scale && tally.replayed > 100 * scale, "{tally:?}");
         // A gap excuses the packet-ins before it.
         assert_exercised(

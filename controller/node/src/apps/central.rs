@@ -1,6 +1,6 @@
 //! Drives an application's copy for the whole cluster, at the one node that the log names.
 //!
-//! Its events come one at a time, and each is written to the log before it takes effect. Its agenda ends with it.
+//! Its events come one at a time, and each is written to the log before it takes effect. Its agenda stays at its node.
 
 use crate::clock::unix_ms;
 use crate::cluster::log::Log;
@@ -40,8 +40,8 @@ struct Term<'a> {
     state: State,
     is_loaded: bool,
     agenda: Agenda,
-    /// The agenda as a state, whose bytes are limited.
-    waiting: State,
+    /// The agenda as a state, as of the last event that has ended.
+    waiting: &'a mut State,
     number: u64,
 }
 
@@ -75,14 +75,18 @@ pub(crate) fn start(log: &Log, registry: &Arc<Registry>, peers: &Arc<Peers>) {
 
 impl Host {
     async fn run(self) {
+        let mut waiting = State::default();
         loop {
             sleep(ROUND).await;
             let (link, me) = (self.slot().link.lock().clone(), Some(self.log.id));
             let (holder, is_up) = self.holder();
+            if holder != me {
+                waiting = State::default();
+            }
             let to = match (self.version_of(&link), holder == me) {
                 _ if !self.log.lease.is_valid() => continue,
                 (Some(version), true) => {
-                    self.serve(link, version).await;
+                    self.serve(link, version, &mut waiting).await;
                     continue;
                 }
                 (Some(_), false) if !is_up => me,
@@ -126,7 +130,7 @@ impl Host {
         can_run.then_some(manifest.version)
     }
 
-    async fn serve(&self, link: Link, version: u32) {
+    async fn serve(&self, link: Link, version: u32, waiting: &mut State) {
         if self.log.consensus.read_linearizable().await.is_err() {
             return;
         }
@@ -140,8 +144,8 @@ impl Host {
             .read(|state| state.app_record(CLUSTER, name).cloned())
             .unwrap_or_default()
             .durable;
-        let (waiting, number) = (State::default(), unix_ms() * 1_000);
-        let agenda = Agenda::load(name, CLUSTER, &waiting);
+        let number = unix_ms() * 1_000;
+        let agenda = Agenda::load(name, CLUSTER, waiting);
         let mut term = Term {
             host: self,
             link,
@@ -175,7 +179,7 @@ impl Term<'_> {
                 }
                 drop(self.handle(event).await?);
             }
-            self.agenda.take_changes().iter().for_each(|change| self.waiting.apply(change));
+            self.save();
             let pause = next_ms.map_or(ROUND, |next| {
                 ROUND.min(Duration::from_millis(next.saturating_sub(now_ms)))
             });
@@ -185,6 +189,10 @@ impl Term<'_> {
                 () = sleep(pause) => {}
             }
         }
+    }
+
+    fn save(&mut self) {
+        self.agenda.take_changes().iter().for_each(|change| self.waiting.apply(change));
     }
 
     /// Waits for a lease, and returns the digest of what the application knows of the cluster.
@@ -208,15 +216,15 @@ impl Term<'_> {
         let Host { log, peers, .. } = self.host;
         match outgoing {
             Outgoing::Work(input) => self.link.send(vec![input]),
-            Outgoing::Errand(dpid, errand) => {
-                match log.consensus.read(|state| errand.route(dpid, state)) {
-                    Ok((node, note)) => peers.send(
+            Outgoing::Errand(dpid, errand, age_ms) => {
+                match log.consensus.read(|state| errand.route(dpid, age_ms, state)) {
+                    Ok((node, errand)) => peers.send(
                         node,
                         HandOver {
                             dpid,
                             migration: MigrationId::default(),
                             from: log.id,
-                            body: Body::App(note),
+                            body: Body::App(AppNote::Errand(errand)),
                         },
                     ),
                     Err(done) => self.agenda.answer(done.id, done.result, unix_ms()),
@@ -274,6 +282,7 @@ impl Term<'_> {
                 {
                     tracing::warn!(target: log_target::APPS, app = self.host.slot().name, why, "an event of the cluster has had no effect");
                 }
+                self.save();
                 return Ok(outcome);
             }
         }
@@ -364,6 +373,6 @@ impl Term<'_> {
             std::mem::take(&mut reply.commands),
             None,
         )?;
-        effects.additions.check_room(&self.waiting).map(|()| effects)
+        effects.additions.check_room(self.waiting).map(|()| effects)
     }
 }

@@ -87,7 +87,7 @@ pub(crate) async fn run(mut node: Supervisor) {
             node.alarms.raise(
                 subject.clone(),
                 AlarmKind::AppFails,
-                format!("{}; next: baton app list", troubles.join("; ")),
+                format!("{}; see all copies: baton app list", troubles.join("; ")),
             );
         }
         node.metrics.apps().show(&node.registry.apps.list(node.config.node).apps);

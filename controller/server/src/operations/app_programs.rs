@@ -81,6 +81,15 @@ impl Operations {
 
     /// Calls an application's endpoint, at the node that runs its copy for the cluster.
     pub(crate) async fn call_app(&self, call: AppCall) -> Result<AppResponse, Status> {
+        let silent = |_| {
+            Status::unavailable(
+                "the application's node does not answer, or has no majority; the call may yet take effect; next: baton status",
+            )
+        };
+        tokio::time::timeout(2 * FAILOVER_WITHIN, self.pass_call(call)).await.map_err(silent)?
+    }
+
+    async fn pass_call(&self, call: AppCall) -> Result<AppResponse, Status> {
         let (node, app, deadline) = (&self.node, &call.app, Instant::now() + FAILOVER_WITHIN);
         loop {
             let known = node.consensus.read(|state| {

@@ -47,7 +47,7 @@ async fn watchers_leave_room_for_other_clients() {
     };
     assert_eq!(
         (refusal.code(), watchers.len()),
-        (Code::ResourceExhausted, crate::operations::MAX_WATCHERS)
+        (Code::ResourceExhausted, operations::MAX_WATCHERS)
     );
     bench.client().await.status(proto::StatusRequest::default()).await.unwrap();
 }

@@ -38,11 +38,11 @@ pub(in crate::cli) enum AppVerb {
   baton app unset scans limit")]
     Unset(AppKey),
     /// Start an application's changed file node by node, and stop at the first refusal
-    #[command(after_help = "Each node reads the file that its apps.chain names.
-
-Examples:
+    #[command(after_help = "Examples:
   baton app reload learn
-  baton app reload learn --dry-run")]
+  baton app reload learn --dry-run
+
+Each node reads the file that its apps.chain names.")]
     Reload {
         /// Name of the application
         app: String,
@@ -64,13 +64,11 @@ Examples:
         follow: bool,
     },
     /// Check an application's replies as a node would; test kits call this
-    #[command(
-        after_help = "Standard input has pairs of an Input and its Reply of app.proto, each after its length in 4 bytes, big-endian.
-Each pair gets a line with a JSON string: the reason for a refusal, or an empty one.
+    #[command(after_help = "Examples:
+  baton app check
 
-Examples:
-  baton app check"
-    )]
+Standard input has pairs of an Input and its Reply of app.proto, each after its length in 4 bytes, big-endian.
+Each pair gets a line with a JSON string: the reason for a refusal, or an empty one.")]
     Check,
 }
 

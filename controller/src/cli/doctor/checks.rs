@@ -121,6 +121,9 @@ fn explain(problem: &str, status: &StatusReply) -> Finding {
         );
         Some((Problem::Unconnected(dpid.parse().ok()?), next))
     });
+    if let Some((problem, next)) = problem.split_once("; next: ") {
+        return Finding::new(problem, next);
+    }
     let mut known = nodes.chain(orphans).chain(unreachable);
     let next = known.find(|(known, _)| problem.starts_with(&known.to_string()));
     let next = next.map_or_else(

@@ -1,11 +1,12 @@
 //! The events of an application besides packet-ins: hears them at every node, and asks about them at the owner.
 
 use super::{Apps, port_of};
+use crate::apps::AppNote;
 use crate::apps::agenda::{Agenda, Outgoing, Request, Source};
 use crate::apps::chain::{Presence, WINDOW};
 use crate::apps::errand::Done;
 use crate::apps::journal::{Journal, Place};
-use crate::delivery::Stamp;
+use crate::delivery::{Delivery, Stamp};
 use crate::ownership::{AppMarks, Level};
 use crate::seat::backlog::Queue;
 use crate::seat::cx::Cx;
@@ -29,6 +30,8 @@ pub(super) struct Desk {
     shared: u64,
     /// What the log should say of it, and what it says.
     pub(super) marks: [AppMarks; 2],
+    /// Whether this node has begun to lead, and no first flows have been sent since.
+    pub(super) is_unguarded: bool,
 }
 
 const REPORTS: &str = "reports";
@@ -40,7 +43,15 @@ const MAX_SLEEP_MS: u64 = 10_000;
 impl Desk {
     pub(super) fn new(name: &str) -> Self {
         let (journal, options, marks) = Default::default();
-        Self { key: format!("@{name}"), agenda: None, journal, options, shared: 0, marks }
+        Self {
+            key: format!("@{name}"),
+            agenda: None,
+            journal,
+            options,
+            shared: 0,
+            marks,
+            is_unguarded: false,
+        }
     }
 
     pub(super) fn ask_again(&mut self) {
@@ -61,6 +72,7 @@ impl Apps {
         let empty = State::default();
         for (desk, name) in self.desks.iter_mut().zip(&self.names) {
             let state = self.replica.state(&desk.key).unwrap_or(&empty);
+            desk.is_unguarded = true;
             let agenda = desk.agenda.insert(Agenda::load(name, cx.view.dpid, state));
             // An owner of an older release has handled reports without moving the cursor.
             match agenda.mark(REPORTS).filter(|_| cx.view.log.level >= Level::FOURTH) {
@@ -107,7 +119,7 @@ impl Apps {
             }
             _ => return,
         };
-        self.follow_cursors(cx.out.now());
+        self.follow_cursors(cx);
         let waiting = cx.gate.backlog().len() + cx.gate.held();
         let after = self.last_packet.map_or(Place::Turn(self.turns + waiting as u64), Place::Stamp);
         for app in apps.filter(|app| self.chain.presence(*app) != Presence::Idle) {
@@ -121,11 +133,13 @@ impl Apps {
     }
 
     /// Drops the reports that another node has handled.
-    pub(super) fn follow_cursors(&mut self, now: Duration) {
+    pub(super) fn follow_cursors(&mut self, cx: &Cx<'_, impl Io>) {
+        // A cursor that has come through the switch cannot overtake its reports, so those that are missing are older than this session.
+        let (is_final, now) = (cx.view.status.delivery != Delivery::BestEffort, cx.out.now());
         for desk in self.desks.iter_mut().filter(|desk| desk.agenda.is_none()) {
             let state = self.replica.state(&desk.key).filter(|_| self.replica.has_missed_nothing());
             match state.and_then(|state| Agenda::mark_in(state, REPORTS)) {
-                Some(cursor) => desk.journal.follow(cursor, false),
+                Some(cursor) => desk.journal.follow(cursor, is_final),
                 None => desk.journal.expire(now),
             }
         }
@@ -200,15 +214,18 @@ impl Apps {
     pub(super) fn follow_agendas(&mut self, cx: &mut Cx<'_, impl Io>, unix_ms: u64) {
         let mut next_ms: Option<u64> = None;
         for app in 0..self.desks.len() {
+            self.restore_guard(cx, app);
             let (desk, is_up) =
                 (&mut self.desks[app], matches!(self.chain.presence(app), Presence::Up { .. }));
             let Some(agenda) = desk.agenda.as_mut().filter(|_| is_up) else { continue };
             for outgoing in agenda.outgoing(unix_ms) {
                 match outgoing {
                     Outgoing::Work(input) => cx.out.ask_app(app, input),
-                    Outgoing::Errand(to, errand) => {
-                        match cx.out.read(|state| errand.route(to, state)) {
-                            Ok((node, note)) => super::errands::tell(cx.out, node, to, note),
+                    Outgoing::Errand(to, errand, age_ms) => {
+                        match cx.out.read(|state| errand.route(to, age_ms, state)) {
+                            Ok((node, errand)) => {
+                                super::errands::tell(cx.out, node, to, AppNote::Errand(errand))
+                            }
                             Err(Done { id, result, .. }) => agenda.answer(id, result, unix_ms),
                         }
                     }

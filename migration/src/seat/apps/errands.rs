@@ -73,7 +73,7 @@ impl Apps {
     /// Returns whether this node can take an errand of `node` now.
     pub(crate) fn takes_errand(
         &mut self,
-        cx: &Cx<'_, impl Io>,
+        cx: &mut Cx<'_, impl Io>,
         node: NodeId,
         errand: &Errand,
     ) -> bool {
@@ -113,6 +113,11 @@ impl Apps {
             }
             Err(why) => tell(cx.out, node, from, AppNote::Done(Done { app, id, result: Err(why) })),
         }
+    }
+
+    /// Forgets the open errands, because commands before them are sent again. Their senders ask again.
+    pub(crate) fn forget_errands(&mut self) {
+        self.errands.clear();
     }
 
     /// Takes in a message of the switch; returns whether it is the reply for an errand.

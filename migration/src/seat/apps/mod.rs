@@ -8,6 +8,7 @@
 mod conditions;
 mod desk;
 mod errands;
+mod guards;
 mod replies;
 mod state;
 mod window;
@@ -185,7 +186,7 @@ impl Apps {
         self.window.tick();
         cx.out.look_at_clock();
         if !self.leads {
-            return self.follow_cursors(cx.out.now());
+            return self.follow_cursors(cx);
         }
         self.tick_ledger(cx);
         for app in std::mem::take(&mut self.hurried) {

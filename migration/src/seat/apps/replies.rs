@@ -50,7 +50,10 @@ impl Apps {
                     desk.marks[0].has_state |=
                         reply.changes.iter().any(|it| !desk.options.is_durable(&it.key));
                     self.replica.change(&self.names[app], manifest.version, reply.changes);
-                    self.conditions.unaligned.extend((job.event == Event::Gained).then_some(app));
+                    if job.event == Event::Gained {
+                        self.conditions.unaligned.insert(app);
+                        self.note_first_commands(app, &effects.messages, cx.exit.version);
+                    }
                     self.apply(cx, app, effects, unix_ms, occasion);
                 }
                 Err(why) => {

@@ -84,7 +84,8 @@ impl<A: App> Seat<A> {
             && !self.gate.backlog().is_empty()
             && (self.hand_over.finishes_backlog()
                 || self.answers_at_once()
-                || self.apps.as_ref().is_some_and(|apps| apps.has_begun()))
+                // A slave's answers are refused, but its writes to the log would not be.
+                || (self.view.status.role != openflow::Role::Slave && self.apps.as_ref().is_some_and(|apps| apps.has_begun())))
     }
 
     pub(super) fn right_to_answer(&self) -> Option<Right> {

@@ -210,6 +210,7 @@ impl<A: App> Seat<A> {
             for command in &commands {
                 self.sending(out).command(command);
             }
+            self.apps.iter_mut().for_each(|apps| apps.forget_errands());
             self.delivery.note_repeat();
             self.send_due_checkpoint(out);
         }

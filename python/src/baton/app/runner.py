@@ -92,6 +92,8 @@ class Runner:
             reply.commands.add(respond=pb.Respond(json=values.encode(result).decode()))
         except Exception as error:
             reply.error = self._report(error)
+        except SystemExit:
+            reply.error = "it has called sys.exit()"
         return pb.FromApp(replies=[reply])
 
     def _transact(self, event: pb.Input, kind: str | None, reply: pb.Reply) -> None:

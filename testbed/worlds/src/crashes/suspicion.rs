@@ -29,7 +29,7 @@ pub struct State {
 
 /// What happens next.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Step {
+pub enum Incident {
     Usual(Move),
     Suspect,
     /// A node applies the log.
@@ -51,53 +51,53 @@ impl WrongSuspicion {
 
 impl Model for WrongSuspicion {
     type State = State;
-    type Action = Step;
+    type Action = Incident;
 
     fn init_states(&self) -> Vec<State> {
         let world = World { writers: Some(vec![0]), ..World::new(self.delivery, 2) };
         vec![State { world, has_restarted: false }]
     }
 
-    fn actions(&self, State { world, has_restarted }: &State, steps: &mut Vec<Step>) {
+    fn actions(&self, State { world, has_restarted }: &State, steps: &mut Vec<Incident>) {
         if world.ended || world.has_two_writers() {
             return;
         }
         let mut moves = Vec::new();
         world.transfers(&mut moves);
         moves.extend((world.raised == 0 && !self.restarts).then_some(Move::Raise));
-        steps.extend(moves.into_iter().map(Step::Usual));
-        steps.extend((world.owner() == 0).then_some(Step::Suspect));
-        steps.extend((self.restarts && !has_restarted).then_some(Step::Restart));
+        steps.extend(moves.into_iter().map(Incident::Usual));
+        steps.extend((world.owner() == 0).then_some(Incident::Suspect));
+        steps.extend((self.restarts && !has_restarted).then_some(Incident::Restart));
         for (n, node) in world.nodes.iter().enumerate() {
             let is_behind = node.io.log != world.log || node.io.awaits_log;
             steps.extend(if node.is_alive() {
-                is_behind.then_some(Step::Learn(n))
+                is_behind.then_some(Incident::Learn(n))
             } else {
-                Some(Step::Connect(n))
+                Some(Incident::Connect(n))
             });
         }
-        steps.extend(steps.is_empty().then_some(Step::Usual(Move::End)));
+        steps.extend(steps.is_empty().then_some(Incident::Usual(Move::End)));
     }
 
-    fn next_state(&self, state: &State, step: Step) -> Option<State> {
+    fn next_state(&self, state: &State, step: Incident) -> Option<State> {
         let mut world = state.world.clone();
         match step {
-            Step::Usual(next) => world.take(next),
-            Step::Suspect => {
+            Incident::Usual(next) => world.take(next),
+            Incident::Suspect => {
                 let (nodes, switches) =
                     (vec![NodeId(1)], vec![(SWITCH, world.log.switches()[&SWITCH].token)]);
                 world.commit(Op::Suspect(Suspicion { nodes, switches, ..Suspicion::default() }));
                 assert_eq!(world.owner(), 1);
             }
-            Step::Learn(n) => world.learn(n),
-            Step::Restart => {
+            Incident::Learn(n) => world.learn(n),
+            Incident::Restart => {
                 world.switch.restart();
                 for n in 0..world.nodes.len() {
                     world.take(Move::Crash(n));
                     world.take(Move::Cut(n));
                 }
             }
-            Step::Connect(n) => {
+            Incident::Connect(n) => {
                 world.switch.connect(connection(n), &mut Vec::new());
                 world.change(n, |node| {
                     *node = Node::new(node.io.me, Arc::clone(&node.io.log), self.confirms_sessions)
@@ -107,7 +107,7 @@ impl Model for WrongSuspicion {
                 world.take(Move::Read(n, world.nodes[n].unread.len()));
             }
         }
-        Some(State { world, has_restarted: state.has_restarted || step == Step::Restart })
+        Some(State { world, has_restarted: state.has_restarted || step == Incident::Restart })
     }
 
     fn properties(&self) -> Vec<Property<Self>> {

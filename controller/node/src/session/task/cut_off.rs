@@ -114,7 +114,7 @@ impl Session {
 
     /// As the owner, takes in a standby's report.
     pub(super) fn check_silence(&mut self, stream: &mut impl Socket) -> Result<(), End> {
-        let is_reading = self.queue.len() == 0 && stream.unread_bytes() == 0;
+        let is_reading = self.queue.is_empty() && stream.unread_bytes() == 0;
         let Some(switch) = self.switch.as_ref().filter(|it| is_reading && !it.is_congested())
         else {
             return Ok(());

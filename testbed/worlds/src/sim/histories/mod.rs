@@ -7,7 +7,7 @@
 mod historian;
 mod network;
 
-use self::network::{Network, Step};
+use self::network::{Incident, Network};
 use super::event_queue::Micros;
 use crate::seeded::Seeded;
 use migration::delivery::Delivery;
@@ -39,14 +39,14 @@ pub fn compare(seed: u64, delivery: Delivery) -> Comparison {
         for _ in 0..40 {
             let (switch, number) = (rng.below(2), history.len() as u8);
             let step = match rng.below(12) {
-                0 => Step::Key(number),
-                1 | 2 => Step::Port(switch),
-                _ => Step::Packet(switch, [rng.below(historian::DEEDS) as u8, number]),
+                0 => Incident::Key(number),
+                1 | 2 => Incident::Port(switch),
+                _ => Incident::Packet(switch, [rng.below(historian::DEEDS) as u8, number]),
             };
             history.push((begin + rng.number_below(BUSY), step));
         }
-        let crash = if rng.one_in(3) { Step::KillApp } else { Step::KillNode };
-        let steps = [Step::Move(0), Step::Move(1), crash(rng.below(2))];
+        let crash = if rng.one_in(3) { Incident::KillApp } else { Incident::KillNode };
+        let steps = [Incident::Move(0), Incident::Move(1), crash(rng.below(2))];
         disturbances.extend(
             steps[..2 + rng.below(2)].iter().map(|step| (begin + rng.number_below(BUSY), *step)),
         );

@@ -23,7 +23,7 @@ use vswitch::{ConnectionId, Output, Switch};
 
 /// Something that happens, mostly at the switch with this index or at its owner.
 #[derive(Clone, Copy)]
-pub(super) enum Step {
+pub(super) enum Incident {
     Packet(usize, [u8; 2]),
     Port(usize),
     Key(u8),
@@ -96,7 +96,7 @@ impl Network {
         network
     }
 
-    pub(super) fn run(mut self, steps: &[(Micros, Step)], end: Micros) -> Record {
+    pub(super) fn run(mut self, steps: &[(Micros, Incident)], end: Micros) -> Record {
         steps.iter().for_each(|&(at, step)| self.after(at, move |it| it.take(step)));
         while let Some(task) = self.queue.next().filter(|_| self.queue.now() < end) {
             task(&mut self);
@@ -125,20 +125,20 @@ impl Network {
             .log
             .migrations()
             .values()
-            .filter(|it| matches!(it.state, ownership::State::Done { .. }))
+            .filter(|it| matches!(it.state, ownership::State::Done))
             .count();
         Record { moves, ..self.record }
     }
 
-    fn take(&mut self, step: Step) {
+    fn take(&mut self, step: Incident) {
         match step {
-            Step::Packet(switch, bytes) => self.with_switch(switch, |it, now, out| {
+            Incident::Packet(switch, bytes) => self.with_switch(switch, |it, now, out| {
                 it.receive(PortNo(1), [&HEADER[..], &bytes].concat().into(), now, out)
             }),
-            Step::Port(switch) => self.with_switch(switch, |it, _, out| {
+            Incident::Port(switch) => self.with_switch(switch, |it, _, out| {
                 it.set_port(PortNo(3), !it.ports()[&PortNo(3)].is_up(), out)
             }),
-            Step::Key(value) => {
+            Incident::Key(value) => {
                 let write = AppWrite {
                     app: NAMES[APP].to_owned(),
                     key: "key".to_owned(),
@@ -147,7 +147,7 @@ impl Network {
                 };
                 self.append(Op::SetApp { write, reason: String::new() });
             }
-            Step::Move(switch) => {
+            Incident::Move(switch) => {
                 let to = (self.owner(switch) + 1 + self.rng.below(2)) % self.nodes.len();
                 let exact = Vec::from_iter(Protocol::ALL.into_iter().filter(|it| it.is_exact()));
                 let protocol = exact[self.rng.below(exact.len())];
@@ -163,8 +163,8 @@ impl Network {
                     nonce: self.queue.now(),
                 }));
             }
-            Step::KillNode(switch) => self.kill(self.owner(switch)),
-            Step::KillApp(switch) => {
+            Incident::KillNode(switch) => self.kill(self.owner(switch)),
+            Incident::KillApp(switch) => {
                 let (node, down) = (self.owner(switch), self.rng.between(1_000, 400_000));
                 (self.nodes[node].apps[APP].is_up, self.record.crashes) =
                     (false, self.record.crashes + 1);
@@ -261,7 +261,7 @@ impl Network {
             }
             Effect::Nudge => self.after(0, move |it| it.with_session(by, Session::follow_log)),
             Effect::Violation(what) if what.ends_with(MISTAKE) => {}
-            Effect::Violation(_) | Effect::Gap | Effect::StaleState | Effect::Close => {
+            Effect::Violation(_) | Effect::Close => {
                 self.record
                     .parts
                     .entry("complaints".to_owned())
