@@ -76,7 +76,18 @@ impl Renewer {
     fn is_stuck(&mut self) -> bool {
         let applied = self.core.raft.metrics().borrow_watched().last_applied.map(|id| id.index);
         self.behind.take_if(|(known, _)| *known != applied);
-        if applied < self.core.progress().committed && self.core.lease.is_valid() {
+        let is_behind = applied < self.core.progress().committed;
+        // An owner whose lease has lapsed gets none while it is behind, and its renewals would keep its switches from others.
+        let owns = || {
+            self.core
+                .state
+                .read()
+                .state
+                .switches()
+                .values()
+                .any(|it| it.owner == Some(self.core.node))
+        };
+        if is_behind && (self.core.lease.is_valid() || owns()) {
             self.behind.get_or_insert((applied, Instant::now()));
         }
         self.behind.is_some_and(|(_, since)| since.elapsed() >= self.core.log_timeout())

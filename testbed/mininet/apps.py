@@ -253,7 +253,7 @@ def absent(_):
     file = Path(tempfile.mkdtemp(), "guard.py")
     file.write_text(GUARD)
     with network(file, EXAMPLES / "monitor.py") as net:
-        cluster, has_flow = net.cluster, lambda: "icmp" in net["s1"].dpctl("dump-flows table=0")
+        cluster, has_flow = net.cluster, lambda: "icmp" in net["s1"].dpctl("dump-flows", "table=0")
         wait_until("the guard", lambda: has_flow() and not lost(net["h1"], "10.0.0.2", 1))
         file.write_text("1 / 0")
         assert "ZeroDivisionError" in cluster.call("app", "reload", "guard")[2] and not lost(net["h1"], "10.0.0.2", 1)

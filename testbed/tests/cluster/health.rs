@@ -125,9 +125,14 @@ async fn writes_that_do_not_commit_are_a_problem_until_the_disks_answer() {
     let set_sync = |delay| cluster.ids().for_each(|node| cluster.set_sync(node, delay).unwrap());
     set_sync(Duration::from_secs(8));
     expect(&cluster, "node cordon 2 --timeout 500ms", UNHEALTHY).await;
-    let is_named = |status: &Value| says(&status["problems"], "writes do not commit");
-    let status = until_json(&cluster, "status", "the problem", is_named).await;
-    assert_eq!(status["verdict"], "unhealthy");
+    // A probe may reach the disk before the write does.
+    let is_named = |status: &Value| {
+        status["verdict"] == "unhealthy"
+            && ["writes do not commit", "its disk hangs"]
+                .iter()
+                .any(|it| says(&status["problems"], it))
+    };
+    until_json(&cluster, "status", "the problem", is_named).await;
     set_sync(Duration::ZERO);
     expect(&cluster, "wait --for healthy", DONE).await;
 }
