@@ -78,7 +78,7 @@ try:
 except ImportError:
     if not __path__:
         raise
-    Controller = OVSSwitch = Topo = net = type("NoMininet", (), {})
+    Controller = OVSSwitch = Topo = net = type("NoMininet", (), dict.fromkeys(("setup", "start", "connected", "batchStartup")))
 
 # `mn --custom` executes this file without importing it, so that it has no `__file__`.
 HERE = sys._getframe().f_code.co_filename

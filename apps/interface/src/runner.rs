@@ -97,7 +97,12 @@ impl Runner {
         let ((state, shared), changes, commands) = (&*EMPTY, None, Vec::new());
         let mut switch =
             Switch { dpid, unix_ms: 0, ports: &[], shared, state, frame: &[], changes, commands };
-        app.packet(&mut switch, packet).unwrap_or_default()
+        let verdict = app.packet(&mut switch, packet).unwrap_or_default();
+        // Dropping an empty list of a recursive type costs 30 instructions.
+        if switch.commands.capacity() == 0 {
+            std::mem::forget(switch.commands);
+        }
+        verdict
     }
 
     fn answer(&mut self, dpid: Dpid, number: u64, unix_ms: u64, event: &Event) -> Outcome<Reply> {

@@ -110,7 +110,8 @@ impl Relay {
         };
         // A guest that keeps up has answered by then, though perhaps under another transaction id.
         let timeout = self.timeouts.timeout + DRAIN_WITHIN;
-        while self.separators.pop_front_if(|it| now >= it.since + timeout).is_some() {}
+        let keeps_up = self.liveness.as_ref().is_none_or(Liveness::is_answered);
+        while keeps_up && self.separators.pop_front_if(|it| now >= it.since + timeout).is_some() {}
         self.release(host);
     }
 
