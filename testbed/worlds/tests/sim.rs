@@ -258,9 +258,14 @@ fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
     }
 }
 
+/// In these a crash meets a direct move, or a standby's session is newer than reports that still wait.
+const RARE_HISTORIES: [u64; 6] = [2_698, 3_066, 7_132, 7_229, 7_890, 9_217];
+
 fn compare_histories(seeds: u64) {
     let all = Vec::from_iter(
-        (1..=seeds).map(|seed| (seed, sim::histories::compare(seed, Delivery::ExactlyOnce))),
+        (1..=seeds)
+            .chain(RARE_HISTORIES)
+            .map(|seed| (seed, sim::histories::compare(seed, Delivery::ExactlyOnce))),
     );
     let wrong = all.iter().filter(|(_, it)| !it.differences.is_empty());
     let wrong = Vec::from_iter(

@@ -114,9 +114,14 @@ impl HandOvers {
         self.party().is_some_and(|party| party.replays_rest == Some(true))
     }
 
-    /// Decides that, when the rest has come for the first time.
-    pub(super) fn plan_rest(&mut self, can_replay: bool) {
-        if let Some(party) = self.party.as_mut().filter(|party| party.has_rest()) {
+    /// Decides that, when the rest has come for the first time. A deposed source may have no rest but refused changes of state.
+    pub(super) fn plan_rest(&mut self, can_replay: bool, lacks_state: bool) {
+        let is_deposed = |party: &Party| party.engine.terms().protocol.table().needs_role_status();
+        if let Some(party) = self
+            .party
+            .as_mut()
+            .filter(|party| party.has_rest() || (lacks_state && is_deposed(party)))
+        {
             party.replays_rest.get_or_insert(can_replay);
         }
     }

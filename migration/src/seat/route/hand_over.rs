@@ -123,7 +123,8 @@ impl<A: App> Seat<A> {
                 Action::TakeOver(packets) => {
                     self.pace.count(packets.len() as u64);
                     self.gate.take_over(packets);
-                    self.hand_over.plan_rest(self.can_replay_rest());
+                    let lacks_state = self.app_state().is_some_and(|state| state.awaits());
+                    self.hand_over.plan_rest(self.can_replay_rest(), lacks_state);
                 }
                 Action::Tell(to, message) => self.tell_party(out, to, message),
                 Action::Resend(commands) => self.gate.add_unsent(commands),
