@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .app import App
 
 # The node takes silence for a hang, so replies do not wait longer for the rest of their message.
-ANSWER_WITHIN_NS = 5_000_000
+ANSWER_WITHIN_NS = 50_000_000
 # The level from which all copies read the tags of `values`.
 TAGS_FROM_LEVEL = 4
 

@@ -39,7 +39,7 @@ class Commands(ABC):
 
     def flow(self, flow: str) -> None:
         """Adds a flow, written as for `ovs-ofctl`. With `delete` or `modify` in front, changes this application's."""
-        self._add(flow=flow)
+        self._command().flow = flow
 
     def group(self, group: str) -> None:
         """Adds or replaces a group, written as for `ovs-ofctl`. `delete group_id=1` deletes one."""
@@ -60,16 +60,23 @@ class Commands(ABC):
         """
         self._add(ask=pb.Ask(name=name or question, question=question))
 
+    def _add(self, **fields: Any) -> None:
+        command = pb.Command(**fields)
+        self._command().MergeFrom(command)
+
     @abstractmethod
-    def _add(self, **command: Any) -> None: ...
+    def _command(self) -> pb.Command:
+        """Appends an empty command."""
 
 
 class _Elsewhere(Commands):
     def __init__(self, switch: Switch, dpid: int) -> None:
         self._switch, self._dpid = switch, dpid
 
-    def _add(self, **command: Any) -> None:
-        self._switch._add(at=self._dpid, **command)
+    def _command(self) -> pb.Command:
+        command = self._switch._command()
+        command.at = self._dpid
+        return command
 
 
 class Switch(Commands):
@@ -110,7 +117,7 @@ class Switch(Commands):
 
     def forward(self, actions: str) -> None:
         """Sends the packet of this event on, with actions such as `output:2` or `flood`."""
-        self._add(forward=actions)
+        self._command().forward = actions
 
     def at(self, dpid: int) -> Commands:
         """Returns the commands for any switch. Later commands of this event wait until those are carried out."""
@@ -144,10 +151,10 @@ class Switch(Commands):
         text = None if value is None else self._shared.encode(value).decode()
         self._add(set=pb.Set(key=key, value=text, expects=self.cluster.revision(key)))
 
-    def _add(self, **command: Any) -> None:
+    def _command(self) -> pb.Command:
         if self._reply is None:
             raise RuntimeError("a switch takes commands only during its own event; next: switch.at(dpid)")
-        self._reply.commands.add(**command)
+        return self._reply.commands.add()
 
     def _note_ports(self, ports: Iterable[pb.Port]) -> None:
         self.ports.update({it.number: Port(it.number, it.name, it.is_up, it.speed_kbps, it.mac) for it in ports})
