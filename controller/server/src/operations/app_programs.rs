@@ -102,7 +102,19 @@ impl Operations {
                 Some(Some(host))
                     if let Ok(mut peer) = connect(&node.security, host, ANSWER_WITHIN).await =>
                 {
-                    Some(peer.call_app(call.clone()).await.map(Response::into_inner))
+                    // Only an error of the connection has a source.
+                    let explain = |status: Status| match std::error::Error::source(&status) {
+                        Some(_) => Status::unavailable(
+                            "the application's node has failed; the call may have taken effect",
+                        ),
+                        None => status,
+                    };
+                    Some(
+                        peer.call_app(call.clone())
+                            .await
+                            .map(Response::into_inner)
+                            .map_err(explain),
+                    )
                 }
                 _ => None,
             };
