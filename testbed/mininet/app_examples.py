@@ -29,7 +29,7 @@ from baton import wait_until
 from harness import Line, kill, ofctl, reconnect_quickly, say, set_link
 from mininet.topo import SingleSwitchTopo
 
-from apps import EXAMPLES, ROOT, end_program, network, owner_of
+from apps import EXAMPLES, ROOT, end_program, network, owner_of, settle
 
 NODES = (1, 2, 3)
 # Tells each client which server it has reached, and from which address and port.
@@ -193,17 +193,6 @@ def make_exact(cluster):
     reconnect_quickly()
     cluster.ask("cluster", "set", "--delivery", "exactly-once")
     settle(cluster)
-
-
-def settle(cluster):
-    """Waits until any node may crash."""
-
-    def is_ready(dpid):
-        shown = cluster.ask("switch", "show", dpid)
-        switch, in_step = shown["switch"], {it["node"] for it in shown["seats"] if (it["session"] or {}).get("is_in_step")}
-        return len(switch["connected"]) == 3 and len(in_step & {*switch["standbys"]}) == 2 and shown["delivery"]["in_force"] == "exactly-once"
-
-    wait_until("two standbys", lambda: cluster.is_healthy() and all(map(is_ready, cluster.switches())))
 
 
 def move(cluster):

@@ -12,7 +12,7 @@ Ends with one JSON object; exits 0 only if all is well.
 # scenario(short, alone, tls): versions
 # scenario(short, alone, tls): examples
 # scenario(short, alone, tls): started
-# scenario(short, alone): absent
+# scenario(short, alone): absent agenda
 # scenario(long, alone, tls): python rust --migrations 1000 --kills 50
 
 import argparse
@@ -27,11 +27,12 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.request
 from pathlib import Path
 
 import sandbox
 from baton import find_baton, wait_until
-from delivery import until_down, until_in_force
+from delivery import until_down
 from harness import Net, kill, lost, say
 from mininet.topo import LinearTopo, SingleSwitchTopo
 
@@ -79,6 +80,21 @@ app = App(guards=True)
 app.on_gained(lambda switch: switch.flow("icmp,actions=controller"))
 print(os.getpid())
 """
+AGENDA = """
+from baton.app import App
+app = App()
+
+@app.cluster.on_request
+def begin(copy, request):
+    if request.method == "PUT":
+        copy.after(2, "once")
+    return copy.state.get("count", 0)
+
+@app.cluster.on_timer
+def fire(copy, name):
+    copy.state["count"] = copy.state.get("count", 0) + 1
+    copy.at(1).flow("udp,tp_dst=7,actions=drop")
+"""
 UPGRADE = """
 @app.on_upgrade
 def upgrade(switch, version):
@@ -87,7 +103,7 @@ def upgrade(switch, version):
 
 
 def main():
-    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent)}
+    parts = {it.__name__: it for it in (python, rust, mistakes, versions, examples, started, absent, agenda)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(parts))
     parser.add_argument("--migrations", type=int, default=30)
@@ -268,7 +284,37 @@ def absent(_):
         before = rates()
         wait_until("new statistics", lambda: rates() not in (None, before))
         assert lost(net["h1"], "10.0.0.2", 1)
+        restart_all(net)
+        wait_until("its flow from the log", has_flow)
     return "ok"
+
+
+def agenda(_):
+    """A timer of the copy for the cluster outlasts all nodes, and comes once."""
+    file = Path(tempfile.mkdtemp(), "agenda.py")
+    file.write_text(AGENDA)
+    with network(file) as net:
+        assert call(net, "PUT") == 0
+        restart_all(net)
+        wait_until("the timer's flow", lambda: "tp_dst=7" in net["s1"].dpctl("dump-flows", "table=0"))
+        restart_all(net)
+        wait_until("health", net.cluster.is_healthy)
+        assert call(net, "GET") == 1
+    return "ok"
+
+
+def call(net, method):
+    request = urllib.request.Request(f"http://{net.cluster.admin.split(',')[0]}/apps/agenda/timer", method=method)
+    with urllib.request.urlopen(request, timeout=30) as reply:
+        return json.load(reply)
+
+
+def restart_all(net):
+    """Restarts all nodes at once, and empties the switch meanwhile."""
+    kill(net.cluster, [1, 2, 3])
+    net["s1"].dpctl("del-flows")
+    for node in (1, 2, 3):
+        net.cluster.start_node(node)
 
 
 def network(*files, topo=None):
@@ -292,8 +338,14 @@ def log_of(cluster, node):
 
 
 def settle(cluster):
-    until_in_force(cluster, "exactly-once")
-    wait_until("three nodes to serve", lambda: len(cluster.switches()["0000000000000001"]["connected"]) == 3)
+    """Waits until any node may crash."""
+
+    def is_ready(dpid):
+        shown = cluster.ask("switch", "show", dpid)
+        switch, in_step = shown["switch"], {it["node"] for it in shown["seats"] if (it["session"] or {}).get("is_in_step")}
+        return len(switch["connected"]) == 3 and len(in_step & {*switch["standbys"]}) == 2 and shown["delivery"]["in_force"] == "exactly-once"
+
+    wait_until("two standbys", lambda: cluster.is_healthy() and all(map(is_ready, cluster.switches())))
 
 
 def end_program(cluster, node, how):

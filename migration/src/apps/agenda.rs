@@ -120,7 +120,8 @@ impl Additions {
         ))
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Returns whether it adds nothing.
+    pub fn is_empty(&self) -> bool {
         self.timers.is_empty() && self.requests.is_empty() && self.steps.is_empty()
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! The switch reports them to every node in the same order, but not in order with the marker of a hand-over. So each node keeps
 //! them, and the owner's [`Cursor`] says how far they are handled.
+//!
+//! A node that begins to follow does not know the numbers of its reports. The owner therefore *pins* them: it says how many it had
+//! heard at a checkpoint that both have got.
 
 use super::digest;
 use crate::delivery::Stamp;
@@ -20,6 +23,11 @@ pub(crate) struct Journal {
     asked: usize,
     /// The cursor's count that `handled` stands for.
     count: Option<u64>,
+    /// Whether that count is known, and not inferred from the identities.
+    is_pinned: bool,
+    /// Until then, the digest of each checkpoint and the reports before it, also dropped ones.
+    checkpoints: VecDeque<(u64, usize)>,
+    dropped: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -42,6 +50,8 @@ pub(crate) enum Place {
 const MAX_REPORTS: usize = 262_144;
 /// Handled reports that stay. The switch may not have confirmed this node's last answers.
 const KEPT: usize = 256;
+/// Checkpoints that may pass before the owner has pinned one.
+const MAX_CHECKPOINTS: usize = 1_024;
 /// How long a node keeps reports while it does not know the cursor.
 const KEPT_FOR: Duration = Duration::from_secs(30);
 
@@ -73,6 +83,40 @@ impl Journal {
         has_room
     }
 
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.is_pinned
+    }
+
+    pub(crate) fn unpin(&mut self) {
+        self.is_pinned = false;
+    }
+
+    /// Returns the count that the cursor will have after all that was heard.
+    pub(crate) fn heard(&self) -> u64 {
+        self.count.unwrap_or(0) + (self.reports.len() - self.handled) as u64
+    }
+
+    pub(crate) fn hear_checkpoint(&mut self, digest: u64) {
+        self.checkpoints.drain(..self.checkpoints.len().saturating_sub(MAX_CHECKPOINTS));
+        self.checkpoints.push_back((digest, self.dropped + self.reports.len()));
+    }
+
+    /// Takes in what the owner had [heard](Self::heard) at a checkpoint.
+    pub(crate) fn pin(&mut self, (checkpoint, count): (u64, u64)) {
+        let found = self.checkpoints.iter().find(|(digest, _)| *digest == checkpoint);
+        if let Some(before) = found.and_then(|(_, before)| before.checked_sub(self.dropped)) {
+            (self.handled, self.count, self.is_pinned) = (before, Some(count), true);
+            self.checkpoints = VecDeque::new();
+        }
+    }
+
+    /// Goes on from another node's last cursor; returns how many reports after it are older than this session.
+    pub(crate) fn take_over(&mut self, cursor: Cursor) -> u64 {
+        self.follow(cursor, true);
+        self.is_pinned = true;
+        self.count.unwrap_or(0).saturating_sub(cursor.0)
+    }
+
     /// Follows another node's cursor. Unless it `is_final`, the reports up to it may still come.
     pub(crate) fn follow(&mut self, (count, id): Cursor, is_final: bool) {
         let heard = self.reports.len();
@@ -80,6 +124,11 @@ impl Journal {
             .count
             .map_or(heard, |known| (self.handled as u64 + count).saturating_sub(known) as usize);
         if self.count == Some(count) || (expected > heard && !is_final) {
+            return;
+        }
+        if self.is_pinned && expected == 0 {
+            let handled = std::mem::take(&mut self.handled) as u64;
+            self.count = self.count.map(|known| known.saturating_sub(handled));
             return;
         }
         let is_end = |end: &usize| {
@@ -99,7 +148,7 @@ impl Journal {
 
     /// Begins after all that was heard so far.
     pub(crate) fn begin(&mut self) -> Cursor {
-        (self.handled, self.count) = (self.reports.len(), Some(0));
+        (self.handled, self.count, self.is_pinned) = (self.reports.len(), Some(0), true);
         (0, self.reports.back().map_or(0, |report| report.id))
     }
 
@@ -127,7 +176,38 @@ impl Journal {
 
     fn drop_first(&mut self, reports: usize) {
         self.reports.drain(..reports);
-        self.count.take_if(|_| reports > self.handled);
+        self.dropped += reports;
+        self.is_pinned &= self.count.take_if(|_| reports > self.handled).is_none();
         self.handled = self.handled.saturating_sub(reports);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A port flaps: the reports alternate.
+    fn report(number: u64) -> Event {
+        Event::Timer((number % 2).to_string())
+    }
+
+    #[test]
+    fn a_late_follower_goes_on_where_the_owner_stopped() {
+        let hear = |journal: &mut Journal, numbers: std::ops::RangeInclusive<u64>| {
+            numbers
+                .for_each(|it| assert!(journal.hear(report(it), Place::Turn(0), Duration::ZERO)));
+        };
+        for (first, handled) in (1..=7).flat_map(|first| (1..=9).map(move |it| (first, it))) {
+            let mut journal = Journal::default();
+            hear(&mut journal, first..=6);
+            journal.hear_checkpoint(77);
+            hear(&mut journal, 7..=9);
+            journal.follow((1, identity(&report(1))), true);
+            journal.pin((77, 6));
+            let lost = journal.take_over((handled, identity(&report(handled))));
+            let left = (journal.reports.len() - journal.handled) as u64;
+            assert_eq!(lost, (first - 1).saturating_sub(handled), "{first} {handled}");
+            assert_eq!((handled + lost + left, journal.heard()), (9, 9), "{first} {handled}");
+        }
     }
 }

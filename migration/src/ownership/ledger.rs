@@ -110,7 +110,9 @@ impl Ownership {
     fn may_write(&self, EventWrite { dpid, by: (node, token), durable, .. }: &EventWrite) -> bool {
         if *dpid == CLUSTER {
             return durable.iter().all(|(app, ..)| {
-                self.app_record(CLUSTER, app).is_some_and(|it| it.host == Some(*node))
+                // An agenda is kept under `@` and its application's name.
+                self.app_record(CLUSTER, app.trim_start_matches('@'))
+                    .is_some_and(|it| it.host == Some(*node))
             });
         }
         let is_source = self.migration_of(*dpid).is_some_and(|migration| migration.source == *node);

@@ -1,6 +1,7 @@
 //! Drives an application's copy for the whole cluster, at the one node that the log names.
 //!
-//! Its events come one at a time, and each is written to the log before it takes effect. Its agenda stays at its node.
+//! Its events come one at a time, and each is written to the log before it takes effect. So is its agenda. What changes there
+//! without an effect, such as the time of a timer whose handler did nothing, is written within a second.
 
 use crate::clock::unix_ms;
 use crate::cluster::log::Log;
@@ -8,15 +9,16 @@ use crate::cluster::peers::Peers;
 use crate::log_target;
 use crate::registry::{Call, Central, Command, Link, Registry, Slot};
 use baton_app::protocol::{Event, Input, Reply};
-use baton_app::{CLUSTER, State, limits};
+use baton_app::{CLUSTER, Change, State, limits};
 use baton_proto::peer::AppResponse;
 use migration::apps::agenda::{Agenda, Outgoing};
 use migration::apps::chain::Presence;
 use migration::apps::effects::Effects;
 use migration::apps::{AppNote, digest};
-use migration::ownership::{EventWrite, Level, Op, Refusal};
+use migration::ownership::{AppWrite, EventWrite, Level, Op, Refusal};
 use migration::seat::{Body, HandOver};
 use migration::{MigrationId, NodeId, Token};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{Receiver, channel};
@@ -40,8 +42,10 @@ struct Term<'a> {
     state: State,
     is_loaded: bool,
     agenda: Agenda,
-    /// The agenda as a state, as of the last event that has ended.
-    waiting: &'a mut State,
+    /// The agenda in the log, the changes that it lacks, and the time of the last write.
+    saved: State,
+    unsaved: Vec<Change>,
+    saved_at_ms: u64,
     number: u64,
 }
 
@@ -52,6 +56,7 @@ struct Ended;
 type Outcome = Result<Option<(u16, String)>, String>;
 
 const ROUND: Duration = Duration::from_millis(100);
+const SAVE_EVERY_MS: u64 = 1_000;
 /// Calls that wait; further ones wait at their connections.
 const MAX_CALLS: usize = 64;
 /// Replies and answers that wait: far more than an agenda has open.
@@ -75,18 +80,14 @@ pub(crate) fn start(log: &Log, registry: &Arc<Registry>, peers: &Arc<Peers>) {
 
 impl Host {
     async fn run(self) {
-        let mut waiting = State::default();
         loop {
             sleep(ROUND).await;
             let (link, me) = (self.slot().link.lock().clone(), Some(self.log.id));
             let (holder, is_up) = self.holder();
-            if holder != me {
-                waiting = State::default();
-            }
             let to = match (self.version_of(&link), holder == me) {
                 _ if !self.log.lease.is_valid() => continue,
                 (Some(version), true) => {
-                    self.serve(link, version, &mut waiting).await;
+                    self.serve(link, version).await;
                     continue;
                 }
                 (Some(_), false) if !is_up => me,
@@ -100,6 +101,11 @@ impl Host {
 
     fn slot(&self) -> &Slot {
         &self.registry.apps.slots[self.place]
+    }
+
+    /// Returns the names under which the log keeps the state and the agenda.
+    fn records(&self) -> [String; 2] {
+        [self.slot().name.clone(), format!("@{}", self.slot().name)]
     }
 
     /// Returns the node that the log names, and whether it is up.
@@ -130,7 +136,7 @@ impl Host {
         can_run.then_some(manifest.version)
     }
 
-    async fn serve(&self, link: Link, version: u32, waiting: &mut State) {
+    async fn serve(&self, link: Link, version: u32) {
         if self.log.consensus.read_linearizable().await.is_err() {
             return;
         }
@@ -138,14 +144,12 @@ impl Host {
             (&self.slot().name, channel(MAX_MAIL), channel(MAX_CALLS));
         *self.slot().central.lock() = Some(Central { mail: to_mail, calls: to_calls });
         tracing::info!(target: log_target::APPS, app = name, "this node runs the copy for the cluster");
-        let state = self
-            .log
-            .consensus
-            .read(|state| state.app_record(CLUSTER, name).cloned())
-            .unwrap_or_default()
-            .durable;
+        let [state, saved] = self.log.consensus.read(|state| {
+            self.records()
+                .map(|name| state.app_record(CLUSTER, &name).cloned().unwrap_or_default().durable)
+        });
         let number = unix_ms() * 1_000;
-        let agenda = Agenda::load(name, CLUSTER, waiting);
+        let agenda = Agenda::load(name, CLUSTER, &saved);
         let mut term = Term {
             host: self,
             link,
@@ -154,7 +158,9 @@ impl Host {
             state,
             is_loaded: false,
             agenda,
-            waiting,
+            saved,
+            unsaved: Vec::new(),
+            saved_at_ms: 0,
             number,
         };
         let Err(Ended) = term.run(calls).await;
@@ -179,7 +185,7 @@ impl Term<'_> {
                 }
                 drop(self.handle(event).await?);
             }
-            self.save();
+            self.save().await?;
             let pause = next_ms.map_or(ROUND, |next| {
                 ROUND.min(Duration::from_millis(next.saturating_sub(now_ms)))
             });
@@ -191,8 +197,44 @@ impl Term<'_> {
         }
     }
 
-    fn save(&mut self) {
-        self.agenda.take_changes().iter().for_each(|change| self.waiting.apply(change));
+    async fn save(&mut self) -> Result<(), Ended> {
+        self.unsaved.extend(self.agenda.take_changes());
+        if !self.unsaved.is_empty() && unix_ms().abs_diff(self.saved_at_ms) >= SAVE_EVERY_MS {
+            // Changes that are refused stay for the next write.
+            drop(self.write(Vec::new(), None, Vec::new()).await?);
+        }
+        Ok(())
+    }
+
+    /// Writes keys of the cluster, changes of the state, and the agenda with what an event has `added`.
+    async fn write(
+        &mut self,
+        writes: Vec<AppWrite>,
+        changes: Option<Vec<Change>>,
+        added: Vec<Change>,
+    ) -> Result<Result<(), Refusal>, Ended> {
+        let last: BTreeMap<_, _> = self.unsaved.drain(..).map(|it| (it.key, it.value)).collect();
+        self.unsaved.extend(last.into_iter().map(|(key, value)| Change { key, value }));
+        let (log, [of_state, of_agenda]) = (&self.host.log, self.host.records());
+        let agenda = [self.unsaved.clone(), added].concat();
+        let mut durable = vec![(of_agenda, 0, agenda.clone())];
+        durable.extend(changes.map(|changes| (of_state, self.version, changes)));
+        let write = EventWrite {
+            dpid: CLUSTER,
+            by: (log.id, Token::default()),
+            writes,
+            durable,
+            ..EventWrite::default()
+        };
+        (self.number, self.saved_at_ms) = (self.number + 1, unix_ms());
+        let ops = write.ops(digest(&(log.id, self.host.place, self.number)));
+        let written = log.propose_all(ops).await.map_err(|_| Ended)?;
+        log.consensus.read_linearizable().await.map_err(|_| Ended)?;
+        if written.is_ok() {
+            self.unsaved.clear();
+            agenda.iter().for_each(|change| self.saved.apply(change));
+        }
+        Ok(written)
     }
 
     /// Waits for a lease, and returns the digest of what the application knows of the cluster.
@@ -282,7 +324,6 @@ impl Term<'_> {
                 {
                     tracing::warn!(target: log_target::APPS, app = self.host.slot().name, why, "an event of the cluster has had no effect");
                 }
-                self.save();
                 return Ok(outcome);
             }
         }
@@ -323,25 +364,18 @@ impl Term<'_> {
             Err(why) => return Ok(Some(Err(why))),
         };
         let log = &self.host.log;
+        self.unsaved.extend(self.agenda.take_changes());
+        let mut agenda = (!effects.additions.is_empty()).then(|| self.agenda.clone());
+        let added = agenda.as_mut().map_or_else(Vec::new, |agenda| {
+            agenda.add(effects.additions, unix_ms());
+            agenda.take_changes()
+        });
         if !effects.writes.is_empty()
             || !reply.changes.is_empty()
+            || !added.is_empty()
             || self.state.version != self.version
         {
-            let durable =
-                vec![(self.host.slot().name.clone(), self.version, reply.changes.clone())];
-            let write = EventWrite {
-                dpid: CLUSTER,
-                by: (log.id, Token::default()),
-                writes: effects.writes,
-                durable,
-                ..EventWrite::default()
-            };
-            let written = log
-                .propose_all(write.ops(digest(&(log.id, self.host.place, self.number))))
-                .await
-                .map_err(|_| Ended)?;
-            log.consensus.read_linearizable().await.map_err(|_| Ended)?;
-            match written {
+            match self.write(effects.writes, Some(reply.changes.clone()), added).await? {
                 Ok(()) => {}
                 Err(Refusal::AppKeyChanged { .. } | Refusal::NoOwner(_) | Refusal::UploadLost) => {
                     return Ok(None);
@@ -351,7 +385,9 @@ impl Term<'_> {
         }
         reply.changes.iter().for_each(|change| self.state.apply(change));
         (self.state.version, self.is_loaded) = (self.version, true);
-        self.agenda.add(effects.additions, unix_ms());
+        if let Some(agenda) = agenda {
+            self.agenda = agenda;
+        }
         if let Err(refusal) = log.propose_all(effects.declarations).await.map_err(|_| Ended)? {
             self.host.slot().fail(&format!("a flow was not declared: {refusal}"));
         }
@@ -373,6 +409,6 @@ impl Term<'_> {
             std::mem::take(&mut reply.commands),
             None,
         )?;
-        effects.additions.check_room(self.waiting).map(|()| effects)
+        effects.additions.check_room(&self.saved).map(|()| effects)
     }
 }

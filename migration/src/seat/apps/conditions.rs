@@ -364,15 +364,14 @@ impl Apps {
             };
             (changes.take_while(fits).collect(), !kept.is_empty() && kept.version != state.version)
         });
-        if changes.is_empty() && !is_older {
+        let keys =
+            (!changes.is_empty() || is_older).then(|| (name.clone(), state.version, changes));
+        let durable = Vec::from_iter(keys.or_else(|| self.unlogged_guard(cx, app)));
+        if durable.is_empty() {
             self.conditions.unaligned.remove(&app);
             return;
         }
-        let (dpid, by, durable) = (
-            cx.view.dpid,
-            (cx.out.me(), self.conditions.token),
-            vec![(name.clone(), state.version, changes)],
-        );
+        let (dpid, by) = (cx.view.dpid, (cx.out.me(), self.conditions.token));
         self.begin_write(cx.out, EventWrite { dpid, by, durable, ..EventWrite::default() })
             .propose(cx.out);
     }

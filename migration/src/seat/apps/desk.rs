@@ -1,11 +1,12 @@
 //! The events of an application besides packet-ins: hears them at every node, and asks about them at the owner.
 
 use super::{Apps, port_of};
-use crate::apps::AppNote;
 use crate::apps::agenda::{Agenda, Outgoing, Request, Source};
 use crate::apps::chain::{Presence, WINDOW};
 use crate::apps::errand::Done;
 use crate::apps::journal::{Journal, Place};
+use crate::apps::replica::Piece;
+use crate::apps::{AppNote, digest};
 use crate::delivery::{Delivery, Stamp};
 use crate::ownership::{AppMarks, Level};
 use crate::seat::backlog::Queue;
@@ -24,7 +25,7 @@ pub(super) struct Desk {
     pub(super) key: String,
     /// It is there while this node leads.
     pub(super) agenda: Option<Agenda>,
-    journal: Journal,
+    pub(super) journal: Journal,
     pub(super) options: Options,
     /// The digest of what the application has been told of the cluster.
     shared: u64,
@@ -35,6 +36,7 @@ pub(super) struct Desk {
 }
 
 const REPORTS: &str = "reports";
+const PIN: &str = "pin";
 /// Packet-ins of the backlog among which the one before a report is looked for.
 const MAX_SEARCHED: usize = 4_096;
 /// The longest sleep. The time of day may be set meanwhile.
@@ -68,15 +70,22 @@ impl Apps {
     }
 
     /// Reads the agendas, when this node begins to lead.
-    pub(super) fn open_desks(&mut self, cx: &Cx<'_, impl Io>) {
+    pub(super) fn open_desks(&mut self, cx: &mut Cx<'_, impl Io>) {
         let empty = State::default();
-        for (desk, name) in self.desks.iter_mut().zip(&self.names) {
+        for (app, (desk, name)) in self.desks.iter_mut().zip(&self.names).enumerate() {
             let state = self.replica.state(&desk.key).unwrap_or(&empty);
             desk.is_unguarded = true;
             let agenda = desk.agenda.insert(Agenda::load(name, cx.view.dpid, state));
             // An owner of an older release has handled reports without moving the cursor.
             match agenda.mark(REPORTS).filter(|_| cx.view.log.level >= Level::FOURTH) {
-                Some(cursor) => desk.journal.follow(cursor, true),
+                Some(cursor) => {
+                    if let lost @ 1.. = desk.journal.take_over(cursor) {
+                        let why = format!(
+                            "{lost} removed flows and changed ports are lost: they came before this node connected"
+                        );
+                        cx.out.report(SeatEvent::AppFailed(app, &why));
+                    }
+                }
                 None => agenda.set_mark(REPORTS, desk.journal.begin()),
             }
         }
@@ -129,6 +138,33 @@ impl Apps {
                     "too many removed flows and changed ports wait for it; one is lost",
                 ));
             }
+        }
+    }
+
+    /// Takes in a checkpoint of another node, which carries `piece`.
+    pub(crate) fn follow_checkpoint(&mut self, cx: &mut Cx<'_, impl Io>, piece: Piece) {
+        let name = self.desks.iter().any(|it| !it.journal.is_pinned()).then(|| digest(&piece));
+        self.follow_entry(cx, piece);
+        let Some(name) = name else { return };
+        for desk in self.desks.iter_mut().filter(|it| !it.journal.is_pinned()) {
+            desk.journal.hear_checkpoint(name);
+            if let Some(pin) = self.replica.state(&desk.key).and_then(|it| Agenda::mark_in(it, PIN))
+            {
+                desk.journal.pin(pin);
+            }
+        }
+    }
+
+    /// Takes in a checkpoint of this node. The first after a copy of the state pins the reports.
+    pub(crate) fn hear_own_checkpoint(&mut self, cx: &Cx<'_, impl Io>, piece: &[u8]) {
+        let is_this = |name: &mut u64| Piece::decode(piece).is_some_and(|it| digest(&it) == *name);
+        let Some(name) = self.peers.pinning.take_if(is_this).filter(|_| cx.gate.is_open()) else {
+            return;
+        };
+        for app in 0..self.desks.len() {
+            let Desk { agenda: Some(agenda), journal, .. } = &mut self.desks[app] else { continue };
+            agenda.set_mark(PIN, (name, journal.heard()));
+            self.save(app);
         }
     }
 

@@ -7,8 +7,9 @@ use crate::seat::{Io, Right};
 use baton_app::Change;
 use openflow::framing::Frames;
 use openflow::{Action, FlowMod, FlowModCommand, Instruction, Message, PortNo, Version, Xid};
+use std::sync::Arc;
 
-/// The key of those flows, beside the agenda.
+/// The key of those flows, beside the agenda and in the log.
 const FLOWS: &str = "guard";
 
 impl Apps {
@@ -34,18 +35,38 @@ impl Apps {
         }
     }
 
+    /// Returns the change that gives the log those flows, unless it has them.
+    pub(super) fn unlogged_guard(
+        &self,
+        cx: &Cx<'_, impl Io>,
+        app: usize,
+    ) -> Option<(String, u32, Vec<Change>)> {
+        let key = &self.desks[app].key;
+        let value = self.replica.state(key).and_then(|state| state.get(FLOWS)).cloned();
+        (value != logged(cx, key))
+            .then(|| (key.clone(), 0, vec![Change { key: FLOWS.to_owned(), value }]))
+    }
+
     /// The caller has checked the lease.
     pub(super) fn restore_guard(&mut self, cx: &mut Cx<'_, impl Io>, app: usize) {
         let desk = &mut self.desks[app];
         if matches!(self.chain.presence(app), Presence::Away | Presence::Out)
             && std::mem::take(&mut desk.is_unguarded)
-            && let Some(bytes) = self.replica.state(&desk.key).and_then(|state| state.get(FLOWS))
+            && let Some(bytes) = self
+                .replica
+                .state(&desk.key)
+                .and_then(|state| state.get(FLOWS).cloned())
+                .or_else(|| logged(cx, &desk.key))
         {
             for frame in Frames::of(bytes.to_vec().into()).flatten() {
                 cx.sending(Right::Owner).command(&frame.message);
             }
         }
     }
+}
+
+fn logged(cx: &Cx<'_, impl Io>, key: &str) -> Option<Arc<[u8]>> {
+    cx.out.read(|log| log.app_record(cx.view.dpid, key)?.durable.get(FLOWS).cloned())
 }
 
 /// Returns whether a flow lasts, and drops its packets or sends them only to the controller.

@@ -47,8 +47,12 @@ impl Apps {
             match self.prepare(cx, app, &mut reply, &job.event, occasion) {
                 Ok(effects) => {
                     let desk = &mut self.desks[app];
-                    desk.marks[0].has_state |=
-                        reply.changes.iter().any(|it| !desk.options.is_durable(&it.key));
+                    if !desk.marks[0].has_state
+                        && reply.changes.iter().any(|it| !desk.options.is_durable(&it.key))
+                    {
+                        desk.marks[0].has_state = true;
+                        self.propose_marks(cx);
+                    }
                     self.replica.change(&self.names[app], manifest.version, reply.changes);
                     if job.event == Event::Gained {
                         self.conditions.unaligned.insert(app);

@@ -1,9 +1,9 @@
 //! Keeps the applications' state in step between the nodes of a switch. See [`crate::apps`].
 
 use super::Apps;
-use crate::apps::AppNote;
 use crate::apps::chain::Presence;
 use crate::apps::replica::{Piece, Replica, Version};
+use crate::apps::{AppNote, digest};
 use crate::delivery::{Delivery, Gap};
 use crate::gate::Mode;
 use crate::ownership::Level;
@@ -27,6 +27,9 @@ pub(super) struct Peers {
     /// Whether the owner has said that it runs no application.
     owner_has_none: bool,
     search: Option<Search>,
+    /// Whether a copy has gone out since the last entry, and the digest of the entry after it.
+    has_copied: bool,
+    pub(super) pinning: Option<u64>,
 }
 
 /// An owner's search for the state. A switch that has lost all connections may first return to a node that was no standby.
@@ -163,6 +166,7 @@ impl Apps {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
         {
+            self.desks.iter_mut().for_each(|desk| desk.journal.unpin());
             send_note(cx, owner, AppNote::Want(self.replica.version()));
         }
         if is_stale { Err(Gap::StaleState) } else { Ok(()) }
@@ -201,7 +205,7 @@ impl Apps {
     }
 
     /// Takes in a piece of another node's changes. A source hears the target's first ones before the log ends its own part.
-    pub(crate) fn follow_entry(&mut self, cx: &mut Cx<'_, impl Io>, piece: Piece) {
+    pub(super) fn follow_entry(&mut self, cx: &mut Cx<'_, impl Io>, piece: Piece) {
         if (self.leads && cx.gate.is_open()) || !cx.view.log.follows {
             return;
         }
@@ -288,7 +292,11 @@ impl Apps {
             return Vec::new();
         }
         self.owes_entry = false;
-        self.replica.publish(own_token(cx))
+        let entry = self.replica.publish(own_token(cx));
+        if std::mem::take(&mut self.peers.has_copied) && cx.view.log.level >= Level::FOURTH {
+            self.peers.pinning = entry.first().map(digest);
+        }
+        entry
     }
 
     /// Sends the next entry straight to the other nodes. Without checkpoints nothing else carries it.
@@ -367,7 +375,7 @@ impl Apps {
 
     /// Sends the state, unless the node `has` this version. An entry follows, which proves the copy.
     fn send_copy(&mut self, cx: &mut Cx<'_, impl Io>, to: NodeId, has: Option<Version>) {
-        self.owes_entry = true;
+        (self.owes_entry, self.peers.has_copied) = (true, true);
         self.peers.askers.insert(to);
         for piece in self.replica.copy(has) {
             send_note(cx, to, AppNote::Copy(piece));

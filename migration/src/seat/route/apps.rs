@@ -130,7 +130,7 @@ impl<A: App> Seat<A> {
         if let Some(apps) = &mut self.apps
             && let Some(piece) = Piece::decode(Checkpoint::piece(checkpoint))
         {
-            apps.follow_entry(cx!(self, out), piece);
+            apps.follow_checkpoint(cx!(self, out), piece);
         }
     }
 
