@@ -5,6 +5,8 @@ mod schemas;
 
 use std::path::PathBuf;
 
+const UNLESS_SET: &str = r#"#[serde(skip_serializing_if = "Option::is_none")]"#;
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_source_info(true).include_imports(true);
@@ -25,6 +27,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .message_attribute(".baton.admin.v1.Placement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.NodePlacement", "#[serde(deny_unknown_fields)]")
         .message_attribute(".baton.admin.v1.PlacementRule", "#[serde(deny_unknown_fields)]")
+        // Older releases would refuse an export that has these.
+        .field_attribute(".baton.admin.v1.Gateway.mtu", UNLESS_SET)
+        .field_attribute(".baton.admin.v1.Gateway.advertise", UNLESS_SET)
         // Its own `Debug` hides the secret.
         .skip_debug([".baton.peer.v1.DiscoveryKey"])
         .bytes(".baton.app.v1")

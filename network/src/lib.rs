@@ -34,12 +34,16 @@ pub use hosts::flapping::MacFlap;
 pub use hosts::state::ImportError;
 pub use hosts::transit::{MAX_PATHS, NoPath, Transit, next_ports, paths_between};
 pub use packet::ethernet::{Station, is_discovery};
+pub use packet::frames;
 pub use policy::gateways::{
     GATEWAY_MAC, Gateway, MAX_GATEWAYS, MAX_ROUTES, NoRouting, Routing, StaticRoute,
 };
-pub use policy::site::{Assigned, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Policy, PolicyChange};
+pub use policy::interfaces::{Interface, Interfaces};
+pub use policy::site::{
+    Assigned, EVERY_SWITCH, MAX_POLICY_BYTES, Mode, NoMode, NoPolicy, Policy, PolicyChange,
+};
 pub use policy::token_bucket::TokenBucket;
 pub use policy::vlans::{MAX_VLAN, NoPort, PortVlans, VlanMode, Vlans};
-pub use policy::{connection, reach, rules};
+pub use policy::{connection, entries, reach, rules};
 pub use stats::{DropReason, Stats};
 pub use tables::miss;

@@ -43,6 +43,8 @@ layout! {
         FORWARDING: u64 = 0x6261_746f_6e00_0001;
         /// The flows that let discovery frames pass the overload meter.
         METER: u64 = 0x6261_746f_6e00_0002;
+        /// What a switch notes by itself of frames that are inside a middlebox.
+        LEARNT: u64 = 0x6261_746f_6e00_0003;
         /// Declared flows: those of users, services and connections, and rules as plain flows. The low bits are a hash of the name.
         DECLARED: Span<u64> = prefix(0xba01);
         /// The pipeline. Four bits name the stage, and the rest is a hash of the flow.
@@ -55,14 +57,16 @@ layout! {
 
     /// Every packet begins in table 0. Declared flows may use any table.
     tables {
-        /// Free for applications. Baton accepts their flows up to table 199, where they can collide with a service.
+        /// Free for applications. Baton accepts their flows up to table 199.
         APPLICATIONS: Span<u8> = span(0, 189);
-        /// The service `addresses`.
+        /// Release 0.3: the service `addresses`.
         ADDRESSES: u8 = 190;
-        /// The service `chains`.
+        /// Release 0.3: the service `chains`.
         CHAINS: Span<u8> = span(191, 194);
-        /// The service `multicast`.
+        /// Release 0.3: the service `multicast`.
         MULTICAST: Span<u8> = span(195, 199);
+        /// The inner steps of the pipeline. If a declared flow uses one of them, they take the highest 24 in a row that are free.
+        STEPS: Span<u8> = span(215, 238);
         /// The pipeline. If a declared flow uses one of them, it takes the highest 15 in a row that are free.
         PIPELINE: Span<u8> = span(239, 253);
     }
@@ -78,38 +82,44 @@ layout! {
         FORWARDING: u16 = 10;
         /// Connections.
         CONNECTIONS: u16 = 20;
-        /// The service `schedules`.
+        /// Release 0.3: the service `schedules`.
         SCHEDULES: u16 = 35_000;
-        /// The service `multicast`.
+        /// Release 0.3: the service `multicast`.
         MULTICAST: Span<u16> = span(36_000, 36_004);
-        /// The service `chains`, for frames that enter a chain.
+        /// Release 0.3: the service `chains`, for frames that enter a chain.
         CHAINS: Span<u16> = span(37_000, 37_001);
-        /// The service `moves`.
+        /// Release 0.3: the service `moves`.
         MOVES: Span<u16> = span(38_000, 38_001);
-        /// The service `addresses`.
+        /// Release 0.3: the service `addresses`.
         ADDRESSES: Span<u16> = span(39_000, 39_004);
-        /// The service `chains`, for frames on their way through a chain.
+        /// Release 0.3: the service `chains`, for frames on their way through a chain.
         IN_CHAINS: Span<u16> = span(39_500, 39_503);
+        /// The flow that leads to the services.
+        SERVICES: u16 = 39_504;
         /// Access rules. With the pipeline, one flow of the highest priority leads to them.
         RULES: Span<u16> = span(40_000, 59_999);
+        /// Ports of bonds and middleboxes, replies that another switch relays, and packets after `continue`.
+        FIRST: Span<u16> = span(65_520, 65_527);
     }
 
     /// Only Open vSwitch has registers. `reg0` to `reg8` are free.
     registers {
-        /// The service `multicast`: the port of the next hop.
+        /// Release 0.3: the next hop of the service `multicast`.
         NEXT_HOP: &str = "reg9";
-        /// Services: the frame's VLAN.
+        /// Services with flows of their own: the frame's VLAN.
         VLAN: &str = "reg10";
         /// The service `chains`: the list of classes that is in force.
         CLASSES: &str = "reg11";
-        /// The service `addresses` has not seen the packet.
+        /// Release 0.3: the service `addresses` has not seen the packet.
         ADDRESSES: Mark = Mark { unseen: "reg12=0/1", set: "load:1->NXM_NX_REG12[0]" };
-        /// The service `chains` has not seen the packet.
+        /// Release 0.3: the service `chains` has not seen the packet.
         CHAINS: Mark = Mark { unseen: "reg12=0/2", set: "load:1->NXM_NX_REG12[1]" };
-        /// The service `moves` has not seen the packet.
+        /// Release 0.3: the service `moves` has not seen the packet.
         MOVES: Mark = Mark { unseen: "reg12=0/4", set: "load:1->NXM_NX_REG12[2]" };
-        /// The service `multicast` has not seen the packet.
+        /// Release 0.3: the service `multicast` has not seen the packet.
         MULTICAST: Mark = Mark { unseen: "reg12=0/8", set: "load:1->NXM_NX_REG12[3]" };
+        /// The pipeline: flags of the services, from bit 4 on.
+        FLAGS: Key<u32> = nxm::REG12;
         /// The pipeline: a connection's zone, a port, or a set of ports.
         ARGUMENT: Key<u32> = nxm::REG13;
         /// The pipeline: the list of rules that is in force.
@@ -124,11 +134,13 @@ layout! {
         ADDRESSES: u64 = 0xba5e_0001 << 32;
         /// The service `moves`: a held frame. The low bits are the number of the move.
         MOVES: Span<u64> = span(0xba5e_0002 << 32, (0xba5e_0003 << 32) - 1);
+        /// The service `chains`: ARP and neighbour discovery from a middlebox.
+        CHAINS: u64 = 0xba5e_0003 << 32;
     }
 
     /// Groups have no cookie. Baton leaves a group alone that it has not installed.
     groups {
-        /// The service `addresses`.
+        /// Release 0.3: the service `addresses`.
         ADDRESSES: Span<u32> = span(0xa000_0000, 0xa7ff_ffff);
         /// Protected connections.
         CONNECTIONS: Span<u32> = span(0xb000_0000, 0xb7ff_ffff);
@@ -142,6 +154,8 @@ layout! {
         COPIES: MeterId = MeterId(0xba71);
         /// The pipeline: floods.
         FLOODS: MeterId = MeterId(0xba72);
+        /// Rules with a rate.
+        RATES: Span<u32> = span(0xba80, 0xbe7f);
     }
 
     /// All bridges of one machine share the zones of connection tracking.

@@ -55,6 +55,8 @@ pub struct Pipeline {
     queue: VecDeque<Change>,
     /// The meters that the flows use, with their packets a second.
     meters: &'static [(MeterId, u32)],
+    /// The meters of rules, and those that the switch was sent.
+    rates: [Vec<MeterMod>; 2],
     has_meters: bool,
     has_sent_meters: bool,
     /// Whether the flows are to be read again, once the switch has answered.
@@ -83,8 +85,7 @@ enum Change {
     /// What follows waits until the switch has taken what came before.
     Wait,
     Delete(u64),
-    /// Adds or modifies a meter, with its packets a second.
-    Meter(MeterModCommand, (MeterId, u32)),
+    Meter(MeterModCommand, MeterMod),
 }
 
 /// A query of the pipeline's tracker.
@@ -95,7 +96,7 @@ pub(crate) enum Query {
     Flows(BTreeMap<u64, u64>),
     Count,
     /// A meter that is wanted. The switch reports neither its change nor its deletion.
-    Meter((MeterId, u32)),
+    Meter(MeterMod),
 }
 
 /// Messages that are sent before a barrier.
@@ -123,6 +124,7 @@ impl Pipeline {
             sections: None,
             queue: VecDeque::new(),
             meters: &[],
+            rates: Default::default(),
             has_meters: false,
             has_sent_meters: false,
             is_in_doubt: false,
@@ -167,6 +169,11 @@ impl Pipeline {
         self.refusal.is_some_and(|(stage, _)| stage <= Stage::Rules)
     }
 
+    /// Sets the meters that the rules of the next plan use.
+    pub fn set_rates(&mut self, rates: Vec<MeterMod>) {
+        self.rates[0] = rates;
+    }
+
     /// Makes the switch have these sections, and the meters that they use, with their packets a second.
     ///
     /// It must be [idle](Self::is_idle). Every plan has the same number of sections; one that is the same allocation is not compared.
@@ -185,6 +192,12 @@ impl Pipeline {
                 self.installed.keys().copied().collect()
             }
         };
+        let [rates, sent] = self.rates.clone();
+        for rate in rates.iter().filter(|it| before.is_none() || !sent.contains(it)) {
+            // The switch refuses the first if it has the number.
+            let commands = [MeterModCommand::Add, MeterModCommand::Modify];
+            self.queue.extend(commands.map(|command| Change::Meter(command, rate.clone())));
+        }
         let mut entries = Vec::new();
         for section in changed().map(|place| &sections[place]) {
             for (index, flow) in section.iter().enumerate() {
@@ -203,6 +216,10 @@ impl Pipeline {
         self.queue.extend(entries.into_iter().map(|(_, change)| change));
         // Cookies sort by stage, so entries go first.
         self.queue.extend(old.into_iter().map(Change::Delete));
+        let unused =
+            sent.into_iter().filter(|old| rates.iter().all(|it| it.meter_id != old.meter_id));
+        self.queue.extend(unused.map(|old| Change::Meter(MeterModCommand::Delete, old)));
+        self.rates[1] = rates;
         (self.sections, self.meters) = (Some(sections), meters);
     }
 
@@ -270,9 +287,12 @@ impl Pipeline {
             let is_sent = match &change {
                 Change::Wait if out.changes() > 0 => break,
                 Change::Wait => true,
-                Change::Meter(command, wanted) => {
-                    out.send(None, &Message::MeterMod(meter(*command, *wanted)))
-                }
+                // It would take the flows of the old list with it.
+                Change::Meter(MeterModCommand::Delete, _) if self.lacks_rules() => true,
+                Change::Meter(command, wanted) => out.send(
+                    None,
+                    &Message::MeterMod(MeterMod { command: *command, ..wanted.clone() }),
+                ),
                 Change::Add(section, index) => self.add(&section[*index], now, out),
                 Change::Delete(cookie) if self.lacks_rules() && is_rule(*cookie) => true,
                 Change::Delete(cookie) => self.delete(*cookie, out),
@@ -294,7 +314,7 @@ impl Pipeline {
             return true;
         }
         if stage >= Some(Stage::Port) && self.has_meters && !self.has_sent_meters {
-            let add = |wanted| Message::MeterMod(meter(MeterModCommand::Add, wanted));
+            let add = |wanted| Message::MeterMod(meter(wanted));
             self.has_sent_meters = self.meters.iter().all(|wanted| out.send(None, &add(*wanted)));
         }
         let message = Message::FlowMod(flow.clone());
@@ -356,8 +376,11 @@ impl Tracker for Pipeline {
             State::Idle if now >= self.read_at => self.read(out),
             State::Idle => {
                 let forwards = self.installed.range(Stage::Port.cookie(0)..).next().is_some();
-                for wanted in self.meters.iter().filter(|_| forwards && self.has_meters) {
-                    out.ask(Query::Meter(*wanted), MultipartRequestBody::MeterConfig(wanted.0));
+                let own =
+                    self.meters.iter().filter(|_| forwards && self.has_meters).copied().map(meter);
+                for wanted in own.chain(self.rates[1].iter().cloned()) {
+                    let request = MultipartRequestBody::MeterConfig(wanted.meter_id);
+                    out.ask(Query::Meter(wanted), request);
                 }
                 if out.ask(Query::Count, MultipartRequestBody::Aggregate(ours())) {
                     (self.state, self.count_at) = (State::Counting, now + COUNT_EVERY);
@@ -390,8 +413,8 @@ impl Tracker for Pipeline {
             (Query::MeterFeatures, MultipartReplyBody::MeterFeatures(features)) => {
                 self.has_meters = packet_flags(features, meters::FLOODS).is_some();
             }
-            (&mut Query::Meter(wanted), MultipartReplyBody::MeterConfig(found)) => {
-                let MeterMod { flags, bands, .. } = meter(MeterModCommand::Add, wanted);
+            (Query::Meter(wanted), MultipartReplyBody::MeterConfig(found)) => {
+                let MeterMod { flags, bands, .. } = wanted.clone();
                 let command = match found.first() {
                     None => MeterModCommand::Add,
                     Some(found) if found.flags.contains(flags) && found.bands == bands => {
@@ -399,7 +422,7 @@ impl Tracker for Pipeline {
                     }
                     Some(_) => MeterModCommand::Modify,
                 };
-                self.queue.push_back(Change::Meter(command, wanted));
+                self.queue.push_back(Change::Meter(command, wanted.clone()));
             }
             (Query::Count, MultipartReplyBody::Aggregate(stats)) => {
                 self.is_in_doubt |= stats.flow_count as usize != self.installed.len();
@@ -439,9 +462,14 @@ fn ours() -> FlowStatsRequest {
     FlowStatsRequest { cookie, cookie_mask, ..FlowStatsRequest::all() }
 }
 
-fn meter(command: MeterModCommand, (meter_id, rate): (MeterId, u32)) -> MeterMod {
+fn meter((meter_id, rate): (MeterId, u32)) -> MeterMod {
     let band = MeterBand { rate, burst_size: rate / 2, effect: BandEffect::Drop };
-    MeterMod { command, flags: MeterFlags::PKTPS | MeterFlags::BURST, meter_id, bands: vec![band] }
+    MeterMod {
+        command: MeterModCommand::Add,
+        flags: MeterFlags::PKTPS | MeterFlags::BURST,
+        meter_id,
+        bands: vec![band],
+    }
 }
 
 fn pause(failures: u32) -> Duration {

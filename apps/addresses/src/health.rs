@@ -1,45 +1,37 @@
-//! Health checks. Each backend's switch begins a TCP connection to it once a second, and resets it.
+//! Health checks, once a second at each backend's switch.
+//!
+//! TCP begins a connection, and resets it. UDP has no such thing: its host must answer ARP or neighbour requests, and must not say
+//! that the port is closed. Once it has said so, it gets empty datagrams until it stops.
 
-use crate::MAC;
-use crate::section::Section;
-use baton_app::service::arp_probe;
+use crate::section::{Section, Server};
+use baton_app::service::entries::{CHECK_PORT, SERVICE_MAC};
+use baton_app::service::frames;
 use baton_app::{Application, Host, Manifest, Outcome, Packet, SECTION, Switch, Verdict, limits};
-use etherparse::{NetSlice, PacketBuilder, SlicedPacket, TransportSlice, VlanId};
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use etherparse::{LaxSlicedPacket, NetSlice, PacketBuilder, SlicedPacket, TransportSlice, VlanId};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
 
 /// The handlers.
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
-    /// The section, and the revision that it was read from.
-    section: (u64, Section),
+    /// The revision of the section that the rest was read from.
+    revision: u64,
+    /// The checked ports of each backend, with a virtual address, and whether they always get datagrams.
+    servers: BTreeMap<IpAddr, BTreeMap<Server, (IpAddr, bool)>>,
 }
 
-/// What one switch has to check.
-#[derive(Default)]
-struct Due<'a> {
-    /// Its backends, each with its virtual address and its host.
-    connect: BTreeMap<SocketAddrV4, (Ipv4Addr, &'a Host)>,
-    /// Addresses without a host, and their VLANs. One switch of the network asks for them.
-    resolve: BTreeSet<(Ipv4Addr, u16)>,
-}
-
-/// The port that checks come from. It lies above those that Linux gives to clients.
-pub(crate) const PORT: u16 = 61_999;
-/// What marks their replies.
-pub(crate) const METADATA: u64 = baton_app::service::layout::metadata::ADDRESSES;
+/// What marks the replies.
+const METADATA: u64 = baton_app::service::layout::metadata::ADDRESSES;
 /// Checks without a reply after which a backend is down.
 const MAX_MISSED: u8 = 3;
 /// Backends that one tick checks; the next ones follow a tenth of a second later. Each may take three commands.
 const BATCH: usize = (limits::MAX_COMMANDS - 1) / 3;
 /// The key of the switch's state that says where the next batch begins.
 const NEXT: &str = "next";
+/// How the keys begin that say when a UDP port was last said to be closed, and how long that counts. Hosts limit such errors.
+const CLOSED: &str = "closed/";
+const CLOSED_FOR_MS: u64 = 3_500;
 const SEQUENCE: u32 = 1;
-
-/// Returns the key of the cluster's state that says that a backend is down.
-pub(crate) fn down_key(backend: SocketAddrV4) -> String {
-    format!("down/{backend}")
-}
 
 impl Application for Checks {
     fn manifest(&self) -> Manifest {
@@ -47,29 +39,36 @@ impl Application for Checks {
     }
 
     fn tick(&mut self, switch: &mut Switch<'_>) -> Outcome {
-        let shared = switch.shared;
-        let revision = shared.cluster.get(SECTION).map_or(0, |it| it.revision);
-        if self.section.0 != revision {
-            self.section =
-                (revision, switch.cluster_get::<Option<_>>(SECTION)?.flatten().unwrap_or_default());
-        }
-        let checks = self.checks_at(switch);
-        let is_kept =
-            |key: &str| key == NEXT || key.parse().is_ok_and(|it| checks.connect.contains_key(&it));
+        self.follow_section(switch)?;
+        let (shared, dpid) = (switch.shared, switch.dpid);
+        let hosts =
+            Host::by_address(&shared.hosts).into_iter().filter(|(_, host)| host.at.0 == dpid);
+        let due = hosts.flat_map(|(ip, host)| {
+            self.servers.get(&ip).into_iter().flatten().map(move |it| (it.0.key(), (it, host)))
+        });
+        let due = BTreeMap::from_iter(due);
+        let is_kept = |key: &str| key == NEXT || due.contains_key(key.trim_start_matches(CLOSED));
         switch.keys().iter().filter(|key| !is_kept(key)).for_each(|key| switch.delete(key));
         let first: usize = switch.get(NEXT)?.unwrap_or_default();
-        for (&backend, &(from, host)) in checks.connect.iter().skip(first).take(BATCH) {
-            let missed: u8 = switch.get(&backend.to_string())?.unwrap_or_default();
+        for (key, &((&server, &(from, is_always)), host)) in due.iter().skip(first).take(BATCH) {
+            let missed: u8 = switch.get(key)?.unwrap_or_default();
             if missed >= MAX_MISSED {
-                report(switch, backend, false)?;
+                report(switch, server, false)?;
             }
-            switch.set(&backend.to_string(), &(missed + 1).min(MAX_MISSED))?;
-            switch.send("table", segment(from, host, backend, true)?)?;
+            switch.set(key, &(missed + 1).min(MAX_MISSED))?;
+            if !server.is_udp || is_always || is_closed(switch, server)? {
+                switch.send("table", packet(from, host, server, true)?)?;
+            }
+            if server.is_udp {
+                let probe = frames::probe(
+                    server.address.ip(),
+                    SERVICE_MAC,
+                    Some(host.vlan).filter(|vlan| *vlan != 0),
+                );
+                switch.send("table", [&host.mac.0, &probe[6..]].concat())?;
+            }
         }
-        for &(ip, vlan) in checks.resolve.iter().skip(first).take(BATCH) {
-            switch.send("table", arp_probe(ip, Some(vlan).filter(|vlan| *vlan != 0)))?;
-        }
-        if first + BATCH >= checks.connect.len().max(checks.resolve.len()) {
+        if first + BATCH >= due.len() {
             switch.delete(NEXT);
             return Ok(());
         }
@@ -81,85 +80,132 @@ impl Application for Checks {
         if packet.metadata != METADATA {
             return Ok(Verdict::Pass);
         }
-        let Ok(SlicedPacket {
-            net: Some(NetSlice::Ipv4(ip)),
-            transport: Some(TransportSlice::Tcp(tcp)),
-            ..
-        }) = SlicedPacket::from_ethernet(packet.data)
+        self.follow_section(switch)?;
+        let Some((ip, answer)) = Answer::of(packet.data) else { return Ok(Verdict::Consume) };
+        // Only the backend itself can answer for it.
+        let is_sender =
+            |host: &&Host| host.at == (switch.dpid, packet.in_port) && host.addresses.contains(&ip);
+        let Some((host, servers)) =
+            switch.shared.hosts.iter().find(is_sender).zip(self.servers.get(&ip))
         else {
             return Ok(Verdict::Consume);
         };
-        let backend = SocketAddrV4::new(ip.header().source_addr(), tcp.source_port());
-        // Only the backend itself can answer for it.
-        let is_sender = |host: &&Host| {
-            host.at == (switch.dpid, packet.in_port)
-                && host.addresses.contains(&(*backend.ip()).into())
-        };
-        let is_asked = switch.get_bytes(&backend.to_string()).is_some();
-        if let Some(host) = switch
-            .shared
-            .hosts
-            .iter()
-            .find(is_sender)
-            .filter(|_| is_asked && (tcp.syn() || tcp.rst()))
-        {
-            switch.set(&backend.to_string(), &0)?;
-            report(switch, backend, tcp.syn())?;
-            if tcp.syn() {
-                switch.send(
-                    "table",
-                    segment(ip.header().destination_addr(), host, backend, false)?,
-                )?;
-            }
+        for (&server, &(from, _)) in servers {
+            let is_up = match answer {
+                Answer::Port(it, _) if it != server => continue,
+                Answer::Host if !server.is_udp => continue,
+                Answer::Host => !is_closed(switch, server)?,
+                Answer::Port(_, is_open) => {
+                    if is_open {
+                        switch.send("table", self::packet(from, host, server, false)?)?;
+                    } else if server.is_udp {
+                        switch.set(&format!("{CLOSED}{}", server.key()), &{ switch.unix_ms })?;
+                    }
+                    is_open
+                }
+            };
+            switch.set(&server.key(), &0)?;
+            report(switch, server, is_up)?;
         }
         Ok(Verdict::Consume)
     }
 }
 
 impl Checks {
-    fn checks_at<'a>(&self, switch: &Switch<'a>) -> Due<'a> {
-        let shared = switch.shared;
-        let (hosts, mut due) = (Host::by_address(&shared.hosts), Due::default());
-        let is_first = shared.links.iter().all(|link| link.from.0 >= switch.dpid);
-        for address in self.section.1.values() {
-            for (backend, _) in address.backends() {
-                match hosts.get(&(*backend.ip()).into()) {
-                    None if is_first => due.resolve.extend([(*backend.ip(), address.vlan)]),
-                    Some(host) if host.at.0 == switch.dpid && address.is_checked() => {
-                        due.connect.extend([(backend, (*address.address.ip(), *host))])
-                    }
-                    _ => {}
-                }
+    fn follow_section(&mut self, switch: &mut Switch<'_>) -> Outcome {
+        let revision = switch.shared.cluster.get(SECTION).map_or(0, |it| it.revision);
+        if self.revision != revision {
+            let section: Section =
+                switch.cluster_get::<Option<_>>(SECTION)?.flatten().unwrap_or_default();
+            *self = Self { revision, servers: BTreeMap::new() };
+            for (address, server) in
+                section.values().flat_map(|it| it.checked().map(move |server| (it, server)))
+            {
+                self.servers
+                    .entry(server.address.ip())
+                    .or_default()
+                    .insert(server, (address.address.ip(), address.check.is_some()));
             }
         }
-        due
+        Ok(())
     }
 }
 
+/// What a backend says.
+#[derive(Clone, Copy)]
+enum Answer {
+    /// It is there.
+    Host,
+    /// Whether a port is open.
+    Port(Server, bool),
+}
+
+impl Answer {
+    fn of(frame: &[u8]) -> Option<(IpAddr, Self)> {
+        if let Some((ip, _)) = frames::claim(frame) {
+            return Some((ip, Self::Host));
+        }
+        let packet = SlicedPacket::from_ethernet(frame).ok()?;
+        let ip = match packet.net? {
+            NetSlice::Ipv4(it) => it.header().source_addr().into(),
+            NetSlice::Ipv6(it) => it.header().source_addr().into(),
+            NetSlice::Arp(_) => return None,
+        };
+        let port = |port, is_udp, is_open| {
+            Some((ip, Self::Port(Server { address: SocketAddr::new(ip, port), is_udp }, is_open)))
+        };
+        let quoted = match packet.transport? {
+            TransportSlice::Tcp(it) if it.syn() || it.rst() => {
+                return port(it.source_port(), false, it.syn());
+            }
+            TransportSlice::Icmpv4(it) => it.payload(),
+            TransportSlice::Icmpv6(it) => it.payload(),
+            _ => return None,
+        };
+        let TransportSlice::Udp(udp) = LaxSlicedPacket::from_ip(quoted).ok()?.transport? else {
+            return None;
+        };
+        port(udp.destination_port(), true, false)
+    }
+}
+
+fn is_closed(switch: &Switch<'_>, server: Server) -> Outcome<bool> {
+    Ok(switch
+        .get(&format!("{CLOSED}{}", server.key()))?
+        .is_some_and(|at_ms| switch.unix_ms.abs_diff(at_ms) < CLOSED_FOR_MS))
+}
+
 /// Tells the planner of a backend's health, if that is news.
-fn report(switch: &mut Switch<'_>, backend: SocketAddrV4, is_up: bool) -> Outcome {
-    let key = down_key(backend);
+fn report(switch: &mut Switch<'_>, server: Server, is_up: bool) -> Outcome {
+    let key = server.down_key();
     if switch.shared.cluster.contains_key(&key) == is_up {
         switch.compare_and_set(&key, (!is_up).then_some(&true))?;
     }
     Ok(())
 }
 
-/// Returns the SYN of a check, or its RST.
-fn segment(from: Ipv4Addr, host: &Host, to: SocketAddrV4, is_syn: bool) -> Outcome<Vec<u8>> {
-    let (ethernet, from, to_ip) =
-        (PacketBuilder::ethernet2(MAC.0, host.mac.0), from.octets(), to.ip().octets());
-    let ip = match host.vlan {
-        0 => ethernet.ipv4(from, to_ip, 64),
-        vlan => ethernet.single_vlan(VlanId::try_new(vlan)?).ipv4(from, to_ip, 64),
+/// Returns the first packet of a check, or the RST that ends it.
+fn packet(from: IpAddr, host: &Host, to: Server, is_first: bool) -> Outcome<Vec<u8>> {
+    let tagged = PacketBuilder::ethernet2(SERVICE_MAC.0, host.mac.0)
+        .single_vlan(VlanId::try_new(host.vlan)?);
+    let ip = match (from, to.address.ip()) {
+        (IpAddr::V4(from), IpAddr::V4(to)) => tagged.ipv4(from.octets(), to.octets(), 64),
+        (IpAddr::V6(from), IpAddr::V6(to)) => tagged.ipv6(from.octets(), to.octets(), 64),
+        _ => return Err("a backend has another family than its address".into()),
     };
-    let tcp = if is_syn {
-        ip.tcp(PORT, to.port(), SEQUENCE, 1_024).syn()
-    } else {
-        ip.tcp(PORT, to.port(), SEQUENCE + 1, 0).rst()
-    };
-    let mut frame = Vec::new();
-    tcp.write_to_vec(&mut frame, &[])?;
+    let (mut frame, port) = (Vec::new(), to.address.port());
+    match (to.is_udp, is_first) {
+        (true, _) => ip.udp(CHECK_PORT, port).write_to_vec(&mut frame, &[])?,
+        (false, true) => {
+            ip.tcp(CHECK_PORT, port, SEQUENCE, 1_024).syn().write_to_vec(&mut frame, &[])?
+        }
+        (false, false) => {
+            ip.tcp(CHECK_PORT, port, SEQUENCE + 1, 0).rst().write_to_vec(&mut frame, &[])?
+        }
+    }
+    if host.vlan == 0 {
+        frame.drain(12..16);
+    }
     Ok(frame)
 }
 
@@ -169,6 +215,7 @@ mod tests {
     use baton_app::openflow::PortNo;
     use baton_app::protocol::{Event, OwnedPacket};
     use baton_app::{kit, service};
+    use std::collections::BTreeSet;
     use std::time::Duration;
 
     #[test]
@@ -187,8 +234,12 @@ mod tests {
             network.kill_owner()?;
         }
         let mut frame = Vec::new();
-        let ip = PacketBuilder::ethernet2([2; 6], MAC.0).ipv4([10, 0, 1, 1], [10, 0, 0, 100], 64);
-        ip.tcp(80, PORT, 7, 1_024).syn().ack(SEQUENCE + 1).write_to_vec(&mut frame, &[])?;
+        let ip = PacketBuilder::ethernet2([2; 6], SERVICE_MAC.0).ipv4(
+            [10, 0, 1, 1],
+            [10, 0, 0, 100],
+            64,
+        );
+        ip.tcp(80, CHECK_PORT, 7, 1_024).syn().ack(SEQUENCE + 1).write_to_vec(&mut frame, &[])?;
         for port in [2, 1] {
             assert!(is_down(&network));
             let reply = OwnedPacket::new(PortNo(port), frame.clone());

@@ -7,14 +7,16 @@
 //! A tag stands for a place in one sequence of middleboxes, and never changes its meaning. A change installs new tags and a second
 //! classifier, and then each switch turns to them with one flow. After Metron (Katsikas et al., NSDI 2018).
 
+mod health;
 mod section;
 mod tags;
 
-use baton_app::Outcome;
-use baton_app::openflow::Dpid;
-use baton_app::service::layout::{priorities, registers, tables};
-use baton_app::service::{AS_OWN, JUDGE_AGAIN, Network, Place, Plan, PortVlans, Service, digest};
-use section::{Chain, Direction, Function, Section};
+use baton_app::openflow::{Dpid, PortNo};
+use baton_app::service::entries::{Class, Entry, Function, Hop};
+use baton_app::service::{Network, Plan, Service};
+use baton_app::{Application, Outcome};
+use health::Watched;
+use section::{Section, Wiring};
 use std::collections::{BTreeMap, BTreeSet};
 use tags::Tags;
 
@@ -22,195 +24,144 @@ use tags::Tags;
 #[derive(Clone, Copy, Debug)]
 pub struct Chains;
 
-/// The tables that find a frame's VLAN and its class, give it a tag if it has none, and send it by its tag.
-const VLAN: u8 = tables::CHAINS.first;
-const CLASS: u8 = VLAN + 1;
-const PUSH: u8 = VLAN + 2;
-const SEND: u8 = VLAN + 3;
-const UNSEEN: &str = registers::CHAINS.unseen;
-const SEEN: &str = registers::CHAINS.set;
-const VLAN_REGISTER: &str = registers::VLAN;
-const CLASSES: &str = registers::CLASSES;
-/// The priorities of table 0.
-const TO_CLASSIFY: u16 = priorities::CHAINS.first;
-const CLASSIFIED: u16 = TO_CLASSIFY + 1;
-const FORGED: u16 = priorities::IN_CHAINS.first;
-const IN_TRANSIT: u16 = FORGED + 1;
-const ISOLATED: u16 = FORGED + 2;
-const RETURNED: u16 = FORGED + 3;
-/// The key of the state that has the VLAN settings which the ports of middleboxes had before.
+/// The middlebox that does a function's work, if there is one, and why it does not work.
+type Choice = (Option<Function>, Option<String>);
+
+/// The key of the state in which release 0.3 kept the VLAN settings that the ports of middleboxes had before.
 const PORTS: &str = "ports";
 
 impl Service for Chains {
     fn plan(&self, network: &Network, plan: &mut Plan) -> Outcome {
-        let (functions, chains) = plan.section::<Section>()?.resolve(network)?;
-        let ports: BTreeSet<Place> = functions.iter().flat_map(Function::places).collect();
-        isolate(&ports, network, plan)?;
-        // A middlebox that passes discovery frames looks like a cable, until its ports are taken.
-        let mut network = network.clone();
-        network.links.retain(|link| !ports.contains(&link.from));
-        let (mut tags, mut classes) = (Tags::of(plan)?, Vec::new());
-        let vlans =
-            if functions.is_empty() { BTreeSet::new() } else { tags::vlans_in_use(&network)? };
-        for (chain, priority) in chains.iter().zip((1..=section::MAX_CHAINS).rev()) {
-            for &vlan in &vlans {
-                let steps = (0..chain.through.len())
-                    .map(|step| tags.take(&format!("{:?} {step} {vlan}", chain.through)));
-                let steps = steps.collect::<Outcome<Vec<u16>>>()?;
-                add_steps(chain, &steps, vlan, &network, plan)?;
-                classes.extend(classes_of(chain, priority, &steps, vlan));
-            }
-            // What matches in a VLAN without tags must not pass unseen.
-            let unknown = chain.matches.iter().filter(|_| !chain.through.is_empty());
-            classes.extend(
-                unknown
-                    .map(|(_, frames)| format!("priority={},{frames},actions=drop", 3 * priority)),
+        let section: Section = plan.section()?;
+        section.check()?;
+        for (dpid, port, settings) in
+            plan.get::<Vec<(u64, u32, Option<String>)>>(PORTS)?.unwrap_or_default()
+        {
+            plan.ports.insert(
+                (Dpid(dpid), PortNo(port)),
+                settings.as_deref().map(str::parse).transpose()?,
             );
         }
-        tags.store(plan)?;
-        if functions.is_empty() { Ok(()) } else { add_classifier(&classes, &ports, &network, plan) }
-    }
-}
-
-/// Puts the ports of middleboxes into a VLAN of their own, so that no flood reaches them.
-fn isolate(ports: &BTreeSet<Place>, network: &Network, plan: &mut Plan) -> Outcome {
-    let stored: Vec<(u64, u32, Option<String>)> = plan.get(PORTS)?.unwrap_or_default();
-    let mut before: BTreeMap<Place, _> = stored
-        .into_iter()
-        .map(|(dpid, port, it)| ((Dpid(dpid), baton_app::openflow::PortNo(port)), it))
-        .collect();
-    for (place, settings) in before.extract_if(.., |place, _| !ports.contains(place)) {
-        plan.ports.insert(place, settings.as_deref().map(str::parse).transpose()?);
-    }
-    for &(dpid, port) in ports {
-        let is_users = |it: &&PortVlans| it.untagged != Some(tags::ISOLATED);
-        before.entry((dpid, port)).or_insert_with(|| {
-            network.switches[&dpid].vlans.of(port).filter(is_users).map(ToString::to_string)
+        plan.state.retain(|key, _| {
+            key != PORTS
+                && key.split_once('/').is_none_or(|(_, name)| section.functions.contains_key(name))
         });
-        plan.ports
-            .insert((dpid, port), Some(format!("port={port},tag={}", tags::ISOLATED).parse()?));
-    }
-    plan.state.remove(PORTS);
-    if before.is_empty() {
-        return Ok(());
-    }
-    plan.set(
-        PORTS,
-        &Vec::from_iter(before.into_iter().map(|((dpid, port), it)| (dpid.0, port.0, it))),
-    )
-}
-
-/// Adds the ways to each middlebox of a chain, and from it to the next. `steps` has their tags.
-fn add_steps(
-    chain: &Chain,
-    steps: &[u16],
-    vlan: u16,
-    network: &Network,
-    plan: &mut Plan,
-) -> Outcome {
-    for (step, (function, &tag)) in chain.through.iter().zip(steps).enumerate() {
-        let tree = network.tree_to(function.dpid);
-        for direction in [Direction::Request, Direction::Reply] {
-            let frames = format!("table={SEND},priority=1,dl_vlan={}", tag + direction as u16);
-            for (dpid, link) in &tree {
-                plan.flow(*dpid, &format!("{frames},actions=output:{}", link.from.1))?;
+        let choices = choose(&section, network, plan)?;
+        let (mut tags, mut classes) = (Tags::of(plan)?, Vec::new());
+        let vlans =
+            if choices.is_empty() { BTreeSet::new() } else { tags::vlans_in_use(network, plan) };
+        for class in &section.classes {
+            let mut fault = class.through.iter().find_map(|name| choices[name].1.clone());
+            let through: Option<Vec<_>> =
+                class.through.iter().map(|name| choices[name].0).collect();
+            let mut by_vlan = BTreeMap::new();
+            for (through, &vlan) in
+                through.iter().flat_map(|it| vlans.iter().map(move |vlan| (it, vlan)))
+            {
+                match add_hops(through, vlan, &mut tags, plan) {
+                    Ok(hops) => drop(by_vlan.insert(vlan, hops)),
+                    Err(why) => plan.fails(format!(
+                        "class {}: {}",
+                        class.name,
+                        fault.insert(why.to_string())
+                    )),
+                }
             }
-            // The middlebox sees both directions under one tag, so its own state and that of stateful rules join them.
-            let (entry, exit) = function.ports(direction);
-            plan.flow(function.dpid, &format!("{frames},actions={},output:{entry}", set_tag(tag)))?;
-            let next = if direction == Direction::Request {
-                steps.get(step + 1)
-            } else {
-                steps[..step].last()
-            };
-            let actions =
-                next.map_or_else(|| leave(vlan, direction), |next| send(*next, direction));
-            plan.flow(
-                function.dpid,
-                &format!("priority={RETURNED},in_port={exit},dl_vlan={tag},actions={actions}"),
-            )?;
+            let tags = (!class.through.is_empty()).then_some(by_vlan);
+            classes.push(Class {
+                name: class.name.clone(),
+                requests: class.frames.clone(),
+                tags,
+                fault,
+            });
         }
-        if tree.len() + 1 < network.switches.len() {
-            plan.lacks(format!(
-                "{}: some switches have no cable that leads to {}, and drop its frames",
-                chain.name, network.switches[&function.dpid].name
-            ));
+        tags.store(plan)?;
+        plan.then();
+        if !choices.is_empty() {
+            plan.entry("classes", Entry::Classes(classes));
         }
+        Ok(())
     }
-    Ok(())
+
+    fn handlers(&self) -> Option<Box<dyn Application>> {
+        Some(Box::new(health::Checks))
+    }
 }
 
-/// Returns the flows that classify the frames of a chain in one VLAN, without their table.
-fn classes_of(chain: &Chain, priority: usize, steps: &[u16], vlan: u16) -> Vec<String> {
-    let class = |(direction, frames): &(Direction, String)| {
-        let first = if *direction == Direction::Request { steps.first() } else { steps.last() };
-        let actions = first.map_or("resubmit(,0)".to_owned(), |tag| {
-            format!("resubmit(,{PUSH}),{}", send(*tag, *direction))
-        });
-        format!(
-            "priority={},{VLAN_REGISTER}={vlan}/0xfff,{frames},actions={actions}",
-            3 * priority + 2 - *direction as usize
-        )
-    };
-    chain.matches.iter().map(class).collect()
-}
-
-fn add_classifier(
-    classes: &[String],
-    ports: &BTreeSet<Place>,
+/// Takes the ports of all middleboxes, and returns the one that does each function's work: its own, or else its spare.
+fn choose(
+    section: &Section,
     network: &Network,
     plan: &mut Plan,
-) -> Outcome {
-    let (generation, tagged) = (digest(&classes.join("\n")) as u32, tags::TAGGED);
-    for (dpid, port) in ports {
-        plan.flow(*dpid, &format!("priority={ISOLATED},in_port={port},actions=drop"))?;
+) -> Outcome<BTreeMap<String, Choice>> {
+    let (mut own, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    for (name, wiring) in &section.functions {
+        let choice = match wiring.resolve(name, network, &mut taken) {
+            Ok(function) => add_function(name, wiring, function, network, plan)?,
+            Err(why) => {
+                plan.state.remove(&health::box_key(name));
+                plan.fails(format!("functions.{name}: {why}"));
+                (None, Some(format!("{name} has no ports")))
+            }
+        };
+        own.insert(name.clone(), choice);
     }
-    for (&dpid, view) in &network.switches {
-        let mut flows = view.vlan_table(VLAN);
-        flows.extend(
-            classes.iter().map(|class| format!("table={CLASS},{CLASSES}={generation},{class}")),
-        );
-        flows.push(format!("table={CLASS},{CLASSES}={generation},priority=1,actions=resubmit(,0)"));
-        flows.push(format!("table={PUSH},priority=1,vlan_tci=0/0x1000,actions=push_vlan:0x8100"));
-        for link in network.links_of(dpid) {
-            flows.push(format!(
-                "priority={IN_TRANSIT},in_port={},{tagged},actions=resubmit(,{SEND})",
-                link.from.1
-            ));
-            flows.push(format!(
-                "priority={CLASSIFIED},{UNSEEN},in_port={},actions={SEEN},resubmit(,0)",
-                link.from.1
-            ));
+    let mut all = own.clone();
+    for (name, wiring) in section.functions.iter().filter(|(name, _)| own[*name].1.is_some()) {
+        if let Some(spare) = wiring.spare.as_ref().filter(|spare| own[*spare].1.is_none()) {
+            plan.lacks(format!("{spare} does the work of {name}"));
+            all.insert(name.clone(), own[spare].clone());
         }
-        flows.push(format!(
-            "priority={CLASSIFIED},{UNSEEN},in_port=controller,actions={SEEN},resubmit(,0)"
-        ));
-        // A host must not choose its own tag.
-        flows.push(format!("priority={FORGED},{tagged},actions=drop"));
-        flows.iter().try_for_each(|flow| plan.flow(dpid, flow))?;
     }
-    plan.then();
-    let classify =
-        format!("{SEEN},set_field:{generation}->{CLASSES},resubmit(,{VLAN}),resubmit(,{CLASS})");
-    network.switches.keys().try_for_each(|&dpid| {
-        plan.flow(dpid, &format!("priority={TO_CLASSIFY},{UNSEEN},actions={classify}"))
-    })
+    Ok(all)
 }
 
-fn send(tag: u16, direction: Direction) -> String {
-    format!("{},resubmit(,{SEND})", set_tag(tag + direction as u16))
+fn add_function(
+    name: &str,
+    wiring: &Wiring,
+    mut function: Function,
+    network: &Network,
+    plan: &mut Plan,
+) -> Outcome<Choice> {
+    let is_checked = wiring.check != Some(false);
+    plan.set(
+        &health::box_key(name),
+        &Watched { dpid: function.dpid, ports: function.ports, router: wiring.router, is_checked },
+    )?;
+    function.router = wiring.router.and(plan.get(&health::macs_key(name))?);
+    plan.entry(format!("function/{name}"), Entry::Function(function));
+    if network.tree_to(function.dpid).len() + 1 < network.switches.len() {
+        let why = format!("some switches have no cable that leads to {name}, and drop its frames");
+        if network.has_segments { plan.fails(why) } else { plan.lacks(why) }
+    }
+    let is_down = is_checked && plan.state.contains_key(&health::down_key(name));
+    if is_down {
+        plan.fails(format!("{name} is down; start it, or give it `check: false` if it drops ARP"));
+    }
+    let is_known = function.router.is_some() || wiring.router.is_none();
+    Ok((is_known.then_some(function), (is_down || !is_known).then(|| format!("{name} is down"))))
 }
 
-/// Returns the actions after the last middlebox. A request meets the rules again, so that a stateful one knows it at this switch too.
-fn leave(vlan: u16, direction: Direction) -> String {
-    let restore = if vlan == 0 { "pop_vlan".to_owned() } else { set_tag(vlan) };
-    let judge =
-        if direction == Direction::Request { format!("{JUDGE_AGAIN},") } else { String::new() };
-    format!("{restore},{SEEN},{AS_OWN},{judge}resubmit(,0)")
-}
-
-fn set_tag(vlan: u16) -> String {
-    format!("load:{vlan}->NXM_OF_VLAN_TCI[0..11]")
+/// Adds the hops of a chain in one VLAN; returns their tags.
+fn add_hops(
+    through: &[Function],
+    vlan: u16,
+    tags: &mut Tags,
+    plan: &mut Plan,
+) -> Outcome<Vec<u16>> {
+    // Release 0.3 has stored digests of this text.
+    let text = |Function { dpid, ports: [a, b], .. }: &Function| {
+        format!("Function {{ dpid: {dpid:?}, input: {a:?}, output: {b:?} }}")
+    };
+    let chain = Vec::from_iter(through.iter().map(text)).join(", ");
+    let all = (0..through.len())
+        .map(|step| tags.take(&format!("[{chain}] {step} {vlan}")))
+        .collect::<Outcome<Vec<_>>>()?;
+    for (step, (&function, &tag)) in through.iter().zip(&all).enumerate() {
+        let next = [all.get(step + 1).copied(), all[..step].last().copied()];
+        plan.entry(format!("hop/{tag}"), Entry::Hop(Hop { tag, vlan, function, next }));
+    }
+    Ok(all)
 }
 
 #[cfg(test)]
@@ -225,19 +176,31 @@ mod tests {
     }
 
     #[test]
-    fn a_change_alters_no_flow_in_place_but_the_last_one_of_each_switch() {
+    fn a_change_alters_no_entry_in_place_but_the_classes() {
         let old = plan(BTreeMap::new(), Some(WEB)).unwrap();
-        assert_eq!(plan(old.state.clone(), Some(WEB)).unwrap().objects, old.objects);
+        assert_eq!(plan(old.state.clone(), Some(WEB)).unwrap().entries, old.entries);
         let new = plan(old.state, Some(&WEB.replace(r#"["ids", "proxy"]"#, r#"["proxy", "ids"]"#)))
             .unwrap();
         let altered = new
-            .objects
+            .entries
             .iter()
-            .filter(|(name, it)| old.objects.get(*name).is_some_and(|was| was != *it));
-        assert_eq!(altered.map(|(_, it)| it.stage).collect::<Vec<_>>(), [1; 4]);
+            .filter(|(name, it)| old.entries.get(*name).is_some_and(|was| was != *it));
+        assert_eq!(Vec::from_iter(altered.map(|(name, it)| (&**name, it.0))), [("classes", 1)]);
         let none = plan(new.state, None).unwrap();
-        assert!(none.objects.is_empty() && none.state.is_empty());
-        assert_eq!(Vec::from_iter(none.ports.into_values()), [const { None }; 4]);
+        assert!(none.entries.is_empty() && none.state.is_empty());
+    }
+
+    #[test]
+    fn a_class_whose_middlebox_has_no_switch_drops_its_packets() {
+        let plan = Plan::despite_faults(
+            &Chains,
+            &Network::leaves_and_spines(1, 0, 1),
+            BTreeMap::new(),
+            Some(WEB),
+        )
+        .unwrap();
+        let Entry::Classes(classes) = &*plan.entries["classes"].1 else { panic!("{plan:?}") };
+        assert_eq!((&classes[0].tags, plan.faults.len()), (&Some(BTreeMap::new()), 1));
     }
 
     #[test]

@@ -15,12 +15,10 @@ pub(crate) struct Tags {
     before: BTreeMap<String, u16>,
 }
 
-const FIRST: u16 = 3_072;
+const FIRST: u16 = baton_app::service::entries::FIRST_TAG;
 const PAIRS: u16 = 511;
-/// The VLAN of the middleboxes' ports.
-pub(crate) const ISOLATED: u16 = 4_094;
-/// The match of all these ids.
-pub(crate) const TAGGED: &str = "vlan_tci=0x1c00/0x1c00";
+/// The VLAN that release 0.3 gave the ports of middleboxes.
+const ISOLATED: u16 = 4_094;
 const KEY: &str = "tags";
 
 impl Tags {
@@ -54,7 +52,7 @@ impl Tags {
 }
 
 /// Returns the VLANs that ports name or hosts are in, with 0 for frames without one.
-pub(crate) fn vlans_in_use(network: &Network) -> Outcome<BTreeSet<u16>> {
+pub(crate) fn vlans_in_use(network: &Network, plan: &mut Plan) -> BTreeSet<u16> {
     let named: BTreeSet<u16> = network
         .switches
         .values()
@@ -62,14 +60,12 @@ pub(crate) fn vlans_in_use(network: &Network) -> Outcome<BTreeSet<u16>> {
         .filter(|vlan| *vlan != ISOLATED)
         .collect();
     if let Some(vlan) = named.range(FIRST..).next() {
-        return Err(
-            format!("a port is in VLAN {vlan}, and chains need the ids from {FIRST} on").into()
-        );
+        plan.fails(format!("a port is in VLAN {vlan}, and chains need the ids from {FIRST} on"));
     }
     // A host on a port without settings can invent VLANs, and must not use up the tags.
     let seen: BTreeSet<u16> =
         network.hosts.iter().map(|host| host.vlan).filter(|vlan| *vlan < FIRST).collect();
-    Ok(named.into_iter().chain(seen.into_iter().take(MAX_UNNAMED)).chain([0]).collect())
+    named.range(..FIRST).copied().chain(seen.into_iter().take(MAX_UNNAMED)).chain([0]).collect()
 }
 
 /// VLANs that no port names, and that get tags because hosts are in them.

@@ -1,12 +1,11 @@
-//! Holds frames in the state of their switch, so they follow it to another node, and asks the new port for its host.
+//! Holds frames in the state of their switch, so they follow it to another node.
 
 use crate::window::Window;
-use crate::{Mover, Phase, SEEN, id_in, key_of};
-use baton_app::service::{AS_OWN, arp_probe};
-use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
+use crate::{Mover, key_of};
+use baton_app::service::{RELEASE, frames};
+use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
 /// The handlers.
 #[derive(Debug)]
@@ -72,10 +71,12 @@ impl Application for Holder {
         if held.window.take_receipt(packet) {
             return release(switch, held).map(|()| Verdict::Consume);
         }
-        let frame = [&(packet.in_port.0 as u16).to_be_bytes(), &packet.data[..]].concat();
-        if held.bytes + frame.len() + KEY_BYTES > MAX_BYTES {
-            held.dropped += 1;
-        } else {
+        for frame in frames::as_it_came(packet.data).unwrap_or_else(|| vec![packet.data.to_vec()]) {
+            let frame = [&(packet.in_port.0 as u16).to_be_bytes(), &frame[..]].concat();
+            if held.bytes + frame.len() + KEY_BYTES > MAX_BYTES {
+                held.dropped += 1;
+                continue;
+            }
             let queue = held.queues.entry(id).or_insert(Queue {
                 first: 0,
                 end: 0,
@@ -94,7 +95,6 @@ impl Application for Holder {
             let before: u64 = switch.cluster_get(&key)?.unwrap_or_default();
             switch.compare_and_set(&key, Some(&(before + std::mem::take(&mut held.dropped))))?;
         }
-        probe(switch)?;
         release(switch, held)
     }
 }
@@ -104,7 +104,6 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
     let earned =
         switch.unix_ms.abs_diff(std::mem::replace(&mut held.counted_ms, switch.unix_ms)) * PER_MS;
     held.room = BURST.min(held.room + earned as usize);
-    let mut senders = None;
     for (id, queue) in &mut held.queues {
         let mover: Option<Mover> = switch.cluster_get(&key_of(*id))?;
         if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
@@ -116,14 +115,8 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
             {
                 let (port, frame) = (u16::from_be_bytes(*port), frame.to_vec());
                 held.bytes -= size_of::<u16>() + frame.len() + KEY_BYTES;
-                let senders = senders.get_or_insert_with(|| movers(switch));
-                switch.send(
-                    &format!(
-                        "{},{SEEN},resubmit(,0)",
-                        entry((switch.dpid.0, port.into()), &frame, senders)
-                    ),
-                    frame,
-                )?;
+                // Only release 0.3 has held frames with the port that they came in by.
+                switch.send(&format!("load:{port}->NXM_OF_IN_PORT[],{RELEASE}"), frame)?;
             }
             switch.delete(&key);
             (queue.first, held.room) = (queue.first + 1, held.room - 1);
@@ -136,45 +129,6 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
     }
     switch.tick_soon();
     switch.set(HELD, &held)
-}
-
-/// Returns the actions by which a frame re-enters where it came in. If its sender moves too, that port may be gone.
-fn entry(place: (u64, u32), frame: &[u8], movers: &[Mover]) -> String {
-    let tag = match frame.get(12..16) {
-        Some(&[0x81, 0, high, low]) => Some(u16::from_be_bytes([high, low]) & 0xfff),
-        _ => None,
-    };
-    let is_sender =
-        |it: &&Mover| (it.from, it.tag, Some(&it.mac[..])) == (place, tag, frame.get(6..12));
-    match movers.iter().find(is_sender) {
-        Some(Mover { tag: None, vlan: vlan @ 1.., .. }) => {
-            format!("push_vlan:0x8100,load:{vlan}->NXM_OF_VLAN_TCI[0..11],{AS_OWN}")
-        }
-        Some(_) => AS_OWN.to_owned(),
-        None => format!("load:{}->NXM_OF_IN_PORT[]", place.1),
-    }
-}
-
-fn movers(switch: &Switch<'_>) -> Vec<Mover> {
-    let keys = switch.shared.cluster.keys().filter(|key| id_in(key).is_some());
-    keys.filter_map(|key| switch.cluster_get(key).ok()?).collect()
-}
-
-/// Asks the new ports of this switch for their hosts, which may send nothing by themselves.
-fn probe(switch: &mut Switch<'_>) -> Outcome {
-    let dpid = switch.dpid;
-    let awaited =
-        movers(switch).into_iter().filter(|it| it.phase == Phase::Held && it.place().0 == dpid);
-    for mover in awaited.take((limits::MAX_COMMANDS - BURST) / 2 - 1) {
-        switch.tick_soon();
-        let is_up = switch.ports.iter().any(|port| port.number == mover.place().1 && port.is_up);
-        if let Some(IpAddr::V4(address)) =
-            mover.addresses.iter().find(|address| is_up && address.is_ipv4())
-        {
-            switch.send(&format!("output:{}", mover.place().1), arp_probe(*address, mover.tag))?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
-//! Planned moves of hosts. While a host is on its way, each sender's switch holds the frames for it.
+//! Planned moves of hosts. A host gets its frames until it leaves its port. From then on they are held: first by its old switch, which
+//! notices by itself, and then by each sender's.
 //!
 //! ```text
-//!   held ──the host answers at its new port──> seen ──all switches know──> arrived
-//!     └────the deadline passes, or the move is taken back────────────────> returned
+//!   held ──the host answers at its new port, and all switches know──> arrived
+//!     └────the deadline passes, or the move is taken back───────────> returned
 //! ```
 //!
-//! Held frames re-enter the flow tables where they came in, so rules, VLANs and routes treat them like any other.
 //! After Odin (Suresh et al., HotSDN 2012) and Qanat.
 
 mod hold;
@@ -13,8 +13,8 @@ mod start;
 mod window;
 
 use baton_app::openflow::{Dpid, MacAddr, PortNo};
-use baton_app::service::layout::{priorities, registers};
-use baton_app::service::{GATEWAY_MAC, Network, Place, Plan, Service, digest};
+use baton_app::service::entries::{Entry, Move};
+use baton_app::service::{Network, Place, Plan, Service, Station, digest};
 use baton_app::{Application, Outcome};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -31,6 +31,9 @@ struct Request {
     /// The new place of each host, or of all hosts of a network.
     hosts: BTreeMap<String, String>,
     deadline_s: Option<u32>,
+    /// Whether frames are held while the hosts are still at their old ports.
+    #[serde(default)]
+    hold: bool,
 }
 
 /// One host of a move, as the cluster's state has it under `host/ID`.
@@ -50,12 +53,16 @@ struct Mover {
     /// The VLAN settings that the new port had.
     replaced: Option<String>,
     deadline_ms: u64,
+    /// The new place as the file has it, until its switch has a port of that name, and the settings that this port is to get.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    port_name: Option<(String, Option<String>)>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Phase {
     Held,
+    /// Release 0.3 waited here for the switches.
     Seen,
     Arrived,
     Returned,
@@ -64,18 +71,12 @@ enum Phase {
 /// Hosts on their way, by a number that their held frames carry.
 type Movers = BTreeMap<u32, Mover>;
 
-/// Time in which all switches learn a host's new place.
-const SETTLE_MS: u64 = 200;
 /// Time for which a move outlasts its entry, so that its last frames are released.
 const RELEASE_MS: u64 = 5_000;
 /// Time for which new frames still queue behind the released ones, and so keep their order.
 const DRAIN_MS: u64 = 1_000;
-/// The service holds only frames that it has not seen.
-const UNSEEN: &str = registers::MOVES.unseen;
-const SEEN: &str = registers::MOVES.set;
-/// The priorities of table 0.
-const HELD: u16 = priorities::MOVES.first;
-const IN_TRANSIT: u16 = HELD + 1;
+/// Time between looks for a port that is given by name, and does not exist yet.
+const LOOK_MS: u64 = 50;
 
 impl Service for Moves {
     fn plan(&self, network: &Network, plan: &mut Plan) -> Outcome {
@@ -85,6 +86,7 @@ impl Service for Moves {
             movers.extend(id_in(key).zip(plan.get(key).ok().flatten()));
         }
         for mover in movers.values_mut() {
+            start::find_port(mover, network, plan)?;
             mover.advance(network, section.contains_key(&mover.of.0));
         }
         restore_ports(&movers, network, plan)?;
@@ -94,12 +96,16 @@ impl Service for Moves {
         for (name, request) in &section {
             let of = (name.clone(), digest(&format!("{:?}", request.hosts)) as u32);
             if movers.values().all(|it| it.of != of) {
-                start::start(of, request, &mut movers, network, plan)
-                    .map_err(|why| format!("{name}: {why}"))?;
+                let before = (movers.clone(), plan.ports.clone());
+                if let Err(why) = start::start(of, request, &mut movers, network, plan) {
+                    (movers, plan.ports) = before;
+                    plan.fails(format!("{name}: {why}"));
+                }
             }
         }
         record(&movers, &section, network, plan)?;
-        add_flows(&movers, network, plan)
+        add_entries(&movers, &section, network, plan);
+        Ok(())
     }
 
     fn handlers(&self) -> Option<Box<dyn Application>> {
@@ -109,19 +115,17 @@ impl Service for Moves {
 
 impl Mover {
     fn advance(&mut self, network: &Network, is_wanted: bool) {
-        let is_there = || {
-            network
-                .hosts
-                .iter()
-                .any(|it| (it.mac.0, it.vlan, it.at) == (self.mac, self.vlan, self.place()))
-        };
         let next = match self.phase {
-            Phase::Held if is_there() => Phase::Seen,
+            Phase::Held if self.found_at(network) == Some(self.place()) => Phase::Arrived,
             Phase::Held if !is_wanted || network.unix_ms >= self.deadline_ms => Phase::Returned,
-            Phase::Seen if network.unix_ms >= self.since_ms + SETTLE_MS => Phase::Arrived,
+            Phase::Seen => Phase::Arrived,
             _ => return,
         };
         (self.phase, self.since_ms) = (next, network.unix_ms);
+    }
+
+    fn found_at(&self, network: &Network) -> Option<Place> {
+        network.hosts.iter().find(|it| (it.mac.0, it.vlan) == (self.mac, self.vlan)).map(|it| it.at)
     }
 
     fn is_held(&self) -> bool {
@@ -146,7 +150,9 @@ fn restore_ports(movers: &Movers, network: &Network, plan: &mut Plan) -> Outcome
     for mover in
         movers.values().filter(|it| (it.phase, it.since_ms) == (Phase::Returned, network.unix_ms))
     {
-        if movers.values().all(|it| it.to != mover.to || it.phase == Phase::Returned) {
+        if mover.port_name.is_none()
+            && movers.values().all(|it| it.to != mover.to || it.phase == Phase::Returned)
+        {
             plan.ports
                 .insert(mover.place(), mover.replaced.as_deref().map(str::parse).transpose()?);
         }
@@ -171,15 +177,15 @@ fn record(
     for (id, mover) in movers {
         plan.set(&key_of(*id), mover)?;
         let due_ms = match mover.phase {
-            Phase::Held => Some(mover.deadline_ms),
-            Phase::Seen => Some(mover.since_ms + SETTLE_MS),
+            Phase::Held if mover.port_name.is_some() => Some(network.unix_ms + LOOK_MS),
+            Phase::Held | Phase::Seen => Some(mover.deadline_ms),
             Phase::Arrived | Phase::Returned => {
                 (!section.contains_key(&mover.of.0)).then_some(mover.since_ms + RELEASE_MS)
             }
         };
         due_ms.into_iter().for_each(|due_ms| plan.again_in(due_ms.saturating_sub(network.unix_ms)));
     }
-    for name in section.keys() {
+    for name in section.keys().filter(|name| movers.values().any(|it| it.of.0 == **name)) {
         let any =
             |test: &dyn Fn(&Mover) -> bool| movers.values().any(|it| it.of.0 == *name && test(it));
         let word = match (
@@ -200,44 +206,40 @@ fn record(
     Ok(())
 }
 
-/// Has each switch send the frames for held hosts to its node, unless they come from another switch.
-fn add_flows(movers: &Movers, network: &Network, plan: &mut Plan) -> Outcome {
-    let is_draining =
-        |mover: &&Mover| !mover.is_held() && network.unix_ms < mover.since_ms + DRAIN_MS;
-    movers
-        .values()
-        .filter(is_draining)
-        .for_each(|mover| plan.again_in(mover.since_ms + DRAIN_MS - network.unix_ms));
-    // The flow of a host that is held again replaces that of its last move.
-    let draining = movers.iter().filter(|(_, mover)| is_draining(mover));
-    let queued = Vec::from_iter(draining.chain(movers.iter().filter(|(_, mover)| mover.is_held())));
-    if queued.is_empty() {
-        return Ok(());
-    }
-    for link in &network.links {
-        plan.flow(
-            link.from.0,
-            &format!(
-                "priority={IN_TRANSIT},{UNSEEN},in_port={},actions={SEEN},resubmit(,0)",
-                link.from.1
-            ),
-        )?;
-    }
-    for (id, mover) in queued {
-        let routed =
-            mover.addresses.iter().filter(|_| network.has_gateways).map(|address| match address {
-                IpAddr::V4(_) => format!("dl_dst={GATEWAY_MAC},ip,nw_dst={address}"),
-                IpAddr::V6(_) => format!("dl_dst={GATEWAY_MAC},ipv6,ipv6_dst={address}"),
-            });
-        let mark = hold::METADATA | u64::from(*id);
-        for frames in routed.chain([format!("dl_dst={}", MacAddr(mover.mac))]) {
-            let flow = format!(
-                "priority={HELD},{UNSEEN},{frames},actions=set_field:{mark:#x}->metadata,controller"
-            );
-            network.switches.keys().try_for_each(|&dpid| plan.flow(dpid, &flow))?;
+fn add_entries(
+    movers: &Movers,
+    section: &BTreeMap<String, Request>,
+    network: &Network,
+    plan: &mut Plan,
+) {
+    let draining =
+        movers.iter().filter(|(_, it)| !it.is_held() && network.unix_ms < it.since_ms + DRAIN_MS);
+    // The entry of a host that moves again replaces that of its last move.
+    for (&id, mover) in draining.chain(movers.iter().filter(|(_, it)| it.is_held())) {
+        if !mover.is_held() {
+            plan.again_in(mover.since_ms + DRAIN_MS - network.unix_ms);
         }
+        let (found, station) =
+            (mover.found_at(network), Station { vlan: mover.vlan, address: MacAddr(mover.mac) });
+        let last = if mover.phase == Phase::Arrived { mover.to } else { mover.from };
+        let holds = found.is_none()
+            || !mover.is_held()
+            || section.get(&mover.of.0).is_some_and(|it| it.hold);
+        let awaited =
+            (mover.phase != Phase::Returned && mover.port_name.is_none()).then(|| mover.place());
+        let at = found.unwrap_or((Dpid(last.0), PortNo(last.1)));
+        plan.entry(
+            format!("{}/{}", station.address, station.vlan),
+            Entry::Move(Move {
+                id,
+                station,
+                addresses: mover.addresses.clone(),
+                at,
+                holds,
+                awaited,
+            }),
+        );
     }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -264,21 +266,24 @@ mod tests {
     ) -> (String, bool) {
         network.unix_ms += ms;
         *plan = Plan::of(&Moves, network, plan.state.clone(), section).unwrap();
-        (plan.get("move/rack").unwrap().unwrap_or_default(), !plan.objects.is_empty())
+        (
+            plan.get("move/rack").unwrap().unwrap_or_default(),
+            plan.entries
+                .values()
+                .any(|(_, it)| matches!(**it, Entry::Move(Move { holds: true, .. }))),
+        )
     }
 
     #[test]
     fn frames_are_held_until_all_hosts_have_arrived_with_their_vlan() {
         let (mut network, mut plan) = (network(), Plan::default());
-        assert_eq!(after(1, &mut network, &mut plan, Some(BOTH)), ("ready".into(), true));
+        assert_eq!(after(1, &mut network, &mut plan, Some(BOTH)), ("ready".into(), false));
         assert_eq!(plan.ports[&NEW].as_ref().unwrap().to_string(), "port=9,tag=10");
         for (host, expected) in [(0, "ready"), (1, "done")] {
-            network.hosts[host].at = NEW;
+            let gone = network.hosts.remove(host);
             assert_eq!(after(1, &mut network, &mut plan, Some(BOTH)), ("ready".into(), true));
-            assert_eq!(
-                after(SETTLE_MS, &mut network, &mut plan, Some(BOTH)),
-                (expected.into(), true)
-            );
+            network.hosts.insert(host, baton_app::Host { at: NEW, ..gone });
+            assert_eq!(after(1, &mut network, &mut plan, Some(BOTH)), (expected.into(), true));
         }
         assert_eq!(after(DRAIN_MS, &mut network, &mut plan, Some(BOTH)), ("done".into(), false));
         after(RELEASE_MS, &mut network, &mut plan, None);

@@ -30,7 +30,8 @@ pub(crate) fn start(
     }
     movers.retain(|_, it| it.of.0 != of.0);
     for (name, place) in &request.hosts {
-        let to = network.place(place)?;
+        let (dpid, port) = network.future_place(place)?;
+        let to = (dpid, port.unwrap_or_default());
         for host in hosts_in(name, network)? {
             if movers
                 .values()
@@ -42,7 +43,9 @@ pub(crate) fn start(
             if old.rules != new.rules || old.rules.iter().any(|rule| rule.contains("in_port")) {
                 return Err(format!("{name} would leave the rules of its switch or port behind; give both switches one list, by addresses").into());
             }
-            carry_vlans(host, to, network, plan)?;
+            if port.is_some() {
+                carry_vlans(host, to, network, plan)?;
+            }
             let mover = Mover {
                 phase: Phase::Held,
                 since_ms: network.unix_ms,
@@ -54,12 +57,30 @@ pub(crate) fn start(
                 to: (to.0.0, to.1.0),
                 tag: old.vlans.leave(host.at.1, host.vlan).flatten(),
                 replaced: new.vlans.of(to.1).map(ToString::to_string),
+                port_name: port
+                    .is_none()
+                    .then(|| (place.clone(), old.vlans.of(host.at.1).map(ToString::to_string))),
                 deadline_ms: network.unix_ms + u64::from(deadline_s) * 1_000,
             };
             let first = digest(&format!("{of:?} {} {}", host.mac, host.vlan)) as u32 >> 1;
             movers.insert((first..).find(|id| !movers.contains_key(id)).unwrap_or(first), mover);
         }
     }
+    Ok(())
+}
+
+/// Completes a move to a port that is given by name, once that exists.
+pub(crate) fn find_port(mover: &mut Mover, network: &Network, plan: &mut Plan) -> Outcome {
+    let Some((name, settings)) = mover.port_name.as_ref().filter(|_| mover.is_held()) else {
+        return Ok(());
+    };
+    let Ok((dpid, port)) = network.place(name) else { return Ok(()) };
+    plan.ports.insert(
+        (dpid, port),
+        settings.as_deref().map(str::parse).transpose()?.map(|it| PortVlans { port, ..it }),
+    );
+    mover.replaced = network.switches[&dpid].vlans.of(port).map(ToString::to_string);
+    (mover.to, mover.port_name) = ((dpid.0, port.0), None);
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 
 use crate::{Job, Mode, Problem, Schedule, Timetable};
 use baton_app::openflow::{Dpid, PortNo};
-use baton_app::service::layout::priorities::SCHEDULES;
+use baton_app::service::entries::{Entry, Uplink};
 use baton_app::service::{Network, Plan, Service, digest};
 use baton_app::{Host, Outcome};
 use serde::{Deserialize, Serialize};
@@ -19,12 +19,12 @@ struct Section {
     link_mbit: f64,
     #[serde(default)]
     mode: Mode,
-    jobs: BTreeMap<String, Entry>,
+    jobs: BTreeMap<String, Written>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Entry {
+struct Written {
     ring: Vec<IpAddr>,
     compute_ms: f64,
     megabytes: f64,
@@ -51,21 +51,27 @@ const INPUT: &str = "planned";
 impl Service for Schedules {
     fn plan(&self, network: &Network, plan: &mut Plan) -> Outcome {
         let section: Section = plan.section()?;
-        let rings = section.rings(network, plan)?;
-        let leaves = Vec::from_iter(
-            rings.values().flatten().map(|(_, host)| host.at.0).collect::<BTreeSet<_>>(),
-        );
+        let mut rings = section.rings(network, plan)?;
+        let uplinks: BTreeMap<(Dpid, Dpid), PortNo> =
+            network.links.iter().map(|it| ((it.from.0, it.to.0), it.from.1)).collect();
+        let (mut leaves, mut spines) =
+            (BTreeSet::new(), Vec::from_iter(network.switches.keys().copied()));
+        rings.retain(|name, ring| {
+            let own = BTreeSet::from_iter(ring.iter().map(|(_, host)| host.at.0));
+            let serves = |spine: &Dpid| own.len() == 1 || own.iter().all(|leaf| uplinks.contains_key(&(*leaf, *spine)));
+            let has_spine = spines.iter().any(serves);
+            if has_spine {
+                spines.retain(serves);
+                leaves.extend(own);
+            } else {
+                plan.fails(format!("{name} takes ordinary paths: no spine has a cable to each of its switches; schedules need leaves and spines"));
+            }
+            has_spine
+        });
+        let leaves = Vec::from_iter(leaves);
         if leaves.is_empty() {
             plan.state.clear();
             return Ok(());
-        }
-        let uplinks: BTreeMap<(Dpid, Dpid), PortNo> =
-            network.links.iter().map(|it| ((it.from.0, it.to.0), it.from.1)).collect();
-        let is_spine =
-            |dpid: &Dpid| leaves.iter().all(|leaf| uplinks.contains_key(&(*leaf, *dpid)));
-        let spines = Vec::from_iter(network.switches.keys().copied().filter(is_spine));
-        if spines.is_empty() && leaves.len() > 1 {
-            return Err("no switch has a cable to each switch of the jobs' hosts; schedules need leaves and spines".into());
         }
         let job = |(name, ring): (&&String, &Vec<(IpAddr, &Host)>)| Job {
             name: (*name).clone(),
@@ -88,10 +94,14 @@ impl Service for Schedules {
                 plan.get(&format!("job/{}", job.name))?.ok_or("a job has no plan")?;
             for (sender, (leaf, _)) in job.hops() {
                 let port = uplinks[&(leaves[leaf], spines[planned.spines[sender]])];
-                plan.flow(
-                    leaves[leaf],
-                    &flow(ring[sender], ring[(sender + 1) % ring.len()], port, network),
-                )?;
+                let [(from, sender), (_, receiver)] =
+                    [ring[sender], ring[(sender + 1) % ring.len()]];
+                let uplink = Uplink {
+                    hosts: [sender.mac, receiver.mac],
+                    by: (leaves[leaf], port),
+                    to: receiver.at.0,
+                };
+                plan.entry(format!("{}/{from}", job.name), Entry::Uplink(uplink));
             }
         }
         Ok(())
@@ -134,6 +144,10 @@ impl Section {
                 .collect();
             match ring {
                 Err::<_, &IpAddr>(address) => {
+                    job.ring
+                        .iter()
+                        .filter(|it| !hosts.contains_key(it))
+                        .for_each(|it| plan.seek(*it, None));
                     plan.lacks(format!("{name} has no plan, because {address} has not been seen"))
                 }
                 Ok(ring) if ring.iter().any(|(_, host)| host.vlan != ring[0].1.vlan) => plan
@@ -168,35 +182,6 @@ fn record(problem: &Problem, mode: Mode, plan: &mut Plan) -> Outcome {
     }
     plan.set(FABRIC, problem)?;
     plan.set(INPUT, &input)
-}
-
-/// Returns the flow that sends a host's packets for the next host up by one port. The spine forwards them as it does any.
-fn flow(
-    (from, sender): (IpAddr, &Host),
-    (to, receiver): (IpAddr, &Host),
-    uplink: PortNo,
-    network: &Network,
-) -> String {
-    let packets = if to.is_ipv4() && from.is_ipv4() {
-        format!("ip,nw_src={from},nw_dst={to}")
-    } else {
-        "ipv6".to_owned()
-    };
-    let (tag, push) = match (
-        network.switches[&sender.at.0].vlans.leave(sender.at.1, sender.vlan).flatten(),
-        sender.vlan,
-    ) {
-        (Some(vlan), _) => (format!("dl_vlan={vlan}"), String::new()),
-        (None, 0) => ("vlan_tci=0/0x1000".to_owned(), String::new()),
-        (None, vlan) => (
-            "vlan_tci=0/0x1000".to_owned(),
-            format!("push_vlan:0x8100,load:{vlan}->NXM_OF_VLAN_TCI[0..11],"),
-        ),
-    };
-    format!(
-        "priority={SCHEDULES},in_port={},dl_dst={},{tag},{packets},actions={push}output:{uplink}",
-        sender.at.1, receiver.mac
-    )
 }
 
 impl Problem {
@@ -242,7 +227,7 @@ mod tests {
         assert!(a.spines[0] != b.spines[0] && a.spines[1] != b.spines[1] && a.timetable.is_none());
         let [a, b] = planned(1).map(|it| it.timetable.unwrap().starts_ms[0]);
         assert!(a.abs_diff(b) >= 167, "{a} {b}");
-        assert_eq!(plan(2, JOBS).unwrap().objects.len(), 4);
+        assert_eq!(plan(2, JOBS).unwrap().entries.len(), 4);
     }
 
     #[test]

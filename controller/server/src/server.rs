@@ -92,6 +92,8 @@ impl Api for Server {
                 let run = history::run(files, Arc::clone(&node.chronicle), node.consensus.clone());
                 node.consensus.tasks().spawn("history", run);
             }
+            let watch = crate::operations::Operations::new(node.clone()).watch_expectations();
+            node.consensus.tasks().spawn("expectations", watch);
             Ok(port::serve(listener, node, async { stop.await.unwrap_or(()) }).await?)
         })
     }

@@ -43,9 +43,17 @@ pub(super) async fn export(mut client: Client, common: &Common, view: View) -> R
     for (dpid, list) in
         policy.lists.iter().flat_map(|list| list.switches.iter().map(move |dpid| (dpid, list)))
     {
-        let objects = switches.entry(out::short(dpid)).or_default();
+        let is_all = *dpid == network::EVERY_SWITCH.to_string();
+        let objects =
+            switches.entry(if is_all { "*".to_owned() } else { out::short(dpid) }).or_default();
         objects.insert("rules".to_owned(), list.rules.iter().map(rule).collect());
         objects.extend(list.default_deny.then(|| ("default".to_owned(), "deny".into())));
+    }
+    for all in policy.bonds.chunk_by(|one, other| one.dpid == other.dpid) {
+        switches
+            .entry(out::short(&all[0].dpid))
+            .or_default()
+            .insert("bonds".to_owned(), all.iter().map(|it| json!(it.ports)).collect());
     }
     switches.retain(|_, objects| !objects.is_empty());
     let file = File {

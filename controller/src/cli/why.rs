@@ -13,14 +13,16 @@ pub(super) async fn why(mut client: Client, common: &Common, args: Why) -> Resul
     let asked = table_request(common, WhyRequest { packet: args.packet, dpid });
     let failed = |status| Failure::from_status("the packet could not be traced", &status);
     let reply = client.why(asked).await.map_err(failed)?.into_inner();
-    out::show(common.output, &reply, |WhyReply { packet, visits, .. }| {
+    out::show(common.output, &reply, |WhyReply { packet, visits, verdict, .. }| {
         let visits: Vec<_> =
             visits.iter().map(|visit| describe(visit, common.output == Format::Wide)).collect();
-        format!("packet  {packet}\n\n{}", visits.join("\n"))
+        let verdict =
+            if verdict.is_empty() { String::new() } else { format!("\nverdict  {verdict}\n") };
+        format!("packet  {packet}\n\n{}{verdict}", visits.join("\n"))
     })
 }
 
-/// Of the flows of Baton's pipeline it shows only the rules, unless it `shows_all`.
+/// Of the flows of Baton's pipeline it shows only the rules and the services, unless it `shows_all`.
 fn describe(visit: &Visit, shows_all: bool) -> String {
     let Visit { dpid, in_port, decisions, outcome, notes, .. } = visit;
     let mut text = format!("switch {}, port {}\n", out::named(dpid), PortNo(*in_port));
@@ -34,7 +36,12 @@ fn describe(visit: &Visit, shows_all: bool) -> String {
                 continue;
             }
             _ if !rule.is_empty() => rule.clone(),
-            _ if is_in_pipeline && !shows_all => continue,
+            _ if is_in_pipeline && !shows_all => {
+                text.extend(
+                    (!name.is_empty() && !name.ends_with("/new")).then(|| format!("  {name}\n")),
+                );
+                continue;
+            }
             _ if !stage.is_empty() => format!("Baton's own, stage {stage}"),
             "application" => format!("application {name}"),
             "" => {

@@ -76,11 +76,13 @@ pub enum AlarmKind {
     PipelineRefused,
     /// A user's application does not answer, fails, or does not read a switch's state.
     AppFails,
+    /// An expectation of the policy does not hold.
+    ExpectationBroken,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -96,11 +98,18 @@ impl AlarmKind {
         Self::DuplicateAddress,
         Self::PipelineRefused,
         Self::AppFails,
+        Self::ExpectationBroken,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
     pub fn level(self) -> Level {
-        if self <= Self::Oversized { Level::SECOND } else { Level::THIRD }
+        if self <= Self::Oversized {
+            Level::SECOND
+        } else if self <= Self::AppFails {
+            Level::THIRD
+        } else {
+            Level::FOURTH
+        }
     }
 
     /// Returns the name that commands and metrics use.
@@ -121,6 +130,7 @@ impl AlarmKind {
             Self::DuplicateAddress => "duplicate-address",
             Self::PipelineRefused => "pipeline-refused",
             Self::AppFails => "app-fails",
+            Self::ExpectationBroken => "expectation-broken",
         }
     }
 }

@@ -150,6 +150,7 @@ impl Entry<'_> {
             }
             Op::WriteEvent(last) => self.write_event(&last),
             Op::MarkApp(dpid, app, marks) => self.mark_app(dpid, app, marks),
+            Op::SetEntries(last) => self.set_entries(&last),
             Op::HostApp(app, from, to) => self.host_app(app, from, to),
             Op::Suspect(suspicion) => self.suspect(suspicion),
             Op::GiveBack { id, winner } => self.give_back(id, winner),

@@ -184,7 +184,7 @@ impl Op {
             Self::InStep { dpid, .. } => ("in-step", format!("switch {dpid}"), ""),
             Self::AdvanceEach(steps) => ("advance", format!("{} migrations", steps.len()), ""),
             Self::Commit { id, .. } => ("commit", format!("migration {id}"), ""),
-            Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) => {
+            Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) | Self::SetEntries(_) => {
                 ("app", String::new(), "")
             }
             Self::Suspect(it) => ("suspect", format!("{} switches", it.switches.len()), ""),

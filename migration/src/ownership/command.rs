@@ -363,6 +363,8 @@ pub enum Op {
     MarkApp(Dpid, String, super::AppMarks),
     /// Moves an application's copy for the cluster from the first node to the second.
     HostApp(String, Option<NodeId>, Option<NodeId>),
+    /// The last piece of an [`EntriesChange`](super::EntriesChange).
+    SetEntries(super::Piece),
 }
 
 /// A request to move a switch.

@@ -5,7 +5,10 @@
 
 use super::apply::{Entry, Outcome};
 use super::{CONNECTION_FLOWS, Done, ObjectKind, Ownership, Refusal, Timeouts, Withdrawn};
+use network::Vlans;
+use network::declared::Spec;
 use openflow::Dpid;
+use openflow::ofctl::Ports;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::iter::repeat;
@@ -73,6 +76,15 @@ pub const MAX_OBJECT_NAME: usize = 1_024;
 pub const MAX_OBJECTS: usize = 1_000_000;
 
 impl Declarations {
+    /// Returns the VLANs of the ports of a switch with these names.
+    pub fn vlans(&self, names: &dyn Ports) -> Vlans {
+        let read = |object: &Object| match Spec::read_with(ObjectKind::Port, &object.spec, names) {
+            Ok(Spec::Port(port)) => Some(port),
+            _ => None,
+        };
+        Vlans::new(self.of_kind(ObjectKind::Port).filter_map(read))
+    }
+
     /// Returns the objects of one kind, in the order of their names.
     pub fn of_kind(&self, kind: ObjectKind) -> impl Iterator<Item = &Object> {
         let rest = self.objects.range((kind, String::new())..);

@@ -43,6 +43,7 @@ pub(super) struct Later {
     pub(super) settings: super::ClusterSettings,
     pub(super) apps: super::apps::AppMaps,
     pub(super) ledgers: super::ledger::Ledgers,
+    pub(super) entries: Arc<network::entries::Entries>,
 }
 
 /// Bytes that are no state, or one that this build cannot read.
@@ -90,6 +91,8 @@ const STANDBYS: u32 = 17;
 const WITHDRAWN: u32 = 18;
 const LEDGERS: u32 = 19;
 const NAMES: u32 = 20;
+const ENTRIES: u32 = 21;
+const INTERFACES: u32 = 22;
 const RELIEFS: u32 = 30;
 
 impl Later {
@@ -116,6 +119,8 @@ impl Later {
         put(&mut sections, SETTINGS, &self.settings)?;
         put(&mut sections, APPS, &self.apps)?;
         put(&mut sections, LEDGERS, &self.ledgers)?;
+        put(&mut sections, ENTRIES, &self.entries)?;
+        put(&mut sections, INTERFACES, &self.policy.interfaces)?;
         Ok(sections)
     }
 
@@ -136,7 +141,11 @@ impl Later {
             names: take(&mut sections, NAMES)?,
             reliefs: take(&mut sections, RELIEFS)?,
             timing: take(&mut sections, TIMING)?,
-            policy: take(&mut sections, POLICY)?,
+            policy: Arc::new(network::Policy {
+                interfaces: take(&mut sections, INTERFACES)?,
+                ..take(&mut sections, POLICY)?
+            }),
+            entries: take(&mut sections, ENTRIES)?,
             uploads: take(&mut sections, UPLOADS)?,
             switching: take(&mut sections, SWITCHING)?,
             protections: take(&mut sections, PROTECTIONS)?,
@@ -270,6 +279,9 @@ mod tests {
             .with::<super::super::apps::AppMaps>("apps")
             .with::<super::super::ledger::Ledgers>("ledgers")
             .with::<super::super::EventWrite>("event-write")
+            .with::<network::entries::Entries>("entries")
+            .with::<super::super::EntriesChange>("entries-change")
+            .with::<network::Interfaces>("interfaces")
             .with::<balance::Constraints>("constraints")
             .with::<super::super::Group>("group");
         formats.check(&folder, Level::NEWEST.0);

@@ -100,7 +100,9 @@ impl Op {
             Self::Set { .. } | Self::SetApp { .. } | Self::NodesDownAvoiding { .. } => Level::THIRD,
             Self::SetLargeApp { .. } | Self::AdvanceEach(_) => Level::THIRD,
             Self::Open(request) => request.protocol.level(),
-            Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) => Level::FOURTH,
+            Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) | Self::SetEntries(_) => {
+                Level::FOURTH
+            }
             Self::Name(_) | Self::Enrol { .. } => Level::FOURTH,
             Self::OpenFinishing(_)
             | Self::FinishWithBacklog { .. }

@@ -23,6 +23,7 @@ mod connections;
 mod declared;
 mod drain;
 mod encoding;
+mod entries;
 mod forget;
 mod group;
 mod interference;
@@ -73,6 +74,7 @@ pub use drain::{
     Drain, DrainEnd, DrainId, DrainOrder, DrainPlan, KEPT_FAILURES, MAX_PARALLEL, Occasion,
 };
 pub use encoding::NoState;
+pub use entries::EntriesChange;
 pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KEPT_GROUPS};
 pub(crate) use ledger::Receipt;
 pub use ledger::{AppMarks, AppRecord, EventWrite, Stub};

@@ -4,7 +4,7 @@
 //! all of it, so no switch ever sees half a list of rules.
 
 use super::apply::{Entry, Outcome};
-use super::{Done, Op, Ownership, Refusal};
+use super::{Done, Level, Op, Ownership, Refusal};
 use network::{MAX_POLICY_BYTES, Policy, PolicyChange};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,11 @@ impl Op {
         summary: String,
         reason: String,
     ) -> Vec<Self> {
-        Self::in_pieces(change, upload, |last| Self::SetPolicy { last, expects, summary, reason })
+        let finish = |last| Self::SetPolicy { last, expects, summary, reason };
+        match &change.interfaces {
+            Some(interfaces) => Self::in_pieces(&(change, interfaces), upload, finish),
+            None => Self::in_pieces(change, upload, finish),
+        }
     }
 
     /// Returns the commands that stage a value, and the one that `finish` makes of its last piece.
@@ -97,7 +101,12 @@ impl Entry<'_> {
     }
 
     pub(super) fn set_policy(&mut self, last: &Piece, expects: u64) -> Outcome {
-        let change = postcard::from_bytes(&self.joined(last)?).map_err(|_| Refusal::UploadLost)?;
+        let bytes = self.joined(last)?;
+        let (change, rest) = postcard::take_from_bytes(&bytes).map_err(|_| Refusal::UploadLost)?;
+        // Older nodes ignore the rest.
+        let interfaces =
+            postcard::from_bytes(rest).ok().filter(|_| self.state.level() >= Level::FOURTH);
+        let change = PolicyChange { interfaces, ..change };
         let later = &mut self.state.later;
         if later.policy.revision != expects {
             return Err(Refusal::PolicyChanged { now: later.policy.revision, asked: expects });

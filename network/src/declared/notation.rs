@@ -1,6 +1,7 @@
 //! Declared objects as text, in the notation of `ovs-ofctl`.
 
 use super::Kind;
+use super::setup::{CONTINUE_BIT, continues};
 use crate::policy::vlans::{NoPort, PortVlans, retag};
 use bytes::Bytes;
 use openflow::ofctl::{self, ParseError, Ports};
@@ -9,6 +10,7 @@ use openflow::{
     Instruction, Message, MeterMod, MeterModCommand, NiciraAction, PacketOut, PortNo, TableId,
     Version,
 };
+use std::borrow::Cow;
 
 /// A flow, a group or a meter that can be declared.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -62,7 +64,7 @@ impl Spec {
     pub fn read_with(kind: Kind, text: &str, ports: &dyn Ports) -> Result<Self, NoSpec> {
         let (spec, adds) = match kind {
             Kind::Flow => {
-                let flow = ofctl::parse_flow(text, ports)?;
+                let flow = ofctl::parse_flow(&spelt_out(text), ports)?;
                 let adds = flow.command == FlowModCommand::Add;
                 (Self::Flow(flow), adds)
             }
@@ -76,7 +78,7 @@ impl Spec {
                 let adds = meter.command == MeterModCommand::Add;
                 (Self::Meter(meter), adds)
             }
-            Kind::Port => (Self::Port(text.parse()?), true),
+            Kind::Port => (Self::Port(with_port_number(text, ports).parse()?), true),
         };
         if adds { Ok(spec) } else { Err(NoSpec::Command) }
     }
@@ -103,10 +105,17 @@ impl Spec {
 
     pub(super) fn text_with(&self, ports: &dyn Ports) -> String {
         match self {
-            Self::Flow(flow) => ofctl::flow(flow).with_ports(ports).to_string(),
+            Self::Flow(flow) => {
+                let text = ofctl::flow(flow).with_ports(ports).to_string();
+                text.strip_suffix(&continuation())
+                    .map(|rest| format!("{rest}continue"))
+                    .unwrap_or(text)
+            }
             Self::Group(group) => ofctl::group(group).with_ports(ports).to_string(),
             Self::Meter(meter) => ofctl::meter(meter).to_string(),
-            Self::Port(port) => port.to_string(),
+            Self::Port(port) => {
+                port.to_string().replacen(&port.port.to_string(), &self.usual_name_with(ports), 1)
+            }
         }
     }
 
@@ -125,7 +134,9 @@ impl Spec {
             }
             Self::Group(group) => group.group_id.0.to_string(),
             Self::Meter(meter) => meter.meter_id.0.to_string(),
-            Self::Port(port) => port.port.to_string(),
+            Self::Port(port) => {
+                ports.name(port.port).map_or_else(|| port.port.to_string(), Into::into)
+            }
         }
     }
 
@@ -139,6 +150,11 @@ impl Spec {
             Self::Port(_) => Message::PacketOut(PacketOut::new(retag(None, Some(1)), Bytes::new())),
         };
         ofctl::can_say(version, &message)
+    }
+
+    /// Returns whether it is a flow with the action `continue`.
+    pub fn continues(&self) -> bool {
+        matches!(self, Self::Flow(flow) if continues(flow))
     }
 
     /// Returns whether it is a flow that keeps every packet from Baton, whose own flows are in `table`.
@@ -165,7 +181,35 @@ impl Spec {
         [TableId(0), table].contains(&flow.table_id)
             && flow.fields.fields().is_empty()
             && !flow.instructions.iter().any(goes_on)
+            && !continues(flow)
     }
+}
+
+/// Returns the actions that `continue` stands for.
+fn continuation() -> String {
+    format!("load:0x1->NXM_NX_REG15[{CONTINUE_BIT}],resubmit(,0)")
+}
+
+/// Returns the text of a flow with those in place of a last action `continue`.
+pub(super) fn spelt_out(text: &str) -> Cow<'_, str> {
+    let last = text.trim_end().rfind([',', '=', ' ']).map(|at| text.split_at(at + 1));
+    match last.filter(|(_, word)| word.trim_end().eq_ignore_ascii_case("continue")) {
+        Some((rest, _)) => format!("{rest}{}", continuation()).into(),
+        None => text.into(),
+    }
+}
+
+/// Returns the settings of a port with its number in place of its name.
+fn with_port_number(text: &str, ports: &dyn Ports) -> String {
+    let item =
+        |item: &str| match item.split_once('=').filter(|(key, _)| key.eq_ignore_ascii_case("port"))
+        {
+            Some((_, name)) if let Some(port) = ports.number(name.trim_matches('"')) => {
+                format!("port={port}")
+            }
+            _ => item.to_owned(),
+        };
+    text.split([',', ' ', '\t']).map(item).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]

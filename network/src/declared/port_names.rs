@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Port numbers by name.
-#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub struct PortNames(BTreeMap<String, PortNo>);
 
 /// Names that are kept for one switch: more than Open vSwitch can have ports.

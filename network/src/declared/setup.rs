@@ -1,11 +1,14 @@
 //! All that decides the layout of Baton's own flows at one switch.
 
 use super::{Declared, PortNames, cookie};
+use crate::entries::Entries;
 use crate::{Mode, Policy};
-use openflow::{Action, FlowMod, Instruction, NiciraAction, PortNo, TableId};
+use openflow::nicira::{RegLoad, Subfield};
+use openflow::{Action, Dpid, FlowMod, Instruction, NiciraAction, PortNo, TableId};
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
+use tables::layout::registers::STATE;
 
 /// The policy, what the switch can do, and what users' flows have taken there.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -14,6 +17,8 @@ pub struct Setup {
     pub revision: u64,
     /// The policy of the whole network.
     pub policy: Arc<Policy>,
+    /// What services contribute.
+    pub entries: Arc<Entries>,
     /// Whether the switch is Open vSwitch.
     pub is_open_vswitch: bool,
     /// Whether it can run the pipeline: it is Open vSwitch with OpenFlow 1.3 or later, and has no guest.
@@ -43,16 +48,27 @@ pub struct UserFlows {
     pub(crate) mirrors: BTreeSet<u64>,
     /// Whether they include rules as release 0.2 declared them.
     pub(crate) has_rules: bool,
+    /// Whether one of them says `continue`.
+    pub(crate) continues: bool,
 }
 
 /// The priority in table 0 at which rules begin. Flows above it decide before the rules.
 pub const RULES_PRIORITY: u16 = tables::layout::priorities::RULES.last;
+
+/// The bit of `reg15` that the action `continue` sets.
+pub(crate) const CONTINUE_BIT: u16 = 31;
 
 impl Setup {
     /// Returns the setup of a switch about which nothing is said or known.
     pub fn none() -> &'static Self {
         static NONE: LazyLock<Setup> = LazyLock::new(Setup::default);
         &NONE
+    }
+
+    /// Returns whether the switch tracks connections.
+    pub(crate) fn tracks(&self, dpid: Dpid) -> bool {
+        self.policy.rules_of(dpid).is_some_and(|list| list.is_stateful())
+            || self.entries.addresses().next().is_some()
     }
 
     /// Returns whether the switch forwards and floods by itself.
@@ -69,6 +85,7 @@ impl UserFlows {
             all.tables.extend(next_tables(flow).chain([flow.table_id]));
             let is_miss = flow.priority == 0 && flow.fields.fields().is_empty();
             all.misses.extend(is_miss.then_some(flow.table_id));
+            all.continues |= continues(flow);
             all.has_rules |= (flow.table_id, flow.priority) == (TableId(0), RULES_PRIORITY);
         }
         if flows.iter().any(|flow| is_mirror(&flow.spec)) {
@@ -86,6 +103,14 @@ pub(crate) fn actions_of(instructions: &[Instruction]) -> impl Iterator<Item = &
         Instruction::ApplyActions(actions) | Instruction::WriteActions(actions) => &actions[..],
         _ => &[],
     })
+}
+
+/// Returns whether a flow has the action `continue`.
+pub(super) fn continues(flow: &FlowMod) -> bool {
+    let flag =
+        NiciraAction::RegLoad(RegLoad { target: Subfield::of(STATE, CONTINUE_BIT, 1), value: 1 });
+    actions_of(&flow.instructions)
+        .any(|action| matches!(action, Action::Nicira(it) if **it == flag))
 }
 
 fn next_tables(flow: &FlowMod) -> impl Iterator<Item = TableId> {

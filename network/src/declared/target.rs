@@ -2,7 +2,7 @@
 
 use super::{Declared, Kind, Setup, State, Status};
 use crate::Vlans;
-use openflow::{FlowMod, GroupMod, MeterMod};
+use openflow::{FlowMod, GroupMod, MeterMod, PortNo};
 use std::sync::Arc;
 use tables::Declarations;
 
@@ -57,6 +57,10 @@ impl tables::Target for Target {
 
     fn enforced(&self) -> Vec<Status> {
         let status = |name| Status { kind: Kind::Port, name, state: State::Installed };
-        self.vlans.ports().map(|port| status(port.to_string().into())).collect()
+        // A declaration goes by the port's number or by its name.
+        let names = |port: PortNo| {
+            [Some(port.to_string().into()), self.setup.port_names.name_of(port).map(Into::into)]
+        };
+        self.vlans.ports().flat_map(names).flatten().map(status).collect()
     }
 }

@@ -3,7 +3,9 @@
 //! The log keeps the names, and the owner of the switch looks their numbers up. So a switch need not be connected yet, and a flow follows a
 //! port that comes back with another number. To check and print such a text without its switch, each name gets a placeholder number.
 
+use super::notation::spelt_out;
 use super::{Kind, NoSpec, PortNames, Spec};
+use crate::NoPort;
 use openflow::PortNo;
 use openflow::ofctl::{self, ParseError, Ports, Reason};
 
@@ -35,7 +37,7 @@ impl Written {
         };
         let (spec, placeholders) = read(text, PLACEHOLDERS)?;
         if kind == Kind::Flow {
-            ofctl::check_repeats(text, &placeholders)?;
+            ofctl::check_repeats(&spelt_out(text), &placeholders)?;
         }
         let printed = spec.text_with(&placeholders);
         // Some actions print a port as a plain number, and some names need their quotes: such a text stays as it is written.
@@ -93,11 +95,19 @@ fn with_placeholders<T>(
     loop {
         let error = match read(&ports) {
             Ok(read) => return Ok((read, ports)),
-            Err(NoSpec::Notation(error)) => error,
-            Err(error) => return Err(error),
+            Err(error) => error,
         };
-        let Some(name) = port_name(text, &error).filter(|name| ports.number(name).is_none()) else {
-            return Err(error.into());
+        let is_name =
+            |it: &&str| it.starts_with(|it: char| it.is_ascii_alphabetic()) && it.len() <= MAX_NAME;
+        let name = match &error {
+            NoSpec::Notation(error) => port_name(text, error),
+            NoSpec::Port(NoPort::Port(name)) => {
+                Some(name.trim_matches('"')).filter(is_name).map(str::to_owned)
+            }
+            _ => None,
+        };
+        let Some(name) = name.filter(|name| ports.number(name).is_none()) else {
+            return Err(error);
         };
         let has_room = ports.names().len() < MAX_NAMES && text.len() <= MAX_TEXT;
         let number = has_room.then(|| free.next()).flatten();

@@ -30,7 +30,7 @@ impl Forwarding {
 
     pub(super) fn announce(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         let is_settled = |since| self.term.is_some_and(|term| term.has_settled(since, self.now));
-        self.probes.announce(cx, is_settled, out);
+        self.probes.announce(cx, &self.logical.idle, is_settled, out);
     }
 
     pub(super) fn ask_for_echoes(&mut self, cx: &Context<'_>, out: &mut dyn Out) {

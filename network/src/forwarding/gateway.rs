@@ -1,14 +1,20 @@
 //! What the gateway's flows leave to the controller: resolving neighbours, pings of the gateway, and ICMP errors.
 
 use super::Forwarding;
+use super::calls::advertise_by;
+use crate::entries::SERVICE_MAC;
 use crate::packet::ethernet::Header;
+use crate::packet::frames::{as_it_came, fragments};
 use crate::packet::icmp::{self, Undelivered};
-use crate::packet::ip::{Datagram, Outgoing, UDP};
-use crate::packet::resolution::{ArpMessage, Request};
+use crate::packet::ip::{Datagram, ICMPV6, Outgoing, TCP, UDP, group_address};
+use crate::packet::membership::ALL_HOSTS;
+use crate::packet::resolution::{ArpMessage, ROUTER_SOLICITATION, Request, defence};
+use crate::pipeline::registers::{Flag, set_flag};
 use crate::pipeline::{Stage, resubmit, routes};
+use crate::policy::gateways::GATEWAY_LINK_LOCAL;
 use crate::{Context, GATEWAY_MAC, Out, Station, TokenBucket};
 use bytes::Bytes;
-use openflow::{Action, Message, PacketOut, PortNo, TableId};
+use openflow::{Action, MacAddr, Message, PacketOut, PortNo, TableId};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -53,7 +59,7 @@ impl Unresolved {
 }
 
 impl Forwarding {
-    /// Answers a request for a gateway's address; returns whether it was one.
+    /// Answers a request for a gateway's address or a virtual one; returns whether it was one.
     pub(super) fn resolves_gateway(
         cx: &Context<'_>,
         header: &Header,
@@ -61,13 +67,60 @@ impl Forwarding {
         port: PortNo,
         out: &mut dyn Out,
     ) -> bool {
-        let gateways = cx.setup.policy.routing.in_vlan(header.vlan);
-        let is_ours =
-            |request: &Request| gateways.iter().any(|it| it.address.addr() == request.target);
-        let Some(request) = arp.and_then(|arp| arp.request).filter(is_ours) else { return false };
-        let reply = request.reply(GATEWAY_MAC, header.src, header.tag);
+        let Some(request) = arp.and_then(|arp| arp.request) else { return false };
+        let Some(mac) = own_mac(cx, header.vlan, request.target) else { return false };
+        let reply = request.reply(mac, header.src, header.tag);
         out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], reply.into())));
         true
+    }
+
+    /// Answers a host that is about to take such an IPv6 address; returns whether it was one.
+    pub(super) fn defends_address(
+        cx: &Context<'_>,
+        header: &Header,
+        arp: Option<ArpMessage>,
+        port: PortNo,
+        out: &mut dyn Out,
+    ) -> bool {
+        let is_check = header.dst.0.starts_with(&[0x33, 0x33, 0xff]);
+        let Some(address) =
+            arp.filter(|it| is_check && it.request.is_none()).and_then(|it| it.address)
+        else {
+            return false;
+        };
+        let Some(src) = own_mac(cx, header.vlan, address).filter(|_| address.is_ipv6()) else {
+            return false;
+        };
+        let frame = Header { src, dst: group_address(ALL_HOSTS[1]), ..*header }
+            .frame(&defence(address, src));
+        out.send(&Message::PacketOut(PacketOut::new([Action::output(port)], frame.into())));
+        true
+    }
+
+    /// Answers a frame if it asks for routers.
+    pub(super) fn answer_solicitation(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        frame: &[u8],
+        port: PortNo,
+        out: &mut dyn Out,
+    ) {
+        let is_it = |it: Datagram<'_>| {
+            (it.protocol, it.payload.first()) == (ICMPV6, Some(&ROUTER_SOLICITATION))
+        };
+        if cx
+            .setup
+            .policy
+            .interfaces
+            .vlans
+            .get(&header.vlan)
+            .is_some_and(|it| !it.advertised.is_empty())
+            && Datagram::of(header, frame).is_some_and(is_it)
+            && self.unresolved.errors.spend(self.now)
+        {
+            advertise_by(cx, header.vlan, &[port], out);
+        }
     }
 
     /// Handles a frame to the gateway that the switch has not routed.
@@ -83,9 +136,18 @@ impl Forwarding {
         if routing.in_vlan(header.vlan).is_empty() {
             return;
         }
-        if routing.gateways.iter().any(|gateway| gateway.address.addr() == packet.destination) {
+        if routing.gateways.iter().any(|gateway| gateway.address.addr() == packet.destination)
+            || packet.destination == GATEWAY_LINK_LOCAL
+        {
             match icmp::echo_reply(&packet) {
-                Some(reply) => self.send_back(cx, header, reply, out),
+                Some(reply) => {
+                    let reply = frame_back(header, reply);
+                    let parts = cx.setup.tracks(cx.dpid).then(|| as_it_came(&reply)).flatten();
+                    parts
+                        .unwrap_or_else(|| vec![reply])
+                        .into_iter()
+                        .for_each(|it| self.inject(cx, it, true, out));
+                }
                 None if packet.protocol == UDP => {
                     self.report(cx, Undelivered::NoPort, header, frame, out)
                 }
@@ -100,16 +162,29 @@ impl Forwarding {
             None => return self.report(cx, Undelivered::NoRoute, header, frame, out),
             Some(next) => next,
         };
-        let key = (gateway.vlan, hop);
+        let (key, mtu) = ((gateway.vlan, hop), cx.setup.policy.interfaces.mtu(gateway.vlan));
+        // Only the switch knows how long the fragments of a reassembled datagram were. A router may fragment only IPv4.
+        let is_known = cx.directory.is_some_and(|it| it.user_of(gateway.vlan, hop).is_some());
+        let may_be_reassembled = !is_known && packet.protocol != TCP && cx.setup.tracks(cx.dpid);
+        let parts =
+            (hop.is_ipv4() || may_be_reassembled).then(|| fragments(header, frame, mtu)).flatten();
+        if parts.is_none() && header.payload(frame).len() > mtu.into() {
+            return self.report(cx, Undelivered::TooBig(mtu), header, frame, out);
+        }
         if self.unresolved.waiting.len() < MAX_WAITING || self.unresolved.waiting.contains_key(&key)
         {
             let request = Request::new(gateway.address.addr(), hop);
             let new = Waiting { request, requests: 0, next_at: self.now, frames: Vec::new() };
             let frames = &mut self.unresolved.waiting.entry(key).or_insert(new).frames;
             // The frame must not keep the whole buffer that it was read into.
-            frames.extend(
-                (frames.len() < MAX_HELD).then(|| (*header, Bytes::copy_from_slice(frame))),
-            );
+            if frames.len() < MAX_HELD {
+                frames.extend(
+                    parts
+                        .unwrap_or_else(|| vec![frame.to_vec()])
+                        .into_iter()
+                        .map(|it| (*header, it.into())),
+                );
+            }
         }
         self.resolve(cx, out);
     }
@@ -119,6 +194,18 @@ impl Forwarding {
         let at = self.pipeline.layout(cx);
         for ((vlan, hop), mut waiting) in std::mem::take(&mut self.unresolved.waiting) {
             if let Some(next) = cx.directory.and_then(|directory| directory.user_of(vlan, hop)) {
+                // The switch has judged these packets before it knew their receiver's Ethernet address.
+                let dst = next.station.address;
+                if let Some(list) =
+                    cx.setup.policy.rules_of(cx.dpid).filter(|it| it.named.contains(&dst))
+                {
+                    waiting.frames.retain(|(it, frame)| {
+                        list.denies(
+                            &Header { dst, tag: tag_of(it.vlan), ..*it }.frame(it.payload(frame)),
+                        )
+                        .is_none()
+                    });
+                }
                 for (_, frame) in waiting.frames {
                     out.send(&Message::PacketOut(PacketOut::new(
                         routes::forward(at, next.station),
@@ -138,7 +225,7 @@ impl Forwarding {
                     (waiting.requests + 1, self.now + RETRY_AFTER);
                 let request =
                     waiting.request.frame(GATEWAY_MAC, waiting.request.audience(), tag_of(vlan));
-                self.inject(cx, request, out);
+                self.inject(cx, request, true, out);
             }
             self.unresolved.waiting.insert((vlan, hop), waiting);
         }
@@ -163,30 +250,36 @@ impl Forwarding {
         };
         let error = from.and_then(|from| icmp::error(why, from, &packet, header.payload(frame)));
         if let Some(error) = error.filter(|_| self.unresolved.errors.spend(self.now)) {
-            self.send_back(cx, header, error, out);
+            // A connection that the rules allow stalls without this error.
+            self.inject(cx, frame_back(header, error), !matches!(why, Undelivered::TooBig(_)), out);
         }
     }
 
-    fn send_back(&self, cx: &Context<'_>, to: &Header, reply: Outgoing, out: &mut dyn Out) {
-        let (Station { vlan, address }, (ethertype, packet)) = (to.from(), reply.encode());
-        self.inject(
-            cx,
-            Header { dst: address, src: GATEWAY_MAC, tag: tag_of(vlan), vlan, ethertype }
-                .frame(&packet),
-            out,
+    /// Sends a frame of the gateway through the pipeline like a host's, and through the rules if it `is_judged`.
+    fn inject(&self, cx: &Context<'_>, frame: Vec<u8>, is_judged: bool, out: &mut dyn Out) {
+        let (at, has_front) = (
+            self.pipeline.layout(cx),
+            cx.setup.policy.rules_of(cx.dpid).is_some() || cx.setup.tracks(cx.dpid),
         );
+        let spare = (!is_judged).then(|| at.in_version(set_flag(Flag::Checked, true)));
+        let action = if has_front { resubmit(TableId(0)) } else { at.run(Stage::Port) };
+        out.send(&Message::PacketOut(PacketOut::new(
+            spare.into_iter().chain([action]),
+            frame.into(),
+        )));
     }
+}
 
-    /// Sends a frame of the gateway through the rules and the pipeline, like a host's.
-    fn inject(&self, cx: &Context<'_>, frame: Vec<u8>, out: &mut dyn Out) {
-        let has_rules = cx.setup.policy.rules_of(cx.dpid).is_some();
-        let action = if has_rules {
-            resubmit(TableId(0))
-        } else {
-            self.pipeline.layout(cx).run(Stage::Port)
-        };
-        out.send(&Message::PacketOut(PacketOut::new([action], frame.into())));
-    }
+fn frame_back(to: &Header, reply: Outgoing) -> Vec<u8> {
+    let (Station { vlan, address }, (ethertype, packet)) = (to.from(), reply.encode());
+    Header { dst: address, src: GATEWAY_MAC, tag: tag_of(vlan), vlan, ethertype }.frame(&packet)
+}
+
+/// Returns the Ethernet address of the gateway's address, or of a virtual one.
+fn own_mac(cx: &Context<'_>, vlan: u16, address: IpAddr) -> Option<MacAddr> {
+    let of_service =
+        || cx.setup.entries.addresses().any(|(_, it)| it.ip == address).then_some(SERVICE_MAC);
+    cx.setup.policy.routing.is_own(vlan, address).then_some(GATEWAY_MAC).or_else(of_service)
 }
 
 fn tag_of(vlan: u16) -> Option<u16> {

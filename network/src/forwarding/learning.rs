@@ -6,7 +6,7 @@ use super::paths::CONVERGENCE;
 use crate::hosts::table::{Host, Learnt};
 use crate::packet::ethernet::Header;
 use crate::packet::resolution::ArpMessage;
-use crate::{AppEvent, Context, MacFlap, Out, Sighting, Station};
+use crate::{AppEvent, Context, GATEWAY_MAC, MacFlap, Out, Sighting, Station};
 use openflow::PortNo;
 
 impl Forwarding {
@@ -47,13 +47,21 @@ impl Forwarding {
         if !self.view.has_paths && self.view.ways.is_none() && self.view.is_link(port) {
             self.view.ways = Some(cx.topology.ways(cx.dpid));
         }
-        if cx.directory.is_some() && is_edge {
+        if cx.directory.is_some() && (is_edge || self.is_in_segment(cx, header, port)) {
             self.report_host(cx, Sighting::of(station, port, arp), learnt, out);
             if let Some(address) = arp.and_then(|arp| arp.address) {
                 self.addresses.confirm(cx, station, port, address);
             }
         }
         learnt
+    }
+
+    /// Returns whether a frame's sender is in a segment that joins switches, and not behind one of them. No switch passes on a frame
+    /// for the gateway, so such a frame shows that.
+    #[cold]
+    fn is_in_segment(&self, cx: &Context<'_>, header: &Header, port: PortNo) -> bool {
+        let place = cx.directory.and_then(|it| it.find(header.from())).map(|it| it.place());
+        self.has_hosts(port) && (header.dst == GATEWAY_MAC || place == Some((cx.dpid, port)))
     }
 
     /// Returns whether a replayed frame shows its sender at another place than the cluster knows: the host may have moved since.
@@ -83,7 +91,10 @@ impl Forwarding {
         }
         out.tell(AppEvent::HostSeen(seen));
         let is_flap = |there| self.moves.note(MacFlap { station, here, there }, self.now);
-        if before.is_some_and(is_flap) {
+        if before
+            .filter(|there| !cx.topology.segment(here.0, here.1).contains(there))
+            .is_some_and(is_flap)
+        {
             self.report_flaps(out);
         }
     }

@@ -53,17 +53,20 @@
 
 mod addresses;
 mod answered;
+mod calls;
 mod changes;
 mod discovery;
 mod flows;
 mod gateway;
 mod learning;
+mod logical;
 mod loop_guard;
 mod paths;
 mod plan;
 pub(crate) mod probes;
 mod proxy_arp;
 mod recent;
+mod sections;
 mod sent;
 mod snooping;
 mod switched;
@@ -78,6 +81,7 @@ use crate::hosts::flapping::FlapDetector;
 use crate::hosts::state::State;
 use crate::hosts::table::Hosts;
 use crate::packet::ethernet::{EXPERIMENTAL, Header, LLDP};
+use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::Datagram;
 use crate::packet::resolution::ArpMessage;
 use crate::pipeline::Stage;
@@ -140,6 +144,8 @@ pub struct Forwarding {
     snooping: Snooping,
     unresolved: Unresolved,
     addresses: AddressChecks,
+    logical: logical::LogicalPorts,
+    calls: calls::Calls,
 }
 
 /// The period for which this node owns the switch.
@@ -179,6 +185,8 @@ impl Forwarding {
             snooping: Snooping::default(),
             unresolved: Unresolved::default(),
             addresses: AddressChecks::default(),
+            logical: logical::LogicalPorts::default(),
+            calls: calls::Calls::default(),
         }
     }
 
@@ -192,6 +200,7 @@ impl Forwarding {
 impl App for Forwarding {
     fn owned(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         self.pipeline.forget_switch();
+        self.snooping.start_over();
         self.refresh(cx, out);
         if !self.pipeline.is_switched() {
             out.send(&Message::FlowMod(miss()));
@@ -228,6 +237,8 @@ impl App for Forwarding {
 
     fn port_status(&mut self, cx: &Context<'_>, status: &PortStatus, out: &mut dyn Out) {
         self.refresh(cx, out);
+        self.follow_logical_ports(cx, out);
+        self.greet_movers(cx, out);
         let port = status.port.port_no;
         let is_up = cx.ports.up_since(port).is_some();
         let entry = cx.ports.get(port).filter(|_| is_up);
@@ -283,6 +294,7 @@ impl App for Forwarding {
         self.guard.tick(self.now);
         self.flush_again(out);
         self.ask_for_echoes(cx, out);
+        self.greet_movers(cx, out);
         if !self.snooping.is_calm(self.now) {
             self.snooping.expire(self.now);
         }
@@ -317,7 +329,8 @@ impl App for Forwarding {
         let has_discovered = self.has_probed() && self.probes.is_calm() && self.guard.is_calm();
         let has_planned = self.pipeline.is_calm()
             && self.snooping.is_calm(self.now)
-            && self.unresolved.is_empty();
+            && self.unresolved.is_empty()
+            && self.logical.awaiting.is_empty();
         has_discovered && has_planned && self.flush.is_none()
     }
 
@@ -384,6 +397,8 @@ impl Forwarding {
         if self.pipeline.is_switched() {
             self.snooping.expire(self.now);
             self.query_members(cx, out);
+            self.seek(cx, out);
+            self.advertise(cx, out);
         }
     }
 
@@ -457,7 +472,9 @@ impl Forwarding {
     ) -> Result<(), DropReason> {
         let mut header = Header::of(&packet.data).ok_or(DropReason::Malformed)?;
         let in_port = packet.in_port().ok_or(DropReason::Malformed)?;
-        let (entry, up_since) = cx.ports.find_up(in_port).ok_or(DropReason::NoPort)?;
+        let Some((entry, up_since)) = cx.ports.find_up(in_port) else {
+            return self.handle_chained(cx, &header, packet, out);
+        };
         if header.ethertype == LLDP {
             let found = self.probes.lldp(cx, in_port, &packet.data)?;
             return self.discovered(cx, found, out);
@@ -478,7 +495,7 @@ impl Forwarding {
         if packet.is_truncated() {
             return Err(DropReason::Truncated);
         }
-        if !self.is_settled(up_since) {
+        if !self.is_settled(up_since) && !self.logical.awaiting.contains(&in_port) {
             return Err(DropReason::NotSettled);
         }
         if !self.accepts_from(cx, entry) {
@@ -490,6 +507,12 @@ impl Forwarding {
         }
         let is_copy = Stage::of(packet.cookie) == Some(Stage::Copy)
             || cx.setup.flows.mirrors.contains(&packet.cookie);
+        if packet.data.len() > USUAL_MTU.into()
+            && !is_copy
+            && let Some(parts) = Self::fragments_of(cx, &header, packet)
+        {
+            return parts.iter().try_for_each(|part| self.handle_frame(cx, part, choose, out));
+        }
         self.forget_if_misled(header.to(), in_port);
         let egress = choose(in_port, self.route_of(cx, &header, in_port));
         if is_copy || self.pipeline.is_switched() || header.dst == GATEWAY_MAC {
@@ -601,11 +624,12 @@ impl Forwarding {
                 && entry.floods()
                 && self.is_settled(*up_since)
                 && !self.guard.blocks(port)
+                && !self.logical.idle.contains(&port)
                 && if self.view.is_link(port) {
                     !self.view.silent.contains(&port)
                 } else {
                     !self.probes.holds_back(cx, entry)
-                        && snooped.is_none_or(|it| self.snooping.wants(port, header.vlan, &it))
+                        && snooped.is_none_or(|it| self.wants(cx, port, header.vlan, &it))
                 }
         });
         let actions = self.outputs(cx, header, ports.map(|(entry, _)| entry.port.port_no));
@@ -626,7 +650,9 @@ impl Forwarding {
     /// Returns whether a port accepts host traffic, and may have known hosts behind it.
     fn accepts_from(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
-        if self.view.is_link(port) {
+        if self.logical.idle.contains(&port) {
+            false
+        } else if self.view.is_link(port) {
             !self.view.closed.contains(&port)
         } else {
             entry.receives() && !self.probes.refuses(cx, entry)

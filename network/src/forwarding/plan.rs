@@ -6,21 +6,25 @@
 use super::Forwarding;
 use super::flows::delete_flows;
 use super::probes::HOLD_DOWN;
+use super::sections::Sections;
 use super::view::View;
 use crate::declared::Setup;
 use crate::hosts::table::{Host, RENEW_EVERY_S};
 use crate::pipeline::found::Found;
-use crate::pipeline::hosts::Local;
+use crate::pipeline::hosts::{Local, Needs};
 use crate::pipeline::ports::Role;
 use crate::pipeline::registers::is_checked;
+use crate::pipeline::services::Switch;
+use crate::pipeline::tracking::{self, Around};
 use crate::pipeline::{Layout, METERS, Stage, floods, hosts, ports, routes, rules};
 use crate::policy::rules::digest;
 use crate::{AppEvent, Context, Out, PortEntry, Station};
-use openflow::{Dpid, ErrorCode, FlowStats, Match, Message, PacketIn, PortNo, SwitchConfig};
+use openflow::{
+    Dpid, ErrorCode, FlowStats, Match, Message, MeterMod, PacketIn, PortNo, SwitchConfig,
+};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
-use tables::{Owner, Section};
+use tables::Owner;
 
 /// The pipeline of one switch, during one term of its owner.
 #[derive(Debug, Default)]
@@ -42,8 +46,11 @@ pub(super) struct Pipeline {
     /// Whether the flows of reactive forwarding have been deleted.
     has_flushed: bool,
     reported: Option<(Stage, ErrorCode)>,
-    /// Each section, with a digest of its inputs.
-    sections: [(u64, Section); 7],
+    sections: Sections,
+    /// A digest of the setup without the entries of services, and what follows from the setup.
+    base: u64,
+    needs: Needs,
+    rates: Vec<MeterMod>,
     /// Whether a change may wait for a plan, and the earliest time of the next one.
     is_due: bool,
     not_before: Duration,
@@ -151,25 +158,26 @@ impl Pipeline {
     pub(super) fn is_unprobed(&self, port: PortNo) -> bool {
         self.unprobed.contains_key(&port)
     }
-
-    /// Returns a section, compiled anew if its inputs have changed.
-    fn section(
-        &mut self,
-        place: usize,
-        inputs: u64,
-        compile: impl FnOnce(&mut Self) -> Section,
-    ) -> Section {
-        if self.sections[place].0 != inputs {
-            self.sections[place] = (inputs, compile(self));
-        }
-        Arc::clone(&self.sections[place].1)
-    }
 }
 
 impl Forwarding {
     /// Adopts a new setup.
     pub(super) fn follow_setup(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        self.follow_logical_ports(cx, out);
         let (setup, pipeline) = (cx.setup, &mut self.pipeline);
+        let base = digest(&(
+            setup.policy.revision,
+            setup.is_switched(),
+            &setup.port_names,
+            &setup.flows.misses,
+        ));
+        if std::mem::replace(&mut pipeline.base, base) != base {
+            let list = setup.policy.rules_of(cx.dpid);
+            pipeline.rates =
+                list.map(|it| rules::rates(it).into_values().collect()).unwrap_or_default();
+        }
+        pipeline.needs =
+            Needs { places: setup.tracks(cx.dpid), senders: setup.entries.hops().next().is_some() };
         pipeline.setup = Some(setup.revision);
         if std::mem::replace(&mut pipeline.is_switched, setup.is_switched()) && !setup.is_switched()
         {
@@ -204,12 +212,10 @@ impl Forwarding {
             }
         }
         self.confirm_plan(installed, out);
-        let before = self.pipeline.sections.each_ref().map(|(inputs, _)| *inputs);
-        let sections = self.sections(cx);
-        let pipeline = &mut self.pipeline;
-        let changed =
-            pipeline.sections.iter().zip(before).filter(|((inputs, _), before)| inputs != before);
-        let compiled: usize = changed.map(|((_, flows), _)| flows.len()).sum();
+        let mut all = std::mem::take(&mut self.pipeline.sections);
+        self.add_sections(cx, &mut all, installed);
+        let ((sections, compiled), pipeline) = (all.finish(), &mut self.pipeline);
+        pipeline.sections = all;
         pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
         pipeline.planned = Some(cx.setup.revision);
         installed.install(sections, &METERS);
@@ -283,8 +289,13 @@ impl Forwarding {
         self.snooping.adopt(found.listeners, now);
     }
 
-    /// Returns all sections that the switch should have.
-    fn sections(&mut self, cx: &Context<'_>) -> Vec<Section> {
+    /// Adds all sections that the switch should have.
+    fn add_sections(
+        &mut self,
+        cx: &Context<'_>,
+        all: &mut Sections,
+        installed: &mut tables::Pipeline,
+    ) {
         let (now, at, setup, dpid) = (self.now, self.pipeline.layout(cx), cx.setup, cx.dpid);
         for times in [&mut self.pipeline.new_hosts, &mut self.pipeline.moved] {
             times.retain(|_, until| now < *until);
@@ -292,27 +303,49 @@ impl Forwarding {
         for times in [&mut self.pipeline.joining_tree, &mut self.pipeline.unprobed] {
             times.retain(|_, until| now < *until);
         }
-        let roles: Vec<Role> =
-            cx.ports.up().map(|(entry, up_since)| self.role(cx, entry, up_since)).collect();
+        let mut roles =
+            Vec::from_iter(cx.ports.up().map(|(entry, up_since)| self.role(cx, entry, up_since)));
+        let absent =
+            self.logical.awaiting.iter().filter(|port| cx.ports.up_since(**port).is_none());
+        roles.extend(absent.map(|&port| Role {
+            port,
+            receives: true,
+            sends: true,
+            learns: true,
+            is_edge: true,
+            ..Role::default()
+        }));
         let (links, vlans, pipeline) =
             (cx.topology.digest(), cx.vlans.digest(), &mut self.pipeline);
-        let base = (at, setup.revision);
-        let mut sections = vec![
-            pipeline.section(0, digest(&(base, links, vlans)), |_| {
-                let cables: Vec<_> =
-                    cx.topology.cables(dpid).map(|(port, (peer, _))| (port, peer)).collect();
-                rules::prepare(at, setup, dpid, cx.vlans, &cables)
-            }),
-            pipeline.section(1, digest(&base), |_| rules::compile(at, setup, dpid)),
-        ];
+        let (snooping, routes, has_paths) =
+            (&self.snooping, self.paths.routes(), self.view.has_paths);
+        let (base, routing, needs) =
+            (digest(&(at, pipeline.base)), &setup.policy.routing, pipeline.needs);
+        let hosts_revision = cx.directory.map(crate::Directory::revision);
+        let of_routes = cx.directory.filter(|_| !routing.gateways.is_empty());
+        let of_masks =
+            of_routes.zip(setup.policy.rules_of(dpid).filter(|list| !list.named.is_empty()));
+        all.add((base, of_masks.and(hosts_revision)), || {
+            of_masks
+                .map(|(it, list)| tracking::masks(at, routing, &list.named, it))
+                .unwrap_or_default()
+        });
+        all.add((base, links, vlans), || {
+            let cables = cx.topology.cables(dpid).map(|(port, (peer, _))| (port, peer)).collect();
+            tracking::prepare(
+                at,
+                setup,
+                dpid,
+                cx.vlans,
+                &Around { cables, reached: routes.reached().collect(), has_paths },
+            )
+        });
+        all.add(base, || rules::compile(at, setup, dpid));
+        installed.set_rates(pipeline.rates.clone());
         if !pipeline.is_switched {
-            let rest = sections.len()..pipeline.sections.len();
-            sections.extend(rest.map(|place| pipeline.section(place, 0, |_| Section::default())));
-            return sections;
+            return;
         }
         let is_guarded = !pipeline.moved.is_empty() || !self.guard.is_calm();
-        let (snooping, routes) = (&self.snooping, self.paths.routes());
-        let hosts_revision = cx.directory.map(crate::Directory::revision);
         let unattended: BTreeSet<Dpid> = cx
             .topology
             .unattended()
@@ -329,44 +362,38 @@ impl Forwarding {
         let age = now.as_secs() / u64::from(RENEW_EVERY_S / 4);
         let known =
             (at, self.hosts.revision(), hosts_revision, &pipeline.new_hosts, is_frozen, keeps, age);
-        let known = digest(&known);
-        sections.extend([
-            pipeline.section(2, known, |pipeline| {
-                pipeline.follow_directory(cx, is_frozen, keeps);
-                pipeline.remote.retain(|station, _| self.hosts.find(*station).is_none());
-                let local = self.hosts.iter().map(|(station, host)| Local {
-                    station,
-                    port: host.port,
-                    is_fresh: host.silence(now).as_secs() < RENEW_EVERY_S.into(),
-                    is_new: pipeline.new_hosts.contains_key(&station),
-                });
-                hosts::compile(at, local, &pipeline.remote)
-            }),
-            pipeline.section(3, digest(&(at, links)), |_| {
-                hosts::paths(at, dpid, routes.reached().map(|to| (to, routes.to(to))))
-            }),
-            pipeline.section(
-                4,
-                digest(&(
-                    base,
-                    hosts_revision.filter(|_| !setup.policy.routing.gateways.is_empty()),
-                )),
-                |_| {
-                    cx.directory
-                        .map(|directory| routes::compile(at, &setup.policy.routing, directory))
-                        .unwrap_or_default()
-                },
-            ),
-            pipeline.section(
-                5,
-                digest(&(at, &roles, vlans, snooping.revision(), is_guarded)),
-                |_| floods::compile(at, &roles, cx.vlans, &snooping.listeners(), is_guarded),
-            ),
-            pipeline.section(6, digest(&(base, &roles, vlans)), |_| {
-                ports::compile(at, setup, &roles, cx.vlans)
-            }),
-        ]);
-        sections
+        all.add((digest(&known), needs), || {
+            pipeline.follow_directory(cx, is_frozen, keeps);
+            pipeline.remote.retain(|station, _| self.hosts.find(*station).is_none());
+            let local = self.hosts.iter().map(|(station, host)| Local {
+                station,
+                port: host.port,
+                is_fresh: host.silence(now).as_secs() < RENEW_EVERY_S.into(),
+                is_new: pipeline.new_hosts.contains_key(&station),
+            });
+            hosts::compile(at, local, &pipeline.remote, needs)
+        });
+        all.add((at, links), || {
+            hosts::paths(at, dpid, routes.reached().map(|to| (to, routes.to(to))))
+        });
+        all.add((base, of_routes.and(hosts_revision)), || {
+            of_routes.map(|it| routes::compile(at, &setup.policy, it)).unwrap_or_default()
+        });
+        let ports = digest(&(&roles, vlans));
+        all.add((at, ports, snooping.revision(), is_guarded, needs), || {
+            floods::compile(at, &roles, cx.vlans, &snooping.listeners(), is_guarded, needs)
+        });
+        let switch = Switch {
+            at,
+            dpid,
+            entries: &setup.entries,
+            roles: &roles,
+            vlans: cx.vlans,
+            routes,
+            has_paths,
+        };
+        all.add_services(switch, routing, [base, digest(&(ports, links))]);
+        all.add((base, ports), || ports::compile(at, setup, &roles, cx.vlans));
     }
 
     fn role(&self, cx: &Context<'_>, entry: &PortEntry, up_since: Duration) -> Role {
@@ -374,6 +401,10 @@ impl Forwarding {
         let is_open = self.is_settled(up_since)
             && !self.pipeline.is_unprobed(port)
             && self.accepts_from(cx, entry);
+        let (bond, is_awaiting) = (
+            self.logical.bond_of(port),
+            self.logical.awaiting.contains(&port) && self.accepts_from(cx, entry),
+        );
         let is_pending = !view.is_link(port) && self.probes.has_neighbour(port);
         let is_spare = is_pending
             || view.silent.contains(&port)
@@ -381,15 +412,16 @@ impl Forwarding {
         let (is_edge, is_blocked) = (self.is_edge(port), self.guard.blocks(port));
         Role {
             port,
-            receives: is_open,
-            sends: is_open && entry.sends(),
+            receives: is_open || is_awaiting,
+            sends: (is_open || is_awaiting) && entry.sends(),
             floods: is_open && entry.floods() && !is_spare && !is_blocked,
-            learns: is_edge || view.is_link(port) && !view.is_cable(port) && !view.has_paths,
+            learns: self.has_hosts(port),
             is_edge,
             is_link: view.is_link(port) || is_pending,
             is_cable: view.is_cable(port),
             is_spare,
             is_blocked,
+            bond,
         }
     }
 }

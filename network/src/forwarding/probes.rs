@@ -53,10 +53,11 @@ const ANNOUNCE_EVERY: Duration = Duration::from_secs(3);
 
 impl Probes {
     /// Probes the ports that are due: often during hold-down, once at its end, and periodically afterwards. `is_settled` maps the time
-    /// when a port came up to whether its hold-down is over.
+    /// when a port came up to whether its hold-down is over. `idle` ports are in no segment.
     pub(super) fn announce(
         &mut self,
         cx: &Context<'_>,
+        idle: &BTreeSet<PortNo>,
         is_settled: impl Fn(Duration) -> bool,
         out: &mut dyn Out,
     ) {
@@ -74,7 +75,7 @@ impl Probes {
             };
             let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Cable, cx.now);
             send(lldp::encode(&signed, port.hw_addr, LINK_AGE.as_secs() as u16));
-            if cx.topology.has_segments() {
+            if cx.topology.has_segments() && !idle.contains(&port.port_no) {
                 let signed = cx.keys.sign(cx.dpid, port.port_no, Reach::Segment, cx.now);
                 send(BroadcastProbe { ready, signed }.encode());
             }

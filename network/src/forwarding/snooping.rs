@@ -18,9 +18,10 @@ pub(super) struct Snooping {
     routers: BTreeMap<PortNo, Duration>,
     /// Grows when a member or a router comes or goes.
     revision: u64,
-    /// The ports and VLANs that have had the current round of general queries.
-    asked: BTreeSet<(PortNo, u16)>,
-    next_round: Duration,
+    /// For each port and VLAN, how many general queries it has had, and when the next is due.
+    asked: BTreeMap<(PortNo, u16), (u8, Duration)>,
+    /// The VLANs of the network, and the revisions that they were read from.
+    vlans: (Option<(u64, Option<u64>)>, BTreeSet<u16>),
     /// No general query is sent before this time.
     quiet_until: Duration,
     /// Until when a member may expire that has announced its leaving.
@@ -33,6 +34,10 @@ const LIFETIME: Duration = Duration::from_secs(260);
 const ANSWER_WITHIN: [Duration; 2] = [Duration::from_secs(1), Duration::from_millis(500)];
 /// How long a port keeps a group after a leave, unless another host there answers.
 const LEAVE_AFTER: Duration = Duration::from_millis(1_200);
+/// The first queries come quickly: the switch may not take the reports yet (RFC 3376 §8.6).
+const FIRST_QUERIES: (u8, Duration) = (3, Duration::from_secs(2));
+/// General queries a second.
+const MAX_QUERIES: usize = 500;
 /// Memberships at one switch. Further joins are ignored.
 const MAX_MEMBERS: usize = 100_000;
 
@@ -48,6 +53,11 @@ impl Snooping {
     /// Postpones the first queries: after a planned hand-over no report is missing.
     pub(super) fn be_quiet_until(&mut self, time: Duration) {
         self.quiet_until = time;
+    }
+
+    /// Has all hosts asked again: the switch may have restarted.
+    pub(super) fn start_over(&mut self) {
+        self.asked.clear();
     }
 
     /// Takes over what an earlier owner has installed.
@@ -69,8 +79,7 @@ impl Snooping {
         Listeners { members, routers: self.routers.keys().copied().collect() }
     }
 
-    /// Returns whether an edge port gets a packet that the controller floods.
-    pub(super) fn wants(&self, port: PortNo, vlan: u16, packet: &Datagram<'_>) -> bool {
+    fn wants(&self, port: PortNo, vlan: u16, packet: &Datagram<'_>) -> bool {
         let is_report = || matches!(Membership::parse(packet), Some(Membership::Report(_)));
         !needs_membership(packet.destination)
             || self.routers.contains_key(&port)
@@ -79,7 +88,7 @@ impl Snooping {
 
     /// Forgets a port that is down, or has other VLANs now.
     pub(super) fn forget_port(&mut self, port: PortNo) {
-        self.asked.retain(|(asked, _)| *asked != port);
+        self.asked.retain(|(asked, _), _| *asked != port);
         self.retain(|at, _| at != port);
     }
 
@@ -96,6 +105,27 @@ impl Snooping {
 }
 
 impl Forwarding {
+    /// Returns whether an edge port gets a packet that the controller floods.
+    pub(super) fn wants(
+        &self,
+        cx: &Context<'_>,
+        port: PortNo,
+        vlan: u16,
+        packet: &Datagram<'_>,
+    ) -> bool {
+        match cx
+            .setup
+            .entries
+            .groups()
+            .find(|(_, it)| (it.address, it.vlan) == (packet.destination, vlan))
+        {
+            Some((_, group)) => {
+                group.members.get(&cx.dpid).is_some_and(|ports| ports.contains(&port))
+            }
+            None => self.snooping.wants(port, vlan, packet),
+        }
+    }
+
     /// Learns from a frame, if it is a query or a report.
     pub(super) fn snoop(
         &mut self,
@@ -108,7 +138,7 @@ impl Forwarding {
         let Some(packet) = Datagram::of(header, frame) else { return };
         let (now, vlan, is_edge) = (self.now, header.vlan, !self.view.is_link(port));
         match Membership::parse(&packet) {
-            Some(Membership::Query) => {
+            Some(Membership::Query | Membership::Router) => {
                 let is_new =
                     is_edge && self.snooping.routers.insert(port, now + LIFETIME).is_none();
                 self.snooping.revision += u64::from(is_new);
@@ -147,26 +177,31 @@ impl Forwarding {
         }
     }
 
-    /// Sends the general queries that are due: by each edge port, without a tag and in the VLANs of its hosts.
+    /// Sends the general queries that are due: by each edge port, in each of its VLANs.
     pub(super) fn query_members(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
         if self.now < self.snooping.quiet_until {
             return;
         }
-        if self.now >= self.snooping.next_round {
-            self.snooping.next_round = self.now + Duration::from_secs(QUERY_INTERVAL_S.into());
-            self.snooping.asked.clear();
+        let revisions = Some((cx.setup.revision, cx.directory.map(|it| it.revision())));
+        if self.snooping.vlans.0 != revisions {
+            self.snooping.vlans = (revisions, Self::known_vlans(cx));
         }
-        let ports =
-            cx.ports.up().filter(|(entry, since)| entry.floods() && self.is_settled(*since));
-        let native = ports.filter_map(|(entry, _)| {
-            Some((entry.port.port_no, cx.vlans.enter(entry.port.port_no, None)?))
-        });
-        let all = native.chain(self.hosts.iter().map(|(station, host)| (host.port, station.vlan)));
-        let due = all.filter(|it| {
-            !self.snooping.asked.contains(it) && !self.view.is_link(it.0) && self.is_edge(it.0)
-        });
-        for (port, vlan) in due.collect::<BTreeSet<_>>() {
-            self.snooping.asked.insert((port, vlan));
+        let ports = self.host_ports(cx).into_iter().filter(|port| !self.view.is_link(*port));
+        let all =
+            ports.flat_map(|port| self.snooping.vlans.1.iter().map(move |vlan| (port, *vlan)));
+        let is_due = |it: &(PortNo, u16)| {
+            cx.vlans.leave(it.0, it.1).is_some()
+                && self.snooping.asked.get(it).is_none_or(|it| it.1 <= self.now)
+        };
+        for (port, vlan) in Vec::from_iter(all.filter(is_due).take(MAX_QUERIES)) {
+            let (count, due) = self.snooping.asked.entry((port, vlan)).or_default();
+            *count = count.saturating_add(1);
+            *due = self.now
+                + if *count < FIRST_QUERIES.0 {
+                    FIRST_QUERIES.1
+                } else {
+                    Duration::from_secs(QUERY_INTERVAL_S.into())
+                };
             ALL_HOSTS.into_iter().for_each(|all| self.ask(cx, port, vlan, all, out));
         }
     }

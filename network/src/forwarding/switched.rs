@@ -10,7 +10,9 @@ use super::Forwarding;
 use super::tags::with_own_tag;
 use crate::hosts::table::Learnt;
 use crate::packet::ethernet::Header;
+use crate::packet::frames::as_it_came;
 use crate::packet::resolution::ArpMessage;
+use crate::pipeline::Stage;
 use crate::{AppEvent, Context, DropReason, Egress, GATEWAY_MAC, Out};
 use openflow::{PacketIn, PortNo};
 
@@ -26,6 +28,13 @@ impl Forwarding {
     ) -> Result<(), DropReason> {
         let (is_switched, is_for_gateway) =
             (self.pipeline.is_switched(), header.dst == GATEWAY_MAC);
+        let (is_gateway, arp) = (
+            is_switched && self.has_hosts(in_port),
+            cx.directory.and_then(|_| ArpMessage::parse(header, &packet.data)),
+        );
+        if is_gateway && Self::defends_address(cx, header, arp, in_port, out) {
+            return Err(DropReason::Reserved);
+        }
         let floods = egress == Egress::Flood && !is_for_gateway;
         if is_switched && floods {
             self.check_flood(cx, header, &packet.data, in_port, out)?;
@@ -35,7 +44,6 @@ impl Forwarding {
         {
             return Err(DropReason::Returned);
         }
-        let arp = cx.directory.and_then(|_| ArpMessage::parse(header, &packet.data));
         if header.src != GATEWAY_MAC {
             let learnt = self.learn(cx, header, in_port, arp, out);
             if is_switched && matches!(learnt, Learnt::New | Learnt::Moved(_)) {
@@ -45,7 +53,9 @@ impl Forwarding {
         if is_switched {
             self.snoop(cx, header, &packet.data, in_port, out);
         }
-        let is_gateway = is_switched && self.is_edge(in_port);
+        if is_gateway {
+            self.answer_solicitation(cx, header, &packet.data, in_port, out);
+        }
         if is_copy || is_gateway && Self::resolves_gateway(cx, header, arp, in_port, out) {
             return Ok(());
         }
@@ -63,6 +73,43 @@ impl Forwarding {
             Egress::Flood => self.flood(cx, header, packet, in_port, out),
             Egress::Drop => Err(DropReason::Nowhere),
         }
+    }
+
+    /// Handles a frame from no port: one that has passed its middleboxes, and that the gateway has not routed.
+    #[cold]
+    pub(super) fn handle_chained(
+        &mut self,
+        cx: &Context<'_>,
+        header: &Header,
+        packet: &PacketIn,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        let is_chained = (packet.in_port(), Stage::of(packet.cookie), header.dst)
+            == (Some(PortNo::CONTROLLER), Some(Stage::Route), GATEWAY_MAC);
+        is_chained
+            .then(|| self.route_at_gateway(cx, header, &packet.data, out))
+            .ok_or(DropReason::NoPort)
+    }
+
+    /// Returns the fragments of a datagram that the switch may have reassembled.
+    #[cold]
+    pub(super) fn fragments_of(
+        cx: &Context<'_>,
+        header: &Header,
+        packet: &PacketIn,
+    ) -> Option<Vec<PacketIn>> {
+        let parts = (cx.setup.tracks(cx.dpid) && header.dst != GATEWAY_MAC)
+            .then(|| as_it_came(&packet.data))??;
+        Some(
+            parts
+                .into_iter()
+                .map(|data| PacketIn {
+                    total_len: data.len() as u16,
+                    data: data.into(),
+                    ..packet.clone()
+                })
+                .collect(),
+        )
     }
 
     /// Refuses a flooded frame that has returned, and has the controller flood if it may have.

@@ -10,6 +10,8 @@ pub(crate) enum Undelivered {
     NoHost,
     NoPort,
     HopLimit,
+    /// It exceeds this MTU.
+    TooBig(u16),
 }
 
 const HOP_LIMIT: u8 = 64;
@@ -52,9 +54,15 @@ pub(crate) fn error(
         Undelivered::NoHost => [[3, 1], [1, 3]],
         Undelivered::NoPort => [[3, 3], [1, 4]],
         Undelivered::HopLimit => [[11, 0], [3, 0]],
+        Undelivered::TooBig(_) => [[3, 4], [2, 0]],
     };
+    let mtu = if let Undelivered::TooBig(mtu) = why { mtu } else { 0 };
     let kind = if from.is_ipv4() { of_ipv4 } else { of_ipv6 };
-    Some(reply(from, packet, [&kind[..], &[0; 6], &quoted[..quoted.len().min(QUOTED)]].concat()))
+    Some(reply(
+        from,
+        packet,
+        [&kind[..], &[0; 4], &mtu.to_be_bytes(), &quoted[..quoted.len().min(QUOTED)]].concat(),
+    ))
 }
 
 fn reply(source: IpAddr, to: &Datagram<'_>, message: Vec<u8>) -> Outgoing {

@@ -30,9 +30,10 @@ pub(crate) const IGMP: u8 = 2;
 pub(crate) const TCP: u8 = 6;
 pub(crate) const UDP: u8 = 17;
 pub(crate) const ICMPV6: u8 = 58;
+pub(crate) const PIM: u8 = 103;
 pub(crate) const SCTP: u8 = 132;
 const HOP_BY_HOP: u8 = 0;
-const FRAGMENT_HEADER: u8 = 44;
+pub(super) const FRAGMENT_HEADER: u8 = 44;
 
 impl<'a> Datagram<'a> {
     /// Parses the packet in a frame; `None` if it is truncated or not IP.
@@ -113,8 +114,10 @@ impl Outgoing {
                 if self.is_membership { (IGMP, &[0x94, 4, 0, 0]) } else { (ICMP, &[]) };
             let size = 20 + options.len() as u8;
             let [high, low] = (length + u16::from(size)).to_be_bytes();
+            // The reply to a long ping may be fragmented, and then needs an id.
+            let ([a, b], flags) = if length > 548 { (sum, 0) } else { ([0, 0], 0x40) };
             let start =
-                [0x40 | (size / 4), 0, high, low, 0, 0, 0x40, 0, self.hop_limit, protocol, 0, 0];
+                [0x40 | (size / 4), 0, high, low, a, b, flags, 0, self.hop_limit, protocol, 0, 0];
             let mut head = [&start[..], &addresses, options].concat();
             let sum = checksum(&head);
             head[10..12].copy_from_slice(&sum);

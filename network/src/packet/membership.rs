@@ -2,7 +2,7 @@
 //!
 //! Lists of sources are not followed: a host that wants any source of a group gets the whole group.
 
-use super::ip::{Datagram, ICMPV6, IGMP, Outgoing, octets};
+use super::ip::{Datagram, ICMPV6, IGMP, Outgoing, PIM, octets};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
@@ -11,6 +11,8 @@ use std::time::Duration;
 pub(crate) enum Membership {
     /// The sender is a multicast router.
     Query,
+    /// So it is, but it need not be the querier: a hello of PIM, or an advertisement of RFC 4286.
+    Router,
     /// The sender has joined each group, or may have left it.
     Report(Vec<(IpAddr, bool)>),
 }
@@ -35,6 +37,7 @@ impl Membership {
             (IGMP, 0x11) | (ICMPV6, 130) => Some(Self::Query),
             (IGMP, kind @ (0x12 | 0x16 | 0x17)) => one::<4>(message.get(4..)?, *kind != 0x17),
             (ICMPV6, kind @ (131 | 132)) => one::<16>(message.get(8..)?, *kind == 131),
+            (PIM, 0x20) | (IGMP, 0x30) | (ICMPV6, 151) => Some(Self::Router),
             (IGMP, 0x22) => records::<4>(message),
             (ICMPV6, 143) => records::<16>(message),
             _ => None,

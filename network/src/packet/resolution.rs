@@ -11,7 +11,10 @@
 
 use super::ethernet::{ARP, Header, IPV6};
 use super::ip::{Datagram, ICMPV6, Outgoing, ethertype, group_address, octets};
+use super::membership::ALL_HOSTS;
+use ipnet::IpNet;
 use openflow::MacAddr;
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// An ARP message, or its IPv6 equivalent.
@@ -37,9 +40,10 @@ const ARP_HEAD: [u8; 6] = [0, 1, 8, 0, 6, 4];
 const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
 
+pub(crate) const ROUTER_SOLICITATION: u8 = 133;
 const ROUTER_ADVERTISEMENT: u8 = 134;
-const SOLICITATION: u8 = 135;
-const ADVERTISEMENT: u8 = 136;
+pub(crate) const SOLICITATION: u8 = 135;
+pub(crate) const ADVERTISEMENT: u8 = 136;
 const FROM_ROUTER: u8 = 0x80;
 const SOLICITED: u8 = 0x40;
 const OVERRIDE: u8 = 0x20;
@@ -162,6 +166,48 @@ impl Request {
         let ethertype = if self.target.is_ipv4() { ARP } else { ethertype(self.target) };
         Header { dst, src, tag, vlan: tag.unwrap_or(0), ethertype }
     }
+}
+
+/// Returns the message that tells all hosts that `mac` has an IPv6 address. It ends another's attempt to take it (RFC 4862 §5.4.4).
+pub(crate) fn defence(address: IpAddr, mac: MacAddr) -> Vec<u8> {
+    let head = [ADVERTISEMENT, 0, 0, 0, FROM_ROUTER | OVERRIDE, 0, 0, 0];
+    on_link(
+        address,
+        ALL_HOSTS[1],
+        [&head, &octets(address)[..], &[TARGET_ADDRESS, 1], &mac.0].concat(),
+    )
+}
+
+/// Returns a router advertisement to all hosts, with the default lifetimes of RFC 4861 §6.2.1. Without networks, it withdraws the router.
+pub(crate) fn router_advertisement(
+    (address, mac): (IpAddr, MacAddr),
+    mtu: Option<u16>,
+    networks: &BTreeSet<IpNet>,
+) -> Vec<u8> {
+    const IS_ON_LINK: u8 = 0x80;
+    const AUTONOMOUS: u8 = 0x40;
+    let lifetime_s: u16 = if networks.is_empty() { 0 } else { 1_800 };
+    let mut message = [
+        &[ROUTER_ADVERTISEMENT, 0, 0, 0, 64, 0][..],
+        &lifetime_s.to_be_bytes(),
+        &[0; 8],
+        &[SOURCE_ADDRESS, 1],
+        &mac.0,
+    ]
+    .concat();
+    message
+        .extend(mtu.iter().flat_map(|mtu| [5, 1, 0, 0, 0, 0].into_iter().chain(mtu.to_be_bytes())));
+    for network in networks {
+        message.extend([
+            3,
+            4,
+            network.prefix_len(),
+            IS_ON_LINK | if network.prefix_len() == 64 { AUTONOMOUS } else { 0 },
+        ]);
+        message.extend([2_592_000, 604_800, 0].into_iter().flat_map(u32::to_be_bytes));
+        message.extend(octets(network.network()));
+    }
+    on_link(address, ALL_HOSTS[1], message)
 }
 
 fn on_link(source: IpAddr, destination: IpAddr, message: Vec<u8>) -> Vec<u8> {

@@ -9,7 +9,7 @@ use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
 use crate::policy::rules::selector::{Variant, control_packets};
 use crate::policy::rules::{MAX_RULE_FLOWS, ParsedList, ParsedRule};
-use crate::{Policy, Vlans};
+use crate::{EVERY_SWITCH, Policy, Vlans};
 use openflow::{Action, Dpid, FlowMod, Instruction, PortNo, TableId, Version, key};
 use std::collections::BTreeMap;
 pub use tables::layout::RULE_FLOWS;
@@ -50,6 +50,9 @@ pub fn state_name(policy: &Policy) -> String {
     format!("{RULE_FLOWS}{}", policy.revision)
 }
 
+/// The name under which it reports whether the switch has the entries of services. Their revision follows.
+pub const ENTRIES_STATE: &str = "rule/entries/";
+
 impl Switch<'_> {
     /// Returns whether such a switch runs the pipeline, and needs no flat rules.
     pub fn has_pipeline(is_open_vswitch: bool, version: Version, has_guest: bool) -> bool {
@@ -88,7 +91,11 @@ impl Switch<'_> {
 
     /// Returns how many lists the switch has had.
     fn count(&self) -> Option<u64> {
-        Some(self.setup.policy.list_of(self.dpid)?.switches[&self.dpid])
+        let count = |dpid| Some(self.setup.policy.own_list_of(dpid)?.switches[&dpid]);
+        [self.dpid, EVERY_SWITCH]
+            .into_iter()
+            .filter_map(count)
+            .reduce(|own, inherited| own + inherited)
     }
 
     fn by_priority(&self) -> (Vec<(u16, Level)>, Option<Lacks>) {
@@ -129,7 +136,9 @@ impl Switch<'_> {
             return Err(Lacks::ConnectionTracking);
         }
         let variants = || list.rules.iter().flat_map(|rule| &rule.selector.variants);
-        if variants().map(Variant::count).fold(0, usize::saturating_add) > MAX_RULE_FLOWS {
+        if variants().map(Variant::count).fold(0, usize::saturating_add) > MAX_RULE_FLOWS
+            || list.rules.iter().any(|rule| !rule.effects.is_empty())
+        {
             return Err(Lacks::Tables);
         }
         let mut levels = Vec::new();

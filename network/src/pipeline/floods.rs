@@ -3,16 +3,16 @@
 //! A group's packets go to its members at this switch, and to the *uplinks*: the tree's links, and multicast routers. Each switch
 //! therefore needs to know only its own members.
 
-use super::hosts::NEEDS_CONTROLLER_S;
+use super::hosts::{NEEDS_CONTROLLER_S, Needs};
 use super::ports::{GROUP, Role};
 use super::registers::{ARGUMENT, Flag, set_flag, set_port};
-use super::{FLOOD_METER, Flows, Layout, Section, Stage, nicira};
+use super::{FLOOD_METER, Flows, Layout, Section, Stage, clone};
 use crate::Vlans;
 use crate::packet::ethernet::{IPV4, IPV6};
-use crate::packet::ip::{ICMPV6, IGMP, ethertype, in_network};
+use crate::packet::ip::{ICMPV6, IGMP};
 use crate::policy::cube::Cube;
 use ipnet::IpNet;
-use openflow::{Action, FlowMod, Instruction, MacAddr, NiciraAction, PortNo, key};
+use openflow::{Action, FlowMod, Instruction, MacAddr, PortNo, key};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -63,6 +63,7 @@ pub(crate) fn compile(
     vlans: &Vlans,
     listeners: &Listeners,
     is_guarded: bool,
+    needs: Needs,
 ) -> Section {
     let mut flows = Flows::default();
     let controller = [Action::output(PortNo::CONTROLLER)];
@@ -83,14 +84,26 @@ pub(crate) fn compile(
     let is_uplink = |role: &Role| role.is_link || listeners.routers.contains(&role.port);
     let outputs = |wanted: &dyn Fn(&Role) -> bool| -> Vec<Action> {
         let roles = roles.iter().filter(|role| role.floods && wanted(role));
-        roles.map(|role| output(at, role, vlans)).collect()
+        let is_plain =
+            |role: &Role| role.settings(vlans).is_none() && role.bond.is_empty() && !needs.senders;
+        roles
+            .map(
+                |role| {
+                    if is_plain(role) {
+                        Action::output(role.port)
+                    } else {
+                        by_egress(at, role.port)
+                    }
+                },
+            )
+            .collect()
     };
     let by = |kind: u16| [Action::set_field(ARGUMENT, kind.into()), at.run(Stage::Outputs)];
     let send = |kind| at.leave().into_iter().chain(by(kind));
     for (kind, actions) in [(ALL, outputs(&|_| true)), (UPLINKS, outputs(&is_uplink))] {
         flows.add(at.flow(Stage::Outputs, kind, &Cube::any().with(ARGUMENT, kind.into()), actions));
     }
-    for packets in FLOODED.map(to) {
+    for packets in FLOODED.map(Cube::to) {
         flows.add(metered(at, at.flow(Stage::Flood, WELL_KNOWN, &packets, send(ALL))));
     }
     // A member that receives another's report keeps its own back (RFC 4541 §2.1.1). The controller repeats a router's query to the members.
@@ -109,27 +122,18 @@ pub(crate) fn compile(
     for (&(vlan, group), ports) in &listeners.members {
         let members = outputs(&|role| ports.contains(&role.port) && !is_uplink(role));
         let actions = at.leave().into_iter().chain(members).chain(by(UPLINKS));
-        flows.add(at.flow(Stage::Flood, MEMBERS, &to(group.into()).in_vlan(vlan), actions));
+        flows.add(at.flow(Stage::Flood, MEMBERS, &Cube::to(group).in_vlan(vlan), actions));
     }
-    for packets in MULTICAST.map(to) {
+    for packets in MULTICAST.map(Cube::to) {
         flows.add(at.flow(Stage::Flood, NO_MEMBERS, &packets, send(UPLINKS)));
     }
     flows.add(metered(at, at.flow(Stage::Flood, 0, &Cube::any(), send(ALL))));
     flows.finish()
 }
 
-/// Returns the packets to a network.
-pub(super) fn to(network: IpNet) -> Cube {
-    let [_, destination] = in_network(network);
-    Cube::any().with(key::ETH_TYPE, ethertype(network.addr())).with_field(&destination)
-}
-
 /// Returns the action that sends a frame by one of many ports, and leaves it as it is for the others.
-fn output(at: Layout, role: &Role, vlans: &Vlans) -> Action {
-    match role.settings(vlans) {
-        None => Action::output(role.port),
-        Some(_) => nicira(NiciraAction::Clone(vec![set_port(role.port), at.run(Stage::Egress)])),
-    }
+pub(super) fn by_egress(at: Layout, port: PortNo) -> Action {
+    clone([set_port(port), at.run(Stage::Egress)])
 }
 
 fn metered(at: Layout, mut flow: FlowMod) -> FlowMod {

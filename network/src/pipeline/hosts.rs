@@ -3,8 +3,9 @@
 //! Switches learn of a new host at different times. Meanwhile one may flood a frame, and others send its copies to the host by several
 //! paths. The host's own switch knows it first, and for a while has the controller pass each frame from a link once.
 
-use super::registers::{ARGUMENT, Flag, set_port};
-use super::{Flows, Layout, Section, Stage, nicira, short};
+use super::ports::HIGHEST_RANDOM_WEIGHT;
+use super::registers::{ARGUMENT, Flag, set_flag, set_port};
+use super::{Flows, Layout, Section, Stage, Step, nicira, short};
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use crate::{GATEWAY_MAC, Station};
@@ -23,23 +24,37 @@ pub(crate) struct Local {
     pub(crate) is_new: bool,
 }
 
+/// What else needs a flow for each host.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+pub(crate) struct Needs {
+    /// Connections are tracked only at the switches of their hosts.
+    pub(crate) places: bool,
+    /// A flood that begins behind a middlebox must leave out its sender.
+    pub(crate) senders: bool,
+}
+
 /// The priority of a host's flows.
 pub(super) const HOST: u16 = 100;
 /// Lifetime of a flow that needs the controller, in seconds: it must go if the controller does.
 pub(super) const NEEDS_CONTROLLER_S: u16 = 3;
-/// `NX_BD_ALG_HRW` and `NX_HASH_FIELDS_ETH_SRC`.
-const HIGHEST_RANDOM_WEIGHT: u16 = 1;
+/// `NX_HASH_FIELDS_ETH_SRC`.
 const BY_SENDER: u16 = 0;
 
 pub(crate) fn compile(
     at: Layout,
     local: impl Iterator<Item = Local>,
     remote: &BTreeMap<Station, Dpid>,
+    needs: Needs,
 ) -> Section {
     let mut flows = Flows::default();
-    let to =
-        |station: Station| Cube::any().with(key::ETH_DST, station.address).in_vlan(station.vlan);
     for Local { station, port, is_fresh, is_new } in local {
+        if needs.places {
+            flows.add(locate(at, 2, station, Flag::Local));
+        }
+        if needs.senders {
+            let own = Cube::any().with(key::ETH_SRC, station.address).in_vlan(station.vlan);
+            flows.add(at.flow(Stage::Egress, 5, &own.with(ARGUMENT, short(port).0.into()), []));
+        }
         if is_new {
             let frames = to(station).with_flag(Flag::Link, true).with_flag(Flag::Routed, false);
             let flow = at.flow(
@@ -63,6 +78,9 @@ pub(crate) fn compile(
         }
     }
     for (station, home) in remote {
+        if needs.places {
+            flows.add(locate(at, 1, *station, Flag::Remote));
+        }
         let actions = [Action::set_field(key::METADATA, home.0), at.run(Stage::Path)];
         flows.add(at.flow(Stage::Destination, HOST, &to(*station), actions));
     }
@@ -71,6 +89,25 @@ pub(crate) fn compile(
     flows.add(at.flow(Stage::Destination, 200, &ours, [at.run(Stage::Copy)]));
     flows.add(at.flow(Stage::Destination, 0, &Cube::any(), [at.run(Stage::Flood)]));
     flows.finish()
+}
+
+pub(super) fn to(station: Station) -> Cube {
+    Cube::any().with(key::ETH_DST, station.address).in_vlan(station.vlan)
+}
+
+/// Returns the flow that says where a receiver is. A frame's VLAN may not be its receiver's yet, so one VLAN here makes an address local.
+pub(super) fn locate(
+    at: Layout,
+    priority: u16,
+    station: Station,
+    place: Flag,
+) -> openflow::FlowMod {
+    at.flow(
+        Step::Locate,
+        priority,
+        &Cube::any().with(key::ETH_DST, station.address),
+        [set_flag(place, true)],
+    )
 }
 
 /// Returns the next hops from `dpid` to each other switch. Among several, the switch leaves out those that are down by itself.

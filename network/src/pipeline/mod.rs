@@ -1,18 +1,20 @@
 //! Baton's fixed pipeline on Open vSwitch: pure functions that compile the policy and the state of a switch to flows.
 //!
 //! ```text
-//!  table 0 ──unchecked──> Vlan, Mark, Track ──> Select ──> Rules ──allowed──┐        with rules
-//!     │ <───────────────────────────────────────────────────────────────────┘
-//!     │ users' flows
-//!  table miss ──> Port ──> Source ──> Destination ──> Path ──> Egress                switched mode
-//!                                       │   ^  └────> Flood ──> Outputs
-//!                                       └> Route
+//!  classify   table 0: bonds, middleboxes; Vlan, Mark, Locate          `ports`, `tracking`
+//!  track      Track                                                    `tracking`
+//!  filter     Select, Rules; Replies, Doubt                            `rules`, `replies`
+//!  translate  Translate .. Backend, then the rules again               `services::addresses`
+//!  steer      Steer, Hop, Returned; then Restore, for replies          `services::chains`
+//!             users' flows, and the table miss: Port, Source           `ports`
+//!  route      Destination, Size, Route                                 `routes`
+//!  deliver    Destination, Path, Flood, Egress                         `hosts`, `floods`, `services::{moves, groups}`
 //! ```
 //!
 //! Rules come before users' flows, unless those have a priority of 60,000 or more. A frame is unchanged until it leaves, so users' flows
 //! and the controller see it as it came; its VLAN is in a register. `Copy` and `Tag` are called just before a frame leaves.
 //!
-//! The stages take the highest 15 tables in a row that no declared flow uses. A flow's cookie is a digest of all of it, so the
+//! The stages take the highest 15 tables in a row that no declared flow uses, and their inner steps 24 more. A flow's cookie is a digest of all of it, so the
 //! reconciler compares cookies only.
 //!
 //! Other switches get their rules as flows of table 0 ([`flat`]).
@@ -23,17 +25,27 @@ pub(crate) mod found;
 pub(crate) mod hosts;
 pub(crate) mod ports;
 pub(crate) mod registers;
+pub(crate) mod replies;
 pub(crate) mod routes;
 pub(crate) mod rules;
+pub(crate) mod services;
+mod step;
+pub(crate) mod tracking;
 
+use registers::Flag;
+pub use registers::RELEASE;
 pub use rules::rule_at;
+pub use services::name_of;
+use step::{Step, Table};
 pub use tables::{Stage, removal};
 
 use crate::declared::Setup;
+use crate::packet::ethernet::{IPV4, IPV6};
+use crate::packet::ip::{ICMP, ICMPV6};
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use openflow::nicira::{ControllerProperty, ShortPort};
-use openflow::{Action, FlowMod, FlowModFlags, MeterId, NiciraAction, PortNo, TableId};
+use openflow::{Action, FlowMod, FlowModFlags, MeterId, NiciraAction, PortNo, TableId, key};
 use tables::layout::{self, meters};
 use tables::{Section, standard};
 
@@ -42,6 +54,10 @@ use tables::{Section, standard};
 pub(crate) struct Layout {
     /// The table of [`Stage::Vlan`].
     first: u8,
+    /// The table of the first [`Step`].
+    steps: u8,
+    /// Whether a declared flow says `continue`.
+    continues: bool,
     /// The table in which forwarding begins.
     own: TableId,
     has_meters: bool,
@@ -57,18 +73,32 @@ pub(crate) const COPY_METER: (MeterId, u32) = (meters::COPIES, 5_000);
 /// The meter of floods, which limits a storm until the controller has found its loop.
 pub(crate) const FLOOD_METER: (MeterId, u32) = (meters::FLOODS, 20_000);
 pub(crate) const METERS: [(MeterId, u32); 2] = [COPY_METER, FLOOD_METER];
+/// Priorities of table 0 that come before the rules.
+const RELAYED: u16 = layout::priorities::FIRST.first;
+const BONDED: u16 = RELAYED + 1;
+const FROM_BOX: u16 = RELAYED + 3;
+/// Packets after `continue` take the first of three: to the rules, to the services, to forwarding.
+const CONTINUED: [u16; 3] = [RELAYED + 7, RELAYED + 6, RELAYED + 5];
 /// Moves the priorities of stages away from round numbers, by which scripts find their own flows in a dump.
 const PRIORITY_SHIFT: u16 = 7_123;
 
 impl Layout {
     pub(crate) fn new(setup: &Setup, has_meters: bool) -> Self {
-        let highest = layout::tables::PIPELINE.first;
-        let span = layout::tables::PIPELINE.last - highest;
-        let is_taken =
-            |table| table == setup.table.0 || setup.flows.tables.contains(&TableId(table));
-        let free = (1..=highest).rev().find(|first| !(*first..=first + span).any(is_taken));
+        let free = |usual: layout::Span<u8>, used: std::ops::Range<u8>| {
+            let is_taken = |table| {
+                table == setup.table.0
+                    || setup.flows.tables.contains(&TableId(table))
+                    || used.contains(&table)
+            };
+            let is_free = |first: &u8| !(*first..=first + (usual.last - usual.first)).any(is_taken);
+            let first = (1..=usual.first).rfind(is_free).unwrap_or(usual.first);
+            first..first + (usual.last - usual.first) + 1
+        };
+        let stages = free(layout::tables::PIPELINE, 0..0);
         Self {
-            first: free.unwrap_or(highest),
+            first: stages.start,
+            steps: free(layout::tables::STEPS, stages).start,
+            continues: setup.flows.continues,
             own: setup.table,
             has_meters,
             has_standard_copy: setup.has_standard_copy,
@@ -78,14 +108,15 @@ impl Layout {
     /// Returns a flow of a stage, which lacks its cookie until it is in [`Flows`].
     fn flow(
         self,
-        stage: Stage,
+        table: impl Into<Table>,
         priority: u16,
         fields: &Cube,
         actions: impl IntoIterator<Item = Action>,
     ) -> FlowMod {
-        let is_shifted = priority > 0 && !matches!(stage, Stage::Entry | Stage::Rules);
+        let table = table.into();
+        let (stage, is_shifted) = (table.stage(), priority > 0 && !table.has_own_priorities());
         let priority = if is_shifted { priority + PRIORITY_SHIFT } else { priority };
-        let flow = FlowMod::add().with_table(self.table(stage)).with_priority(priority);
+        let flow = FlowMod::add().with_table(self.table(table)).with_priority(priority);
         let actions: Vec<Action> = actions.into_iter().map(|it| self.in_version(it)).collect();
         let flow = if actions.is_empty() { flow } else { flow.with_actions(actions) };
         flow.with_match(fields.to_match())
@@ -94,20 +125,24 @@ impl Layout {
     }
 
     /// Returns an action as the switch's version of OpenFlow has it.
-    fn in_version(self, mut action: Action) -> Action {
+    pub(crate) fn in_version(self, mut action: Action) -> Action {
         if self.has_standard_copy {
             standard::rewrite(&mut action);
         }
         action
     }
 
-    fn table(self, stage: Stage) -> TableId {
-        TableId(if stage == Stage::Entry { 0 } else { self.first + (stage as u8 - 1) })
+    fn table(self, table: impl Into<Table>) -> TableId {
+        TableId(match table.into() {
+            Table::Stage(Stage::Entry) => 0,
+            Table::Stage(stage) => self.first + (stage as u8 - 1),
+            Table::Step(step) => self.steps + step as u8,
+        })
     }
 
     /// Returns the action that runs a stage, and then returns.
-    pub(crate) fn run(self, stage: Stage) -> Action {
-        resubmit(self.table(stage))
+    pub(crate) fn run(self, table: impl Into<Table>) -> Action {
+        resubmit(self.table(table))
     }
 
     /// Returns the actions that prepare a frame for leaving.
@@ -132,6 +167,32 @@ impl Flows {
         self.0.push(flow);
     }
 
+    /// Adds a flow of table 0, and its twin for packets after `continue`.
+    fn add_entry(
+        &mut self,
+        at: Layout,
+        [priority, continued]: [u16; 2],
+        fields: &Cube,
+        actions: &[Action],
+    ) {
+        self.add(at.flow(Stage::Entry, priority, fields, actions.to_vec()));
+        if at.continues {
+            self.add(at.flow(
+                Stage::Entry,
+                continued,
+                &fields.clone().with_flag(Flag::Continued, true),
+                actions.to_vec(),
+            ));
+        }
+    }
+
+    /// Finishes a section in which several flows may have one place. The first keeps it.
+    fn finish_overlapping(mut self) -> Section {
+        let mut places = std::collections::BTreeSet::new();
+        self.0.retain(|flow| places.insert(digest(&(flow.table_id, flow.priority, &flow.fields))));
+        self.finish()
+    }
+
     fn finish(self) -> Section {
         self.0.into()
     }
@@ -139,6 +200,17 @@ impl Flows {
 
 fn nicira(action: NiciraAction) -> Action {
     Action::Nicira(Box::new(action))
+}
+
+fn clone(actions: impl IntoIterator<Item = Action>) -> Action {
+    nicira(NiciraAction::Clone(actions.into_iter().collect()))
+}
+
+/// Returns the ICMP packets of a family that have this type.
+fn icmp(is_v4: bool, kind: u8) -> Cube {
+    let (family, protocol, field) =
+        if is_v4 { (IPV4, ICMP, key::ICMPV4_TYPE) } else { (IPV6, ICMPV6, key::ICMPV6_TYPE) };
+    Cube::any().with(key::ETH_TYPE, family).with(key::IP_PROTO, protocol).with(field, kind)
 }
 
 pub(crate) fn resubmit(table: TableId) -> Action {

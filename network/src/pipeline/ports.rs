@@ -1,18 +1,21 @@
 //! The stages that depend on a switch's ports: what comes in by each, and what leaves by it.
 
 use super::registers::{self, ARGUMENT, Flag, set_flag, set_forwarding_flags, set_vlan};
-use super::{Flows, Layout, Section, Stage, short};
+use super::{BONDED, Flows, Layout, Section, Stage, nicira, resubmit, short};
 use crate::declared::Setup;
 use crate::discovery::broadcast::{ECHO_REPLY, ECHO_REQUEST};
 use crate::packet::ethernet::{EXPERIMENTAL, LLDP};
+use crate::packet::ethernet::{IPV4, IPV6};
+use crate::packet::ip::PIM;
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
 use crate::policy::rules::selector::control_packets;
 use crate::{GATEWAY_MAC, PortVlans, Vlans};
-use openflow::{Action, MacAddr, PortNo, key};
+use openflow::nicira::Bundle;
+use openflow::{Action, MacAddr, NiciraAction, PortNo, TableId, key};
 
 /// What a port that is up does.
-#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub(crate) struct Role {
     pub(crate) port: PortNo,
     /// Whether it carries hosts' frames in. It does not while it is probed, or if another port serves its segment.
@@ -33,6 +36,8 @@ pub(crate) struct Role {
     pub(crate) is_spare: bool,
     /// Whether floods have come back by it.
     pub(crate) is_blocked: bool,
+    /// The members of its bond that are up. The first stands for all.
+    pub(crate) bond: Vec<PortNo>,
 }
 
 /// Priorities of [`Stage::Port`].
@@ -40,10 +45,34 @@ pub(super) const ECHO: u16 = 400;
 const DISCOVERY: u16 = 300;
 const RESERVED: u16 = 200;
 pub(super) const ADMITTED: u16 = 100;
+/// `NX_BD_ALG_HRW` and `NX_HASH_FIELDS_SYMMETRIC_L3`, which keeps the fragments of a datagram together.
+pub(super) const HIGHEST_RANDOM_WEIGHT: u16 = 1;
+const BY_ADDRESSES: u16 = 6;
 
 impl Role {
     pub(super) fn settings<'a>(&self, vlans: &'a Vlans) -> Option<&'a PortVlans> {
         vlans.of(self.port).filter(|_| !self.is_cable)
+    }
+
+    /// Returns the frames that it takes, each with a priority and the action that sets their VLAN.
+    pub(super) fn admitted(&self, vlans: &Vlans) -> Vec<(u16, Cube, Action)> {
+        let (settings, mut all) = (self.settings(vlans), Vec::new());
+        if settings.is_none_or(PortVlans::takes_all_tags) {
+            all.push((ADMITTED, self.frames(), registers::vlan_from_tag()));
+        }
+        // A tag that only carries a priority names no VLAN.
+        let native = settings
+            .and_then(PortVlans::native)
+            .map(|vlan| (Cube::any().with_masked(key::VLAN_VID, 0, 0xfff), vlan));
+        let tagged =
+            settings.into_iter().flat_map(PortVlans::tags).map(|vlan| (in_vlan(vlan), vlan));
+        all.extend(
+            native
+                .into_iter()
+                .chain(tagged)
+                .map(|(frames, vlan)| (ADMITTED + 1, self.frames().and(&frames), set_vlan(vlan))),
+        );
+        all
     }
 
     pub(super) fn frames(&self) -> Cube {
@@ -64,10 +93,24 @@ pub(crate) fn compile(at: Layout, setup: &Setup, roles: &[Role], vlans: &Vlans) 
             flows.add(at.flow(Stage::Port, ECHO, &request, echo));
         }
         if role.receives {
-            add_ingress(at, role, role.settings(vlans), &mut flows);
+            add_ingress(at, role, vlans, &mut flows);
         }
         if role.sends {
-            add_egress(at, role.port, role.settings(vlans), &mut flows);
+            add_egress(at, role, role.settings(vlans), &mut flows);
+        }
+        if let Some(&first) = role.bond.first().filter(|first| **first != role.port) {
+            flows.add(at.flow(
+                Stage::Entry,
+                BONDED,
+                &role.frames(),
+                [registers::set_in_port(first), resubmit(TableId(0))],
+            ));
+            flows.add(at.flow(
+                Stage::Entry,
+                BONDED + 1,
+                &role.frames().with(key::ETH_TYPE, LLDP),
+                [Action::output(PortNo::CONTROLLER)],
+            ));
         }
     }
     add_source(at, &mut flows);
@@ -115,30 +158,36 @@ fn add_reserved(at: Layout, flows: &mut Flows) {
 /// The bit of an Ethernet address that makes it a group's.
 pub(super) const GROUP: MacAddr = MacAddr([1, 0, 0, 0, 0, 0]);
 
-fn add_ingress(at: Layout, role: &Role, settings: Option<&PortVlans>, flows: &mut Flows) {
+fn add_ingress(at: Layout, role: &Role, vlans: &Vlans, flows: &mut Flows) {
     let flags =
-        [(Flag::Edge, role.learns), (Flag::Link, role.is_link), (Flag::Gateway, role.is_edge)];
+        [(Flag::Edge, role.learns), (Flag::Link, role.is_link), (Flag::Gateway, role.learns)];
     let flags =
         set_forwarding_flags(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag));
-    let mut admit = |priority, frames: Cube, vlan: Action| {
-        let actions = [flags.clone(), vlan, at.run(Stage::Source)];
-        flows.add(at.flow(Stage::Port, priority, &role.frames().and(&frames), actions));
-    };
-    if settings.is_none_or(PortVlans::takes_all_tags) {
-        admit(ADMITTED, Cube::any(), registers::vlan_from_tag());
+    for (priority, frames, vlan) in role.admitted(vlans) {
+        flows.add(at.flow(
+            Stage::Port,
+            priority,
+            &frames,
+            [flags.clone(), vlan, at.run(Stage::Source)],
+        ));
     }
-    let Some(settings) = settings else { return };
-    if let Some(vlan) = settings.native() {
-        // A tag that only carries a priority names no VLAN.
-        admit(ADMITTED + 1, Cube::any().with_masked(key::VLAN_VID, 0, 0xfff), set_vlan(vlan));
-    }
-    settings.tags().for_each(|vlan| admit(ADMITTED + 1, in_vlan(vlan), set_vlan(vlan)));
 }
 
-fn add_egress(at: Layout, port: PortNo, settings: Option<&PortVlans>, flows: &mut Flows) {
-    let chosen = Cube::any().with(ARGUMENT, short(port).0.into());
+fn add_egress(at: Layout, role: &Role, settings: Option<&PortVlans>, flows: &mut Flows) {
+    let (chosen, mut output) =
+        (Cube::any().with(ARGUMENT, short(role.port).0.into()), Action::output(role.port));
+    if let Some(&first) = role.bond.first() {
+        let members = role.bond.iter().copied().map(short).collect();
+        output = nicira(NiciraAction::Bundle(Bundle {
+            algorithm: HIGHEST_RANDOM_WEIGHT,
+            fields: BY_ADDRESSES,
+            basis: 0,
+            members,
+        }));
+        flows.add(at.flow(Stage::Egress, 4, &chosen.clone().with(key::IN_PORT, first), []));
+    }
     let mut send = |priority, frames: Cube, pops: bool| {
-        let actions = pops.then_some(Action::PopVlan).into_iter().chain([Action::output(port)]);
+        let actions = pops.then_some(Action::PopVlan).into_iter().chain([output.clone()]);
         flows.add(at.flow(Stage::Egress, priority, &chosen.clone().and(&frames), actions));
     };
     let Some(settings) = settings else { return send(1, Cube::any(), false) };
@@ -166,7 +215,9 @@ fn add_source(at: Layout, flows: &mut Flows) {
         |by_link| Cube::any().with(key::ETH_SRC, GATEWAY_MAC).with_flag(Flag::Link, by_link);
     flows.add(at.flow(Stage::Source, 300, &routed(true), [next.clone()]));
     flows.add(at.flow(Stage::Source, 300, &routed(false), []));
-    for packets in control_packets() {
+    let hellos =
+        [IPV4, IPV6].map(|family| Cube::any().with(key::ETH_TYPE, family).with(key::IP_PROTO, PIM));
+    for packets in control_packets().chain(hellos).chain([super::icmp(false, 151)]) {
         flows.add(at.flow(Stage::Source, 200, &packets.and(&edge), copy.clone()));
     }
     flows.add(at.flow(Stage::Source, 1, &edge, copy));

@@ -1,13 +1,14 @@
 //! Reads and writes the [registers](tables::layout::registers) of the pipeline.
 
 use super::{nicira, short};
+use crate::declared::setup::CONTINUE_BIT;
 use crate::policy::cube::Cube;
 use openflow::nicira::{FieldOffset, RegLoad, RegMove, Subfield};
 use openflow::{Action, Key, Match, NiciraAction, PortNo, nxm};
-use tables::layout::registers::STATE;
-pub(super) use tables::layout::registers::{ARGUMENT, LIST};
+use tables::layout::registers::FLAGS;
+pub(super) use tables::layout::registers::{ARGUMENT, LIST, STATE};
 
-/// A bit of `reg15`.
+/// A bit of `reg15`, or from 32 on of `reg12`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Flag {
     /// The frame has been sent to the rules.
@@ -26,13 +27,62 @@ pub(crate) enum Flag {
     Copy,
     /// The gateway has routed it, or made it.
     Routed,
+    /// Its receiver is known to be at this switch.
+    Local,
+    /// Its receiver is known to be at another.
+    Remote,
+    /// It has been judged as a reply.
+    Rejudged,
+    /// Its source was the gateway before the rules.
+    FromGateway,
+    /// Its destination was.
+    ToGateway,
+    /// It is denied, unless its receiver's switch knows it as a reply.
+    Doubtful,
+    /// It has come as such from another switch.
+    Relayed,
+    /// A rule has mirrored it, or counted it for its rate.
+    Treated,
+    /// It exceeds the MTU of its next network.
+    Large,
+    /// A declared flow has said `continue`.
+    Continued = CONTINUE_BIT as isize,
+    /// It has been sent to the services.
+    Served = 36,
+    /// It was held for a moving host.
+    Released,
+    /// No other switch has classified it.
+    Fresh,
+    /// Its sender's replies pass this switch.
+    Client,
+    /// It has the address of its backend.
+    Translated,
+    /// Its backend is its client.
+    Hairpin,
+    /// The health checks have got a copy.
+    Reported,
+    /// It is on its way to a middlebox.
+    Steered,
+    /// It has passed its last middlebox.
+    Chained,
+}
+
+/// The actions by which a held frame goes on: it has passed the rules and the services, and is not held again.
+pub const RELEASE: &str = "load:1->NXM_NX_REG15[13],load:0x3f->NXM_NX_REG12[0..5],resubmit(,0)";
+
+impl Flag {
+    /// Returns its register and its bit.
+    pub(super) fn place(self) -> (Key<u32>, u16) {
+        (if self as u16 >= 32 { FLAGS } else { STATE }, self as u16 % 32)
+    }
 }
 
 const VLAN_BITS: u16 = 12;
 
 impl Cube {
     pub(super) fn with_flag(self, flag: Flag, is_set: bool) -> Self {
-        self.with_masked(STATE, u32::from(is_set) << flag as u32, 1 << flag as u32)
+        let (register, bit) = flag.place();
+        self.with_masked(register, u32::from(is_set) << bit, 1 << bit)
     }
 
     pub(super) fn in_vlan(self, vlan: u16) -> Self {
@@ -45,8 +95,9 @@ impl Cube {
     }
 }
 
-pub(super) fn set_flag(flag: Flag, is_set: bool) -> Action {
-    load(Subfield::of(STATE, flag as u16, 1), is_set.into())
+pub(crate) fn set_flag(flag: Flag, is_set: bool) -> Action {
+    let (register, bit) = flag.place();
+    load(Subfield::of(register, bit, 1), is_set.into())
 }
 
 /// Returns the action that sets these flags of forwarding, and clears the others.
@@ -83,8 +134,19 @@ pub(super) fn load(target: Subfield, value: u64) -> Action {
 
 /// Returns the action that copies the lowest bits of a field.
 pub(super) fn copy<S, T>(source: Key<S>, target: Key<T>, bits: u16) -> Action {
-    let source = FieldOffset { field: source.into(), offset: 0 };
-    let target = FieldOffset { field: target.into(), offset: 0 };
+    copy_bits(from_bit(source, 0), from_bit(target, 0), bits)
+}
+
+pub(super) fn from_bit<T>(field: Key<T>, offset: u16) -> FieldOffset {
+    FieldOffset { field: field.into(), offset }
+}
+
+/// Returns the action that lets a frame count as one from this port. Port 0 lets it leave by any.
+pub(super) fn set_in_port(port: PortNo) -> Action {
+    load(Subfield::all(nxm::IN_PORT), short(port).0.into())
+}
+
+pub(super) fn copy_bits(source: FieldOffset, target: FieldOffset, bits: u16) -> Action {
     nicira(NiciraAction::RegMove(RegMove { bits, source, target }))
 }
 

@@ -1,15 +1,17 @@
 //! The stages of the gateway. A packet is routed once, at its sender's switch, and then forwarded in the receiver's VLAN.
 
-use super::floods::{MULTICAST, to};
-use super::registers::{Flag, copy, load, set_flag, set_vlan};
-use super::{Flows, Layout, Section, Stage};
+use super::floods::MULTICAST;
+use super::registers::{Flag, copy, from_bit, set_flag, set_in_port, set_vlan};
+use super::{Flows, Layout, Section, Stage, Step, icmp, nicira};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
-use crate::packet::ip::{ICMPV6, ethertype, in_network};
+use crate::packet::frames::USUAL_MTU;
+use crate::packet::ip::ethertype;
+use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
 use crate::policy::cube::Cube;
-use crate::{Directory, GATEWAY_MAC, Gateway, Routing, Station};
+use crate::policy::gateways::GATEWAY_LINK_LOCAL;
+use crate::{Directory, GATEWAY_MAC, Policy, Station};
 use ipnet::IpNet;
-use openflow::nicira::Subfield;
-use openflow::{Action, PortNo, key, nxm};
+use openflow::{Action, MacAddr, NiciraAction, PortNo, key, nxm};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -17,46 +19,54 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 const OWN: u16 = 500;
 const UNROUTABLE: u16 = 400;
 const EXPIRED: u16 = 300;
-const NEIGHBOUR: u16 = 200;
+const TOO_BIG: u16 = 250;
+pub(super) const NEIGHBOUR: u16 = 200;
 /// The priority of the gateway's flows in [`Stage::Destination`].
 const FOR_GATEWAY: u16 = 300;
-const SOLICITATION: u8 = 135;
 const LINK_LOCAL: IpNet =
     IpNet::new_assert(IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 0)), 10);
 
-pub(crate) fn compile(at: Layout, routing: &Routing, directory: &Directory) -> Section {
-    let mut flows = Flows::default();
+pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Section {
+    let (mut flows, routing) = (Flows::default(), &policy.routing);
     if routing.gateways.is_empty() {
         return flows.finish();
     }
-    let ask = || [at.ask_controller()];
+    // A node must not see what may be denied.
+    let ask = |priority, packets: Cube| {
+        at.flow(
+            Stage::Route,
+            priority,
+            &packets.with_flag(Flag::Doubtful, false),
+            [at.ask_controller()],
+        )
+    };
+    add_sizes(at, policy, &mut flows);
+    flows.add(ask(TOO_BIG, Cube::any().with_flag(Flag::Large, true)));
+    flows.add(ask(OWN, Cube::to(GATEWAY_LINK_LOCAL)));
     let families: BTreeSet<_> =
         routing.gateways.iter().map(|it| (it.vlan, ethertype(it.address.addr()))).collect();
     for (vlan, family) in families {
         let packets = served(vlan).with(key::ETH_DST, GATEWAY_MAC).with(key::ETH_TYPE, family);
-        flows.add(at.flow(Stage::Destination, FOR_GATEWAY, &packets, [at.run(Stage::Route)]));
+        flows.add(at.flow(Stage::Destination, FOR_GATEWAY, &packets, [at.run(Step::Size)]));
+        if family == IPV6 {
+            add_resolution(at, vlan, GATEWAY_LINK_LOCAL, &mut flows);
+        }
     }
     for gateway in &routing.gateways {
-        add_resolution(at, gateway, &mut flows);
+        add_resolution(at, gateway.vlan, gateway.address.addr(), &mut flows);
         let network = gateway.address;
-        flows.add(at.flow(Stage::Route, OWN, &to(network.addr().into()), ask()));
-        flows.add(at.flow(Stage::Route, 1 + u16::from(network.prefix_len()), &to(network), ask()));
+        flows.add(ask(OWN, Cube::to(network.addr())));
+        flows.add(ask(1 + u16::from(network.prefix_len()), Cube::to(network)));
     }
-    let [from_link_local, _] = in_network(LINK_LOCAL);
-    let unroutable =
-        MULTICAST.into_iter().chain([LINK_LOCAL, IpAddr::from(Ipv4Addr::BROADCAST).into()]).map(to);
-    for packets in
-        unroutable.chain([Cube::any().with(key::ETH_TYPE, IPV6).with_field(&from_link_local)])
-    {
+    let unroutable = MULTICAST
+        .into_iter()
+        .chain([LINK_LOCAL, IpAddr::from(Ipv4Addr::BROADCAST).into()])
+        .map(Cube::to);
+    for packets in unroutable.chain([Cube::from(LINK_LOCAL)]) {
         flows.add(at.flow(Stage::Route, UNROUTABLE, &packets, [at.run(Stage::Copy)]));
     }
     for (family, hops) in [(IPV4, 0), (IPV4, 1), (IPV6, 0), (IPV6, 1)] {
-        flows.add(at.flow(
-            Stage::Route,
-            EXPIRED,
-            &Cube::any().with(key::ETH_TYPE, family).with(nxm::IP_TTL, hops),
-            ask(),
-        ));
+        flows.add(ask(EXPIRED, Cube::any().with(key::ETH_TYPE, family).with(nxm::IP_TTL, hops)));
     }
     let send = |next| [at.run(Stage::Copy)].into_iter().chain(forward(at, next));
     for host in directory.iter().filter(|host| !routing.in_vlan(host.station.vlan).is_empty()) {
@@ -69,29 +79,46 @@ pub(crate) fn compile(at: Layout, routing: &Routing, directory: &Directory) -> S
                     .user_of(host.station.vlan, address)
                     .is_some_and(|it| it.station == host.station)
             {
-                flows.add(at.flow(
-                    Stage::Route,
-                    NEIGHBOUR,
-                    &to(address.into()),
-                    send(host.station),
-                ));
+                flows.add(at.flow(Stage::Route, NEIGHBOUR, &Cube::to(address), send(host.station)));
             }
         }
     }
     for route in &routing.routes {
-        let router =
-            routing.gateway_of(route.via).and_then(|it| directory.user_of(it.vlan, route.via));
-        let actions: Vec<Action> =
-            router.map_or(ask().into(), |router| send(router.station).collect());
-        flows.add(at.flow(
-            Stage::Route,
-            1 + u16::from(route.to.prefix_len()),
-            &to(route.to),
-            actions,
-        ));
+        let (priority, packets) = (1 + u16::from(route.to.prefix_len()), Cube::to(route.to));
+        flows.add(
+            match routing.hop_of(route).and_then(|(hop, it)| directory.user_of(it.vlan, hop)) {
+                Some(router) => at.flow(Stage::Route, priority, &packets, send(router.station)),
+                None => ask(priority, packets),
+            },
+        );
     }
-    flows.add(at.flow(Stage::Route, 0, &Cube::any(), ask()));
+    flows.add(ask(0, Cube::any()));
     flows.finish()
+}
+
+/// Adds [`Step::Size`].
+fn add_sizes(at: Layout, policy: &Policy, flows: &mut Flows) {
+    let differs = policy.interfaces.vlans.values().any(|it| it.mtu.is_some());
+    let networks = policy.routing.networks().filter(|_| differs);
+    let networks = networks.map(|(it, vlan, _)| {
+        (1 + u16::from(it.prefix_len()), Cube::to(it), policy.interfaces.mtu(vlan))
+    });
+    let (register, bit) = Flag::Large.place();
+    for (priority, packets, mtu) in networks.chain([(0, Cube::any(), USUAL_MTU)]) {
+        for (tag, header) in [(0, 14), (key::VLAN_PRESENT, 18)] {
+            let check = NiciraAction::CheckPktLarger {
+                length: mtu.saturating_add(header),
+                target: from_bit(register, bit),
+            };
+            let frames = packets.clone().with_masked(key::VLAN_VID, tag, key::VLAN_PRESENT);
+            flows.add(at.flow(
+                Step::Size,
+                priority,
+                &frames,
+                [nicira(check), at.run(Stage::Route)],
+            ));
+        }
+    }
 }
 
 /// Returns the actions that route a packet to a neighbour. It may leave by the port that it came by.
@@ -103,7 +130,7 @@ pub(crate) fn forward(at: Layout, next: Station) -> [Action; 8] {
         Action::set_field(key::ETH_SRC, GATEWAY_MAC),
         Action::set_field(key::ETH_DST, next.address),
         set_vlan(next.vlan),
-        load(Subfield::all(nxm::IN_PORT), 0),
+        set_in_port(PortNo(0)),
         at.run(Stage::Destination),
     ]
     .map(|action| at.in_version(action))
@@ -114,32 +141,49 @@ fn served(vlan: u16) -> Cube {
     Cube::any().with_flag(Flag::Gateway, true).in_vlan(vlan)
 }
 
-/// Adds the flow for requests for a gateway's address. The switch answers ARP by itself, so IPv4 is routed without a controller.
-fn add_resolution(at: Layout, gateway: &Gateway, flows: &mut Flows) {
-    let frames = served(gateway.vlan);
-    let (requests, actions) = match gateway.address.addr() {
+/// Adds the flows that answer requests for a gateway's address, and that keep hosts from claiming it.
+fn add_resolution(at: Layout, vlan: u16, address: IpAddr, flows: &mut Flows) {
+    let (requests, mut actions) = resolution(at, address, GATEWAY_MAC);
+    actions.splice(..0, address.is_ipv4().then(|| at.run(Stage::Copy)));
+    flows.add(at.flow(Stage::Destination, FOR_GATEWAY + 1, &requests.and(&served(vlan)), actions));
+    let claims = match address {
+        IpAddr::V4(it) => vec![Cube::any().with(key::ETH_TYPE, ARP).with(key::ARP_SPA, it)],
+        IpAddr::V6(it) => vec![
+            icmp(false, ADVERTISEMENT).with(key::IPV6_ND_TARGET, it),
+            icmp(false, SOLICITATION).with(key::IPV6_SRC, it),
+        ],
+    };
+    for claim in claims {
+        // The gateway's own frames have passed a higher priority.
+        flows.add(at.flow(Stage::Source, 250, &claim.and(&served(vlan)), []));
+    }
+}
+
+/// Returns the requests for an address, and the actions that answer them. The switch answers ARP by itself, so IPv4 needs no controller.
+pub(super) fn resolution(at: Layout, address: IpAddr, mac: MacAddr) -> (Cube, Vec<Action>) {
+    match address {
         IpAddr::V4(address) => {
-            let requests =
-                frames.with(key::ETH_TYPE, ARP).with(key::ARP_OP, 1).with(key::ARP_TPA, address);
             let reply = vec![
-                at.run(Stage::Copy),
                 copy(nxm::ETH_SRC, nxm::ETH_DST, 48),
                 copy(nxm::ARP_SHA, nxm::ARP_THA, 48),
                 copy(nxm::ARP_SPA, nxm::ARP_TPA, 32),
-                Action::set_field(key::ETH_SRC, GATEWAY_MAC),
-                Action::set_field(key::ARP_SHA, GATEWAY_MAC),
+                Action::set_field(key::ETH_SRC, mac),
+                Action::set_field(key::ARP_SHA, mac),
                 Action::set_field(key::ARP_SPA, address),
                 Action::set_field(key::ARP_OP, 2),
                 Action::output(PortNo::IN_PORT),
             ];
-            (requests, reply)
+            (
+                Cube::any()
+                    .with(key::ETH_TYPE, ARP)
+                    .with(key::ARP_OP, 1)
+                    .with(key::ARP_TPA, address),
+                reply,
+            )
         }
-        IpAddr::V6(address) => {
-            let icmp = frames.with(key::ETH_TYPE, IPV6).with(key::IP_PROTO, ICMPV6);
-            let requests =
-                icmp.with(key::ICMPV6_TYPE, SOLICITATION).with(key::IPV6_ND_TARGET, address);
-            (requests, vec![at.ask_controller()])
-        }
-    };
-    flows.add(at.flow(Stage::Destination, FOR_GATEWAY + 1, &requests, actions));
+        IpAddr::V6(address) => (
+            icmp(false, SOLICITATION).with(key::IPV6_ND_TARGET, address),
+            vec![at.ask_controller()],
+        ),
+    }
 }

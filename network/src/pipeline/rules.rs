@@ -7,34 +7,31 @@
 //! have passed their first, and no deny that needs ports. A receiver can do nothing with them unless the first has passed.
 //! Those that may belong to a stateful rule are tracked, because a connection is recorded only from a whole datagram.
 //!
-//! **Connections.** Every packet in the direction of the first is judged by the rules, and a stateful rule writes its mark into the
-//! connection. Replies pass while a rule with that mark is in force, so a new deny ends the connections that it concerns.
+//! **Connections.** Every packet in the direction of the first is judged by the rules, and a stateful rule records its
+//! connection for the [replies].
 
-use super::registers::{self, ARGUMENT, Flag, LIST, load, set_flag, set_vlan};
-use super::{Flows, Layout, Section, Stage, nicira, resubmit};
+use super::registers::{ARGUMENT, Flag, LIST, set_flag};
+use super::tracking::{RELATED, REPLY, tracked};
+use super::{
+    CONTINUED, Flows, Layout, Section, Stage, Step, Table, icmp, nicira, replies, resubmit,
+};
 use crate::declared::{RULES_PRIORITY, Setup};
-use crate::packet::ethernet::{EXPERIMENTAL, IPV4, IPV6, LLDP};
-use crate::packet::ip::{SCTP, TCP, UDP, ethertype, in_network};
+use crate::packet::ethernet::{IPV4, IPV6};
+use crate::packet::ip::TCP;
 use crate::policy::cube::Cube;
-use crate::policy::rules::parse::port_fields;
-use crate::policy::rules::selector::{FRAGMENT, LATER, Variant, control_packets};
+use crate::policy::rules::effects::Rate;
+use crate::policy::rules::selector::{LATER, Variant};
 use crate::policy::rules::{ParsedList, ParsedRule, Verdict, digest};
-use crate::{GATEWAY_MAC, Vlans};
-use openflow::nicira::{Conntrack, CtFlags, CtZone, Subfield};
-use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key, nxm};
-use std::collections::BTreeSet;
-use tables::layout::{Span, zones};
+use openflow::{
+    Action, BandEffect, Dpid, Instruction, MeterBand, MeterFlags, MeterId, MeterMod,
+    MeterModCommand, NiciraAction, PortNo, TableId, key, nxm,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use tables::layout::meters::RATES;
 
 /// The priority of the first rule. Each rule has two: packets that are tracked take the higher.
 const FIRST: u16 = 60_000;
 const REPLIES: u16 = FIRST + 1;
-/// A link-local address (IEEE 802.1Q §8.6.3).
-const NOBODY: MacAddr = MacAddr([1, 0x80, 0xc2, 0, 0, 0xf]);
-/// Bits of `ct_state`.
-const RELATED: u32 = 1 << 2;
-const REPLY: u32 = 1 << 3;
-const INVALID: u32 = 1 << 4;
-const TRACKED: u32 = 1 << 5;
 
 /// Returns the index of the rule whose flows have this priority in [`Stage::Rules`].
 pub fn rule_at(priority: u16) -> Option<usize> {
@@ -47,7 +44,10 @@ struct Compiler<'a> {
     setup: &'a Setup,
     /// The packets for which this list is in force.
     in_force: Cube,
+    dpid: Dpid,
     is_stateful: bool,
+    /// Whether routed packets have the Ethernet addresses of their hosts while they are judged.
+    is_masked: bool,
     /// The priority, the mark and the packets of each part of a stateful rule.
     tracked: Vec<(u16, u32, Cube)>,
     conjunctions: u32,
@@ -62,10 +62,26 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
     if has_list && at.own != TableId(0) && !setup.flows.misses.contains(&TableId(0)) {
         flows.add(at.flow(Stage::Entry, 0, &Cube::any(), [resubmit(at.own)]));
     }
+    if at.continues {
+        let forward = if setup.is_switched() {
+            at.run(Stage::Port)
+        } else {
+            Action::output(PortNo::CONTROLLER)
+        };
+        flows.add(at.flow(
+            Stage::Entry,
+            CONTINUED[2],
+            &Cube::any().with_flag(Flag::Continued, true),
+            [forward],
+        ));
+    }
     let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };
-    let ports: Vec<_> =
-        list.rules.iter().map(|rule| rule.selector.ports_at(&*setup.port_names)).collect();
-    let number = digest(&(list.digest, &ports, at.own)) as u32;
+    let names = &*setup.port_names;
+    let bonded = |ports| setup.policy.interfaces.with_members(ports, dpid, names);
+    let ports =
+        Vec::from_iter(list.rules.iter().map(|rule| rule.selector.ports_at(names).map(bonded)));
+    let is_masked = !setup.policy.routing.gateways.is_empty() && !list.named.is_empty();
+    let number = digest(&(list.digest, &ports, at.own, is_masked)) as u32;
     let (in_force, is_stateful) = (Cube::any().with(LIST, number), list.is_stateful());
     let stateful =
         list.rules.iter().zip(0..).filter(|(rule, _)| rule.verdict == Verdict::AllowStateful);
@@ -77,14 +93,24 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
         at,
         setup,
         in_force,
+        dpid,
         is_stateful,
+        is_masked,
         tracked: tracked.collect(),
         conjunctions: 0,
         flows,
     };
-    compiler.add_replies(list);
-    for ((rule, ports), index) in list.rules.iter().zip(ports).zip(0..) {
-        compiler.add_rule(rule, ports.as_deref(), FIRST - 2 * index);
+    let rates = rates(list);
+    for (index, (rule, ports)) in list.rules.iter().zip(ports).enumerate() {
+        let priority = FIRST - 2 * index as u16;
+        let effects = compiler.add_effects(rule, priority, rates.get(&index));
+        compiler.add_rule(rule, ports.as_deref(), priority, &effects);
+        if compiler.tracked.last().is_some_and(|(last, ..)| *last <= priority) {
+            compiler.add_replies_of(rule, ports.as_deref(), priority);
+        }
+    }
+    if is_stateful {
+        compiler.add_replies(list);
     }
     let pass = compiler.pass(TableId(0));
     let Compiler { mut flows, in_force, .. } = compiler;
@@ -96,34 +122,179 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
         [Action::set_field(LIST, number), at.run(Stage::Rules)],
     ));
     let unchecked = Cube::any().with_flag(Flag::Checked, false);
-    let stages = [Stage::Vlan, Stage::Mark, Stage::Track].map(|stage| at.run(stage));
-    flows.add(at.flow(
-        Stage::Entry,
-        RULES_PRIORITY,
-        &unchecked,
-        [set_flag(Flag::Checked, true)].into_iter().chain(stages),
-    ));
+    let mut actions = vec![set_flag(Flag::Checked, true), at.run(Stage::Vlan), at.run(Stage::Mark)];
+    actions.extend(is_stateful.then(|| at.run(Step::Locate)));
+    actions.extend(
+        [Step::Sender, Step::Receiver].into_iter().filter(|_| is_masked).map(|it| at.run(it)),
+    );
+    actions.push(at.run(Stage::Track));
+    flows.add_entry(at, [RULES_PRIORITY, CONTINUED[0]], &unchecked, &actions);
     flows.finish()
 }
 
+/// Returns the meter of each rule with a rate, by the rule's index. Its number follows its packets, so it outlasts other edits.
+pub(crate) fn rates(list: &ParsedList) -> BTreeMap<usize, MeterMod> {
+    let (mut taken, count) = (BTreeSet::new(), RATES.last - RATES.first + 1);
+    let meter = |(index, rule): (usize, &ParsedRule)| {
+        // A burst holds a quarter of a second, and at least the longest packet.
+        let (unit, rate, least) = match rule.effects.rate? {
+            Rate::Packets(rate) => (MeterFlags::PKTPS, rate, 1),
+            Rate::Kilobits(rate) => (MeterFlags::KBPS, rate, 530),
+        };
+        let first = digest(&rule.selector) as u32 % count;
+        let number =
+            (0..count).map(|it| RATES.first + (first + it) % count).find(|it| taken.insert(*it))?;
+        let bands =
+            vec![MeterBand { rate, burst_size: (rate / 4).max(least), effect: BandEffect::Drop }];
+        Some((
+            index,
+            MeterMod {
+                command: MeterModCommand::Add,
+                flags: unit | MeterFlags::BURST,
+                meter_id: MeterId(number),
+                bands,
+            },
+        ))
+    };
+    list.rules.iter().enumerate().filter_map(meter).collect()
+}
+
 impl Compiler<'_> {
-    fn pass(&self, to: TableId) -> Vec<Action> {
+    /// Returns the actions that make a packet again what it was before the rules.
+    fn restore(&self) -> Vec<Action> {
         let untrack = self.is_stateful.then(|| nicira(NiciraAction::CtClear));
-        untrack.into_iter().chain([resubmit(to)]).collect()
+        untrack.into_iter().chain(self.is_masked.then(|| self.at.run(Step::Unmask))).collect()
     }
 
+    fn pass(&self, to: TableId) -> Vec<Action> {
+        [self.restore(), vec![resubmit(to)]].concat()
+    }
+
+    fn pass_reply(&self) -> Vec<Action> {
+        [vec![set_flag(Flag::Doubtful, false)], self.pass(TableId(0))].concat()
+    }
+
+    fn add(&mut self, table: impl Into<Table>, priority: u16, fields: Cube, actions: Vec<Action>) {
+        self.flows.add(self.at.flow(table, priority, &fields.and(&self.in_force), actions));
+    }
+
+    /// Adds the flows that lead replies to their part of the list.
     fn add_replies(&mut self, list: &ParsedList) {
-        let marks: BTreeSet<u32> =
-            list.rules.iter().map(|rule| rule.mark).filter(|it| *it != 0).collect();
-        for (mark, kind) in marks.into_iter().flat_map(|mark| [(mark, REPLY), (mark, RELATED)]) {
-            let fields = self.in_force.clone().with(nxm::CT_MARK, mark);
-            let fields =
-                fields.with_masked(nxm::CT_STATE, TRACKED | kind, TRACKED | kind | INVALID);
-            self.flows.add(self.at.flow(Stage::Rules, REPLIES, &fields, self.pass(TableId(0))));
+        let marks =
+            BTreeSet::from_iter(list.rules.iter().map(|rule| rule.mark).filter(|it| *it != 0));
+        let (at, flagged) = (self.at, |flag| Cube::any().with_flag(flag, true));
+        for mark in marks {
+            // Release 0.3 wrote no label.
+            self.add(
+                Step::Replies,
+                REPLIES,
+                tracked(0).with(nxm::CT_MARK, mark).with(nxm::CT_LABEL, 0),
+                self.pass_reply(),
+            );
+        }
+        self.add(Step::Replies, 0, Cube::any(), vec![at.run(Stage::Rules)]);
+        self.add(Stage::Rules, REPLIES, flagged(Flag::Doubtful), Vec::new());
+        for kind in [REPLY, RELATED] {
+            let actions = vec![set_flag(Flag::Rejudged, true), at.run(Step::Replies)];
+            self.add(
+                Stage::Rules,
+                REPLIES + 1,
+                tracked(kind).with_flag(Flag::Rejudged, false),
+                actions,
+            );
+        }
+        let syn = |family| {
+            Cube::any().with(key::ETH_TYPE, family).with(key::IP_PROTO, TCP).with_masked(
+                nxm::TCP_FLAGS,
+                0x02,
+                0x12,
+            )
+        };
+        for no_reply in [
+            syn(IPV4),
+            syn(IPV6),
+            icmp(true, 8),
+            icmp(false, 128),
+            flagged(Flag::Control),
+            flagged(Flag::Rejudged),
+        ] {
+            self.add(Step::Doubt, REPLIES, no_reply, Vec::new());
         }
     }
 
-    fn add_rule(&mut self, rule: &ParsedRule, ports: Option<&[PortNo]>, priority: u16) {
+    /// Adds what a rule means for the replies to its packets. What a connection does not tell counts in its favour.
+    fn add_replies_of(&mut self, rule: &ParsedRule, ports: Option<&[PortNo]>, priority: u16) {
+        let (at, dpid) = (self.at, self.dpid);
+        let variants = || rule.selector.variants.iter().flat_map(replies::by_family);
+        let connections = |it: Variant| it.map(replies::of_connections);
+        if rule.verdict != Verdict::AllowStateful {
+            let ports =
+                ports.map(|it| it.iter().map(|port| replies::from_port(dpid, *port)).collect());
+            let known = variants().filter(replies::is_known).map(connections).map(|mut it| {
+                it.lists.extend(ports.clone());
+                it
+            });
+            return self.add_all(Step::Replies, known, priority, &[at.run(Stage::Rules)]);
+        }
+        self.add_all(Step::Replies, variants().map(connections), priority, &self.pass_reply());
+        if self.setup.is_switched() {
+            let possible =
+                variants().flat_map(|it| parts(&it.map(replies::possible), rule.verdict));
+            self.add_all(
+                Step::Doubt,
+                possible,
+                priority,
+                &[set_flag(Flag::Doubtful, true), at.run(Stage::Port)],
+            );
+        }
+    }
+
+    fn add_all(
+        &mut self,
+        step: Step,
+        variants: impl Iterator<Item = Variant>,
+        priority: u16,
+        actions: &[Action],
+    ) {
+        for variant in BTreeSet::from_iter(
+            variants.filter_map(|it| Variant::new(it.base.and(&self.in_force), it.lists)),
+        ) {
+            self.add_variant(step.into(), &variant, priority, actions.to_vec());
+        }
+    }
+
+    /// Adds the flow that mirrors and meters a rule's packets; returns the actions that run it. A packet that is judged twice counts once.
+    fn add_effects(
+        &mut self,
+        rule: &ParsedRule,
+        priority: u16,
+        meter: Option<&MeterMod>,
+    ) -> Vec<Action> {
+        if rule.effects.is_empty() {
+            return Vec::new();
+        }
+        let packets =
+            self.in_force.clone().with(ARGUMENT, priority.into()).with_flag(Flag::Treated, false);
+        let copies = rule
+            .effects
+            .mirrors
+            .iter()
+            .filter_map(|it| it.number(&*self.setup.port_names))
+            .map(Action::output);
+        let mut flow =
+            self.at.flow(Step::Treat, 1, &packets, copies.chain([set_flag(Flag::Treated, true)]));
+        flow.instructions.insert_many(0, meter.map(|it| Instruction::Meter(it.meter_id)));
+        self.flows.add(flow);
+        vec![Action::set_field(ARGUMENT, priority.into()), self.at.run(Step::Treat)]
+    }
+
+    fn add_rule(
+        &mut self,
+        rule: &ParsedRule,
+        ports: Option<&[PortNo]>,
+        priority: u16,
+        effects: &[Action],
+    ) {
         let mut common = self.in_force.clone();
         if rule.selector.spares_control {
             common = common.with_flag(Flag::Control, false);
@@ -145,12 +316,18 @@ impl Compiler<'_> {
             let mark = Some(rule.mark)
                 .filter(|mark| *mark != 0 && is_ip(&variant))
                 .or_else(|| self.mark_of_first(rule, &variant, priority));
-            // An allow skips users' flows in table 0 if Baton has another table, as it did in release 0.2.
-            let pass = if rule.verdict.allows() { self.pass(self.setup.table) } else { Vec::new() };
+            let next = match rule.verdict.allows() {
+                // It skips users' flows in table 0 if Baton has another table, as it did in release 0.2.
+                true => Some(resubmit(self.setup.table)),
+                false => (self.is_stateful && ports.is_none()).then(|| self.at.run(Step::Doubt)),
+            };
+            let mut actions = Vec::from_iter(mark.map(|mark| replies::commit(self.dpid, mark)));
+            actions.extend(self.restore().into_iter().chain(effects.iter().cloned()).chain(next));
             self.add_variant(
+                Stage::Rules.into(),
                 &variant,
                 priority - u16::from(mark.is_none()),
-                mark.map(commit).into_iter().chain(pass).collect(),
+                actions,
             );
         }
     }
@@ -166,11 +343,17 @@ impl Compiler<'_> {
     }
 
     /// Adds a flow for each combination of the lists, or a conjunctive match if that takes fewer.
-    fn add_variant(&mut self, variant: &Variant, priority: u16, actions: Vec<Action>) {
+    fn add_variant(
+        &mut self,
+        table: Table,
+        variant: &Variant,
+        priority: u16,
+        actions: Vec<Action>,
+    ) {
         let Variant { base, lists } = variant;
         if variant.count() <= lists.iter().map(Vec::len).sum::<usize>() + 1 {
             for cube in variant.cubes() {
-                self.flows.add(self.at.flow(Stage::Rules, priority, &cube, actions.clone()));
+                self.flows.add(self.at.flow(table, priority, &cube, actions.clone()));
             }
             return;
         }
@@ -180,7 +363,7 @@ impl Compiler<'_> {
             let action = nicira(NiciraAction::Conjunction { clause, n_clauses, id });
             for cube in list {
                 self.flows.add(self.at.flow(
-                    Stage::Rules,
+                    table,
                     priority,
                     &base.clone().and(cube),
                     [action.clone()],
@@ -188,7 +371,7 @@ impl Compiler<'_> {
             }
         }
         self.flows.add(self.at.flow(
-            Stage::Rules,
+            table,
             priority,
             &base.clone().with(nxm::CONJ_ID, id),
             actions,
@@ -205,22 +388,9 @@ fn parts(variant: &Variant, verdict: Verdict) -> Vec<Variant> {
         None => vec![variant.clone()],
     };
     if verdict == Verdict::AllowStateful && variant.ethertype().is_none() {
-        let of = |family| Variant {
-            base: variant.base.clone().with(key::ETH_TYPE, family),
-            ..variant.clone()
-        };
-        parts.extend([IPV4, IPV6].map(of));
+        parts.extend(replies::by_family(variant));
     }
     parts
-}
-
-/// Returns the action that records a packet's connection.
-///
-/// Open vSwitch in user space keeps each fragment that it tracks until it has the others, and gives out those that stay alone with some
-/// other packet. So it gets a copy, with a receiver that no bridge forwards to.
-fn commit(mark: u32) -> Action {
-    let commit = track(CtFlags::COMMIT, None, vec![Action::set_field(nxm::CT_MARK, mark)]);
-    nicira(NiciraAction::Clone(vec![Action::set_field(key::ETH_DST, NOBODY), commit]))
 }
 
 fn is_ip(variant: &Variant) -> bool {
@@ -236,108 +406,5 @@ fn by_register(cube: Cube) -> Cube {
     match cube.get(key::VLAN_PCP.id()) {
         Some(_) => cube.with_masked(key::VLAN_VID, key::VLAN_PRESENT, key::VLAN_PRESENT),
         None => cube,
-    }
-}
-
-fn track(flags: CtFlags, table: Option<TableId>, actions: Vec<Action>) -> Action {
-    let zone = CtZone::Field(Subfield::of(ARGUMENT, 0, 16));
-    nicira(NiciraAction::Ct(Conntrack { flags, zone, table, alg: 0, actions }))
-}
-
-/// Returns the stages that prepare a frame for the rules. `cables` has each port with a cable, and the switch at its other end.
-pub(crate) fn prepare(
-    at: Layout,
-    setup: &Setup,
-    dpid: Dpid,
-    vlans: &Vlans,
-    cables: &[(PortNo, Dpid)],
-) -> Section {
-    let mut flows = Flows::default();
-    let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };
-    let from = |port| Cube::any().with(key::IN_PORT, port);
-    let untagged = |cube: Cube| cube.with_masked(key::VLAN_VID, 0, 0xfff);
-    flows.add(at.flow(Stage::Vlan, 0, &Cube::any(), [registers::vlan_from_tag()]));
-    flows.add(at.flow(Stage::Vlan, 1, &untagged(Cube::any()), [set_vlan(0)]));
-    for port in vlans.ports().filter(|port| cables.iter().all(|(cable, _)| cable != port)) {
-        if let Some(vlan) = vlans.enter(port, None) {
-            flows.add(at.flow(Stage::Vlan, 2, &untagged(from(port)), [set_vlan(vlan)]));
-        }
-    }
-    // Switches after the gateway judge a routed packet by the VLAN that it came from.
-    let routing = &setup.policy.routing;
-    let routed = Cube::any().with(key::ETH_SRC, GATEWAY_MAC);
-    let behind =
-        routing.routes.iter().filter_map(|it| Some((it.to, routing.gateway_of(it.via)?.vlan)));
-    for (network, vlan) in routing.gateways.iter().map(|it| (it.address, it.vlan)).chain(behind) {
-        let [source, _] = in_network(network);
-        let fields =
-            routed.clone().with(key::ETH_TYPE, ethertype(network.addr())).with_field(&source);
-        flows.add(at.flow(
-            Stage::Vlan,
-            3 + u16::from(network.prefix_len()),
-            &fields,
-            [set_vlan(vlan)],
-        ));
-    }
-    for packets in control_packets() {
-        flows.add(at.flow(Stage::Mark, 1, &packets, [set_flag(Flag::Control, true)]));
-    }
-    // A switch in transit may see one direction of a connection only, and a routed packet has lost its sender's Ethernet address.
-    let trusted = if list.is_stateful() {
-        Some(Cube::any())
-    } else {
-        routing.gateways.first().map(|_| routed)
-    };
-    for (port, _) in cables.iter().filter(|(_, peer)| setup.policy.trusts(dpid, *peer)) {
-        if let Some(frames) = &trusted {
-            flows.add(at.flow(
-                Stage::Mark,
-                0,
-                &from(*port).and(frames),
-                [set_flag(Flag::Trusted, true)],
-            ));
-        }
-    }
-    add_tracking(at, setup, list.is_stateful().then_some(dpid), &mut flows);
-    flows.finish()
-}
-
-/// Adds [`Stage::Track`]; connections are tracked if `tracker` names the switch.
-fn add_tracking(at: Layout, setup: &Setup, tracker: Option<Dpid>, flows: &mut Flows) {
-    let of = |ethertype| Cube::any().with(key::ETH_TYPE, ethertype);
-    for discovery in [LLDP, EXPERIMENTAL] {
-        flows.add(at.flow(Stage::Track, 9, &of(discovery), [resubmit(TableId(0))]));
-    }
-    for (family, protocol) in
-        [IPV4, IPV6].into_iter().flat_map(|it| [TCP, UDP, SCTP].map(|next| (it, next)))
-    {
-        // A first fragment that is too short for its ports would pass every deny of a port (RFC 1858).
-        let first = of(family).with(key::IP_PROTO, protocol).with_masked(
-            nxm::IP_FRAG,
-            FRAGMENT,
-            FRAGMENT | LATER,
-        );
-        let no_ports = port_fields(&first)
-            .into_iter()
-            .flatten()
-            .fold(first.clone(), |it, port| it.with(port, 0));
-        flows.add(at.flow(Stage::Track, 9, &no_ports, []));
-    }
-    flows.add(at.flow(Stage::Track, 0, &Cube::any(), [at.run(Stage::Select)]));
-    let Some(Dpid(dpid)) = tracker else { return };
-    // The bridges of one Open vSwitch share their connections, so a zone stands for a switch and a VLAN. Routed VLANs share one.
-    let zone = |span: Span<u16>| vec![Action::set_field(ARGUMENT, span.pick(dpid).into())];
-    let high = Span { first: zones::VLANS.first >> 12, last: zones::VLANS.last >> 12 }.pick(dpid);
-    let routed: BTreeSet<u16> = setup.policy.routing.gateways.iter().map(|it| it.vlan).collect();
-    let by_vlan =
-        vec![registers::argument_from_vlan(), load(Subfield::of(ARGUMENT, 12, 4), high.into())];
-    let routed = routed.into_iter().map(|vlan| (3, Cube::any().in_vlan(vlan), zone(zones::ROUTED)));
-    let others = [(2, Cube::any().in_vlan(0), zone(zones::UNTAGGED)), (1, Cube::any(), by_vlan)];
-    for (priority, frames, mut actions) in routed.chain(others) {
-        actions.push(track(CtFlags::empty(), Some(at.table(Stage::Select)), Vec::new()));
-        for family in [IPV4, IPV6] {
-            let fields = of(family).and(&frames).with_flag(Flag::Control, false);
-            flows.add(at.flow(Stage::Track, priority, &fields, actions.clone()));
-        }
     }
 }

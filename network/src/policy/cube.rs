@@ -1,5 +1,7 @@
 //! A set of packets that one match describes, and the algebra of such sets.
 
+use crate::packet::ip::{ethertype, in_network};
+use ipnet::IpNet;
 use openflow::{Field, FieldId, FieldValue, Key, Match, key};
 
 /// The packets that have certain bits in certain fields.
@@ -21,6 +23,22 @@ impl Cube {
     /// Returns the set of all packets.
     pub(crate) fn any() -> Self {
         Self::default()
+    }
+
+    /// Returns the packets from an address or a network.
+    pub(crate) fn from(network: impl Into<IpNet>) -> Self {
+        Self::side(network.into(), 0)
+    }
+
+    /// Returns the packets to an address or a network.
+    pub(crate) fn to(network: impl Into<IpNet>) -> Self {
+        Self::side(network.into(), 1)
+    }
+
+    pub(crate) fn side(network: IpNet, side: usize) -> Self {
+        Self::any()
+            .with(key::ETH_TYPE, ethertype(network.addr()))
+            .with_field(&in_network(network)[side])
     }
 
     /// Returns the packets of a match, unless it has a field of more than 16 bytes.
@@ -74,6 +92,12 @@ impl Cube {
     /// Returns the same without conditions on these fields.
     pub(crate) fn without(mut self, ids: &[FieldId]) -> Self {
         self.0.retain(|bits| !ids.contains(&bits.id));
+        self
+    }
+
+    /// Returns the same with conditions on these fields only.
+    pub(crate) fn only(mut self, ids: &[FieldId]) -> Self {
+        self.0.retain(|bits| ids.contains(&bits.id));
         self
     }
 

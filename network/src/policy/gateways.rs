@@ -5,7 +5,7 @@ use ipnet::IpNet;
 use openflow::MacAddr;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 /// An address of the gateway, with the network that it serves.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
@@ -21,7 +21,7 @@ pub struct Gateway {
 pub struct StaticRoute {
     /// The network.
     pub to: IpNet,
-    /// The router, in the network of a gateway.
+    /// The router, in the network of a gateway. A link-local one has its VLAN inside; see [`Self::router`].
     pub via: IpAddr,
 }
 
@@ -58,7 +58,9 @@ pub enum NoRouting {
     #[error("{0} has two routes")]
     Twice(IpNet),
     /// No gateway reaches the next hop.
-    #[error("the route {0} needs a gateway in the network of its next hop, with another address")]
+    #[error(
+        "the route {0} needs a gateway in the network of its next hop, with another address; a link-local hop needs its VLAN, as in fe80::1%10"
+    )]
     Unreachable(StaticRoute),
     /// There are too many.
     #[error("more than {MAX_GATEWAYS} gateways, or more than {MAX_ROUTES} routes")]
@@ -67,6 +69,9 @@ pub enum NoRouting {
 
 /// The Ethernet address of every gateway at every switch.
 pub const GATEWAY_MAC: MacAddr = MacAddr([0x02, 0xba, 0x70, 0, 0, 1]);
+/// Its link-local address (RFC 4291, appendix A).
+pub(crate) const GATEWAY_LINK_LOCAL: IpAddr =
+    IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0xba, 0x70ff, 0xfe00, 1));
 /// Gateways: both families for each VLAN.
 pub const MAX_GATEWAYS: usize = 8_192;
 /// Static routes.
@@ -93,10 +98,20 @@ impl Gateway {
 }
 
 impl StaticRoute {
-    /// Reads a network, an address or `default`, and its next hop.
+    /// Reads a network, an address or `default`, and its next hop. A link-local one names its VLAN, as in `fe80::1%10`.
     pub fn read(to: &str, via: &str) -> Result<Self, NoRouting> {
         let wrong_hop = || NoRouting::Via(via.to_owned());
-        let hop: IpAddr = via.trim().parse().map_err(|_| wrong_hop())?;
+        let (address, vlan) =
+            via.trim().split_once('%').map_or((via.trim(), None), |(it, vlan)| (it, Some(vlan)));
+        let hop = match (address.parse().map_err(|_| wrong_hop())?, vlan.map(str::parse::<u16>)) {
+            (hop, None) => hop,
+            (IpAddr::V6(hop), Some(Ok(vlan @ ..=MAX_VLAN)))
+                if hop.segments()[..2] == [0xfe80, 0] =>
+            {
+                Ipv6Addr::from(hop.to_bits() | u128::from(vlan) << 96).into()
+            }
+            _ => return Err(wrong_hop()),
+        };
         let network = match to.trim() {
             it if it.eq_ignore_ascii_case("default") => IpNet::new(hop, 0).ok(),
             it => it.parse().or_else(|_| it.parse::<IpAddr>().map(IpNet::from)).ok(),
@@ -105,6 +120,22 @@ impl StaticRoute {
         (to.addr().is_ipv4() == hop.is_ipv4())
             .then_some(Self { to, via: hop })
             .ok_or_else(wrong_hop)
+    }
+
+    /// Returns the router's address, and its VLAN if that is link-local. `via` has the VLAN in its second group, which is otherwise 0.
+    pub fn router(&self) -> (IpAddr, Option<u16>) {
+        match self.via {
+            IpAddr::V6(it) if it.is_unicast_link_local() => {
+                (Ipv6Addr::from(it.to_bits() & !(0xffff << 96)).into(), Some(it.segments()[1]))
+            }
+            address => (address, None),
+        }
+    }
+
+    /// Returns its next hop as [`Self::read`] takes it.
+    pub fn hop_text(&self) -> String {
+        let (address, vlan) = self.router();
+        vlan.map_or_else(|| address.to_string(), |vlan| format!("{address}%{vlan}"))
     }
 }
 
@@ -126,7 +157,7 @@ impl Routing {
             return Err(NoRouting::Twice(pair[0]));
         }
         let is_lost = |route: &&StaticRoute| {
-            self.gateway_of(route.via).is_none_or(|it| it.address.addr() == route.via)
+            self.hop_of(route).is_none_or(|(hop, it)| self.is_own(it.vlan, hop))
         };
         self.routes.iter().find(is_lost).map_or(Ok(()), |route| Err(NoRouting::Unreachable(*route)))
     }
@@ -145,10 +176,39 @@ impl Routing {
     /// Returns the neighbour that takes packets for `address`, and the gateway in its network.
     pub fn next_hop(&self, address: IpAddr) -> Option<(IpAddr, Gateway)> {
         let routes = self.routes.iter().filter(|route| route.to.contains(&address));
-        let direct = self.gateway_of(address).map(|it| (it.address.prefix_len(), address));
-        let hops = routes.map(|route| (route.to.prefix_len(), route.via)).chain(direct);
-        let (_, hop) = hops.max()?;
-        Some((hop, self.gateway_of(hop)?))
+        let direct = self.gateway_of(address);
+        let is_nearer = |route: &&StaticRoute| {
+            direct.is_none_or(|it| it.address.prefix_len() < route.to.prefix_len())
+        };
+        match routes.filter(is_nearer).max_by_key(|route| route.to.prefix_len()) {
+            Some(route) => self.hop_of(route),
+            None => Some((address, direct?)),
+        }
+    }
+
+    /// Returns the router of a route, and the gateway beside it.
+    pub(crate) fn hop_of(&self, route: &StaticRoute) -> Option<(IpAddr, Gateway)> {
+        Some(match route.router() {
+            (hop, Some(vlan)) => {
+                (hop, *self.in_vlan(vlan).iter().find(|it| it.address.addr().is_ipv6())?)
+            }
+            (hop, None) => (hop, self.gateway_of(hop)?),
+        })
+    }
+
+    /// Returns each network with the VLAN that leads to it, and its router if it has one.
+    pub(crate) fn networks(&self) -> impl Iterator<Item = (IpNet, u16, Option<IpAddr>)> {
+        let behind = self
+            .routes
+            .iter()
+            .filter_map(|it| self.hop_of(it).map(|(hop, by)| (it.to, by.vlan, Some(hop))));
+        self.gateways.iter().map(|it| (it.address, it.vlan, None)).chain(behind)
+    }
+
+    /// Returns whether the gateway has this address in a VLAN.
+    pub fn is_own(&self, vlan: u16, address: IpAddr) -> bool {
+        let mut own = self.in_vlan(vlan).iter().map(|it| it.address.addr());
+        own.any(|it| it == address || it.is_ipv6() && address == GATEWAY_LINK_LOCAL)
     }
 }
 
@@ -160,7 +220,7 @@ impl fmt::Display for Gateway {
 
 impl fmt::Display for StaticRoute {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} via {}", self.to, self.via)
+        write!(f, "{} via {}", self.to, self.hop_text())
     }
 }
 

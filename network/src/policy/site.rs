@@ -1,6 +1,7 @@
 //! The policy of a whole network, as the log keeps it: how switches forward, their rules, gateways, and expectations.
 
 use super::gateways::{Gateway, NoRouting, Routing, StaticRoute};
+use super::interfaces::Interfaces;
 use super::rules::{NoList, NoRule, ParsedList, Rule, RuleList, Sets, check_set};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,9 @@ pub struct Policy {
     pub routing: Routing,
     /// Packets that must pass, and packets that must not.
     pub expectations: Vec<Rule>,
+    /// Bonds and the gateway's settings. A snapshot has them in a section of their own.
+    #[serde(skip)]
+    pub interfaces: Interfaces,
 }
 
 /// How switches forward.
@@ -67,6 +71,9 @@ pub struct PolicyChange {
     pub routes: Option<Vec<StaticRoute>>,
     /// All expectations.
     pub expectations: Option<Vec<Rule>>,
+    /// All bonds and settings of the gateway. The log has them behind the rest.
+    #[serde(skip)]
+    pub interfaces: Option<Interfaces>,
 }
 
 /// Why a policy is invalid.
@@ -89,6 +96,11 @@ pub enum NoPolicy {
         "gateways need the forwarding mode switched; next: baton forwarding switched, or delete the gateways"
     )]
     RoutingNeedsSwitched,
+    /// It has bonds, and switches do not forward by themselves.
+    #[error(
+        "bonds need the forwarding mode switched; next: baton forwarding switched, or delete the bonds"
+    )]
+    BondsNeedSwitched,
     /// It is too large.
     #[error(
         "rules, sets, routes and expectations take {0} bytes, and the maximum is {MAX_POLICY_BYTES}; next: let switches share a list"
@@ -104,9 +116,26 @@ pub struct NoMode;
 /// Bytes of a policy: 20,000 rules of 100 characters fit, and so does the whole in one reply of the API.
 pub const MAX_POLICY_BYTES: usize = 3 << 20;
 
+/// Stands for every switch without rules of its own. Files call it `*`.
+pub const EVERY_SWITCH: Dpid = Dpid(u64::MAX);
+
 impl Policy {
-    /// Returns the list of a switch, if it has or had rules.
+    /// Returns the list of a switch, if it has or had rules: its own, or the one that it inherits.
     pub fn list_of(&self, dpid: Dpid) -> Option<&Assigned> {
+        let own = self.own_list_of(dpid);
+        own.filter(|it| !it.list.is_empty()).or_else(|| self.own_list_of(EVERY_SWITCH)).or(own)
+    }
+
+    /// Returns whether nodes of release 0.3 would misread it.
+    pub fn needs_fourth_level(&self) -> bool {
+        self.interfaces != Interfaces::default()
+            || self.own_list_of(EVERY_SWITCH).is_some()
+            || self.routing.routes.iter().any(|it| it.router().1.is_some())
+            || self.lists.iter().flat_map(|it| &it.list.rules).any(Rule::has_effects)
+    }
+
+    /// Returns the list that a switch has or had under its own name.
+    pub fn own_list_of(&self, dpid: Dpid) -> Option<&Assigned> {
         self.lists.iter().find(|assigned| assigned.switches.contains_key(&dpid))
     }
 
@@ -159,6 +188,9 @@ impl Policy {
         if let Some(expectations) = change.expectations {
             next.expectations = expectations;
         }
+        if let Some(interfaces) = change.interfaces {
+            next.interfaces = interfaces;
+        }
         next.revision += u64::from(next != *self);
         next
     }
@@ -186,7 +218,8 @@ impl Policy {
 
     /// Checks all of it.
     pub fn check(&self) -> Result<(), NoPolicy> {
-        let bytes = postcard::experimental::serialized_size(self).unwrap_or(usize::MAX);
+        let bytes = postcard::experimental::serialized_size(&(self, &self.interfaces))
+            .unwrap_or(usize::MAX);
         if bytes > MAX_POLICY_BYTES {
             return Err(NoPolicy::TooLarge(bytes));
         }
@@ -204,6 +237,8 @@ impl Policy {
         let routes = !self.routing.gateways.is_empty();
         if routes && self.mode != Mode::Switched {
             Err(NoPolicy::RoutingNeedsSwitched)
+        } else if !self.interfaces.bonds.is_empty() && self.mode != Mode::Switched {
+            Err(NoPolicy::BondsNeedSwitched)
         } else {
             Ok(())
         }

@@ -132,6 +132,7 @@ impl Spec {
         match self {
             Spec::Meter(meter) => {
                 [meters::OVERLOAD, meters::COPIES, meters::FLOODS].contains(&meter.meter_id)
+                    || (meters::RATES.first..=meters::RATES.last).contains(&meter.meter_id.0)
             }
             Spec::Group(_) => false,
             Spec::Flow(flow) => {

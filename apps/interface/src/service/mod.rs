@@ -23,21 +23,25 @@
 //! # Ok::<(), baton_app::Error>(())
 //! ```
 //!
+//! Such flows come before Baton's forwarding, and nothing else understands them. [Entries](Plan::entry) become a part of the pipeline
+//! instead, so they work with rules, gateways, expectations and each other.
+//!
 //! The leader calls the service whenever its section, its state or the network has changed, and then:
 //!
-//! 1. declares the objects of each [stage](Plan::then), and waits until the switches have them;
+//! 1. declares the entries and objects of each [stage](Plan::then), and waits until the switches have them;
 //! 2. writes the changes of state;
 //! 3. after a moment, takes back the objects that the plan no longer has.
 //!
 //! A new leader may repeat any of this, so the same inputs must give the same plan. `baton apply` plans a new section once beforehand,
-//! and refuses it if that fails.
+//! and refuses it if that fails, or has a new [fault](Plan::fails).
 
 mod network;
 mod plan;
 
 pub use self::network::{Network, Place, Tree, View};
 pub use ::network::declared::Kind;
-pub use ::network::{GATEWAY_MAC, MAX_VLAN, PortVlans, Vlans};
+pub use ::network::pipeline::RELEASE;
+pub use ::network::{GATEWAY_MAC, MAX_VLAN, PortVlans, Routing, Station, Vlans, entries, frames};
 pub use plan::{Object, Plan};
 pub use tables::layout;
 
@@ -67,12 +71,15 @@ pub const STATUS: &str = "status";
 pub struct Status {
     /// The revision of the section that this is about; 0 once it is taken back.
     pub revision: u64,
-    /// Flows and groups of the last plan.
+    /// Entries, flows and groups of the last plan.
     pub objects: usize,
     /// What the plan [lacks](Plan::lacks).
     pub notes: Vec<String>,
     /// Why the switches do not have the plan.
     pub error: Option<String>,
+    /// Those notes that raise an alarm.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<String>,
 }
 
 /// Returns a number that stands for a text, alike at every node and in every release (64-bit FNV-1a).
@@ -86,8 +93,5 @@ pub fn digest(text: &str) -> u64 {
 
 /// Returns an ARP request for `address` (RFC 5227 §2.1.1). Its reply makes the host known to Baton.
 pub fn arp_probe(address: std::net::Ipv4Addr, tag: Option<u16>) -> Vec<u8> {
-    let tag = tag.map(|vlan| [[0x81, 0], vlan.to_be_bytes()].concat()).unwrap_or_default();
-    let request = [8, 6, 0, 1, 8, 0, 6, 4, 0, 1];
-    [&[0xff; 6][..], &GATEWAY_MAC.0, &tag, &request, &GATEWAY_MAC.0, &[0; 10], &address.octets()]
-        .concat()
+    frames::probe(address.into(), GATEWAY_MAC, tag)
 }

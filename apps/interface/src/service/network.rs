@@ -1,10 +1,12 @@
 //! The network, as a service sees it.
 
-use super::Vlans;
+use super::entries::Entries;
+use super::{Routing, Vlans};
 use crate::{Host, Link, Outcome};
 use openflow::{Dpid, MacAddr, PortNo};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
+use std::sync::Arc;
 
 /// A switch and one of its ports.
 pub type Place = (Dpid, PortNo);
@@ -22,6 +24,10 @@ pub struct Network {
     pub has_segments: bool,
     /// Whether Baton routes between VLANs.
     pub has_gateways: bool,
+    /// Its gateways and routes.
+    pub routing: Routing,
+    /// The entries that are in force.
+    pub entries: Arc<Entries>,
     /// The hosts at them.
     pub hosts: Vec<Host>,
 }
@@ -35,17 +41,38 @@ pub struct View {
     pub vlans: Vlans,
     /// Its access rules, in order, as `baton rule list` writes them.
     pub rules: Vec<String>,
+    /// Its ports by name; none if the leader has no session with it.
+    pub ports: BTreeMap<String, PortNo>,
 }
 
 /// Shortest paths to one switch: for each other switch that reaches it, the link to take.
 pub type Tree = BTreeMap<Dpid, Link>;
 
 impl Network {
-    /// Reads a place such as `s3:4`. The port need not exist yet.
+    /// Reads a place such as `s3:4`, `s3:eth4` or `s3-eth4`. A port that is given by number need not exist yet.
     pub fn place(&self, text: &str) -> Outcome<Place> {
-        let wrong = || format!("{text:?}: expected a switch and the number of a port, like s3:4");
-        let (switch, port) = text.trim().rsplit_once(':').ok_or_else(wrong)?;
-        let port = port.parse().ok().filter(|port| (1..0xff00).contains(port)).ok_or_else(wrong)?;
+        let (dpid, port) = self.future_place(text)?;
+        Ok((dpid, port.ok_or_else(|| format!("{text:?}: the switch has no such port"))?))
+    }
+
+    /// The same, but a name that the switch does not have yet gives no port.
+    pub fn future_place(&self, text: &str) -> Outcome<(Dpid, Option<PortNo>)> {
+        let wrong = || {
+            format!(
+                "{text:?}: expected a switch and a port, like s3:4 or s3:eth4, or a name that one port has"
+            )
+        };
+        let Some((switch, port)) = text.trim().rsplit_once(':') else {
+            let mut all = self
+                .switches
+                .iter()
+                .filter_map(|(dpid, view)| Some((*dpid, Some(*view.ports.get(text.trim())?))));
+            return Ok(all.next().filter(|_| all.next().is_none()).ok_or_else(wrong)?);
+        };
+        let number = port.parse().ok().filter(|port| (1..0xff00).contains(port)).map(PortNo);
+        if number.is_none() && !port.starts_with(|it: char| it.is_ascii_alphabetic()) {
+            return Err(wrong().into());
+        }
         let named = self
             .switches
             .iter()
@@ -57,12 +84,9 @@ impl Network {
                 .map_or_else(|| switch.parse().ok(), |number| number.parse().ok().map(Dpid))
         };
         let dpid = named.or_else(numbered).filter(|dpid| self.switches.contains_key(dpid));
-        Ok((
-            dpid.ok_or_else(|| {
-                format!("{text:?}: there is no such switch; next: baton switch list")
-            })?,
-            PortNo(port),
-        ))
+        let dpid = dpid
+            .ok_or_else(|| format!("{text:?}: there is no such switch; next: baton switch list"))?;
+        Ok((dpid, number.or_else(|| self.switches[&dpid].ports.get(port).copied())))
     }
 
     /// Writes a place as [`Self::place`] reads it.

@@ -1,5 +1,6 @@
 //! What a service wants the switches to have, and its state.
 
+use super::entries::Entry;
 use super::{Kind, Network, Place, PortVlans, STATUS, Service};
 use crate::{Outcome, SECTION, limits};
 use network::declared::{Spec, Written};
@@ -7,12 +8,17 @@ use openflow::Dpid;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The result of one call of a service.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
     /// Flows and groups, by switch, kind and name.
     pub objects: BTreeMap<(Dpid, Kind, String), Object>,
+    /// Entries of the pipeline by name, each with its stage.
+    pub entries: BTreeMap<String, (u32, Arc<Entry>)>,
+    /// The parts of the section that [fail](Self::fails).
+    pub faults: BTreeSet<String>,
     /// VLAN settings to make or to delete, before all objects. They stay when the section is taken back.
     pub ports: BTreeMap<Place, Option<PortVlans>>,
     /// The service's state of the cluster, as JSON, without its section and its status.
@@ -35,8 +41,19 @@ pub struct Object {
 }
 
 impl Plan {
-    /// Calls a service with its state and its section, which is JSON.
+    /// Calls a service with its state and its section, which is JSON. A fault counts as an error.
     pub fn of(
+        service: &dyn Service,
+        network: &Network,
+        state: BTreeMap<String, String>,
+        section: Option<&str>,
+    ) -> Outcome<Self> {
+        let mut plan = Self::despite_faults(service, network, state, section)?;
+        plan.faults.pop_first().map_or(Ok(plan), |fault| Err(fault.into()))
+    }
+
+    /// Calls a service as the leader does.
+    pub fn despite_faults(
         service: &dyn Service,
         network: &Network,
         mut state: BTreeMap<String, String>,
@@ -61,6 +78,22 @@ impl Plan {
     /// Adds a flow, written as for `ovs-ofctl`. It replaces an earlier one with the same table, priority and match.
     pub fn flow(&mut self, dpid: Dpid, flow: &str) -> Outcome {
         self.add(dpid, Kind::Flow, flow)
+    }
+
+    /// Adds an entry of the pipeline. It needs cluster level 4.
+    pub fn entry(&mut self, name: impl Into<String>, entry: Entry) {
+        self.entries.insert(name.into(), (self.stage, Arc::new(entry)));
+    }
+
+    /// Has the switches ask for the host of an address: in this VLAN, or in all.
+    pub fn seek(&mut self, address: std::net::IpAddr, vlan: Option<u16>) {
+        self.entry(format!("seek/{address}"), Entry::Seek(address, vlan));
+    }
+
+    /// Raises an alarm for a part of the section that cannot be served. The rest of the plan comes into force, and is made again soon.
+    pub fn fails(&mut self, why: String) {
+        self.faults.insert(why);
+        self.again_in(1_000);
     }
 
     /// Adds a group.

@@ -81,6 +81,10 @@ pub(crate) async fn run(mut node: Supervisor) {
             .filter(|it| !it.error.is_empty() && node.consensus.leader().borrow().is_me);
         troubles
             .extend(failed.map(|it| format!("service {} is not in force: {}", it.name, it.error)));
+        let degraded = services.iter().filter(|_| node.consensus.leader().borrow().is_me);
+        troubles.extend(
+            degraded.filter_map(|it| Some(format!("service {}: {}", it.name, it.faults.first()?))),
+        );
         if troubles.is_empty() {
             node.alarms.clear(&subject, AlarmKind::AppFails);
         } else {

@@ -10,14 +10,18 @@ use crate::registry::{Extensions, Registry};
 use baton_app::service::{Network, Plan, STATUS, Service, Status};
 use baton_app::{Item, SECTION};
 use baton_proto::admin as proto;
+use baton_proto::peer::{DeclaredState, DeclaredStates};
 use consensus::{MAX_COMMAND_BYTES, StateChange};
 use migration::ownership::{
-    AppWrite, Declaration, Declarations, Done, ObjectKind, Op, Ownership, SERVICE_OBJECTS,
-    is_managed, service_actor,
+    AppWrite, Declaration, Declarations, Done, EntriesChange, Level, ObjectKind, Op, Ownership,
+    SERVICE_OBJECTS, is_managed, service_actor,
 };
+use network::entries::Entry;
+use network::pipeline::flat::ENTRIES_STATE;
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -28,6 +32,8 @@ struct Planner {
     member: Member,
     registry: Arc<Registry>,
     tables: FlowTables,
+    /// The last revision of its entries that all switches have confirmed.
+    confirmed: AtomicU64,
 }
 
 /// All that a plan and its changes depend on.
@@ -43,6 +49,8 @@ struct Inputs {
 enum Stop {
     /// The log has changed, or does not answer.
     Stale,
+    /// Older nodes cannot read the entries, so the flows of their last plan stay.
+    Upgrading,
     /// The operator must know of this.
     Failed(String),
 }
@@ -59,6 +67,7 @@ const LINGER: Duration = Duration::from_millis(300);
 const INSTALL_WITHIN: Duration = Duration::from_secs(30);
 /// Notes that a status holds, and bytes of each.
 const MAX_NOTES: (usize, usize) = (20, 500);
+const MAX_FAULTS: usize = 5;
 
 /// Starts a task for each service. It sleeps until the service has a section.
 pub(crate) fn start(member: &Member, registry: &Arc<Registry>, tables: &FlowTables) {
@@ -67,7 +76,7 @@ pub(crate) fn start(member: &Member, registry: &Arc<Registry>, tables: &FlowTabl
         let (member, registry, tables) = (member.clone(), Arc::clone(registry), tables.clone());
         tasks.spawn(
             &format!("service {name}"),
-            Planner { name, service, member, registry, tables }.run(),
+            Planner { name, service, member, registry, tables, confirmed: AtomicU64::new(0) }.run(),
         );
     }
 }
@@ -79,7 +88,7 @@ pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
         let status: Option<Status> =
             items.get(STATUS).and_then(|it| serde_json::from_str(&it.value).ok());
         let revision = items.get(SECTION).map_or(0, |it| it.revision);
-        let Status { objects, notes, error, .. } = status.clone().unwrap_or_default();
+        let Status { objects, notes, error, faults, .. } = status.clone().unwrap_or_default();
         let is_current = status.is_some_and(|it| it.revision == revision);
         let (is_in_force, error) =
             (is_current && error.is_none(), error.filter(|_| is_current).unwrap_or_default());
@@ -88,6 +97,7 @@ pub fn list(state: &Ownership, extensions: &Extensions) -> Vec<proto::Service> {
             is_in_force,
             objects: objects as u64,
             notes,
+            faults,
             error,
         })
     };
@@ -107,7 +117,7 @@ pub async fn plan(
         .map(|(key, it)| (key.clone(), it.value.clone()))
         .collect();
     let planned = tokio::task::spawn_blocking(move || {
-        Plan::of(&*service, &network, state, section.as_deref())
+        Plan::despite_faults(&*service, &network, state, section.as_deref())
     })
     .await;
     planned.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
@@ -171,17 +181,33 @@ impl Planner {
                 plan(Arc::clone(&self.service), inputs.network.clone(), &inputs.items, section)
                     .await
                     .map_err(Stop::Failed)?;
-            let notes = inputs.unfit.values().chain(&plan.notes).take(MAX_NOTES.0);
+            let notes =
+                inputs.unfit.values().chain(&plan.faults).chain(&plan.notes).take(MAX_NOTES.0);
+            status.faults = plan.faults.iter().take(MAX_FAULTS).map(|it| clip(it)).collect();
             (status.objects, status.notes) =
-                (plan.objects.len(), notes.map(|note| clip(note)).collect());
+                (plan.objects.len() + plan.entries.len(), notes.map(|note| clip(note)).collect());
             self.put_in_force(inputs, &plan).await.map(|()| plan)
         };
         let (again, is_over) = match done.await {
             Ok(plan) => (
                 plan.again_in_ms.map(Duration::from_millis),
-                section.is_none() && plan.objects.is_empty() && plan.state.is_empty(),
+                section.is_none()
+                    && plan.objects.is_empty()
+                    && plan.entries.is_empty()
+                    && plan.state.is_empty(),
             ),
             Err(Stop::Stale) => return Some(PAUSE),
+            Err(Stop::Upgrading) => {
+                let known = inputs
+                    .items
+                    .get(STATUS)
+                    .and_then(|it| serde_json::from_str::<Status>(&it.value).ok());
+                if known.is_some_and(|it| it.revision == status.revision) {
+                    return Some(RETRY_AFTER);
+                }
+                status.error = Some("it comes into force when all nodes are upgraded".to_owned());
+                (Some(RETRY_AFTER), false)
+            }
             Err(Stop::Failed(why)) => {
                 status.error = Some(clip(&why));
                 (Some(RETRY_AFTER), false)
@@ -192,6 +218,12 @@ impl Planner {
     }
 
     async fn put_in_force(&self, inputs: &Inputs, plan: &Plan) -> Result<(), Stop> {
+        if !plan.entries.is_empty()
+            && self.member.log.consensus.read(Ownership::level) < Level::FOURTH
+        {
+            return Err(Stop::Upgrading);
+        }
+        let (mut revision, known) = inputs.network.entries.of(&self.name);
         let prefix = format!("{SERVICE_OBJECTS}{}/", self.name);
         let mut revisions = inputs.declared.iter().map(|(dpid, it)| (*dpid, it.revision)).collect();
         let mut stages = BTreeMap::<Option<u32>, Changes>::new();
@@ -221,8 +253,19 @@ impl Planner {
                 Some(object.text.clone()),
             );
         }
-        for wanted in stages.values() {
+        plan.entries.values().for_each(|(stage, _)| _ = stages.entry(Some(*stage)).or_default());
+        for (stage, wanted) in &stages {
             self.carry_out(inputs, wanted, &mut revisions).await?;
+            let news = plan
+                .entries
+                .iter()
+                .filter(|(name, it)| Some(it.0) == *stage && known.get(*name) != Some(&it.1));
+            self.set_entries(
+                inputs,
+                &mut revision,
+                news.map(|(name, it)| (name.clone(), Some(Arc::clone(&it.1)))).collect(),
+            )
+            .await?;
         }
         let deleted = inputs.items.keys().filter(|key| {
             ![SECTION, STATUS].contains(&key.as_str()) && !plan.state.contains_key(*key)
@@ -251,6 +294,49 @@ impl Planner {
             sleep(LINGER).await;
             self.carry_out(inputs, removals, &mut revisions).await?;
         }
+        let (slow, quick): (Vec<_>, Vec<_>) = known
+            .into_iter()
+            .filter(|(name, _)| !plan.entries.contains_key(name))
+            .partition(|(_, it)| it.serves_transit());
+        for (stale, pause) in
+            [(quick, Duration::ZERO), (slow, LINGER)].into_iter().filter(|(it, _)| !it.is_empty())
+        {
+            sleep(pause).await;
+            self.set_entries(
+                inputs,
+                &mut revision,
+                stale.into_iter().map(|(name, _)| (name, None)).collect(),
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Changes the entries of this `revision`, and waits until the switches have all.
+    async fn set_entries(
+        &self,
+        inputs: &Inputs,
+        revision: &mut u64,
+        changes: Vec<(String, Option<Arc<Entry>>)>,
+    ) -> Result<(), Stop> {
+        let change = EntriesChange { service: self.name.clone(), expects: *revision, changes };
+        let upload = migration::apps::digest(&(self.member.log.id, &self.name, *revision));
+        for op in change.ops(upload).into_iter().filter(|_| !change.changes.is_empty()) {
+            if let Done::Declared { revision: next } = self.decide(op).await? {
+                *revision = next;
+            }
+        }
+        let has_them = |it: &DeclaredState| {
+            it.state == "installed"
+                && it.name.strip_prefix(ENTRIES_STATE).and_then(|it| it.parse().ok())
+                    >= Some(*revision)
+        };
+        for &dpid in
+            inputs.network.switches.keys().filter(|_| self.confirmed.load(Relaxed) != *revision)
+        {
+            self.await_switch(dpid, |answer| Ok(answer.states.iter().any(has_them))).await?;
+        }
+        self.confirmed.store(*revision, Relaxed);
         Ok(())
     }
 
@@ -263,7 +349,11 @@ impl Planner {
     ) -> Result<(), Stop> {
         self.declare(inputs, changes, revisions).await?;
         for (&dpid, changes) in changes {
-            self.await_switch(dpid, revisions.get(&dpid).copied().unwrap_or(0), changes).await?;
+            let revision = revisions.get(&dpid).copied().unwrap_or(0);
+            self.await_switch(dpid, |answer| {
+                Ok(answer.revision >= revision && has_made(dpid, answer, changes)?)
+            })
+            .await?;
         }
         Ok(())
     }
@@ -307,14 +397,14 @@ impl Planner {
         Ok(())
     }
 
-    /// Waits until a switch has made these changes. One that no node is connected to makes them when it returns.
+    /// Waits until a switch has made some changes. One that no node is connected to makes them when it returns.
     async fn await_switch(
         &self,
         dpid: Dpid,
-        revision: u64,
-        objects: &[Declaration],
+        is_done: impl Fn(&DeclaredStates) -> Result<bool, Stop>,
     ) -> Result<(), Stop> {
         let (log, deadline) = (&self.member.log, Instant::now() + INSTALL_WITHIN);
+        let mut pause = PAUSE / 16;
         while Instant::now() < deadline {
             let owner = log.consensus.read(|state| {
                 let switch = state.switches().get(&dpid).filter(|it| !it.connected.is_empty())?;
@@ -323,30 +413,11 @@ impl Planner {
             let Some(owner) = owner else { return Ok(()) };
             let answer =
                 declared_states(log.id, &self.member.security, &self.registry, dpid, owner).await;
-            if let Some(answer) = answer.filter(|it| it.revision >= revision) {
-                let states: BTreeMap<_, _> =
-                    answer.states.iter().map(|it| ((&*it.kind, &*it.name), it)).collect();
-                let found =
-                    objects.iter().filter_map(|it| states.get(&(it.kind.name(), &*it.name)));
-                let mut lacking = found.filter(|it| {
-                    !["installed", "rewritten", "removed", "no-port", "on-link"]
-                        .contains(&&*it.state)
-                });
-                match lacking.next() {
-                    None => return Ok(()),
-                    Some(it) if it.state == "pending" => {}
-                    Some(it) => {
-                        return Err(Stop::Failed(format!(
-                            "switch {} does not take {}: {} {}",
-                            Named(dpid),
-                            it.name,
-                            it.state,
-                            it.error
-                        )));
-                    }
-                }
+            if answer.as_ref().map_or(Ok(false), &is_done)? {
+                return Ok(());
             }
-            sleep(PAUSE).await;
+            pause = PAUSE.min(2 * pause);
+            sleep(pause).await;
             if !log.consensus.leader().borrow().is_me {
                 return Err(Stop::Stale);
             }
@@ -375,7 +446,7 @@ impl Planner {
     }
 
     async fn decide(&self, op: Op) -> Result<Done, Stop> {
-        use migration::ownership::Refusal::{AppKeyChanged, Redeclared};
+        use migration::ownership::Refusal::{AppKeyChanged, Redeclared, UploadLost};
         match self
             .member
             .log
@@ -384,7 +455,9 @@ impl Planner {
             .map(|reply| reply.result)
         {
             Ok(Ok(done)) => Ok(done),
-            Err(_) | Ok(Err(Redeclared { .. } | AppKeyChanged { .. })) => Err(Stop::Stale),
+            Err(_) | Ok(Err(Redeclared { .. } | AppKeyChanged { .. } | UploadLost)) => {
+                Err(Stop::Stale)
+            }
             Ok(Err(refusal)) => Err(Stop::Failed(refusal.to_string())),
         }
     }
@@ -399,6 +472,26 @@ impl Inputs {
         (&self.unfit, &self.items, revisions(self))
             == (&other.unfit, &other.items, revisions(other))
             && self.network == Network { unix_ms: self.network.unix_ms, ..other.network.clone() }
+    }
+}
+
+/// Returns whether a switch has made these changes, or that it will not.
+fn has_made(dpid: Dpid, answer: &DeclaredStates, changes: &[Declaration]) -> Result<bool, Stop> {
+    let states: BTreeMap<_, _> =
+        answer.states.iter().map(|it| ((&*it.kind, &*it.name), it)).collect();
+    let mut found = changes.iter().filter_map(|it| states.get(&(it.kind.name(), &*it.name)));
+    match found.find(|it| {
+        !["installed", "rewritten", "removed", "no-port", "on-link"].contains(&&*it.state)
+    }) {
+        None => Ok(true),
+        Some(it) if it.state == "pending" => Ok(false),
+        Some(it) => Err(Stop::Failed(format!(
+            "switch {} does not take {}: {} {}",
+            Named(dpid),
+            it.name,
+            it.state,
+            it.error
+        ))),
     }
 }
 

@@ -5,11 +5,14 @@ use crate::config::FlowTables;
 use crate::registry::Registry;
 use baton_app::service::{Network, View};
 use baton_app::{Host, Link};
-use migration::ownership::{ObjectKind, Ownership};
+use migration::ownership::Ownership;
+use network::declared::PortNames;
 use network::pipeline::flat;
 use network::{Directory, Mode, PortVlans, Vlans};
+use openflow::ofctl::Ports;
 use openflow::{Dpid, PortNo, TableId};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Returns the network of the switches that can run services, and why each of the others cannot. [`add_hosts`] completes it.
 pub fn network(
@@ -24,7 +27,10 @@ pub fn network(
         let name = name.unwrap_or_else(|| dpid.to_string());
         match obstacle(state, registry, tables, dpid) {
             Some(why) => drop(unfit.insert(dpid, format!("switch {name} {why}"))),
-            None => drop(switches.insert(dpid, view(state, dpid, name))),
+            None => drop(switches.insert(
+                dpid,
+                view(state, dpid, name, &registry.port_names(dpid).unwrap_or_default()),
+            )),
         }
     }
     let is_fit = |dpid| switches.contains_key(&dpid);
@@ -33,7 +39,19 @@ pub fn network(
     let hosts = Vec::new();
     let (has_segments, has_gateways) =
         (!state.paths().is_empty(), !state.policy().routing.gateways.is_empty());
-    (Network { unix_ms: unix_ms(), switches, links, has_segments, has_gateways, hosts }, unfit)
+    (
+        Network {
+            unix_ms: unix_ms(),
+            switches,
+            links,
+            has_segments,
+            has_gateways,
+            routing: state.policy().routing.clone(),
+            entries: Arc::clone(state.entries()),
+            hosts,
+        },
+        unfit,
+    )
 }
 
 /// Adds the hosts. They may be very many, so the caller should not hold the log's lock.
@@ -69,15 +87,19 @@ fn obstacle(
     }
 }
 
-fn view(state: &Ownership, dpid: Dpid, name: String) -> View {
-    let ports = state.declared().get(&dpid).into_iter().flat_map(|it| it.of_kind(ObjectKind::Port));
+fn view(state: &Ownership, dpid: Dpid, name: String, names: &PortNames) -> View {
+    let vlans = state.declared().get(&dpid).map(|it| it.vlans(names)).unwrap_or_default();
     let is_edge = |it: &PortVlans| {
         !state.links().iter().any(|link| (link.from, link.from_port) == (dpid, it.port))
     };
     let rules = state.policy().list_of(dpid).into_iter().flat_map(|it| it.list.with_default());
     View {
         name,
-        vlans: Vlans::new(ports.filter_map(|port| port.spec.parse().ok()).filter(is_edge)),
+        vlans: Vlans::new(vlans.ports().filter_map(|port| vlans.of(port).cloned()).filter(is_edge)),
+        ports: names
+            .names()
+            .filter_map(|name| Some((name.to_owned(), names.number(name)?)))
+            .collect(),
         rules: rules.map(|rule| rule.to_string()).collect(),
     }
 }

@@ -120,11 +120,12 @@ impl Io for Driver<'_> {
 
     fn declared(&mut self) -> Arc<Target> {
         let dpid = self.state.dpid;
-        let (declared, withdrawn, policy, level) = self.read(|state| {
+        let (declared, withdrawn, policy, entries, level) = self.read(|state| {
             (
                 state.declared().get(&dpid).cloned(),
                 state.withdrawn(dpid),
                 Arc::clone(state.policy()),
+                Arc::clone(state.entries()),
                 state.level(),
             )
         });
@@ -142,6 +143,7 @@ impl Io for Driver<'_> {
             port_names,
             level,
             policy,
+            entries,
             now: now.uptime,
         };
         self.state.target.build(declared, inputs)

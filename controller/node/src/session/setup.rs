@@ -4,7 +4,7 @@ use super::declared::unless_unchanged;
 use migration::ownership::Level;
 use network::Policy;
 use network::declared::{Kind, PortNames, Setup, State, Status, Target, UserFlows};
-use network::pipeline::flat::{self, RULE_FLOWS};
+use network::pipeline::flat::{self, ENTRIES_STATE, RULE_FLOWS};
 use openflow::{Dpid, TableId, Version};
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +27,7 @@ pub(super) struct Inputs {
     pub(super) port_names: Arc<PortNames>,
     pub(super) level: Level,
     pub(super) policy: Arc<Policy>,
+    pub(super) entries: Arc<network::entries::Entries>,
     pub(super) now: Duration,
 }
 
@@ -42,12 +43,14 @@ impl Builder {
             port_names,
             level,
             policy,
+            entries,
             now,
         } = inputs;
         let (known, checks_addresses) = (&self.target.setup, level >= Level::THIRD);
         let is_same = known.revision > 0
             && (known.policy.revision, known.is_open_vswitch, known.checks_addresses)
                 == (policy.revision, is_open_vswitch, checks_addresses)
+            && known.entries.revision == entries.revision
             && Arc::ptr_eq(&known.port_names, &port_names);
         if is_same && Arc::ptr_eq(&declared, &self.declared) {
             return Arc::clone(&self.target);
@@ -66,6 +69,7 @@ impl Builder {
                     .then_some(now)
                     .or(known.vlans_changed_at),
                 policy,
+                entries,
                 is_open_vswitch,
                 checks_addresses,
                 table,
@@ -114,6 +118,11 @@ pub(super) fn add_rule_state(states: &mut Vec<Status>, setup: &Setup, is_install
     let lacking = rules
         .map(|it| &it.state)
         .find(|it| !matches!(it, State::Installed | State::Rewritten | State::Removed));
+    let entries = Status {
+        kind: Kind::Flow,
+        name: format!("{ENTRIES_STATE}{}", setup.entries.revision).into(),
+        state: state.clone(),
+    };
     let (name, state) = (flat::state_name(&setup.policy).into(), lacking.cloned().unwrap_or(state));
-    states.push(Status { kind: Kind::Flow, name, state });
+    states.extend([Status { kind: Kind::Flow, name, state }, entries]);
 }

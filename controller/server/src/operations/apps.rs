@@ -8,8 +8,11 @@ use baton_node::apps::{services, view};
 use baton_node::cluster::query::{Peer, ask_each, peer_of};
 use baton_proto::admin as proto;
 use migration::NodeId;
-use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, Subject};
+use migration::ownership::{AlarmKind, AppWrite, Op, Ownership, Refusal, SERVICE_OBJECTS, Subject};
+use network::entries::Named;
+use network::pipeline::name_of;
 use openflow::Dpid;
+use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 use tonic::Status;
@@ -49,7 +52,7 @@ impl Operations {
         let (node, app) = (&self.node, &request.app);
         self.catch_up_if(true).await?;
         let state = match request.dpid.as_deref().map(parse::<Dpid>).transpose()? {
-            None => self.cluster_state(app),
+            None => self.with_counts(app, self.cluster_state(app)).await,
             Some(dpid) => {
                 let owner = |state: &Ownership| {
                     let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
@@ -114,11 +117,12 @@ impl Operations {
     }
 
     /// Refuses a section that its service cannot plan, or that a connected switch cannot carry out: in a `planned` state, or now.
+    /// Returns the entries of its plan, if it is a service's.
     pub(super) async fn check_service(
         &self,
         AppWrite { app, key, value, .. }: &AppWrite,
         planned: Option<&Ownership>,
-    ) -> Result<(), Status> {
+    ) -> Result<Option<Named>, Status> {
         let node = &self.node;
         let apps = &node.registry.apps;
         let Some(service) = apps.extensions.service(app) else {
@@ -128,7 +132,7 @@ impl Operations {
                 apps.extensions.services.iter().find(|(name, _)| {
                     is_new && strsim::osa_distance(name, &app.to_lowercase()) <= 1
                 });
-            return meant.map_or(Ok(()), |(name, _)| {
+            return meant.map_or(Ok(None), |(name, _)| {
                 Err(Status::invalid_argument(format!(
                     "there is no application {app}; did you mean the service {name}?"
                 )))
@@ -140,7 +144,7 @@ impl Operations {
             )));
         }
         if value.is_none() {
-            return Ok(());
+            return Ok(Some(Named::new()));
         }
         self.catch_up_if(planned.is_none()).await?;
         let inputs = |state: &Ownership| {
@@ -156,8 +160,65 @@ impl Operations {
         if let Some(why) = unfit.into_values().next() {
             return Err(Status::failed_precondition(why));
         }
+        let is_empty = network.switches.is_empty();
         let planned = services::plan(Arc::clone(service), network, &items, value.clone()).await;
-        planned.map(drop).map_err(Status::invalid_argument)
+        let planned = planned.map_err(Status::invalid_argument)?;
+        // A fault that is there already holds nothing back, and neither does a cluster that has no switch yet.
+        if !planned.faults.is_empty() && !is_empty {
+            let (mut network, _, items) = node.consensus.read(inputs);
+            view::add_hosts(&mut network, &node.registry);
+            let present = services::plan(
+                Arc::clone(service),
+                network,
+                &items,
+                items.get(SECTION).map(|it| it.value.clone()),
+            )
+            .await;
+            if let Some(fault) =
+                planned.faults.difference(&present.unwrap_or_default().faults).next()
+            {
+                return Err(Status::invalid_argument(fault));
+            }
+        }
+        Ok(Some(planned.entries.into_iter().map(|(name, (_, entry))| (name, entry)).collect()))
+    }
+
+    /// Adds to a service's state what the switches have counted for each backend of its virtual addresses.
+    async fn with_counts(&self, app: &str, mut state: proto::AppState) -> proto::AppState {
+        let (entries, switches) = self
+            .node
+            .consensus
+            .read(|it| (Arc::clone(it.entries()), Vec::from_iter(it.switches().keys().copied())));
+        let own = entries.addresses().filter(|([service, _], _)| *service == app);
+        let mut counts = BTreeMap::from_iter(own.flat_map(|([_, name], it)| {
+            it.backends.keys().map(move |ip| (format!("{name}/{ip}"), [0; 3]))
+        }));
+        let (prefix, is_wanted) = (format!("{SERVICE_OBJECTS}{app}/"), !counts.is_empty());
+        for dpid in switches.into_iter().filter(|_| is_wanted) {
+            for flow in self.flows(dpid).await.unwrap_or_default() {
+                let Some(name) =
+                    name_of(&flow.instructions).and_then(|it| it.strip_prefix(&prefix))
+                else {
+                    continue;
+                };
+                let (name, more) = name
+                    .strip_suffix("/new")
+                    .map_or((name, [0, flow.packet_count, flow.byte_count]), |it| {
+                        (it, [flow.packet_count, 0, 0])
+                    });
+                counts
+                    .get_mut(name)
+                    .into_iter()
+                    .flatten()
+                    .zip(more)
+                    .for_each(|(sum, more)| *sum = more.saturating_add(*sum));
+            }
+        }
+        state.items.extend(counts.into_iter().map(|(name, [connections, packets, bytes])| {
+            let value = serde_json::json!({ "connections": connections, "packets": packets, "bytes": bytes }).to_string();
+            proto::AppItem { key: format!("count/{name}"), bytes: value.len() as u64, value, revision: 0 }
+        }));
+        proto::AppState { keys: state.items.len() as u64, ..state }
     }
 
     /// Refuses to move a switch to a node whose application cannot take it. The log would only say that the node has no session.

@@ -31,6 +31,7 @@ struct Reader {
     /// The version and the ports of the switch, if this node has a session with it.
     version: Option<Version>,
     ports: Option<Arc<PortNames>>,
+    lacks_pipeline: bool,
     /// Its ports with a cable to another switch.
     cables: BTreeSet<PortNo>,
     timeouts: BTreeMap<String, Timeouts>,
@@ -71,6 +72,9 @@ impl Operations {
             declared: declared.unwrap_or_default(),
             version: self.node.registry.session(dpid).map(|session| session.version),
             ports: self.node.registry.port_names(dpid),
+            lacks_pipeline: self
+                .setup_of(dpid, &Arc::default())
+                .is_some_and(|(_, it)| !it.has_pipeline),
             cables: self.node.consensus.read(|state| {
                 state.links().iter().filter(|it| it.from == dpid).map(|it| it.from_port).collect()
             }),
@@ -117,6 +121,17 @@ impl Reader {
         if self.level < Level::THIRD && is_unknown_to_second_level(&written) {
             let refusal = Refusal::NeedsLevel { needs: Level::THIRD, level: self.level };
             return Err(Status::failed_precondition(format!("{object}: {refusal}")));
+        }
+        if self.level < Level::FOURTH
+            && (written.spec().continues() || kind == ObjectKind::Port && written.ports().len() > 0)
+        {
+            let refusal = Refusal::NeedsLevel { needs: Level::FOURTH, level: self.level };
+            return Err(Status::failed_precondition(format!("{object}: {refusal}")));
+        }
+        if self.lacks_pipeline && written.spec().continues() {
+            return Err(Status::failed_precondition(format!(
+                "{object}: continue needs Open vSwitch with OpenFlow 1.3 or later, and no guest"
+            )));
         }
         if let Spec::Flow(flow) = written.spec() {
             let timeouts = Timeouts { idle_s: flow.idle_timeout, hard_s: flow.hard_timeout };

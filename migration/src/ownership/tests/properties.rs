@@ -183,6 +183,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::WriteEvent(_)
         | Op::MarkApp(..)
         | Op::HostApp(..)
+        | Op::SetEntries(_)
         | Op::Links(_)
         | Op::Paths(_)
         | Op::Retime(_)

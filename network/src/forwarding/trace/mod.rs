@@ -15,13 +15,14 @@ pub use packet::{Masked, Packet};
 
 use crate::declared::cookie;
 use crate::declared::setup::actions_of;
-use openflow::nicira::{Conntrack, RegLoad, RegMove};
+use openflow::nicira::{Conntrack, Learn, LearnTarget, Multipath, RegLoad, RegMove};
 use openflow::{
     Action, FlowStats, GroupDesc, GroupId, GroupType, Instruction, NiciraAction, PortNo, TableId,
     key, nxm, ofctl,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
+use tables::layout::cookies::LEARNT;
 
 /// What happens to a packet at one switch.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -56,15 +57,34 @@ pub struct Exit {
 
 /// Tables that a packet passes at most: Open vSwitch gives up later.
 const MAX_STEPS: usize = 4_096;
+/// Buckets that are followed of a group that takes only one.
+const MAX_CHOICES: usize = 8;
 /// Tables and groups within each other, as in Open vSwitch.
 const MAX_RESUBMITS: usize = 64;
-/// `ct_state` of the first packet of a connection.
-const NEW_AND_TRACKED: u32 = 0x21;
 
 /// Traces a packet through these flows and groups, starting at table `first`.
 pub fn trace(flows: &[FlowStats], groups: &[GroupDesc], packet: Packet, first: TableId) -> Trace {
-    let mut run =
-        Run { flows, groups, trace: Trace::default(), written: Vec::new(), depth: 0, flow: None };
+    trace_through(flows, groups, &[], packet, first)
+}
+
+/// The same at a switch with middleboxes between these ports, which are taken to pass every frame.
+pub fn trace_through(
+    flows: &[FlowStats],
+    groups: &[GroupDesc],
+    boxes: &[[PortNo; 2]],
+    packet: Packet,
+    first: TableId,
+) -> Trace {
+    let mut run = Run {
+        boxes,
+        learnt: None,
+        flows,
+        groups,
+        trace: Trace::default(),
+        written: Vec::new(),
+        depth: 0,
+        flow: None,
+    };
     let mut packet = packet;
     if run.pass(first, &mut packet) {
         run.carry_out_written(&mut packet);
@@ -75,6 +95,9 @@ pub fn trace(flows: &[FlowStats], groups: &[GroupDesc], packet: Packet, first: T
 struct Run<'a> {
     flows: &'a [FlowStats],
     groups: &'a [GroupDesc],
+    boxes: &'a [[PortNo; 2]],
+    /// What the switch notes of the frame that is inside one of them, and that frame.
+    learnt: Option<(Learn, Packet)>,
     trace: Trace,
     /// The action set.
     written: Vec<Action>,
@@ -155,14 +178,40 @@ impl Run<'_> {
                     NiciraAction::BundleLoad { bundle, target } => {
                         let ports: Vec<_> =
                             bundle.members.iter().map(|it| PortNo::from(*it).to_string()).collect();
-                        self.note(format!("it takes one of the ports {}", ports.join(", ")));
+                        if bundle.algorithm != 0 {
+                            self.note(format!("it takes one of the ports {}", ports.join(", ")));
+                        }
                         let first = bundle.members.first().map_or(0, |port| port.0);
                         packet.set_bits(target.field, target.offset, target.bits, first.into());
                     }
-                    NiciraAction::Ct(Conntrack { table: Some(table), .. }) => {
+                    NiciraAction::Bundle(bundle) => {
+                        self.note("it takes one port of the bond".to_owned());
+                        bundle
+                            .members
+                            .iter()
+                            .take(1)
+                            .for_each(|port| self.leave((*port).into(), packet));
+                    }
+                    NiciraAction::Multipath(Multipath { target, max_link, .. }) => {
+                        if *max_link > 0 {
+                            self.note(
+                                "a hash of its connection chooses; the first choice is shown"
+                                    .to_owned(),
+                            );
+                        }
+                        packet.set_bits(target.field, target.offset, target.bits, 0);
+                    }
+                    NiciraAction::CheckPktLarger { target, .. } => {
+                        packet.set_bits(target.field, target.offset, 1, 0)
+                    }
+                    NiciraAction::Nat(nat) => packet.translate(nat),
+                    NiciraAction::Learn2 { learn, .. } if learn.cookie == LEARNT => {
+                        self.learnt = Some((learn.clone(), packet.clone()))
+                    }
+                    NiciraAction::Ct(Conntrack { table: Some(table), actions, .. }) => {
                         self.note("it is taken for the first packet of its connection".to_owned());
-                        let mut tracked = packet.clone();
-                        tracked.set(nxm::CT_STATE, NEW_AND_TRACKED);
+                        let mut tracked = packet.tracked();
+                        self.apply(actions, &mut tracked);
                         self.resubmit(*table, &mut tracked);
                     }
                     NiciraAction::Ct(_) | NiciraAction::CtClear => packet.set(nxm::CT_STATE, 0),
@@ -184,6 +233,19 @@ impl Run<'_> {
     }
 
     fn resubmit(&mut self, table: TableId, packet: &mut Packet) {
+        if let Some((learn, before)) = self.learnt.take_if(|(it, _)| it.table_id == table) {
+            for spec in learn.specs {
+                if let LearnTarget::Load(it) = spec.target {
+                    packet.set_bits(
+                        it.field,
+                        it.offset,
+                        spec.bits,
+                        before.bits(it.field.id, it.offset, spec.bits),
+                    );
+                }
+            }
+            return;
+        }
         if self.depth >= MAX_RESUBMITS {
             return self
                 .note(format!("it is resubmitted {MAX_RESUBMITS} times and may go on for ever"));
@@ -205,6 +267,20 @@ impl Run<'_> {
             return;
         }
         let port = if port == PortNo::IN_PORT { in_port.unwrap_or(port) } else { port };
+        if let Some(&[one, other]) =
+            self.boxes.iter().find(|it| it.contains(&port) && self.learnt.is_some())
+        {
+            let (mut packet, back, depth) = (
+                packet.sent(),
+                if port == one { other } else { one },
+                std::mem::take(&mut self.depth),
+            );
+            self.note(format!("it passes the middlebox from port {port} to port {back}"));
+            packet.set(key::IN_PORT, back);
+            self.resubmit(TableId(0), &mut packet);
+            self.depth = depth;
+            return;
+        }
         self.trace.exits.push(Exit { port, packet: packet.clone(), flow: self.flow });
     }
 
@@ -223,7 +299,11 @@ impl Run<'_> {
                 self.note(format!("group {} takes the first bucket that is live only", id.0));
             }
         }
-        for bucket in &group.buckets {
+        for bucket in group.buckets.iter().take(if group.kind == GroupType::All {
+            usize::MAX
+        } else {
+            MAX_CHOICES
+        }) {
             // Each bucket has a copy.
             self.apply(&bucket.actions, &mut packet.clone());
         }

@@ -1,6 +1,7 @@
 //! The headers of a hypothetical packet.
 
-use openflow::nicira::{FieldHeader, ShortPort};
+use crate::pipeline::replies::TUPLE;
+use openflow::nicira::{FieldHeader, Nat, NatFlags, ShortPort};
 use openflow::{Field, FieldId, FieldValue, Key, Match, PortNo, key, nxm};
 use std::collections::BTreeMap;
 use tables::standard::{halves, standard_id};
@@ -107,12 +108,36 @@ impl Packet {
     #[must_use]
     pub fn sent(&self) -> Self {
         let is_local = |id: FieldId| {
-            let is_of_connection = (nxm::CT_STATE.id()..=nxm::CT_LABEL.id()).contains(&id);
+            let is_of_connection = (nxm::CT_STATE.id()..=nxm::CT_TP_DST.id()).contains(&id);
             (nxm::REG0.id()..=nxm::REG15.id()).contains(&id)
                 || is_of_connection
                 || id == key::METADATA.id()
         };
         Self(self.0.clone().into_iter().filter(|(id, _)| !is_local(*id)).collect())
+    }
+
+    /// Returns the packet as the first of its connection.
+    pub(super) fn tracked(&self) -> Self {
+        const NEW_AND_TRACKED: u32 = 0x21;
+        let mut tracked = self.clone();
+        tracked
+            .0
+            .extend(TUPLE.iter().filter_map(|[own, kept]| Some((*kept, self.0.get(own)?.clone()))));
+        tracked.set(nxm::CT_STATE, NEW_AND_TRACKED);
+        tracked.set(nxm::CT_MARK, 0);
+        tracked.set(nxm::CT_LABEL, 0);
+        tracked
+    }
+
+    /// Takes the first address and port of a translation.
+    pub(super) fn translate(&mut self, nat: &Nat) {
+        let side = usize::from(nat.flags.contains(NatFlags::DST));
+        nat.ipv4_min.into_iter().for_each(|it| self.set([key::IPV4_SRC, key::IPV4_DST][side], it));
+        nat.ipv6_min.into_iter().for_each(|it| self.set([key::IPV6_SRC, key::IPV6_DST][side], it));
+        let is_udp = self.get(key::IP_PROTO) == Some(crate::packet::ip::UDP);
+        let ports =
+            if is_udp { [key::UDP_SRC, key::UDP_DST] } else { [key::TCP_SRC, key::TCP_DST] };
+        nat.proto_min.into_iter().for_each(|it| self.set(ports[side], it));
     }
 
     /// Adds a tag, which has the VLAN of the one below it (OpenFlow 1.3.5 §5.12.1).

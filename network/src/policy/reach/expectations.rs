@@ -1,5 +1,6 @@
 //! Checks expectations: every packet of an allow must arrive, with its replies, and no packet of a deny may.
 
+use super::journeys::{Journey, Target};
 use super::{Check, End, Fate, OF_FRAME, Site, Way, between, example};
 use crate::packet::ethernet::{IPV4, IPV6};
 use crate::packet::ip::{ICMP, ICMPV6, TCP, ethertype, in_network};
@@ -8,8 +9,11 @@ use crate::policy::rules::parse::{in_vlan, port_fields};
 use crate::policy::rules::search::{Search, Stop};
 use crate::policy::rules::selector::Variant;
 use crate::policy::rules::{ParsedList, ParsedRule};
+use ipnet::IpNet;
 use openflow::ofctl::Ports;
-use openflow::{FieldId, key};
+use openflow::{Dpid, FieldId, Match, key};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::ops::ControlFlow;
 
 /// Whether an expectation holds.
@@ -44,8 +48,8 @@ struct Checker<'a> {
 
 /// A few seconds for each expectation.
 const MAX_COMPARISONS: u64 = 50_000_000;
-/// What finding the ways of a pair costs, in comparisons.
-pub(super) const PAIR_COST: u64 = 500;
+/// How the fate of a packet begins that the policy allows.
+const FOR_NOW: &str = "for now, ";
 /// The port of a client that an expectation does not name.
 const EPHEMERAL: u16 = 49_152;
 const SIDES: [[FieldId; 2]; 3] = [
@@ -54,7 +58,46 @@ const SIDES: [[FieldId; 2]; 3] = [
     [key::TCP_SRC.id(), key::TCP_DST.id()],
 ];
 
+impl Broken {
+    /// Returns whether the policy allows the packet, and a link, a middlebox or a backend has failed.
+    pub fn is_by_failure(&self) -> bool {
+        self.fate.starts_with(FOR_NOW)
+    }
+}
+
 impl Site<'_> {
+    /// Returns what becomes of an IP packet that a known host sends at a switch, if its receiver is known too.
+    pub fn verdict(&self, dpid: Dpid, packet: &Match) -> Option<String> {
+        let packets = Cube::of(packet)?;
+        let [source, destination] =
+            [network_of(&packets, 0)?.addr(), network_of(&packets, 1)?.addr()];
+        let (place, tag) = (
+            (dpid, packet.in_port()?),
+            packet.get(key::VLAN_VID).map(|it| it & 0xfff).filter(|it| *it != 0),
+        );
+        let sender = self.hosts.iter().find(|it| {
+            (it.place, it.tag, Some(it.mac)) == (place, tag, packet.get(key::ETH_SRC))
+        })?;
+        let is_beside = |it: &&super::Host| {
+            it.addresses.contains(&destination) && self.vlan_of(it) == self.vlan_of(sender)
+        };
+        let mut checker = Checker {
+            site: self,
+            search: Search::new(MAX_COMPARISONS),
+            must_pass: true,
+            fate: String::new(),
+        };
+        let variant = Variant { base: packets.without(&OF_FRAME), lists: Vec::new() };
+        match checker.check_pair(
+            &variant,
+            (sender, source),
+            (self.hosts.iter().find(is_beside), destination),
+        ) {
+            ControlFlow::Continue(is_known) => is_known.then(|| "it arrives".to_owned()),
+            ControlFlow::Break(stop) => (stop != Stop::Exhausted).then_some(checker.fate),
+        }
+    }
+
     /// Returns the outcome of each expectation of the policy.
     pub fn check(&self) -> Vec<Outcome> {
         let expectations = self.policy.parsed_expectations().unwrap_or_default();
@@ -87,21 +130,30 @@ impl<'a> Checker<'a> {
             expectation.selector.ports_at(names).is_none_or(|ports| ports.contains(&host.place.1))
         };
         for variant in &expectation.selector.variants {
-            let senders: Vec<_> = ends
+            let [far_senders, far_receivers] = [0, 1].map(|side| self.without_host(variant, side));
+            let behind_routers =
+                far_senders.iter().filter_map(|it| Some((site.neighbour(*it)?, *it)));
+            let senders = ends
                 .iter()
-                .filter(may_send)
-                .filter(|it| variant.overlaps(&self.side(**it, 0)))
-                .collect();
-            let receivers: Vec<_> =
-                ends.iter().filter(|it| variant.overlaps(&self.side(**it, 1))).collect();
-            for (&from, &to) in
+                .copied()
+                .chain(behind_routers)
+                .filter(|it| may_send(&it) && variant.overlaps(&self.side(*it, 0)));
+            let receivers = ends
+                .iter()
+                .filter(|it| variant.overlaps(&self.side(**it, 1)))
+                .map(|it| (Some(it.0), it.1));
+            let (senders, receivers) = (
+                Vec::from_iter(senders),
+                Vec::from_iter(receivers.chain(far_receivers.iter().map(|it| (None, *it)))),
+            );
+            for (from, to) in
                 senders.iter().flat_map(|from| receivers.iter().map(move |to| (*from, *to)))
             {
-                if from.0 != to.0 && from.1.is_ipv4() == to.1.is_ipv4() {
-                    self.check_pair(variant, from, to)?;
-                    has_checked = true;
+                if Some(from.0) != to.0 && from.1.is_ipv4() == to.1.is_ipv4() {
+                    has_checked |= self.check_pair(variant, from, to)?;
                 }
             }
+            self.check_routes(variant, &far_senders, &receivers)?;
             if let Some(checks) = &anywhere {
                 has_checked |= self.check_unplaced(variant, checks)? && !may_be_dropped;
             }
@@ -187,44 +239,126 @@ impl<'a> Checker<'a> {
         others
     }
 
-    fn check_pair(&mut self, variant: &Variant, from: End<'_>, to: End<'_>) -> ControlFlow<Stop> {
-        self.search.spend(PAIR_COST)?;
-        let pair = self.side(from, 0).and(&self.side(to, 1));
+    /// Returns addresses without a known host that stand for one side of some packets: one for each network that they name or that a
+    /// route leads to, and the virtual addresses and groups that they name.
+    fn without_host(&self, variant: &Variant, side: usize) -> BTreeSet<IpAddr> {
+        let (site, named) =
+            (self.site, Vec::from_iter(variant.conditions().filter_map(|it| network_of(it, side))));
+        let is_named = |network: &IpNet| named.iter().any(|it| it.contains(network));
+        let own = site.policy.routing.gateways.iter().map(|it| it.address.trunc());
+        let known = Vec::from_iter(site.ends().into_iter().map(|it| IpNet::from(it.1)));
+        // A network that has gateways or hosts in it means those.
+        let far = named.iter().copied().filter(|it| {
+            !own.clone().any(|own| it.contains(&own) && own != *it)
+                && !known.iter().any(|host| it.contains(host))
+        });
+        let routed = site.policy.routing.routes.iter().map(|it| it.to).filter(is_named);
+        let served =
+            site.entries.addresses().map(|(_, it)| it).filter(|it| {
+                side == 1 && is_named(&it.ip.into()) && variant.overlaps(&it.requests())
+            });
+        far.chain(routed)
+            .filter_map(|it| it.hosts().next_back())
+            .chain(served.map(|it| it.ip))
+            .collect()
+    }
+
+    /// Checks that a route leads to the receivers of senders that are not known, and back to them.
+    fn check_routes(
+        &mut self,
+        variant: &Variant,
+        senders: &BTreeSet<IpAddr>,
+        receivers: &[Target<'_>],
+    ) -> ControlFlow<Stop> {
+        let site = self.site;
+        let real = receivers
+            .iter()
+            .filter(|to| self.must_pass && site.entries.addresses().all(|(_, it)| it.ip != to.1));
+        for (from, to) in real.flat_map(|to| {
+            senders.iter().filter(|it| it.is_ipv4() == to.1.is_ipv4()).map(|from| (*from, to.1))
+        }) {
+            self.search.spend(1 + site.policy.routing.routes.len() as u64)?;
+            let lost = [(from, to), (to, from)].into_iter().find(|it| site.lacks_route(it.0, it.1));
+            if let Some(((_, lost), packets)) = lost.zip(variant.first_overlap(&between(from, to)))
+            {
+                self.fate = format!("no route leads to {lost}");
+                return ControlFlow::Break(Stop::Found(packets.and(&between(from, to))));
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Returns whether the way between the two is known.
+    fn check_pair(
+        &mut self,
+        variant: &Variant,
+        from: End<'_>,
+        to: Target<'_>,
+    ) -> ControlFlow<Stop, bool> {
+        let pair = self
+            .side(from, 0)
+            .and(&to.0.map_or_else(|| Cube::to(to.1), |host| self.side((host, to.1), 1)));
         let Some(variant) = variant
             .base
             .intersect(&pair)
             .and_then(|base| Variant::new(base, variant.lists.clone()))
         else {
-            return ControlFlow::Continue(());
+            return ControlFlow::Continue(false);
         };
-        let (ways, back) = (self.site.ways(from, to), self.site.ways(to, from));
-        let all: Vec<Cube> = variant
-            .cubes()
-            .flat_map(|it| self.ordinary(it.without(&OF_FRAME).and(&between(from.1, to.1))))
-            .collect();
+        let mut is_known = false;
+        for packets in variant.cubes().map(|it| it.without(&OF_FRAME).and(&between(from.1, to.1))) {
+            let all = self.ordinary(packets.clone());
+            for journey in self.site.journeys(&self.search, from, to, &packets)? {
+                is_known = true;
+                for packets in all.iter().filter_map(|it| it.intersect(&journey.packets)) {
+                    // The packet that is shown has its virtual address.
+                    self.check_journey(&journey, &packets).map_break(|stop| match stop {
+                        Stop::Found(found) => Stop::Found(found.and(&packets)),
+                        Stop::Exhausted => stop,
+                    })?;
+                }
+            }
+        }
+        ControlFlow::Continue(is_known)
+    }
+
+    fn check_journey(&mut self, journey: &Journey<'_>, packets: &Cube) -> ControlFlow<Stop> {
         let Self { site, search, must_pass, fate } = self;
-        for (packets, way) in
-            all.iter().flat_map(|packets| ways.iter().map(move |way| (packets, way)))
-        {
+        for way in &journey.ways {
             site.follow(search, packets.clone(), way, &mut |packets, outcome| {
-                *fate = match outcome {
+                let (packets, why) = match outcome {
                     Fate::Stopped(_) if !*must_pass => return ControlFlow::Continue(()),
-                    Fate::Stopped(why) => why,
-                    Fate::Passed(_) if !*must_pass => "it arrives".to_owned(),
+                    Fate::Stopped(why) => (packets, why),
+                    Fate::Passed(_) if !*must_pass => (packets, "it arrives".to_owned()),
+                    Fate::Passed(_) if journey.fault.is_some() => return ControlFlow::Continue(()),
                     Fate::Passed(tracking) => {
-                        match stopped_reply(site, search, &packets, &back, &tracking)? {
+                        match stopped_reply(site, search, &packets, &journey.back, &tracking)? {
                             Some((request, why)) => {
-                                *fate = format!("it arrives, but not its reply: {why}");
-                                return ControlFlow::Break(Stop::Found(request));
+                                (request, format!("it arrives, but not its reply: {why}"))
                             }
                             None => return ControlFlow::Continue(()),
                         }
                     }
                 };
+                *fate = why;
                 ControlFlow::Break(Stop::Found(packets))
             })?;
         }
-        ControlFlow::Continue(())
+        if let Some(why) = journey.fault.as_ref().filter(|_| *must_pass) {
+            *fate = format!("{FOR_NOW}{why}");
+            return ControlFlow::Break(Stop::Found(packets.clone()));
+        }
+        journey.resolutions.iter().filter(|_| *must_pass).try_for_each(|(messages, way)| {
+            site.follow(search, messages.clone(), way, &mut |_, outcome| match outcome {
+                Fate::Passed(_) => ControlFlow::Continue(()),
+                Fate::Stopped(why) => {
+                    *fate = format!(
+                        "it arrives, but not the ARP or neighbour discovery that it needs: {why}"
+                    );
+                    ControlFlow::Break(Stop::Found(packets.clone()))
+                }
+            })
+        })
     }
 
     /// Returns every different list, if the outcome does not depend on where hosts are.
@@ -305,7 +439,7 @@ fn stopped_reply(
     search: &Search,
     packets: &Cube,
     back: &[Way<'_>],
-    tracking: &[openflow::Dpid],
+    tracking: &[Dpid],
 ) -> ControlFlow<Stop, Option<(Cube, String)>> {
     let tcp = Cube::any().with(key::IP_PROTO, TCP);
     for [request, reply] in pings().into_iter().chain([[tcp.clone(), tcp]]) {
@@ -348,6 +482,17 @@ fn pings() -> [[Cube; 2]; 2] {
         [8, 0].map(|kind| of(IPV4, ICMP).with(key::ICMPV4_TYPE, kind)),
         [128, 129].map(|kind| of(IPV6, ICMPV6).with(key::ICMPV6_TYPE, kind)),
     ]
+}
+
+/// Returns the network of the sources (side 0) or the destinations (side 1) of some packets.
+fn network_of(packets: &Cube, side: usize) -> Option<IpNet> {
+    let v4 = packets
+        .get(SIDES[0][side])
+        .map(|it| (IpAddr::V4((it.value as u32).into()), (it.mask as u32).leading_ones()));
+    let (address, bits) = v4.or_else(|| {
+        packets.get(SIDES[1][side]).map(|it| (IpAddr::V6(it.value.into()), it.mask.leading_ones()))
+    })?;
+    IpNet::new(address, bits as u8).ok()
 }
 
 fn as_ip(packets: Cube) -> impl Iterator<Item = Cube> {

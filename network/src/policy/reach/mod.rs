@@ -1,10 +1,11 @@
-//! Who reaches whom under a policy: the check of expectations, and what a change does to pairs of hosts.
+//! Who reaches whom under a policy: the check of expectations, the verdict of `baton why`, and what a change does to pairs of hosts.
 //!
-//! The answer covers every packet, not samples. It follows VLANs, gateways, the rules of each switch on the way, and the declared flows of
+//! The answer covers every packet, not samples. It follows VLANs, routes, links, services, the rules of each switch on the way, and the declared flows of
 //! table 0 that drop. Other declared flows count as passing their packets on.
 
 mod changes;
 mod expectations;
+mod journeys;
 #[cfg(test)]
 mod tests;
 
@@ -12,13 +13,11 @@ pub use changes::{AccessChange, AccessChanges};
 pub use expectations::{Broken, Outcome};
 
 use super::cube::Cube;
-use super::rules::parse::in_vlan;
+use super::entries::Entries;
 use super::rules::search::{Search, Stop};
 use super::rules::selector::{Selector, Variant};
 use super::rules::{ParsedList, ParsedRule, Verdict};
-use crate::hosts::transit::paths_between_ports;
-use crate::packet::ip::{ethertype, in_network};
-use crate::{GATEWAY_MAC, Policy, Topology, Transit, Vlans};
+use crate::{Policy, Topology, Vlans};
 use openflow::ofctl::{self, Ports};
 use openflow::{Dpid, FieldId, FlowMod, Instruction, MacAddr, PortNo, TableId, key};
 use std::cmp::Reverse;
@@ -31,6 +30,8 @@ use std::rc::Rc;
 pub struct Site<'a> {
     /// Its policy, which must be valid.
     pub policy: &'a Policy,
+    /// What its services contribute.
+    pub entries: &'a Entries,
     /// Its links.
     pub topology: &'a Topology,
     /// Its switches.
@@ -109,11 +110,12 @@ impl Switch {
                 verdict,
                 selector: Selector { variants, ..Selector::default() },
                 mark: 0,
+                effects: <_>::default(),
             };
             Some((rule, ofctl::flow(flow).to_string()))
         };
         let (rules, texts) = flows.iter().filter_map(rule).unzip();
-        Self { vlans, names, flows: (ParsedList { rules, digest: 0 }, texts) }
+        Self { vlans, names, flows: (ParsedList { rules, ..ParsedList::default() }, texts) }
     }
 }
 
@@ -133,68 +135,6 @@ impl Site<'_> {
             .get(&host.place.0)
             .map_or(Vlans::none(), |it| &it.vlans)
             .enter(host.place.1, host.tag)
-    }
-
-    /// Returns the different ways from one host to another.
-    fn ways(&self, (from, source): End<'_>, (to, destination): End<'_>) -> Vec<Way<'_>> {
-        let (Some(first), Some(last)) = (self.vlan_of(from), self.vlan_of(to)) else {
-            return vec![Err("a port does not take the frames of its host".to_owned())];
-        };
-        let routing = &self.policy.routing;
-        let has_gateway = routing.in_vlan(first).iter().any(|it| it.address.contains(&source));
-        let is_direct = routing
-            .next_hop(destination)
-            .is_some_and(|(hop, it)| (hop, it.vlan) == (destination, last));
-        if first != last && !(has_gateway && is_direct) {
-            return vec![Err(format!("no gateway routes from VLAN {first} to VLAN {last}"))];
-        }
-        // A link may be down for a moment, which is not the policy's fault.
-        let end = |(dpid, in_port)| Transit { dpid, in_port, out_port: PortNo::ANY };
-        let paths = paths_between_ports(self.topology, from.place, to.place);
-        let paths =
-            paths.unwrap_or_else(|_| vec![vec![end(from.place), end((to.place.0, PortNo::ANY))]]);
-        let way = |path: &Vec<Transit>| self.way(path, [from, to], [first, last]);
-        let mut ways: Vec<Vec<Check<'_>>> = paths.iter().map(way).collect();
-        let is_same = |a: &Check<'_>, b: &Check<'_>| {
-            std::ptr::eq(a.list, b.list) && a.is_trusted == b.is_trusted
-        };
-        ways.dedup_by(|a, b| a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b)));
-        ways.into_iter().map(Ok).collect()
-    }
-
-    fn way(
-        &self,
-        path: &[Transit],
-        [from, to]: [&Host; 2],
-        [first, last]: [u16; 2],
-    ) -> Vec<Check<'_>> {
-        let (is_routed, mut checks) = (first != last, Vec::new());
-        for (hop, &Transit { dpid, in_port, .. }) in path.iter().enumerate() {
-            let (src, dst, tag) = match (hop, is_routed) {
-                (0, true) => (from.mac, GATEWAY_MAC, from.tag.unwrap_or(0)),
-                (0, false) => (from.mac, to.mac, from.tag.unwrap_or(0)),
-                (_, true) => (GATEWAY_MAC, to.mac, last),
-                (_, false) => (from.mac, to.mac, first),
-            };
-            let frame = Cube::any()
-                .with(key::IN_PORT, in_port)
-                .with(key::ETH_SRC, src)
-                .with(key::ETH_DST, dst);
-            if let Some(list) = self.policy.rules_of(dpid) {
-                let is_trusted = hop > 0
-                    && (is_routed || list.is_stateful())
-                    && self.policy.trusts(dpid, path[hop - 1].dpid);
-                checks.push(Check {
-                    dpid,
-                    list,
-                    is_flows: false,
-                    frame: frame.clone().and(&in_vlan(first)),
-                    is_trusted,
-                });
-            }
-            checks.extend(self.flows_of(dpid, frame.and(&in_vlan(tag))));
-        }
-        checks
     }
 
     fn flows_of(&self, dpid: Dpid, frame: Cube) -> Option<Check<'_>> {
@@ -231,7 +171,9 @@ impl Site<'_> {
         let names = self.switches.get(&check.dpid).map_or(&() as &dyn Ports, |it| &*it.names);
         let in_port = check.frame.value(key::IN_PORT).map(|port| PortNo(port as u32));
         let applies = |rule: &ParsedRule| match rule.selector.ports_at(names) {
-            Some(ports) => in_port.is_some_and(|port| ports.contains(&port)),
+            Some(ports) => in_port.is_some_and(|port| {
+                self.policy.interfaces.with_members(ports, check.dpid, names).contains(&port)
+            }),
             None => rule.verdict.allows() || !check.is_trusted,
         };
         search.divide(
@@ -272,8 +214,7 @@ impl Site<'_> {
 
 /// Returns the packets from one address to another of its family.
 fn between(source: IpAddr, destination: IpAddr) -> Cube {
-    let ([from, _], [_, to]) = (in_network(source.into()), in_network(destination.into()));
-    Cube::any().with(key::ETH_TYPE, ethertype(source)).with_field(&from).with_field(&to)
+    Cube::from(source).and(&Cube::to(destination))
 }
 
 /// Returns the text of one of these packets, which `baton why` takes.

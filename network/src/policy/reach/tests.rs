@@ -6,6 +6,7 @@ use crate::{Gateway, Mode, PolicyChange};
 /// Hosts 1 and 2 at switch 1, and host 3 at switch 2, each with 10.0.N.N.
 struct Bench {
     policy: Policy,
+    entries: Entries,
     ports: &'static [&'static str],
     flows: &'static [&'static str],
     topology: Topology,
@@ -28,7 +29,14 @@ fn bench(rules: &[&str], expectations: &[&str]) -> Bench {
     let (policy, topology) =
         (Policy::default().after(change), Topology::with_segments([link(1, 9, 2, 9)], []));
     policy.check().unwrap();
-    Bench { policy, ports: &[], flows: &[], topology, hosts: (1..=3).map(host).collect() }
+    Bench {
+        entries: Entries::default(),
+        policy,
+        ports: &[],
+        flows: &[],
+        topology,
+        hosts: (1..=3).map(host).collect(),
+    }
 }
 
 impl Bench {
@@ -42,7 +50,13 @@ impl Bench {
             )
         };
         let switches = [1, 2].map(|dpid| (Dpid(dpid), switch())).into();
-        Site { policy: &self.policy, topology: &self.topology, switches, hosts: &self.hosts }
+        Site {
+            entries: &self.entries,
+            policy: &self.policy,
+            topology: &self.topology,
+            switches,
+            hosts: &self.hosts,
+        }
     }
 
     fn outcome(&self) -> String {

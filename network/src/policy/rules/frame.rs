@@ -1,22 +1,13 @@
 //! Judges one frame by a list of rules, for frames that the controller makes and the switch never sees come in.
 
 use super::parse::{in_vlan, port_fields};
-use super::selector::control_packets;
+use super::selector::{SIDES, control_packets};
 use super::{ParsedList, ParsedRule, Verdict};
 use crate::packet::ethernet::Header;
 use crate::packet::ip::{Datagram, Fragment, ICMP, ICMPV6};
 use crate::policy::cube::Cube;
-use openflow::{FieldId, key};
+use openflow::key;
 use std::net::IpAddr;
-
-const SIDES: [[FieldId; 2]; 6] = [
-    [key::ETH_SRC.id(), key::ETH_DST.id()],
-    [key::IPV4_SRC.id(), key::IPV4_DST.id()],
-    [key::IPV6_SRC.id(), key::IPV6_DST.id()],
-    [key::TCP_SRC.id(), key::TCP_DST.id()],
-    [key::UDP_SRC.id(), key::UDP_DST.id()],
-    [key::SCTP_SRC.id(), key::SCTP_DST.id()],
-];
 
 impl ParsedList {
     /// Returns the number of the rule that denies a frame, from 1. A frame that could be a reply under a stateful rule passes.

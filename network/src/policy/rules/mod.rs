@@ -6,8 +6,9 @@
 //!
 //! The first rule that matches a packet decides.
 
+pub(crate) mod effects;
 mod frame;
-mod names;
+pub(crate) mod names;
 pub(crate) mod parse;
 pub(crate) mod search;
 pub(crate) mod selector;
@@ -19,10 +20,13 @@ pub use names::{Sets, check_set};
 pub use parse::NoRule;
 pub use warnings::Warning;
 
+use effects::Effects;
 use openflow::ofctl::Ports;
+use openflow::{MacAddr, key};
 use selector::{PortName, Selector};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -61,14 +65,17 @@ pub struct ParsedList {
     pub(crate) rules: Vec<ParsedRule>,
     /// Differs when the meaning does.
     pub(crate) digest: u64,
+    /// The Ethernet addresses of single hosts that its rules name.
+    pub(crate) named: BTreeSet<MacAddr>,
 }
 
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub(crate) struct ParsedRule {
     pub(crate) verdict: Verdict,
     pub(crate) selector: Selector,
-    /// What a stateful rule writes into its connections. It changes with the rule, and with the earlier denies that overlap it.
+    /// What release 0.3 knows the connections of a stateful rule by. It changes with the rule, and with the earlier denies that overlap it.
     pub(crate) mark: u32,
+    pub(crate) effects: Effects,
 }
 
 /// Why a list is invalid.
@@ -92,12 +99,17 @@ pub enum NoList {
         "the rules take more than {MAX_RULE_FLOWS} flows at a switch; next: use networks in place of single addresses"
     )]
     TooManyFlows,
+    /// Too many of its rules have a rate.
+    #[error("more than {MAX_RATES} rules have a rate")]
+    TooManyRates,
 }
 
 /// Rules in one list.
 pub const MAX_RULES: usize = 20_000;
 /// Flows that one list may take at a switch.
 pub const MAX_RULE_FLOWS: usize = 200_000;
+/// Rules of one list that have a rate. Each takes a meter.
+const MAX_RATES: usize = 500;
 /// Characters of a wrong text that an error repeats.
 const MAX_SHOWN: usize = 80;
 
@@ -111,7 +123,12 @@ impl Verdict {
 impl Rule {
     /// Checks the text alone; a set that it names need not exist.
     pub fn check(&self) -> Result<(), NoRule> {
-        parse::check(&self.text)
+        parse::check(&self.text).and(Effects::read(&self.text).map(drop))
+    }
+
+    /// Returns whether it mirrors, or limits the rate.
+    pub fn has_effects(&self) -> bool {
+        Effects::read(&self.text).is_ok_and(|it| !it.is_empty())
     }
 }
 
@@ -151,7 +168,8 @@ impl RuleList {
         }
         let (mut rules, mut flows) = (Vec::<ParsedRule>::new(), 0);
         for (Rule { verdict, text }, number) in self.with_default().zip(1..) {
-            let selector = parse::selector(&text, sets).map_err(|why| NoList::Rule {
+            let read = parse::selector(&text, sets).and_then(|it| Ok((it, Effects::read(&text)?)));
+            let (selector, effects) = read.map_err(|why| NoList::Rule {
                 number,
                 text: text.chars().take(MAX_SHOWN).collect(),
                 why,
@@ -161,9 +179,12 @@ impl RuleList {
                 return Err(NoList::TooManyFlows);
             }
             let mark = if verdict == Verdict::AllowStateful { mark(&selector, &rules) } else { 0 };
-            rules.push(ParsedRule { verdict, selector, mark });
+            rules.push(ParsedRule { verdict, selector, mark, effects });
         }
-        Ok(ParsedList { digest: digest(&rules), rules })
+        if rules.iter().filter(|it| it.effects.rate.is_some()).count() > MAX_RATES {
+            return Err(NoList::TooManyRates);
+        }
+        Ok(ParsedList { digest: digest(&rules), named: ParsedList::named_macs(&rules), rules })
     }
 }
 
@@ -176,6 +197,15 @@ impl ParsedList {
         selector.ports.iter().find_map(|port| {
             if let PortName::Name(name) = port { Some((index, &**name)) } else { None }
         })
+    }
+
+    fn named_macs(rules: &[ParsedRule]) -> BTreeSet<MacAddr> {
+        let conditions =
+            rules.iter().flat_map(|it| &it.selector.variants).flat_map(|it| it.conditions());
+        let named =
+            conditions.flat_map(|it| [key::ETH_SRC, key::ETH_DST].map(|side| it.get(side.id())));
+        let whole = named.flatten().filter(|it| it.mask.count_ones() == 48);
+        whole.filter_map(|it| Some(MacAddr(*it.value.to_be_bytes().last_chunk()?))).collect()
     }
 
     /// Returns whether a rule is stateful.

@@ -55,7 +55,7 @@ pub(super) fn ports(text: &str) -> Result<RangeInclusive<u16>, NoRule> {
 }
 
 /// Returns the fewest values with masks that together match exactly a range.
-pub(super) fn masks(range: RangeInclusive<u16>) -> Vec<(u16, u16)> {
+pub(crate) fn masks(range: RangeInclusive<u16>) -> Vec<(u16, u16)> {
     let (mut first, end) = (u32::from(*range.start()), u32::from(*range.end()) + 1);
     let mut masks = Vec::new();
     while first < end {

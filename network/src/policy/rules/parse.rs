@@ -57,6 +57,9 @@ pub enum NoRule {
     /// It has a field that rules cannot have.
     #[error("rules cannot match tunnel options")]
     TooWide,
+    /// A rate is invalid.
+    #[error("{0:?} is not a rate; expected one like 500kbit, 10mbit or 100pps")]
+    Rate(String),
 }
 
 /// The parts of a text, by what they concern.
@@ -125,7 +128,7 @@ fn read(text: &str, sets: Option<&Sets>) -> Result<Selector, NoRule> {
 }
 
 /// Splits a text into names and their values. A bare number after a value continues its list, as in `tp_dst=22,23`.
-fn items(text: &str) -> Vec<(String, Vec<&str>)> {
+pub(super) fn items(text: &str) -> Vec<(String, Vec<&str>)> {
     let mut items = Vec::<(String, Vec<&str>)>::new();
     let words = text.split(|it: char| it == ',' || it.is_whitespace());
     for word in words.filter(|word| !word.is_empty()) {
@@ -163,6 +166,7 @@ impl<'a> Parts<'a> {
         // `ovs-ofctl` also has masks, and the type of ICMP in `tp_src`.
         let is_plain = |value: &str| value.contains(['/', 'x']) || value.parse::<u16>().is_ok();
         match known {
+            "mirror" | "rate" => {}
             "from" => self.hosts[SOURCE] = hosts(&lower, sets)?,
             "to" => self.hosts[DESTINATION] = hosts(&lower, sets)?,
             "tp_src" | "tp_dst"
@@ -356,7 +360,7 @@ fn vlan(text: &str) -> Result<u16, NoRule> {
     text.parse().ok().filter(|vlan| *vlan <= MAX_VLAN).ok_or_else(|| NoRule::Vlan(text.to_owned()))
 }
 
-fn in_port(text: &str) -> Result<PortName, NoRule> {
+pub(super) fn in_port(text: &str) -> Result<PortName, NoRule> {
     let name = ofctl::unquoted(text).unwrap_or_else(|| text.to_owned());
     let is_name = name != text || name.starts_with(|it: char| it.is_ascii_alphabetic());
     match ofctl::parse_match(&format!("in_port={text}"), &()).map(|fields| fields.in_port()) {

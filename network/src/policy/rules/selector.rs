@@ -51,6 +51,15 @@ const TRANSPORT: [FieldId; 16] = [
     key::IPV6_ND_SLL.id(),
     key::IPV6_ND_TLL.id(),
 ];
+/// The fields that a reply has exchanged.
+pub(crate) const SIDES: [[FieldId; 2]; 6] = [
+    [key::ETH_SRC.id(), key::ETH_DST.id()],
+    [key::IPV4_SRC.id(), key::IPV4_DST.id()],
+    [key::IPV6_SRC.id(), key::IPV6_DST.id()],
+    [key::TCP_SRC.id(), key::TCP_DST.id()],
+    [key::UDP_SRC.id(), key::UDP_DST.id()],
+    [key::SCTP_SRC.id(), key::SCTP_DST.id()],
+];
 /// Bits of `ip_frag`.
 pub(crate) const FRAGMENT: u8 = 1;
 pub(crate) const LATER: u8 = 2;
@@ -76,11 +85,17 @@ impl Selector {
 
     /// Returns the numbers of its ports at a switch, or `None` if any port will do.
     pub(crate) fn ports_at(&self, names: &dyn Ports) -> Option<Vec<PortNo>> {
-        let number = |port: &PortName| match port {
-            PortName::Number(number) => Some(*number),
-            PortName::Name(name) => names.number(name),
-        };
-        (!self.ports.is_empty()).then(|| self.ports.iter().filter_map(number).collect())
+        (!self.ports.is_empty())
+            .then(|| self.ports.iter().filter_map(|it| it.number(names)).collect())
+    }
+}
+
+impl PortName {
+    pub(crate) fn number(&self, names: &dyn Ports) -> Option<PortNo> {
+        match self {
+            Self::Number(number) => Some(*number),
+            Self::Name(name) => names.number(name),
+        }
     }
 }
 
@@ -129,6 +144,19 @@ impl Variant {
                 cube.and(chosen)
             })
         })
+    }
+
+    /// Returns its base and the cubes of its lists.
+    pub(crate) fn conditions(&self) -> impl Iterator<Item = &Cube> {
+        self.lists.iter().flatten().chain([&self.base])
+    }
+
+    /// Returns the same with each of those changed.
+    pub(crate) fn map(&self, change: impl Fn(&Cube) -> Cube) -> Self {
+        Self {
+            base: change(&self.base),
+            lists: self.lists.iter().map(|it| it.iter().map(&change).collect()).collect(),
+        }
     }
 
     /// Returns the Ethernet type of its packets, if they have one.

@@ -5,7 +5,7 @@ use super::{Job, NOT_APPLIED, conflicts, failed};
 use crate::convert::declared_of;
 use crate::operations::declared::check_sizes;
 use crate::operations::file::{Connections, Desired, rule_flows};
-use crate::operations::policy::{Proposal, read_change};
+use crate::operations::policy::{Intent, read_change};
 use crate::operations::quota::{Usage, growth};
 use crate::operations::written::Changes;
 use crate::operations::{batches, offload, placement};
@@ -13,9 +13,10 @@ use baton_app::SECTION;
 use baton_node::cluster::proposal::refused;
 use baton_node::config::Named;
 use baton_proto::MAX_REPLY;
-use baton_proto::admin::{ApplyReply, Difference, SetPlacementReply};
-use migration::ownership::{AppWrite, Command, Level, ObjectKind, Op, Ownership};
+use baton_proto::admin::{ApplyReply, Bond, Difference, SetPlacementReply};
+use migration::ownership::{AppWrite, Command, Level, ObjectKind, Op, Ownership, service_actor};
 use network::Mode;
+use network::entries::Entries;
 use network::rules::RuleList;
 use openflow::Dpid;
 use serde_json::Value;
@@ -35,6 +36,8 @@ pub(super) struct Plan {
     /// The use of the quota in `after`, whose revisions the log may never have.
     usage: Usage,
     changes_ports: bool,
+    /// The entries of the services after the steps.
+    entries: Arc<Entries>,
 }
 
 impl Plan {
@@ -46,6 +49,7 @@ impl Plan {
             steps: Vec::new(),
             reply: ApplyReply::default(),
             job: Arc::clone(job),
+            entries: Arc::clone(before.entries()),
             after: before.clone(),
             before,
             usage: Usage::default(),
@@ -53,7 +57,41 @@ impl Plan {
         };
         let mut plan = offload(move || plan.add_network().map(|()| plan)).await??;
         plan.add_apps().await?;
-        Ok(plan)
+        offload(move || plan.check_reach().map(|()| plan)).await?
+    }
+
+    /// Checks the expectations against all that the file changes.
+    fn check_reach(&mut self) -> Result<(), Status> {
+        let (job, now, next) = (
+            &self.job,
+            Intent::of(&self.before),
+            Intent { entries: Arc::clone(&self.entries), ..Intent::of(&self.after) },
+        );
+        if now == next && job.file.replaces.is_empty() {
+            return Ok(());
+        }
+        let access = job.operations.check_reach(
+            [&now, &next],
+            job.dry_run,
+            job.is_tenant,
+            &mut self.reply.warnings,
+        );
+        let access = access.map_err(failed("the change was not made"))?;
+        match self.reply.differences.iter_mut().find(|it| it.section == "policy") {
+            Some(difference) => difference.access = access,
+            None if access.is_empty() => {}
+            None => self.report("policy", Difference { access, ..Difference::default() }),
+        }
+        Ok(())
+    }
+
+    /// Lets a service plan for the state after the steps so far.
+    async fn try_service(&mut self, write: &AppWrite) -> Result<(), Status> {
+        if let Some(entries) = self.job.operations.check_service(write, Some(&self.after)).await? {
+            Arc::make_mut(&mut self.entries).services.entry(write.app.clone()).or_default().1 =
+                entries;
+        }
+        Ok(())
     }
 
     fn add_network(&mut self) -> Result<(), Status> {
@@ -95,6 +133,15 @@ impl Plan {
         let declared = self.before.declared().get(&dpid).cloned().unwrap_or_default();
         let mut known: Vec<_> =
             declared.objects.iter().map(|(key, object)| declared_of(key, object)).collect();
+        // A service that stays on keeps the VLANs that it has given a port, such as those of a moving host.
+        let stays =
+            |app: &&String| job.file.apps.as_ref().is_none_or(|apps| apps.contains_key(*app));
+        let services =
+            Vec::from_iter(self.before.apps().keys().filter(stays).map(|it| service_actor(it)));
+        known.retain(|it| {
+            !services.contains(&it.actor)
+                || wanted.contains_key(&(ObjectKind::Port, it.name.clone()))
+        });
         let table = job.operations.node.flow_tables.of(dpid).0.into();
         let (rules, mut replaced) = (job.file.list_of(dpid), BTreeSet::new());
         if let Some(rules) = rules {
@@ -148,7 +195,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Plans the mode, rules, gateways and expectations, which must hold with the planned objects.
+    /// Plans the mode, rules, bonds, gateways and expectations.
     fn add_policy(&mut self) -> Result<(), Status> {
         let (job, what) = (Arc::clone(&self.job), "the change was not made");
         let file = &job.file;
@@ -160,8 +207,14 @@ impl Plan {
             let why = Status::failed_precondition(rule_flows::AFTER_UPGRADE);
             return Err(failed(&format!("the section {section} cannot be used yet"))(why));
         }
-        let mut change = read_change(&file.policy, &file.replaces).map_err(failed(what))?;
-        let before = Arc::clone(self.before.policy());
+        let (before, mut policy) = (Arc::clone(self.before.policy()), file.policy.clone());
+        policy.bonds.extend(
+            file.switches
+                .keys()
+                .filter(|_| job.prune)
+                .map(|it| Bond { dpid: it.to_string(), ports: Vec::new() }),
+        );
+        let mut change = read_change(&policy, &file.replaces, &before).map_err(failed(what))?;
         if job.prune {
             let unlisted = file.switches.keys().copied().filter(|&dpid| {
                 !list_of(&self.before, dpid).is_empty() && file.list_of(dpid).is_none()
@@ -171,14 +224,18 @@ impl Plan {
         } else if let Some(sets) = &mut change.sets {
             *sets = before.sets.clone().into_iter().chain(std::mem::take(sets)).collect();
         }
-        let sections = file.replaces.len() + usize::from(change.mode.is_some());
-        if sections == 0 && change.lists.is_empty() && self.steps.is_empty() {
+        let sections = file.replaces.len()
+            + usize::from(change.mode.is_some())
+            + usize::from(!file.policy.bonds.is_empty());
+        if sections == 0 && change.lists.is_empty() && change.interfaces.is_none() {
             return Ok(());
         }
-        let declared = [&self.before, &self.after].map(|state| state.declared().clone());
-        let (access, is_tenant) = (job.dry_run, job.is_tenant);
-        let proposal = Proposal { before, change, declared, access, is_tenant };
-        let checked = job.operations.policy_ops(&proposal, &job.requester.reason);
+        let checked = job.operations.policy_ops(
+            &before,
+            &change,
+            self.after.declared(),
+            &job.requester.reason,
+        );
         let (ops, mut reply) = checked.map_err(failed(what))?;
         // Rules come first, so that no new flow or VLAN lets pass what they deny.
         let count = ops.len();
@@ -187,10 +244,10 @@ impl Plan {
         self.reply.warnings.extend(reply.warnings);
         // Each switch shows its own rules.
         reply.changed.retain(|part| !part.starts_with("rules"));
-        let (changed, access) = (reply.changed, reply.access);
-        if sections > 0 || !access.is_empty() {
+        let changed = reply.changed;
+        if sections > 0 || !changed.is_empty() {
             let same = sections.saturating_sub(changed.len()) as u64;
-            self.report("policy", Difference { changed, same, access, ..Difference::default() });
+            self.report("policy", Difference { changed, same, ..Difference::default() });
         }
         Ok(())
     }
@@ -254,8 +311,7 @@ impl Plan {
                 let what = &format!("the section {app} was not changed");
                 let write = write(app, section);
                 self.after.check_app_write(&write).map_err(|it| failed(what)(refused(&it)))?;
-                let checked = job.operations.check_service(&write, Some(&self.after)).await;
-                checked.map_err(failed(what))?;
+                self.try_service(&write).await.map_err(failed(what))?;
                 let (upload, reason) = (job.operations.upload_id(), job.requester.reason.clone());
                 self.push(what, Op::set_app(write, upload, reason))?;
             }
@@ -265,7 +321,7 @@ impl Plan {
         }
         // A service that fails already does not hold back other changes.
         for write in kept.into_iter().map(|(app, section)| write(app, Some(section))) {
-            if let Err(status) = job.operations.check_service(&write, Some(&self.after)).await
+            if let Err(status) = self.try_service(&write).await
                 && job.operations.check_service(&write, Some(&self.before)).await.is_ok()
             {
                 let why = match job.is_tenant {
@@ -304,7 +360,7 @@ fn not_declared(dpid: Dpid) -> String {
 }
 
 fn list_of(state: &Ownership, dpid: Dpid) -> Arc<RuleList> {
-    state.policy().list_of(dpid).map(|it| Arc::clone(&it.list)).unwrap_or_default()
+    state.policy().own_list_of(dpid).map(|it| Arc::clone(&it.list)).unwrap_or_default()
 }
 
 /// Bytes of the objects and rules that a reply names.

@@ -32,11 +32,13 @@ pub use rule_flows::rules_among;
 
 use super::read_connection;
 use baton_node::config;
-use baton_proto::admin::{ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute};
+use baton_proto::admin::{
+    Bond, ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute,
+};
 use migration::ownership::{MAX_SWITCHES, ObjectKind};
 use network::connection::Pair;
 use network::declared::{Spec, Written};
-use network::{MAX_POLICY_BYTES, Mode};
+use network::{EVERY_SWITCH, MAX_POLICY_BYTES, Mode};
 use openflow::Dpid;
 use rules::{Keys, Rule};
 use serde::Deserialize;
@@ -134,6 +136,8 @@ struct Objects {
     groups: Vec<Group>,
     meters: Vec<Meter>,
     ports: Vec<String>,
+    #[serde(deserialize_with = "present")]
+    bonds: Option<Vec<Vec<serde_norway::Value>>>,
     #[serde(deserialize_with = "present")]
     rules: Option<Vec<Rule>>,
     default: Option<String>,
@@ -236,16 +240,29 @@ pub(crate) fn parse(text: &str) -> Result<File, String> {
         Keys { rules: written.rules, default: written.default, stateful: written.stateful };
     let has_any = !for_all.list(&Keys::default()).map(|it| it == RuleList::default())?;
     if switches.is_empty() && has_any {
-        return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }".to_owned());
+        return Err("rules: they apply to the switches of the file, and it names none; next: list them, as in switches: {s1: , s2: }, or all, as in switches: {'*': }".to_owned());
     }
     let mut own = BTreeMap::<Dpid, Keys>::new();
     let mut wanted = BTreeMap::<Dpid, Desired>::new();
     for (switch, objects) in switches {
-        let dpid = config::switch(&switch).ok_or_else(|| {
-            format!("switches: {switch:?} is not a switch; expected s1, or a datapath id")
-        })?;
-        let Objects { flows, groups, meters, ports, rules, default, stateful } =
+        let dpid = config::switch(&switch).or((switch == "*").then_some(EVERY_SWITCH)).ok_or_else(
+            || format!("switches: {switch:?} is not a switch; expected s1, or a datapath id"),
+        )?;
+        let Objects { flows, groups, meters, mut ports, bonds, rules, default, stateful } =
             objects.unwrap_or_default();
+        if dpid == EVERY_SWITCH
+            && (flows.len() + groups.len() + meters.len() + ports.len() > 0 || bonds.is_some())
+        {
+            return Err("switch *: it takes only rules, default and stateful".to_owned());
+        }
+        for members in bonds.into_iter().flat_map(|all| all.into_iter().chain([Vec::new()])) {
+            let members = members.iter().map(rules::word).collect::<Result<Vec<_>, _>>();
+            let members = members.and_then(|it| share_vlans(&it, &mut ports).map(|()| it));
+            policy.bonds.push(Bond {
+                dpid: dpid.to_string(),
+                ports: members.map_err(|why| format!("switch {switch}: bonds: {why}"))?,
+            });
+        }
         let flows = flows.into_iter().map(|it| (ObjectKind::Flow, it.0, it.1));
         let groups = groups.into_iter().map(|it| (ObjectKind::Group, it.0, it.1));
         let meters = meters.into_iter().map(|it| (ObjectKind::Meter, it.0, it.1));
@@ -292,6 +309,25 @@ pub(crate) fn parse(text: &str) -> Result<File, String> {
     Ok(file)
 }
 
+/// Gives all members of a bond the VLANs that one of them has among `ports`.
+fn share_vlans(members: &[String], ports: &mut Vec<String>) -> Result<(), String> {
+    let read = ports
+        .iter()
+        .filter_map(|it| Written::read(ObjectKind::Port, it).ok())
+        .filter(|it| members.contains(&it.usual_name()));
+    let set = BTreeMap::from_iter(
+        read.filter_map(|it| Some((it.usual_name(), it.text().split_once(',')?.1.to_owned()))),
+    );
+    let Some(first) = set.values().next() else { return Ok(()) };
+    if set.values().any(|it| it != first) {
+        return Err(format!("the ports {} have different VLANs", members.join(", ")));
+    }
+    ports.extend(
+        members.iter().filter(|it| !set.contains_key(*it)).map(|it| format!("port={it},{first}")),
+    );
+    Ok(())
+}
+
 /// Returns the sections about the whole network, and the names of those that the file has.
 fn policy(file: &RawFile) -> Result<(Policy, Vec<String>), String> {
     let mode = file
@@ -309,6 +345,7 @@ fn policy(file: &RawFile) -> Result<(Policy, Vec<String>), String> {
         forwarding: mode.map(|it| it.to_string()).unwrap_or_default(),
         sets: file.sets.as_ref().map(rules::sets).transpose()?.unwrap_or_default(),
         lists: Vec::new(),
+        bonds: Vec::new(),
         gateways: file.gateways.clone().unwrap_or_default(),
         routes: file.routes.clone().unwrap_or_default(),
         expect: expect.collect::<Result<_, _>>()?,

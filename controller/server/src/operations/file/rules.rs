@@ -22,6 +22,8 @@ pub(super) struct Rule {
     allow: Option<Value>,
     deny: Option<Value>,
     stateful: Option<bool>,
+    mirror: Option<Value>,
+    rate: Option<Value>,
 }
 
 /// The keys of the whole file, or of one switch, that make up a list.
@@ -79,7 +81,16 @@ impl Rule {
         let inner =
             inner.map(|it| it.as_bool().ok_or("stateful: expected true or false")).transpose()?;
         let stateful = self.stateful.or(inner).unwrap_or(is_stateful && verdict == "allow");
-        let text = text_of(&packets)?;
+        let mut text = text_of(&packets)?;
+        for (key, value) in [("mirror", &self.mirror), ("rate", &self.rate)] {
+            text.extend(
+                value
+                    .as_ref()
+                    .map(words)
+                    .transpose()?
+                    .map(|it| format!(",{key}={}", it.join("|").replace(' ', ""))),
+            );
+        }
         if stateful && verdict == "deny" {
             return Err(format!("{text:?}: only a rule that allows can be stateful"));
         }
@@ -118,7 +129,11 @@ fn text_of(packets: &Value) -> Result<String, String> {
         Ok(format!("{key}={}", values.collect::<Vec<_>>().join("|")))
     };
     let parts = map.iter().map(part).collect::<Result<Vec<_>, _>>()?;
-    Ok(if parts.is_empty() { "all".to_owned() } else { parts.join(",") })
+    // `in_port` alone would be a match of `ovs-ofctl`, which takes ARP too.
+    let is_bare = parts.iter().all(|it| {
+        ["in_port=", "mirror=", "rate="].iter().any(|key| it.to_ascii_lowercase().starts_with(key))
+    });
+    Ok(Vec::from_iter(is_bare.then(|| "all".to_owned()).into_iter().chain(parts)).join(","))
 }
 
 fn words(value: &Value) -> Result<Vec<String>, String> {
@@ -129,7 +144,7 @@ fn words(value: &Value) -> Result<Vec<String>, String> {
     }
 }
 
-fn word(value: &Value) -> Result<String, String> {
+pub(super) fn word(value: &Value) -> Result<String, String> {
     match value {
         Value::String(text) => Ok(text.trim().to_owned()),
         Value::Number(number) => Ok(number.to_string()),

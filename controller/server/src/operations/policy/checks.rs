@@ -1,19 +1,16 @@
-//! Checks a change of the policy against the switches, the known hosts and the expectations.
+//! Checks a change of the policy against the switches.
 
-use super::Proposal;
 use crate::operations::declared::{BySwitch, kind_of};
 use crate::operations::{Operations, parse};
 use baton_node::config::Named;
 use baton_proto::admin as proto;
-use migration::ownership::{Declarations, Object, ObjectKind};
-use network::declared::{PortNames, Setup, Spec, Written};
+use migration::ownership::Object;
+use network::declared::{Setup, Spec, Written};
 use network::pipeline::flat;
-use network::reach::{self, Broken, Host, Outcome, Site};
 use network::rules::Warning;
-use network::{Assigned, Policy, Vlans};
+use network::{Assigned, EVERY_SWITCH, Policy, Vlans};
 use openflow::{Dpid, Version};
-use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -21,48 +18,33 @@ use tonic::Status;
 const MAX_WARNINGS: usize = 20;
 
 impl Operations {
-    /// Refuses a change that a switch cannot carry out, or that breaks an expectation. Adds warnings and changes of access to `reply`.
-    pub(super) fn check_policy(
+    /// Refuses new lists that a switch cannot carry out, and warns of likely mistakes in them.
+    pub(super) fn check_lists(
         &self,
-        Proposal { before, declared: [declared, planned], access, is_tenant, .. }: &Proposal,
         after: &Arc<Policy>,
         listed: &BTreeSet<Dpid>,
-        reply: &mut proto::SetPolicyReply,
+        planned: &BySwitch,
+        all: &mut Vec<String>,
     ) -> Result<(), Status> {
-        for assigned in
-            after.lists.iter().filter(|it| it.switches.keys().any(|dpid| listed.contains(dpid)))
-        {
-            reply.warnings.extend(warnings(after, assigned));
+        let lists = Vec::from_iter(
+            after.lists.iter().filter(|it| it.switches.keys().any(|dpid| listed.contains(dpid))),
+        );
+        let mut others =
+            self.node.consensus.read(|state| Vec::from_iter(state.switches().keys().copied()));
+        others.retain(|dpid| after.own_list_of(*dpid).is_none_or(|it| it.list.is_empty()));
+        all.extend(lists.iter().flat_map(|assigned| warnings(after, assigned)));
+        let open = others
+            .iter()
+            .filter(|it| !listed.contains(it) && after.rules_of(**it).is_none())
+            .count();
+        if open > 0 && lists.iter().any(|it| it.list.denies_by_default) {
+            all.push(r#"switches that the file does not name have no rules, and let everything pass; next: list "*" under switches"#.to_owned());
         }
-        for &dpid in listed {
-            self.check_switch(dpid, after, planned, &mut reply.warnings)?;
-        }
-        let lists_access =
-            *access && !is_tenant && !(reply.changed.is_empty() && declared == planned);
-        if after.expectations.is_empty() && !lists_access {
-            return Ok(());
-        }
-        let (topology, hosts) = (self.topology(), self.known_hosts());
-        let [now, next] = [(before, declared), (after, planned)].map(|(policy, declared)| Site {
-            policy,
-            topology: &topology,
-            switches: self.switches(declared),
-            hosts: &hosts,
-        });
-        check_expectations(&now, &next, *is_tenant, &mut reply.warnings)?;
-        if lists_access {
-            let changes = now.changes_to(&next);
-            reply.warnings.extend(changes.is_cut.then(|| {
-                "there are too many hosts to list every pair that gains or loses access".to_owned()
-            }));
-            reply.access.extend(changes.pairs.into_iter().map(|it| proto::AccessChange {
-                from: it.from.to_string(),
-                to: it.to.to_string(),
-                change: if it.is_gain { "gains" } else { "loses" }.to_owned(),
-                packet: it.packet,
-            }));
-        }
-        Ok(())
+        let heirs = others.iter().filter(|_| listed.contains(&EVERY_SWITCH));
+        listed
+            .iter()
+            .chain(heirs)
+            .try_for_each(|&dpid| self.check_switch(dpid, after, planned, all))
     }
 
     /// Returns the version and the setup of a switch that this node has a session with.
@@ -87,7 +69,10 @@ impl Operations {
 
     /// Returns the VLANs that are declared for a switch.
     pub(in crate::operations) fn vlans_of(&self, dpid: Dpid) -> Vlans {
-        vlans(self.node.consensus.read(|state| state.declared().get(&dpid).cloned()).as_ref())
+        let declared = self.node.consensus.read(|state| state.declared().get(&dpid).cloned());
+        declared
+            .unwrap_or_default()
+            .vlans(&*self.node.registry.port_names(dpid).unwrap_or_default())
     }
 
     fn check_switch(
@@ -110,8 +95,12 @@ impl Operations {
         if setup.has_pipeline {
             return Ok(());
         }
-        let switch =
-            flat::Switch { dpid, version, setup: &setup, vlans: &vlans(declared.get(&dpid)) };
+        let switch = flat::Switch {
+            dpid,
+            version,
+            setup: &setup,
+            vlans: &declared.get(&dpid).cloned().unwrap_or_default().vlans(&*setup.port_names),
+        };
         let (flows, lacks) = switch.rules();
         let unsuited =
             flows.iter().find_map(|flow| Spec::Flow((*flow.spec).clone()).suits(version).err());
@@ -129,51 +118,6 @@ impl Operations {
         }));
         Ok(())
     }
-
-    fn known_hosts(&self) -> Vec<Host> {
-        let (directory, mut vlans) = (self.node.registry.hosts.directory(), BTreeMap::new());
-        let mut records: Vec<_> = directory.iter().collect();
-        records.sort_unstable_by_key(|host| host.station);
-        let hosts = records.into_iter().map(|host| {
-            let (vlans, vlan) = (
-                vlans.entry(host.dpid).or_insert_with(|| self.vlans_of(host.dpid)),
-                host.station.vlan,
-            );
-            let tag = (vlans.enter(host.port, None) != Some(vlan)).then_some(vlan);
-            Host {
-                mac: host.station.address,
-                addresses: directory.addresses_of(host).collect(),
-                place: host.place(),
-                tag,
-            }
-        });
-        hosts.collect()
-    }
-
-    fn switches(&self, declared: &BySwitch) -> BTreeMap<Dpid, reach::Switch> {
-        let mut all: BTreeSet<Dpid> = declared.keys().copied().collect();
-        self.node.consensus.read(|state| all.extend(state.switches().keys()));
-        let mut switches = BTreeMap::new();
-        for dpid in all {
-            let names = PortNames::clone(&self.node.registry.port_names(dpid).unwrap_or_default());
-            let (mut flows, mut ports) = (Vec::new(), Vec::new());
-            for ((kind, _), object) in declared.get(&dpid).iter().flat_map(|it| &it.objects) {
-                match Spec::read_with(*kind, &object.spec, &names) {
-                    Ok(Spec::Flow(flow)) => flows.push(flow),
-                    Ok(Spec::Port(port)) => ports.push(port),
-                    // An object that names a missing port is not installed.
-                    Ok(_) | Err(_) => {}
-                }
-            }
-            switches.insert(dpid, reach::Switch::new(Vlans::new(ports), Rc::new(names), flows));
-        }
-        switches
-    }
-}
-
-fn vlans(declared: Option<&Arc<Declarations>>) -> Vlans {
-    let ports = declared.iter().flat_map(|it| it.of_kind(ObjectKind::Port));
-    Vlans::new(ports.filter_map(|port| port.spec.parse().ok()))
 }
 
 /// Returns the declared objects after the changes that a caller has announced.
@@ -197,43 +141,6 @@ pub(super) fn with_planned(
         }
     }
     Ok(all)
-}
-
-/// Refuses an expectation that would not hold. One that is in force and broken already only gives a warning, so repairs can come in steps.
-fn check_expectations(
-    now: &Site<'_>,
-    next: &Site<'_>,
-    is_tenant: bool,
-    warnings: &mut Vec<String>,
-) -> Result<(), Status> {
-    let mut earlier = None;
-    for ((rule, outcome), number) in next.policy.expectations.iter().zip(next.check()).zip(1..) {
-        let name = format!("expectation {number} ({rule})");
-        let warning = match outcome {
-            Outcome::Holds => continue,
-            Outcome::UnknownHosts => {
-                format!("{name} is not checked, because its hosts are not known yet")
-            }
-            Outcome::TooLarge => {
-                format!("{name} is not checked, because it covers too many hosts and rules")
-            }
-            Outcome::Broken(Broken { packet, fate }) => {
-                let mut known =
-                    now.policy.expectations.iter().zip(earlier.get_or_insert_with(|| now.check()));
-                if !known.any(|(it, outcome)| it == rule && matches!(outcome, Outcome::Broken(_))) {
-                    let why = if is_tenant {
-                        format!("it breaks expectation {number} of the cluster")
-                    } else {
-                        format!("it breaks {name} with the packet {packet}: {fate}")
-                    };
-                    return Err(Status::failed_precondition(why));
-                }
-                format!("{name} is broken already, by the packet {packet}: {fate}")
-            }
-        };
-        warnings.extend((!is_tenant).then_some(warning));
-    }
-    Ok(())
 }
 
 fn warnings(policy: &Policy, assigned: &Assigned) -> Vec<String> {

@@ -6,9 +6,9 @@ use crate::operations::{Operations, parse};
 use baton_node::cluster::query::peer_of;
 use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
-use network::Policy;
 use network::declared::{Setup, cookie};
 use network::pipeline::{Stage, flat, rule_at};
+use network::{EVERY_SWITCH, Policy};
 use openflow::{Dpid, FlowStats, TableId, Version};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,10 +23,15 @@ impl Operations {
         self.catch_up_if(request.linearizable).await?;
         let ((policy, _), wanted) =
             (self.policy(), request.dpid.as_deref().map(parse::<Dpid>).transpose()?);
-        let lists = policy
+        let known =
+            self.node.consensus.read(|state| Vec::from_iter(state.switches().keys().copied()));
+        let listed = policy
             .lists
             .iter()
-            .flat_map(|assigned| assigned.switches.keys().map(move |dpid| (*dpid, &assigned.list)));
+            .flat_map(|it| it.switches.keys().copied())
+            .filter(|it| *it != EVERY_SWITCH);
+        let lists =
+            listed.chain(known).filter_map(|dpid| Some((dpid, &policy.list_of(dpid)?.list)));
         let lists: BTreeMap<_, _> = lists
             .filter(|(dpid, list)| wanted.is_none_or(|it| it == *dpid) && !list.is_empty())
             .collect();

@@ -2,8 +2,10 @@
 
 mod checks;
 mod counters;
+mod expectations;
 mod wire;
 
+pub(super) use expectations::Intent;
 pub(super) use wire::read_change;
 
 use super::declared::BySwitch;
@@ -18,17 +20,6 @@ use openflow::Dpid;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
-
-/// A change of the policy, and what it is checked against.
-pub(super) struct Proposal {
-    pub(super) before: Arc<Policy>,
-    pub(super) change: PolicyChange,
-    /// The declared objects now, and once the caller has made its other changes.
-    pub(super) declared: [BySwitch; 2],
-    /// Whether to list the pairs of hosts that gain or lose access.
-    pub(super) access: bool,
-    pub(super) is_tenant: bool,
-}
 
 /// Parts that an audit record names.
 const MAX_NAMED: usize = 8;
@@ -70,9 +61,9 @@ impl Operations {
         is_tenant: bool,
     ) -> Result<proto::SetPolicyReply, Status> {
         let (requester, request) = (self.requester(call)?, call.request.clone());
-        let change = read_change(&request.policy.unwrap_or_default(), &request.replaces)?;
         self.catch_up().await?;
         let (before, level) = self.policy();
+        let change = read_change(&request.policy.unwrap_or_default(), &request.replaces, &before)?;
         if level < Level::THIRD {
             return Err(refused(&Refusal::NeedsLevel { needs: Level::THIRD, level }));
         }
@@ -81,10 +72,20 @@ impl Operations {
         }
         let (operations, reason) = (self.clone(), requester.reason.clone());
         let checked = offload(move || {
-            let now = operations.node.consensus.read(|state| state.declared().clone());
-            let declared = [now.clone(), checks::with_planned(now, &request.planned)?];
-            let proposal = Proposal { before, change, declared, access: request.access, is_tenant };
-            operations.policy_ops(&proposal, &reason)
+            let now = Intent {
+                policy: Arc::clone(&before),
+                ..operations.node.consensus.read(Intent::of)
+            };
+            let declared = checks::with_planned(now.declared.clone(), &request.planned)?;
+            let (ops, mut reply) = operations.policy_ops(&before, &change, &declared, &reason)?;
+            let next = Intent { policy: Arc::new(before.after(change)), declared, ..now.clone() };
+            reply.access = operations.check_reach(
+                [&now, &next],
+                request.access,
+                is_tenant,
+                &mut reply.warnings,
+            )?;
+            Ok::<_, Status>((ops, reply))
         });
         let (ops, mut reply) = checked.await??;
         for op in ops.into_iter().filter(|_| !call.request.dry_run) {
@@ -95,22 +96,31 @@ impl Operations {
         Ok(reply)
     }
 
-    /// Checks a change, which may take long. Returns the commands that make it, and what it changes.
+    /// Checks a change against the switches, which may take long. Returns the commands that make it, and what it changes.
     pub(super) fn policy_ops(
         &self,
-        proposal: &Proposal,
+        before: &Policy,
+        change: &PolicyChange,
+        declared: &BySwitch,
         reason: &str,
     ) -> Result<(Vec<Op>, proto::SetPolicyReply), Status> {
-        let Proposal { before, change, .. } = proposal;
         let listed = change.lists.iter().flat_map(|(switches, _)| switches).copied().collect();
         let after = Arc::new(before.after(change.clone()));
         after.check().map_err(|why| match why {
-            NoPolicy::RoutingNeedsSwitched => Status::failed_precondition(why.to_string()),
+            NoPolicy::RoutingNeedsSwitched | NoPolicy::BondsNeedSwitched => {
+                Status::failed_precondition(why.to_string())
+            }
             _ => Status::invalid_argument(why.to_string()),
         })?;
+        if let (_, level) = self.policy()
+            && level < Level::FOURTH
+            && after.needs_fourth_level()
+        {
+            return Err(refused(&Refusal::NeedsLevel { needs: Level::FOURTH, level }));
+        }
         let (revision, changed) = (before.revision, differences(before, &after, &listed));
         let mut reply = proto::SetPolicyReply { revision, changed, ..Default::default() };
-        self.check_policy(proposal, &after, &listed, &mut reply)?;
+        self.check_lists(&after, &listed, declared, &mut reply.warnings)?;
         if reply.changed.is_empty() {
             return Ok((Vec::new(), reply));
         }
@@ -126,12 +136,18 @@ fn differences(before: &Policy, after: &Policy, listed: &BTreeSet<Dpid>) -> Vec<
     let parts = [
         ("forwarding", before.mode != after.mode),
         ("sets", before.sets != after.sets),
-        ("gateways", before.routing.gateways != after.routing.gateways),
+        (
+            "gateways",
+            before.routing.gateways != after.routing.gateways
+                || before.interfaces.vlans != after.interfaces.vlans,
+        ),
+        ("bonds", before.interfaces.bonds != after.interfaces.bonds),
         ("routes", before.routing.routes != after.routing.routes),
         ("expect", before.expectations != after.expectations),
     ];
     let has_new_list = |dpid: &&Dpid| {
-        before.list_of(**dpid).map(|it| &it.list) != after.list_of(**dpid).map(|it| &it.list)
+        before.own_list_of(**dpid).map(|it| &it.list)
+            != after.own_list_of(**dpid).map(|it| &it.list)
     };
     let lists =
         listed.iter().filter(has_new_list).map(|dpid| format!("rules of switch {}", Named(*dpid)));

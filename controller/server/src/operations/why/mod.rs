@@ -3,18 +3,20 @@
 mod controller;
 mod sender;
 
-use super::{Operations, parse};
+use super::policy::Intent;
+use super::{Operations, offload, parse};
 use baton_proto::admin as proto;
 use migration::ownership::ObjectKind;
 use network::Topology;
 use network::declared::{Spec, cookie};
-use network::pipeline::Stage;
-use network::trace::{Exit, Packet, Step, trace};
+use network::pipeline::{Stage, name_of};
+use network::trace::{Exit, Packet, Step, trace_through};
 use openflow::{
     Action, Dpid, FlowStats, GroupDesc, GroupId, Instruction, MultipartReplyBody,
     MultipartRequestBody, PortNo, TableId, key, nxm, ofctl,
 };
 use std::collections::{BTreeSet, VecDeque};
+use tables::layout::metadata::MOVES;
 use tonic::Status;
 
 /// Hops in one trace; a copy at another port counts again.
@@ -31,17 +33,24 @@ impl Operations {
         let text = ofctl::fields(&packet.fields()).to_string();
         packet.set(nxm::IP_TTL, packet.get(nxm::IP_TTL).unwrap_or(HOP_LIMIT));
         let (topology, mut visits, mut seen) = (self.topology(), Vec::new(), BTreeSet::new());
+        let (operations, intent, fields) =
+            (self.clone(), self.node.consensus.read(Intent::of), packet.fields());
+        let verdict = offload(move || {
+            operations.with_sites([&intent], |[site]| site.verdict(first, &fields))
+        })
+        .await?
+        .unwrap_or_default();
         let mut open = VecDeque::from([(first, packet)]);
         while let Some((dpid, packet)) = open.pop_front() {
             let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
-            if !seen.insert((dpid, in_port)) || visits.len() >= MAX_VISITS {
+            if !seen.insert((dpid, in_port, tag_of(&packet))) || visits.len() >= MAX_VISITS {
                 continue;
             }
             let (visit, next) = self.visit(&topology, dpid, packet).await?;
             visits.push(visit);
             open.extend(next);
         }
-        Ok(proto::WhyReply { answered_by: self.node.id.0, packet: text, visits })
+        Ok(proto::WhyReply { answered_by: self.node.id.0, packet: text, visits, verdict })
     }
 
     /// Traces a packet through one switch; returns the result and the next hops.
@@ -60,8 +69,21 @@ impl Operations {
             groups.extend(parts.into_iter().flat_map(groups_of));
         }
         let in_port = packet.get(key::IN_PORT).unwrap_or(PortNo::ANY);
-        let traced = trace(&flows, &groups, packet, TableId(0));
-        let decisions = self.decisions(dpid, &traced.steps, &flows);
+        let entries = self.node.consensus.read(|state| std::sync::Arc::clone(state.entries()));
+        let boxes = Vec::from_iter(
+            entries.functions().filter(|(_, it)| it.dpid == dpid).map(|(_, it)| it.ports),
+        );
+        let mut traced = trace_through(&flows, &groups, &boxes, packet, TableId(0));
+        let mut decisions = self.decisions(dpid, &traced.steps, &flows);
+        // A denied packet goes on only if it is a reply, and this one begins its connection.
+        if let Some(last) =
+            decisions.iter().position(|it| !it.stage.is_empty() && it.rule.contains(" (deny "))
+        {
+            decisions.truncate(last + 1);
+            traced
+                .exits
+                .retain(|it| it.packet.get(key::ETH_SRC).is_none_or(|it| !it.is_multicast()));
+        }
         let (mut visit, mut exits) = (
             proto::Visit {
                 dpid: dpid.to_string(),
@@ -77,6 +99,9 @@ impl Operations {
             match cookie {
                 // Baton only learns from a copy.
                 Some(cookie) if Stage::of(cookie) == Some(Stage::Copy) => {}
+                Some(_) if packet.get(key::METADATA).is_some_and(|it| MOVES.contains(it)) => {
+                    visit.outcome.push("held until its receiver has moved".to_owned());
+                }
                 Some(cookie) if cookie::is_batons(cookie) || is_allowed => {
                     let (sent, why) = self.forward(topology, dpid, packet.sent());
                     visit.outcome.push(why);
@@ -157,7 +182,10 @@ impl Operations {
                 Stage::of(flow.cookie).map(Stage::name).unwrap_or_default(),
                 rule.unwrap_or_default(),
             );
-            let name = owners.application(flow).map_or(name, str::to_owned);
+            let name = owners
+                .application(flow)
+                .or(name_of(&flow.instructions).filter(|_| !stage.is_empty()))
+                .map_or(name, str::to_owned);
             proto::Decision {
                 table,
                 flow: Spec::reported(flow).text(),
@@ -201,6 +229,9 @@ fn dropped(decisions: &[proto::Decision]) -> String {
     let is = |stage: Stage| decisive.is_some_and(|it| it.stage == stage.name());
     let why = match (decisive, decisions.last()) {
         (Some(last), _) if !last.rule.is_empty() => format!("{} denies it", last.rule),
+        (Some(last), _) if !last.stage.is_empty() && !last.name.is_empty() => {
+            format!("{} cannot serve it; next: baton app list", last.name)
+        }
         _ if is(Stage::Port) => "its port does not take this frame or its VLAN".to_owned(),
         _ if is(Stage::Destination) || is(Stage::Egress) => {
             "its receiver's port is where it comes from, or does not carry its VLAN".to_owned()

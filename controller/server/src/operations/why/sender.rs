@@ -48,8 +48,13 @@ impl Operations {
                     .find(|host| host.addresses.contains(&target))
                     .map(|host| host.station.address)
             };
+            let is_virtual = self
+                .node
+                .consensus
+                .read(|state| state.entries().addresses().any(|(_, it)| it.ip == target));
             neighbour
-                .or(gateway)
+                .or(gateway.filter(|_| !target.is_multicast()))
+                .or(is_virtual.then_some(network::entries::SERVICE_MAC))
                 .or_else(elsewhere)
                 .into_iter()
                 .for_each(|address| packet.set(key::ETH_DST, address));

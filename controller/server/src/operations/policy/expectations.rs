@@ -1,0 +1,213 @@
+//! Asks who reaches whom: before a change, for `baton why`, and whenever the network has changed.
+
+use crate::operations::declared::BySwitch;
+use crate::operations::{Operations, offload};
+use baton_proto::admin as proto;
+use migration::ownership::{AlarmKind, Ownership, Subject};
+use network::declared::{PortNames, Spec};
+use network::entries::Entries;
+use network::reach::{self, Broken, Host, Outcome, Site};
+use network::{Policy, Vlans};
+use openflow::Dpid;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+use tonic::Status;
+
+/// All that users and services have said about the network.
+#[derive(Clone, PartialEq)]
+pub(in crate::operations) struct Intent {
+    pub(in crate::operations) policy: Arc<Policy>,
+    pub(in crate::operations) declared: BySwitch,
+    pub(in crate::operations) entries: Arc<Entries>,
+}
+
+const WATCH_EVERY: Duration = Duration::from_secs(1);
+/// After a check, the watch pauses for this many times as long.
+const REST: u32 = 9;
+
+impl Intent {
+    pub(in crate::operations) fn of(state: &Ownership) -> Self {
+        Self {
+            policy: Arc::clone(state.policy()),
+            declared: state.declared().clone(),
+            entries: Arc::clone(state.entries()),
+        }
+    }
+}
+
+impl Operations {
+    /// Raises an alarm while this node leads and an expectation is broken.
+    pub(crate) async fn watch_expectations(self) {
+        let (node, subject, mut checked) = (&self.node, Subject::Node(self.node.id), None);
+        loop {
+            sleep(WATCH_EVERY).await;
+            let is_due =
+                node.consensus.leader().borrow().is_me && !self.policy().0.expectations.is_empty();
+            let inputs = is_due.then(|| {
+                (
+                    node.consensus.read(Intent::of),
+                    self.topology().digest(),
+                    node.registry.hosts.directory().revision(),
+                )
+            });
+            if std::mem::replace(&mut checked, inputs.clone()) == inputs {
+                continue;
+            }
+            let (operations, began) = (self.clone(), Instant::now());
+            match offload(move || operations.with_sites([&inputs?.0], |[site]| first_broken(&site)))
+                .await
+            {
+                Ok(Some(text)) => {
+                    node.alarms.raise(subject.clone(), AlarmKind::ExpectationBroken, text)
+                }
+                Ok(None) => node.alarms.clear(&subject, AlarmKind::ExpectationBroken),
+                Err(_) => checked = None,
+            }
+            sleep(REST * began.elapsed()).await;
+        }
+    }
+
+    /// Refuses a change that breaks an expectation. If it `lists_access`, it returns the pairs that gain or lose some.
+    pub(in crate::operations) fn check_reach(
+        &self,
+        [now, next]: [&Intent; 2],
+        lists_access: bool,
+        is_tenant: bool,
+        warnings: &mut Vec<String>,
+    ) -> Result<Vec<proto::AccessChange>, Status> {
+        let lists_access = lists_access && !is_tenant && now != next;
+        if next.policy.expectations.is_empty() && !lists_access {
+            return Ok(Vec::new());
+        }
+        let changes = self
+            .with_sites([now, next], |[now, next]| {
+                check_expectations(&now, &next, is_tenant, warnings)
+                    .map(|()| lists_access.then(|| now.changes_to(&next)))
+            })?
+            .unwrap_or_default();
+        warnings.extend(changes.is_cut.then(|| {
+            "there are too many hosts to list every pair that gains or loses access".to_owned()
+        }));
+        let pairs = changes.pairs.into_iter().map(|it| proto::AccessChange {
+            from: it.from.to_string(),
+            to: it.to.to_string(),
+            change: if it.is_gain { "gains" } else { "loses" }.to_owned(),
+            packet: it.packet,
+        });
+        Ok(pairs.collect())
+    }
+
+    /// Calls `ask` with the present links and hosts under each intent.
+    pub(in crate::operations) fn with_sites<const N: usize, R>(
+        &self,
+        intents: [&Intent; N],
+        ask: impl FnOnce([Site<'_>; N]) -> R,
+    ) -> R {
+        let (topology, hosts) = (&self.topology(), &self.known_hosts());
+        ask(intents.map(|Intent { policy, declared, entries }| Site {
+            policy,
+            entries,
+            topology,
+            switches: self.switches(declared),
+            hosts,
+        }))
+    }
+
+    fn known_hosts(&self) -> Vec<Host> {
+        let (directory, mut vlans) = (self.node.registry.hosts.directory(), BTreeMap::new());
+        let mut records: Vec<_> = directory.iter().collect();
+        records.sort_unstable_by_key(|host| host.station);
+        let hosts = records.into_iter().map(|host| {
+            let (vlans, vlan) = (
+                vlans.entry(host.dpid).or_insert_with(|| self.vlans_of(host.dpid)),
+                host.station.vlan,
+            );
+            let tag = (vlans.enter(host.port, None) != Some(vlan)).then_some(vlan);
+            Host {
+                mac: host.station.address,
+                addresses: directory.addresses_of(host).collect(),
+                place: host.place(),
+                tag,
+            }
+        });
+        hosts.collect()
+    }
+
+    fn switches(&self, declared: &BySwitch) -> BTreeMap<Dpid, reach::Switch> {
+        let mut all: BTreeSet<Dpid> = declared.keys().copied().collect();
+        self.node.consensus.read(|state| all.extend(state.switches().keys()));
+        let mut switches = BTreeMap::new();
+        for dpid in all {
+            let names = PortNames::clone(&self.node.registry.port_names(dpid).unwrap_or_default());
+            let (mut flows, mut ports) = (Vec::new(), Vec::new());
+            for ((kind, _), object) in declared.get(&dpid).iter().flat_map(|it| &it.objects) {
+                match Spec::read_with(*kind, &object.spec, &names) {
+                    Ok(Spec::Flow(flow)) => flows.push(flow),
+                    Ok(Spec::Port(port)) => ports.push(port),
+                    // An object that names a missing port is not installed.
+                    Ok(_) | Err(_) => {}
+                }
+            }
+            switches.insert(dpid, reach::Switch::new(Vlans::new(ports), Rc::new(names), flows));
+        }
+        switches
+    }
+}
+
+fn first_broken(site: &Site<'_>) -> Option<String> {
+    site.policy.expectations.iter().zip(site.check()).zip(1..).find_map(
+        |((rule, outcome), number)| match outcome {
+            Outcome::Broken(Broken { packet, fate }) => Some(format!(
+                "expectation {number} ({rule}) is broken: {fate}; next: baton why {packet}"
+            )),
+            _ => None,
+        },
+    )
+}
+
+/// Refuses an expectation that would not hold. One that is in force and broken already only gives a warning, so repairs can come in steps.
+fn check_expectations(
+    now: &Site<'_>,
+    next: &Site<'_>,
+    is_tenant: bool,
+    warnings: &mut Vec<String>,
+) -> Result<(), Status> {
+    let mut earlier = None;
+    for ((rule, outcome), number) in next.policy.expectations.iter().zip(next.check()).zip(1..) {
+        let name = format!("expectation {number} ({rule})");
+        let warning = match outcome {
+            Outcome::Holds => continue,
+            Outcome::UnknownHosts => {
+                format!("{name} is not checked, because its hosts are not known yet")
+            }
+            Outcome::TooLarge => {
+                format!("{name} is not checked, because it covers too many hosts and rules")
+            }
+            Outcome::Broken(ref broken @ Broken { ref packet, ref fate }) => {
+                let mut known =
+                    now.policy.expectations.iter().zip(earlier.get_or_insert_with(|| now.check()));
+                let is_news = match known.find(|(it, _)| *it == rule) {
+                    Some((_, Outcome::Broken(before))) => {
+                        before.is_by_failure() && !broken.is_by_failure()
+                    }
+                    Some((_, Outcome::Holds)) => true,
+                    _ => !broken.is_by_failure(),
+                };
+                if is_news {
+                    let why = if is_tenant {
+                        format!("it breaks expectation {number} of the cluster")
+                    } else {
+                        format!("it breaks {name} with the packet {packet}: {fate}")
+                    };
+                    return Err(Status::failed_precondition(why));
+                }
+                format!("{name} is broken already, by the packet {packet}: {fate}")
+            }
+        };
+        warnings.extend((!is_tenant).then_some(warning));
+    }
+    Ok(())
+}

@@ -1,0 +1,115 @@
+//! What a switch says to its hosts unasked: probes for hosts that services wait for, and router advertisements.
+
+use super::Forwarding;
+use crate::entries::Entry;
+use crate::packet::ethernet::{Header, IPV6};
+use crate::packet::frames::probe;
+use crate::packet::ip::group_address;
+use crate::packet::membership::ALL_HOSTS;
+use crate::packet::resolution::router_advertisement;
+use crate::policy::gateways::GATEWAY_LINK_LOCAL;
+use crate::{Context, GATEWAY_MAC, Interface, Out};
+use openflow::{Message, PacketOut, PortNo};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Calls {
+    /// Probes of the present round that have been sent.
+    sought: usize,
+    /// What was advertised last, by which ports, and when that is repeated.
+    advertised: (BTreeMap<u16, Interface>, Vec<PortNo>),
+    advertise_at: Duration,
+}
+
+/// Probes a second.
+const MAX_SOUGHT: usize = 200;
+const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
+
+impl Forwarding {
+    /// Returns the VLANs that hosts may be in, also silent ones.
+    pub(super) fn known_vlans(cx: &Context<'_>) -> BTreeSet<u16> {
+        let named = cx
+            .vlans
+            .ports()
+            .filter_map(|port| cx.vlans.of(port))
+            .flat_map(|it| it.tags().chain(it.untagged));
+        let seen = cx.directory.into_iter().flat_map(|it| it.iter()).map(|host| host.station.vlan);
+        named
+            .chain(seen)
+            .chain(cx.setup.policy.routing.gateways.iter().map(|it| it.vlan))
+            .chain([0])
+            .collect()
+    }
+
+    /// Asks for the addresses that services seek. It is called once a second.
+    pub(super) fn seek(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let sought = cx.setup.entries.iter().filter_map(|(_, it)| {
+            if let Entry::Seek(ip, vlan) = *it { Some((ip, vlan)) } else { None }
+        });
+        let mut sought = sought.peekable();
+        if sought.peek().is_none() {
+            return;
+        }
+        let (all, ports, first) =
+            (Self::known_vlans(cx), self.host_ports(cx), std::mem::take(&mut self.calls.sought));
+        let probes = sought.flat_map(|(ip, vlan)| {
+            vlan.map_or_else(|| all.clone(), |it| [it].into()).into_iter().map(move |it| (ip, it))
+        });
+        for (number, (address, vlan)) in probes.enumerate().skip(first) {
+            if number == first + MAX_SOUGHT {
+                self.calls.sought = number;
+                return;
+            }
+            send(cx, vlan, &ports, probe(address, GATEWAY_MAC, None), out);
+        }
+    }
+
+    /// Asks the ports that await a moving host for it: it may send nothing by itself.
+    pub(super) fn greet_movers(&self, cx: &Context<'_>, out: &mut dyn Out) {
+        for (_, it) in cx.setup.entries.moves().take_while(|_| !self.logical.awaiting.is_empty()) {
+            let is_due = |&(dpid, port): &(_, PortNo)| {
+                dpid == cx.dpid && cx.ports.up_since(port).is_some() && it.at != (dpid, port)
+            };
+            let Some((_, port)) = it.awaited.filter(is_due) else { continue };
+            for address in &it.addresses {
+                send(cx, it.station.vlan, &[port], probe(*address, GATEWAY_MAC, None), out);
+            }
+        }
+    }
+
+    /// Sends the router advertisements that are due.
+    pub(super) fn advertise(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let mut wanted = cx.setup.policy.interfaces.vlans.clone();
+        wanted.retain(|_, it| !it.advertised.is_empty());
+        let wanted = (wanted, self.host_ports(cx));
+        if wanted != self.calls.advertised || self.now >= self.calls.advertise_at {
+            for vlan in BTreeSet::from_iter(wanted.0.keys().chain(self.calls.advertised.0.keys())) {
+                advertise_by(cx, *vlan, &wanted.1, out);
+            }
+            (self.calls.advertised, self.calls.advertise_at) = (wanted, self.now + ADVERTISE_EVERY);
+        }
+    }
+}
+
+pub(super) fn advertise_by(cx: &Context<'_>, vlan: u16, ports: &[PortNo], out: &mut dyn Out) {
+    let Interface { mtu, advertised } =
+        cx.setup.policy.interfaces.vlans.get(&vlan).cloned().unwrap_or_default();
+    let packet = router_advertisement((GATEWAY_LINK_LOCAL, GATEWAY_MAC), mtu, &advertised);
+    let header = Header {
+        dst: group_address(ALL_HOSTS[1]),
+        src: GATEWAY_MAC,
+        tag: None,
+        vlan,
+        ethertype: IPV6,
+    };
+    send(cx, vlan, ports, header.frame(&packet), out);
+}
+
+/// Sends a frame without a tag by those of `ports` that are in a VLAN.
+fn send(cx: &Context<'_>, vlan: u16, ports: &[PortNo], frame: Vec<u8>, out: &mut dyn Out) {
+    let actions = cx.vlans.outputs(vlan, None, ports.iter().copied());
+    if !actions.is_empty() {
+        out.send(&Message::PacketOut(PacketOut::new(actions, frame.into())));
+    }
+}

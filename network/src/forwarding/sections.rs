@@ -1,0 +1,80 @@
+//! Keeps the compiled sections of a pipeline until their inputs change, and has those of the services.
+
+use crate::Routing;
+use crate::pipeline::services::{self, Switch, addresses, chains, groups, moves};
+use crate::policy::rules::digest;
+use std::hash::Hash;
+use std::sync::Arc;
+use tables::Section;
+
+/// Each section with a digest of its inputs. They are asked for in the order in which the switch gets them.
+#[derive(Debug, Default)]
+pub(super) struct Sections {
+    all: Vec<(u64, Section)>,
+    next: usize,
+    /// Flows that were compiled for this plan.
+    compiled: usize,
+    /// The inputs of all addresses.
+    addresses: u64,
+}
+
+/// Sections that addresses are spread over, so that a change compiles few of them.
+const SHARDS: usize = 64;
+/// Sections of every plan: three for rules, five for forwarding, and six more for services.
+const COUNT: usize = 14 + SHARDS;
+
+impl Sections {
+    /// Adds the next section, compiled anew if its inputs have changed.
+    pub(super) fn add(&mut self, inputs: impl Hash, compile: impl FnOnce() -> Section) {
+        self.all.resize_with(COUNT, Default::default);
+        let (inputs, section) = (digest(&inputs), &mut self.all[self.next]);
+        if section.0 != inputs {
+            *section = (inputs, compile());
+            self.compiled += section.1.len();
+        }
+        self.next += 1;
+    }
+
+    /// Adds the sections of the services. `setup` and `ports` are digests of the policy, and of the ports and links.
+    pub(super) fn add_services(
+        &mut self,
+        switch: Switch<'_>,
+        routing: &Routing,
+        [setup, ports]: [u64; 2],
+    ) {
+        let entries = digest(&(setup, switch.entries.revision));
+        // A class takes a new backend before that gets connections.
+        for compile in [chains::compile, groups::compile, services::uplinks] {
+            self.add((entries, ports), || compile(switch));
+        }
+        self.add((entries, ports), || moves::compile(switch, routing));
+        if std::mem::replace(&mut self.addresses, entries) == entries {
+            self.next += 1 + SHARDS;
+        } else {
+            let (shared, mut shards) =
+                (addresses::Shared::of(switch, routing), vec![Vec::new(); SHARDS]);
+            self.add((switch.at, &shared), || shared.compile(switch));
+            switch
+                .entries
+                .addresses()
+                .for_each(|it| shards[digest(&it.1.ip) as usize % SHARDS].push(it));
+            shards.iter().for_each(|shard| {
+                self.add((switch.at, shard), || addresses::compile(switch, shard))
+            });
+        }
+        self.add((entries, ports), || services::entrance(switch));
+    }
+
+    /// Returns all sections, of which those that were not added are empty, and how many flows were compiled.
+    pub(super) fn finish(&mut self) -> (Vec<Section>, usize) {
+        if self.next < COUNT {
+            self.all[self.next..].fill_with(Default::default);
+            self.addresses = 0;
+        }
+        self.next = 0;
+        (
+            self.all.iter().map(|(_, it)| Arc::clone(it)).collect(),
+            std::mem::take(&mut self.compiled),
+        )
+    }
+}

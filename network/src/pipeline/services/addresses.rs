@@ -1,0 +1,368 @@
+//! Virtual addresses. The client's switch chooses a backend by a hash, and its tracker remembers the choice.
+//!
+//! ```text
+//!   request  Translate ──> Connection ──new──> Choose ──> Backend ──> Connection ──> Readdress ──> the rules again
+//!   reply    Restore ──> Restored
+//! ```
+//!
+//! Packets are looked up by address, and then matched by their connection's first packet. So fragments and ICMP errors go along.
+//! The connection's label has its backend's Ethernet address and VLAN, so it outlasts every change of the entry.
+
+use super::super::registers::{ARGUMENT, Flag, copy, load, set_flag};
+use super::super::replies::{NOBODY, of_connections};
+use super::super::routes::resolution;
+use super::super::tracking::{NEW, REPLY, tracked};
+use super::super::{Flows, Section, Step, clone, icmp, nicira, resubmit};
+use super::{Switch, note};
+use crate::entries::{Address, Backend, CHECK_PORT, SERVICE_MAC};
+use crate::packet::ethernet::ARP;
+use crate::packet::resolution::ADVERTISEMENT;
+use crate::policy::cube::Cube;
+use crate::policy::rules::selector::{FRAGMENT, SIDES};
+use crate::policy::rules::{digest, names};
+use crate::{GATEWAY_MAC, Routing};
+use openflow::nicira::{Conntrack, CtFlags, CtZone, Multipath, Nat, NatFlags, Subfield};
+use openflow::{Action, NiciraAction, PortNo, TableId, key, nxm};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use tables::layout::{metadata, zones};
+
+/// What the addresses have in common.
+#[derive(Debug, Default, Hash)]
+pub(crate) struct Shared {
+    /// The whole packets that come from the port of some backends.
+    ports: BTreeSet<Cube>,
+    backends: BTreeSet<IpAddr>,
+    /// The UDP backends at this switch.
+    watched: BTreeSet<IpAddr>,
+    routed_vlans: BTreeSet<u16>,
+}
+
+/// Where a label has the backend's VLAN, and the bit that says so. Release 0.3 wrote neither.
+const LABEL_VLAN: u16 = 48;
+const HAS_VLAN: u128 = 1 << 60;
+/// `NX_HASH_FIELDS_SYMMETRIC_L3L4_UDP`.
+const BY_CONNECTION: u16 = 3;
+
+impl Shared {
+    pub(crate) fn of(switch: Switch<'_>, routing: &Routing) -> Self {
+        let mut all = Self::default();
+        for (_, it) in switch.entries.addresses() {
+            all.ports.insert(
+                whole(replies(it, it.ip)).without(&[key::IPV4_SRC.id(), key::IPV6_SRC.id()]),
+            );
+            all.backends.extend(it.backends.keys());
+            all.watched.extend(
+                it.backends
+                    .iter()
+                    .filter(|(_, backend)| it.is_udp && switch.has(backend))
+                    .map(|(ip, _)| ip),
+            );
+        }
+        all.routed_vlans.extend(routing.gateways.iter().map(|it| it.vlan));
+        all
+    }
+
+    pub(crate) fn compile(&self, switch: Switch<'_>) -> Section {
+        let (mut flows, at, flagged) =
+            (Flows::default(), switch.at, |flag| Cube::any().with_flag(flag, true));
+        if self.ports.is_empty() {
+            return flows.finish();
+        }
+        let ours = Cube::any().with(key::ETH_DST, SERVICE_MAC);
+        let reflect = [
+            untrack(),
+            copy(nxm::ETH_SRC, nxm::ETH_DST, 48),
+            Action::set_field(key::ETH_SRC, SERVICE_MAC),
+            Action::output(PortNo::IN_PORT),
+        ];
+        flows.add(at.flow(Step::Restored, 1, &flagged(Flag::Hairpin), reflect.clone()));
+        flows.add(at.flow(Step::Restored, 0, &Cube::any(), [untrack(), resubmit(TableId(0))]));
+        for elsewhere in [Flag::Translated, Flag::Remote] {
+            flows.add(at.flow(Step::Restore, 2, &flagged(elsewhere), [resubmit(TableId(0))]));
+        }
+        let errors = [(true, 3), (true, 11), (false, 1), (false, 2), (false, 3)]
+            .map(|(is_v4, kind)| whole(icmp(is_v4, kind)));
+        let fragments = self.backends.iter().map(|ip| fragments(Cube::from(*ip)));
+        for replies in self.ports.iter().cloned().chain(errors).chain(fragments) {
+            flows.add(at.flow(Step::Restore, 1, &replies, [switch.look_up(Step::Restored)]));
+        }
+        flows.add(at.flow(Step::Steer, 9_001, &ours, []));
+        self.add_readdress(switch, &ours, &mut flows);
+        flows.add(at.flow(Step::Connection, 4, &translated(), [at.run(Step::Readdress)]));
+        flows.add(at.flow(Step::Connection, 0, &Cube::any(), [untrack(), at.run(Step::Steer)]));
+        flows.add(at.flow(Step::Translate, 7, &flagged(Flag::Hairpin), reflect));
+        flows.add(at.flow(Step::Translate, 6, &flagged(Flag::Translated), [at.run(Step::Steer)]));
+        for answers in
+            [Cube::any().with(key::ETH_TYPE, ARP).with(key::ARP_OP, 2), icmp(false, ADVERTISEMENT)]
+        {
+            flows.add(at.flow(
+                Step::Translate,
+                4,
+                &answers.and(&ours),
+                report(Action::output(PortNo::CONTROLLER)),
+            ));
+        }
+        for &ip in &self.watched {
+            let closed = if ip.is_ipv4() {
+                icmp(true, 3).with(key::ICMPV4_CODE, 3)
+            } else {
+                icmp(false, 1).with(key::ICMPV6_CODE, 4)
+            };
+            let actions = [
+                clone(report(at.ask_controller())),
+                set_flag(Flag::Reported, true),
+                at.run(Step::Translate),
+            ];
+            flows.add(at.flow(
+                Step::Translate,
+                5,
+                &closed.and(&Cube::from(ip)).with_flag(Flag::Reported, false),
+                actions,
+            ));
+        }
+        flows.finish()
+    }
+
+    /// A request goes to its backend, or to the gateway if the backend is in another VLAN or the client has addressed the gateway.
+    fn add_readdress(&self, Switch { at, .. }: Switch<'_>, ours: &Cube, flows: &mut Flows) {
+        let (direct, routed) =
+            (copy(nxm::CT_LABEL, nxm::ETH_DST, 48), Action::set_field(key::ETH_DST, GATEWAY_MAC));
+        let mut add = |priority, frames: Cube, first: Option<&Action>| {
+            flows.add(at.flow(
+                Step::Readdress,
+                priority,
+                &frames,
+                first.cloned().into_iter().chain(judge_again()),
+            ));
+        };
+        add(0, Cube::any(), None);
+        add(1, ours.clone(), Some(&direct));
+        for &vlan in &self.routed_vlans {
+            let known = ours.clone().in_vlan(vlan).with_masked(nxm::CT_LABEL, HAS_VLAN, HAS_VLAN);
+            add(
+                3,
+                known.clone().with_masked(
+                    nxm::CT_LABEL,
+                    u128::from(vlan) << LABEL_VLAN,
+                    0xfff << LABEL_VLAN,
+                ),
+                Some(&direct),
+            );
+            add(2, known, Some(&routed));
+        }
+    }
+}
+
+/// Returns the flows of some addresses. Those with one IP address share flows, so they must come together.
+pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -> Section {
+    let (mut flows, at) = (Flows::default(), switch.at);
+    for &(name, address) in addresses {
+        let (connections, mut slots) = (of_connections(&address.requests()), 0_u16);
+        for (&ip, backend) in
+            address.backends.iter().filter(|(ip, _)| ip.is_ipv4() == address.ip.is_ipv4())
+        {
+            let choose = switch.add_backend(name, address, (ip, backend), &mut flows);
+            let first = slots;
+            slots = slots.saturating_add(backend.weight.into());
+            for (slot, mask) in
+                (first < slots).then(|| names::masks(first..=slots - 1)).into_iter().flatten()
+            {
+                flows.add(at.flow(
+                    Step::Choose,
+                    1,
+                    &connections.clone().with_masked(ARGUMENT, slot.into(), mask.into()),
+                    choose.clone(),
+                ));
+                // While weights change, a hash may lie beyond the slots.
+                flows.add(at.flow(Step::Choose, 0, &connections, choose.clone()));
+            }
+        }
+        if let Some(max_link) = slots.checked_sub(1) {
+            let hash = Multipath {
+                fields: BY_CONNECTION,
+                basis: 0,
+                algorithm: 0,
+                max_link,
+                argument: 0,
+                target: Subfield::all(ARGUMENT),
+            };
+            flows.add(at.flow(
+                Step::Connection,
+                2,
+                &connections.and(&tracked(NEW)),
+                [nicira(NiciraAction::Multipath(hash)), at.run(Step::Choose)],
+            ));
+        }
+        flows.add(at.flow(Step::Connection, 1, &address.requests(), [note(name)]));
+        let (requests, answer) = resolution(at, address.ip, SERVICE_MAC);
+        flows.add(at.flow(Step::Translate, 4, &of_clients(requests), answer));
+        flows.add(at.flow(
+            Step::Translate,
+            3,
+            &address.to(address.ip, CHECK_PORT),
+            report(Action::output(PortNo::CONTROLLER)),
+        ));
+        flows.add(at.flow(
+            Step::Translate,
+            1,
+            &of_clients(Cube::to(address.ip)),
+            [switch.look_up(Step::Connection)],
+        ));
+    }
+    flows.finish_overlapping()
+}
+
+impl Switch<'_> {
+    fn has(self, backend: &Backend) -> bool {
+        backend.host.is_some_and(|(_, dpid)| dpid == self.dpid)
+    }
+
+    /// Adds the flows of a backend, which count its connections and its packets; returns the actions that choose it.
+    fn add_backend(
+        self,
+        [service, name]: [&str; 2],
+        address: &Address,
+        (ip, backend): (IpAddr, &Backend),
+        flows: &mut Flows,
+    ) -> [Action; 2] {
+        let (at, connections, number) =
+            (self.at, of_connections(&address.requests()), digest(&ip) as u32);
+        let named = |what| note([service, &format!("{name}/{ip}{what}")]);
+        let (mac, vlan) = backend.host.map_or((GATEWAY_MAC, 0), |(it, _)| (it.address, it.vlan));
+        let label = mac.0.iter().fold(u64::from(vlan), |sum, it| sum << 8 | u64::from(*it))
+            | HAS_VLAN as u64;
+        let (ipv4_min, ipv6_min) = match ip {
+            IpAddr::V4(ip) => (Some(ip), None),
+            IpAddr::V6(ip) => (None, Some(ip)),
+        };
+        let nat = Nat {
+            flags: NatFlags::DST,
+            ipv4_min,
+            ipv6_min,
+            proto_min: Some(address.backend_port),
+            ..Nat::default()
+        };
+        let record = vec![
+            nicira(NiciraAction::Nat(nat)),
+            Action::set_field(nxm::CT_MARK, 1),
+            load(Subfield::of(nxm::CT_LABEL, 0, 64), label),
+        ];
+        let commit = self.track(CtFlags::COMMIT, Some(Step::Connection), record);
+        flows.add(at.flow(
+            Step::Backend,
+            1,
+            &connections.clone().with(ARGUMENT, number),
+            [named("/new"), commit],
+        ));
+        let packets = connections.and(&translated()).and(&Cube::to(ip));
+        flows.add(at.flow(Step::Connection, 5, &packets, [named(""), at.run(Step::Readdress)]));
+        if backend.is_gone && backend.weight == 0 && address.is_udp {
+            let datagrams = whole(packets.clone().with(key::IP_PROTO, address.protocol()));
+            flows.add(at.flow(Step::Connection, 7, &datagrams, self.evict(address, ip)));
+        }
+        if self.has(backend) {
+            // A host drops packets from its own address, so its own requests come from the virtual one.
+            let actions = [named(""), set_address(0, address.ip), set_flag(Flag::Hairpin, true)];
+            flows.add(at.flow(
+                Step::Connection,
+                6,
+                &packets.and(&Cube::from(ip)),
+                actions.into_iter().chain(judge_again()),
+            ));
+            let replies = replies(address, ip).and(&Cube::to(address.ip));
+            let back = [
+                untrack(),
+                set_address(1, ip),
+                set_flag(Flag::Hairpin, true),
+                self.look_up(Step::Restored),
+            ];
+            flows.add(at.flow(
+                Step::Connection,
+                3,
+                &fragments(of_connections(&replies)),
+                back.clone(),
+            ));
+            flows.add(at.flow(Step::Translate, 2, &of_clients(whole(replies)), back));
+        }
+        [Action::set_field(ARGUMENT, number), at.run(Step::Backend)]
+    }
+
+    /// Returns the actions that delete a datagram's connection, and translate it anew. Only a forced commit of a reply deletes one.
+    fn evict(self, address: &Address, backend: IpAddr) -> [Action; 5] {
+        let reply = [
+            if backend.is_ipv4() {
+                copy(nxm::IP_SRC, nxm::IP_DST, 32)
+            } else {
+                copy(nxm::IPV6_SRC, nxm::IPV6_DST, 128)
+            },
+            copy(nxm::UDP_SRC, nxm::UDP_DST, 16),
+            set_address(0, backend),
+            Action::set_field(key::UDP_SRC, address.backend_port),
+            Action::set_field(key::ETH_DST, NOBODY),
+            self.track(CtFlags::COMMIT | CtFlags::FORCE, None, Vec::new()),
+        ];
+        [
+            untrack(),
+            clone(reply),
+            set_address(1, address.ip),
+            Action::set_field(key::UDP_DST, address.port),
+            self.look_up(Step::Connection),
+        ]
+    }
+
+    fn look_up(self, then: Step) -> Action {
+        self.track(CtFlags::empty(), Some(then), vec![nicira(NiciraAction::Nat(Nat::default()))])
+    }
+
+    fn track(self, flags: CtFlags, then: Option<Step>, actions: Vec<Action>) -> Action {
+        let (zone, table) = (
+            CtZone::Number(zones::ADDRESSES.pick(self.dpid.0)),
+            then.map(|step| self.at.table(step)),
+        );
+        nicira(NiciraAction::Ct(Conntrack { flags, zone, table, alg: 0, actions }))
+    }
+}
+
+/// Returns the requests that have a backend.
+fn translated() -> Cube {
+    tracked(0).with_masked(nxm::CT_STATE, 0, REPLY).with(nxm::CT_MARK, 1)
+}
+
+fn replies(address: &Address, backend: IpAddr) -> Cube {
+    address.to(backend, address.backend_port).swapped(&SIDES)
+}
+
+fn whole(packets: Cube) -> Cube {
+    packets.with_masked(nxm::IP_FRAG, 0, FRAGMENT)
+}
+
+fn fragments(packets: Cube) -> Cube {
+    packets.with_masked(nxm::IP_FRAG, FRAGMENT, FRAGMENT)
+}
+
+fn of_clients(packets: Cube) -> Cube {
+    packets.with_flag(Flag::Client, true)
+}
+
+fn untrack() -> Action {
+    nicira(NiciraAction::CtClear)
+}
+
+fn judge_again() -> impl Iterator<Item = Action> {
+    let cleared = [Flag::Checked, Flag::Rejudged, Flag::Served].map(|flag| set_flag(flag, false));
+    cleared.into_iter().chain([untrack(), set_flag(Flag::Translated, true), resubmit(TableId(0))])
+}
+
+/// Returns the actions that give a packet to the health checks.
+fn report(send: Action) -> [Action; 2] {
+    [Action::set_field(key::METADATA, metadata::ADDRESSES), send]
+}
+
+/// Returns the action that sets the source (0) or the destination (1).
+fn set_address(side: usize, address: IpAddr) -> Action {
+    match address {
+        IpAddr::V4(it) => Action::set_field([key::IPV4_SRC, key::IPV4_DST][side], it),
+        IpAddr::V6(it) => Action::set_field([key::IPV6_SRC, key::IPV6_DST][side], it),
+    }
+}

@@ -1,0 +1,73 @@
+//! Hosts that move. Their frames are held after the rules, the services and the gateway have had them, with the tag of their VLAN.
+
+use super::super::hosts::{HOST, locate, to};
+use super::super::registers::{ARGUMENT, Flag, set_in_port};
+use super::super::routes::{NEIGHBOUR, forward};
+use super::super::{Flows, Section, Stage, Step, short};
+use super::{Switch, first_live, note};
+use crate::Routing;
+use crate::policy::cube::Cube;
+use openflow::{Action, PortNo, key};
+use tables::layout::metadata;
+
+const MOVING: u16 = HOST + 10;
+
+pub(crate) fn compile(
+    Switch { at, dpid, entries, has_paths, .. }: Switch<'_>,
+    routing: &Routing,
+) -> Section {
+    let mut flows = Flows::default();
+    for (name, it) in entries.moves() {
+        let (frames, (home, port)) = (to(it.station), it.at);
+        let may_hold =
+            frames.clone().with_flag(Flag::Released, false).with_flag(Flag::Doubtful, false);
+        let mark = Action::set_field(key::METADATA, metadata::MOVES.first | u64::from(it.id));
+        let hold = at.leave().into_iter().chain([
+            note(name),
+            mark,
+            set_in_port(PortNo::CONTROLLER),
+            Action::output(PortNo::CONTROLLER),
+        ]);
+        if it.holds {
+            flows.add(at.flow(
+                Stage::Destination,
+                MOVING + 1,
+                &may_hold.clone().with_flag(Flag::Link, false),
+                hold.clone(),
+            ));
+        }
+        let mut actions = vec![note(name)];
+        if home == dpid {
+            flows.add(at.flow(
+                Step::Present,
+                1,
+                &may_hold.with(ARGUMENT, short(PortNo::ANY).0.into()),
+                hold,
+            ));
+            flows.add(at.flow(
+                Step::Present,
+                0,
+                &Cube::any(),
+                at.leave().into_iter().chain([at.run(Stage::Egress)]),
+            ));
+            actions.extend([first_live(&[port]), at.run(Step::Present)]);
+        } else {
+            // Switches learn the new place at different times, so a frame may have to turn back.
+            actions.extend((it.holds && has_paths).then(|| set_in_port(PortNo(0))));
+            actions.extend([Action::set_field(key::METADATA, home.0), at.run(Stage::Path)]);
+        }
+        flows.add(at.flow(Stage::Destination, MOVING, &frames, actions));
+        flows.add(locate(at, 3, it.station, if home == dpid { Flag::Local } else { Flag::Remote }));
+        // The directory forgets a host without a port.
+        for &address in &it.addresses {
+            if routing
+                .next_hop(address)
+                .is_some_and(|(hop, by)| (hop, by.vlan) == (address, it.station.vlan))
+            {
+                let actions = [at.run(Stage::Copy)].into_iter().chain(forward(at, it.station));
+                flows.add(at.flow(Stage::Route, NEIGHBOUR - 1, &Cube::to(address), actions));
+            }
+        }
+    }
+    flows.finish_overlapping()
+}

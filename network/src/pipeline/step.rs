@@ -1,0 +1,95 @@
+//! The tables inside the stages. A cookie has room for 16 stages, so the flows of a step have the cookie of a stage near it.
+
+use tables::Stage;
+
+/// An inner table. Switches keep their numbers across upgrades, so new ones come last.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Step {
+    /// Takes in a reply that another switch does not know.
+    Relay,
+    /// Finds out whether the receiver is at this switch.
+    Locate,
+    /// Gives a routed packet the Ethernet address of its sender, for the rules.
+    Sender,
+    /// The same for its receiver.
+    Receiver,
+    /// Judges a reply by the first packet of its connection.
+    Replies,
+    /// Relays a denied packet that may be a reply.
+    Doubt,
+    /// Takes back what `Sender` and `Receiver` have done.
+    Unmask,
+    /// Mirrors, and limits the rate.
+    Treat,
+    /// Finds a frame's VLAN for the services, and whether a host has sent it.
+    Admit,
+    /// Finds packets for virtual addresses.
+    Translate,
+    /// Acts on their connection.
+    Connection,
+    /// Chooses a backend by a hash.
+    Choose,
+    /// Records the choice.
+    Backend,
+    /// Addresses the frame to its backend.
+    Readdress,
+    /// Finds a packet's chain.
+    Steer,
+    /// Has what the switch has noted of frames inside middleboxes.
+    Learnt,
+    /// Takes a frame back from a middlebox.
+    Returned,
+    /// Leads a frame to its next middlebox.
+    Hop,
+    /// Finds the replies of backends.
+    Restore,
+    /// Goes on after these have their virtual address again.
+    Restored,
+    /// Compares a packet with the MTU of its next network.
+    Size,
+    /// Holds a frame if the port of its moving host is down.
+    Present,
+    /// Copies a group's packet by its bits.
+    Bits,
+    /// Delivers it to the members.
+    Members,
+}
+
+/// A table of the pipeline.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Table {
+    Stage(Stage),
+    Step(Step),
+}
+
+impl Table {
+    /// Returns the stage that its cookies name.
+    pub(super) fn stage(self) -> Stage {
+        match self {
+            Self::Stage(stage) => stage,
+            Self::Step(step) if step <= Step::Treat => Stage::Track,
+            Self::Step(step) if step <= Step::Readdress => Stage::Route,
+            Self::Step(_) => Stage::Path,
+        }
+    }
+
+    /// Returns whether its priorities have a meaning outside of it.
+    pub(super) fn has_own_priorities(self) -> bool {
+        matches!(
+            self,
+            Self::Stage(Stage::Entry | Stage::Rules) | Self::Step(Step::Replies | Step::Doubt)
+        )
+    }
+}
+
+impl From<Stage> for Table {
+    fn from(stage: Stage) -> Self {
+        Self::Stage(stage)
+    }
+}
+
+impl From<Step> for Table {
+    fn from(step: Step) -> Self {
+        Self::Step(step)
+    }
+}

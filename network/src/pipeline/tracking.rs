@@ -1,0 +1,244 @@
+//! The stages that prepare a frame for the rules: its VLAN, its marks, its hosts and its connection.
+
+use super::ports::GROUP;
+use super::registers::{self, ARGUMENT, Flag, load, set_flag, set_vlan};
+use super::{Flows, Layout, RELAYED, Section, Stage, Step, nicira, resubmit};
+use crate::declared::Setup;
+use crate::packet::ethernet::{EXPERIMENTAL, IPV4, IPV6, LLDP};
+use crate::packet::ip::{SCTP, TCP, UDP};
+use crate::policy::cube::Cube;
+use crate::policy::rules::parse::port_fields;
+use crate::policy::rules::selector::{FRAGMENT, LATER, control_packets};
+use crate::policy::rules::{ParsedList, ParsedRule};
+use crate::{Directory, GATEWAY_MAC, Routing, Vlans};
+use openflow::nicira::{Conntrack, CtFlags, CtZone, Subfield};
+use openflow::{Action, Dpid, MacAddr, NiciraAction, PortNo, TableId, key, nxm};
+use std::collections::BTreeSet;
+use tables::layout::{Span, zones};
+
+/// The switches around one.
+pub(crate) struct Around {
+    /// Each port with a cable, and the switch at its other end.
+    pub(crate) cables: Vec<(PortNo, Dpid)>,
+    pub(crate) reached: Vec<Dpid>,
+    /// Whether cables alone join them.
+    pub(crate) has_paths: bool,
+}
+
+/// Bits of `ct_state`.
+pub(super) const NEW: u32 = 1;
+pub(super) const RELATED: u32 = 1 << 2;
+pub(super) const REPLY: u32 = 1 << 3;
+const INVALID: u32 = 1 << 4;
+const TRACKED: u32 = 1 << 5;
+
+/// Returns the packets with a valid connection, whose state has these bits.
+pub(super) fn tracked(bits: u32) -> Cube {
+    Cube::any().with_masked(nxm::CT_STATE, TRACKED | bits, TRACKED | bits | INVALID)
+}
+
+pub(super) fn track(flags: CtFlags, table: Option<TableId>, actions: Vec<Action>) -> Action {
+    let zone = CtZone::Field(Subfield::of(ARGUMENT, 0, 16));
+    nicira(NiciraAction::Ct(Conntrack { flags, zone, table, alg: 0, actions }))
+}
+
+/// Returns the stages that prepare a frame for the rules.
+pub(crate) fn prepare(
+    at: Layout,
+    setup: &Setup,
+    dpid: Dpid,
+    vlans: &Vlans,
+    around: &Around,
+) -> Section {
+    let (mut flows, cables) = (Flows::default(), &around.cables);
+    if setup.is_switched() && setup.policy.lists.iter().any(|it| it.list.is_stateful()) {
+        add_relay(at, setup, dpid, around, &mut flows);
+    }
+    let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };
+    let from = |port| Cube::any().with(key::IN_PORT, port);
+    let untagged = |cube: Cube| cube.with_masked(key::VLAN_VID, 0, 0xfff);
+    flows.add(at.flow(Stage::Vlan, 0, &Cube::any(), [registers::vlan_from_tag()]));
+    flows.add(at.flow(Stage::Vlan, 1, &untagged(Cube::any()), [set_vlan(0)]));
+    for port in vlans.ports().filter(|port| cables.iter().all(|(cable, _)| cable != port)) {
+        if let Some(vlan) = vlans.enter(port, None) {
+            flows.add(at.flow(Stage::Vlan, 2, &untagged(from(port)), [set_vlan(vlan)]));
+        }
+    }
+    // Switches after the gateway judge a routed packet by the VLAN that it came from.
+    let routing = &setup.policy.routing;
+    let routed = Cube::any().with(key::ETH_SRC, GATEWAY_MAC);
+    for (network, vlan, _) in routing.networks() {
+        let fields = Cube::from(network).and(&routed);
+        flows.add(at.flow(
+            Stage::Vlan,
+            3 + u16::from(network.prefix_len()),
+            &fields,
+            [set_vlan(vlan)],
+        ));
+    }
+    for packets in control_packets() {
+        flows.add(at.flow(Stage::Mark, 1, &packets, [set_flag(Flag::Control, true)]));
+    }
+    // A switch in transit may see one direction of a connection only, and a routed packet has lost its sender's Ethernet address.
+    let trusted = if list.is_stateful() {
+        Some(Cube::any())
+    } else {
+        routing.gateways.first().map(|_| routed)
+    };
+    for (port, _) in cables.iter().filter(|(_, peer)| setup.policy.trusts(dpid, *peer)) {
+        if let Some(frames) = &trusted {
+            flows.add(at.flow(
+                Stage::Mark,
+                0,
+                &from(*port).and(frames),
+                [set_flag(Flag::Trusted, true)],
+            ));
+        }
+    }
+    if list.is_stateful() && spares_transit(setup, dpid, list, around) {
+        let transit = Cube::any().with_flag(Flag::Trusted, true).with_flag(Flag::Local, false);
+        flows.add(at.flow(Stage::Track, 8, &transit, [at.run(Step::Unmask), resubmit(TableId(0))]));
+    }
+    add_tracking(at, setup, list.is_stateful().then_some(dpid), &mut flows);
+    flows.finish()
+}
+
+/// Adds [`Stage::Track`]; connections are tracked if `tracker` names the switch.
+fn add_tracking(at: Layout, setup: &Setup, tracker: Option<Dpid>, flows: &mut Flows) {
+    let of = |ethertype| Cube::any().with(key::ETH_TYPE, ethertype);
+    for discovery in [LLDP, EXPERIMENTAL] {
+        flows.add(at.flow(Stage::Track, 9, &of(discovery), [resubmit(TableId(0))]));
+    }
+    for (family, protocol) in
+        [IPV4, IPV6].into_iter().flat_map(|it| [TCP, UDP, SCTP].map(|next| (it, next)))
+    {
+        // A first fragment that is too short for its ports would pass every deny of a port (RFC 1858).
+        let first = of(family).with(key::IP_PROTO, protocol).with_masked(
+            nxm::IP_FRAG,
+            FRAGMENT,
+            FRAGMENT | LATER,
+        );
+        let no_ports = port_fields(&first)
+            .into_iter()
+            .flatten()
+            .fold(first.clone(), |it, port| it.with(port, 0));
+        flows.add(at.flow(Stage::Track, 9, &no_ports, []));
+    }
+    flows.add(at.flow(Stage::Track, 0, &Cube::any(), [at.run(Stage::Select)]));
+    let Some(Dpid(dpid)) = tracker else { return };
+    // The bridges of one Open vSwitch share their connections, so a zone stands for a switch and a VLAN. Routed VLANs share one.
+    // Switches that get the same zone still judge each connection by their own lists.
+    let zone = |span: Span<u16>| vec![Action::set_field(ARGUMENT, span.pick(dpid).into())];
+    let high = Span { first: zones::VLANS.first >> 12, last: zones::VLANS.last >> 12 }.pick(dpid);
+    let routed: BTreeSet<u16> = setup.policy.routing.gateways.iter().map(|it| it.vlan).collect();
+    let by_vlan =
+        vec![registers::argument_from_vlan(), load(Subfield::of(ARGUMENT, 12, 4), high.into())];
+    let routed = routed.into_iter().map(|vlan| (3, Cube::any().in_vlan(vlan), zone(zones::ROUTED)));
+    let others = [(2, Cube::any().in_vlan(0), zone(zones::UNTAGGED)), (1, Cube::any(), by_vlan)];
+    for (priority, frames, mut actions) in routed.chain(others) {
+        actions.push(track(CtFlags::empty(), Some(at.table(Stage::Select)), Vec::new()));
+        for family in [IPV4, IPV6] {
+            let fields = of(family).and(&frames).with_flag(Flag::Control, false);
+            flows.add(at.flow(Stage::Track, priority, &fields, actions.clone()));
+        }
+    }
+}
+
+/// Adds the way of [doubtful](super::replies) replies. They leave only by cables, with the group bit in their source.
+fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut Flows) {
+    let (list, doubtful) =
+        (setup.policy.rules_of(dpid), Cube::any().with_flag(Flag::Doubtful, true));
+    let trusts = |peer| list.is_none() || setup.policy.trusts(dpid, peer);
+    let mark = |is_set: bool| load(Subfield::of(nxm::ETH_SRC, 40, 1), is_set.into());
+    for stage in [Stage::Flood, Stage::Copy, Stage::Egress] {
+        flows.add(at.flow(stage, 900, &doubtful, []));
+    }
+    for home in around.reached.iter().filter(|it| !trusts(**it)) {
+        flows.add(at.flow(Stage::Path, 900, &doubtful.clone().with(key::METADATA, home.0), []));
+    }
+    flows.add(at.flow(
+        Step::Relay,
+        1,
+        &Cube::any().with_flag(Flag::Trusted, true),
+        [at.run(Stage::Port)],
+    ));
+    if list.is_some_and(|it| it.is_stateful()) {
+        let judge = [set_flag(Flag::Trusted, false), at.run(Stage::Vlan), at.run(Stage::Track)];
+        flows.add(at.flow(Step::Relay, 2, &Cube::any().with_flag(Flag::Local, true), judge));
+    }
+    for &(port, peer) in &around.cables {
+        flows.add(at.flow(
+            Stage::Egress,
+            901,
+            &doubtful.clone().with(ARGUMENT, port.0),
+            [mark(true), Action::output(port)],
+        ));
+        let frames = Cube::any().with(key::IN_PORT, port).with_masked(key::ETH_SRC, GROUP, GROUP);
+        let flags = [Flag::Checked, Flag::Doubtful, Flag::Relayed].map(|flag| set_flag(flag, true));
+        let rest = [
+            mark(false),
+            set_flag(Flag::Trusted, trusts(peer)),
+            at.run(Step::Locate),
+            at.run(Step::Relay),
+        ];
+        flows.add(at.flow(Stage::Entry, RELAYED, &frames, flags.into_iter().chain(rest)));
+    }
+}
+
+/// Returns whether the list has nothing to do for a frame in transit. Open vSwitch in user space tracks a frame six times at most.
+fn spares_transit(setup: &Setup, dpid: Dpid, list: &ParsedList, around: &Around) -> bool {
+    let is_cable = |port: &PortNo| around.cables.iter().any(|(cable, _)| cable == port);
+    let concerns = |rule: &ParsedRule| {
+        !rule.effects.is_empty()
+            || rule.selector.ports_at(&*setup.port_names).iter().flatten().any(is_cable)
+    };
+    let is_alike =
+        |peer: &Dpid| setup.policy.trusts(dpid, *peer) && setup.policy.trusts(*peer, dpid);
+    setup.is_switched()
+        && setup.table == TableId(0)
+        && around.has_paths
+        && around.reached.iter().all(is_alike)
+        && !list.rules.iter().any(concerns)
+}
+
+/// Returns the flows by which rules for the Ethernet addresses `named` also hold for routed packets, which have the gateway's.
+pub(crate) fn masks(
+    at: Layout,
+    routing: &Routing,
+    named: &BTreeSet<MacAddr>,
+    directory: &Directory,
+) -> Section {
+    let mut flows = Flows::default();
+    let sides = [
+        (Step::Sender, key::ETH_SRC, Flag::FromGateway),
+        (Step::Receiver, key::ETH_DST, Flag::ToGateway),
+    ];
+    for (side, (step, field, flag)) in sides.into_iter().enumerate() {
+        let undo =
+            [Action::set_field(field, GATEWAY_MAC), set_flag(flag, false), at.run(Step::Unmask)];
+        flows.add(at.flow(Step::Unmask, 1 + side as u16, &Cube::any().with_flag(flag, true), undo));
+        let hosts = directory.iter().filter(|host| named.contains(&host.station.address)).flat_map(
+            |host| {
+                let is_routed =
+                    |it: &_| routing.gateway_of(*it).is_some_and(|it| it.vlan == host.station.vlan);
+                directory
+                    .addresses_of(host)
+                    .filter(is_routed)
+                    .map(move |address| (address.into(), Some(host)))
+            },
+        );
+        let routers = routing.networks().map(|(network, vlan, hop)| {
+            (network, hop.and_then(|hop| directory.user_of(vlan, hop)))
+        });
+        for (network, host) in routers.chain(hosts) {
+            let mac = host.map(|it| it.station.address).filter(|mac| named.contains(mac));
+            let actions = mac
+                .into_iter()
+                .flat_map(|mac| [Action::set_field(field, mac), set_flag(flag, true)]);
+            let packets =
+                Cube::side(network, side).with(field, GATEWAY_MAC).with_flag(Flag::Control, false);
+            flows.add(at.flow(step, 1 + u16::from(network.prefix_len()), &packets, actions));
+        }
+    }
+    flows.finish_overlapping()
+}

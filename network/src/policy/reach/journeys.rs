@@ -1,0 +1,340 @@
+//! The ways of packets from a host to an address: through the gateway, virtual addresses, chains and groups.
+
+use super::{Check, End, Host, Site, Way, between};
+use crate::entries::{Address, Class, SERVICE_MAC};
+use crate::hosts::transit::paths_between_ports;
+use crate::packet::ethernet::ARP;
+use crate::packet::ip::ICMPV6;
+use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
+use crate::policy::cube::Cube;
+use crate::policy::rules::parse::in_vlan;
+use crate::policy::rules::search::{Search, Stop};
+use crate::{GATEWAY_MAC, Transit};
+use openflow::{Dpid, PortNo, key};
+use std::net::IpAddr;
+use std::ops::ControlFlow;
+
+/// Some packets, and all that they and their replies meet.
+#[derive(Default)]
+pub(super) struct Journey<'a> {
+    pub(super) packets: Cube,
+    pub(super) ways: Vec<Way<'a>>,
+    pub(super) back: Vec<Way<'a>>,
+    /// The ARP or neighbour messages that must pass first, each with its way.
+    pub(super) resolutions: Vec<(Cube, Way<'a>)>,
+    /// What stops them for now, and is no part of the policy: a deny must not rest on it.
+    pub(super) fault: Option<String>,
+}
+
+/// An address, with its host if that is known.
+pub(super) type Target<'a> = (Option<&'a Host>, IpAddr);
+
+/// What finding the ways of a pair costs, in comparisons.
+const PAIR_COST: u64 = 500;
+
+impl Site<'_> {
+    /// Returns the journeys of packets from one address to another; none if the receiver is not known.
+    pub(super) fn journeys(
+        &self,
+        search: &Search,
+        from: End<'_>,
+        (host, address): Target<'_>,
+        packets: &Cube,
+    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
+        search.spend(PAIR_COST)?;
+        let stopped = |why| {
+            vec![Journey { packets: packets.clone(), ways: vec![Err(why)], ..Journey::default() }]
+        };
+        let (routing, mut all) = (&self.policy.routing, Vec::new());
+        let served = Vec::from_iter(self.entries.addresses().filter(|(_, it)| it.ip == address));
+        for ([_, name], it) in &served {
+            if let Some(packets) = packets.intersect(&it.requests()) {
+                all.extend(self.translated(search, from, (name, it), &packets)?);
+            }
+        }
+        ControlFlow::Continue(
+            match (
+                host.or_else(|| self.neighbour(address)),
+                self.entries.groups().find(|(_, it)| it.address == address),
+            ) {
+                _ if !all.is_empty() => all,
+                _ if !served.is_empty() => {
+                    stopped(format!("the virtual address {address} has no such port"))
+                }
+                (_, Some((_, group)))
+                    if Some(group.vlan) != self.vlan_of(from.0) || group.members.is_empty() =>
+                {
+                    stopped(format!("the group {address} has no member in its VLAN"))
+                }
+                (_, Some((_, group))) => {
+                    let is_member = |it: &&Host| {
+                        group
+                            .members
+                            .get(&it.place.0)
+                            .is_some_and(|ports| ports.contains(&it.place.1))
+                    };
+                    for member in self
+                        .hosts
+                        .iter()
+                        .filter(is_member)
+                        .filter(|it| *it != from.0 && self.vlan_of(it) == Some(group.vlan))
+                    {
+                        let one_way =
+                            |it| Journey { back: Vec::new(), resolutions: Vec::new(), ..it };
+                        all.extend(
+                            self.steered(search, from, (member, address), packets)?
+                                .into_iter()
+                                .map(one_way),
+                        );
+                    }
+                    all
+                }
+                (Some(host), _) => self.steered(search, from, (host, address), packets)?,
+                _ if self.lacks_route(from.1, address) && routing.gateway_of(from.1).is_some() => {
+                    stopped(format!("no route leads to {address}"))
+                }
+                _ => all,
+            },
+        )
+    }
+
+    /// Returns whether the gateway serves `source`, and has no way to `destination`.
+    pub(super) fn lacks_route(&self, source: IpAddr, destination: IpAddr) -> bool {
+        let routing = &self.policy.routing;
+        !destination.is_multicast()
+            && routing.next_hop(source).is_some()
+            && routing.next_hop(destination).is_none()
+    }
+
+    /// Returns the host that has an address, or the router that leads to it.
+    pub(super) fn neighbour(&self, address: IpAddr) -> Option<&Host> {
+        let hop = self.policy.routing.next_hop(address).filter(|_| !address.is_multicast());
+        let is_it = |host: &&Host| {
+            hop.is_some_and(|(hop, it)| {
+                host.addresses.contains(&hop) && self.vlan_of(host) == Some(it.vlan)
+            })
+        };
+        self.hosts
+            .iter()
+            .find(is_it)
+            .or_else(|| self.hosts.iter().find(|host| host.addresses.contains(&address)))
+    }
+
+    /// The client's switch judges a packet with the virtual address, and then all judge it with that of its backend.
+    fn translated(
+        &self,
+        search: &Search,
+        from: End<'_>,
+        (name, address): (&str, &Address),
+        packets: &Cube,
+    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
+        let (mut all, mut first) =
+            (Vec::new(), self.at_own_switch(from.0, &Host { mac: SERVICE_MAC, ..from.0.clone() }));
+        first.retain(|check| !check.is_flows);
+        let backends = address.backends.iter().filter(|(_, it)| it.weight > 0);
+        for (host, ip) in backends.filter_map(|(ip, _)| Some((self.neighbour(*ip)?, *ip))) {
+            let translation = address.to(ip, address.backend_port);
+            for mut journey in
+                self.steered(search, from, (host, ip), &packets.clone().and(&translation))?
+            {
+                for checks in journey.ways.iter_mut().flatten() {
+                    checks.iter_mut().for_each(|it| it.frame = it.frame.clone().and(&translation));
+                    checks.splice(..0, first.clone());
+                }
+                all.push(Journey { packets: journey.packets.and(&address.requests()), ..journey });
+            }
+        }
+        let fault = Some(format!("the virtual address {name} has no backend"));
+        all.extend(all.is_empty().then(|| Journey {
+            packets: packets.clone(),
+            fault,
+            ..Journey::default()
+        }));
+        ControlFlow::Continue(all)
+    }
+
+    /// Divides packets by their class.
+    fn steered(
+        &self,
+        search: &Search,
+        from: End<'_>,
+        to: End<'_>,
+        packets: &Cube,
+    ) -> ControlFlow<Stop, Vec<Journey<'_>>> {
+        let (mut all, mut rest) = (Vec::new(), vec![packets.clone()]);
+        let frames = Cube::any().with(key::ETH_SRC, from.0.mac).with(key::ETH_DST, to.0.mac);
+        for class in self.entries.classes().flat_map(|(_, it)| it) {
+            for (side, cubes) in class.packets(self.entries).into_iter().enumerate() {
+                for cube in cubes
+                    .into_iter()
+                    .filter(|it| it.overlaps(&frames))
+                    .map(|it| it.without(&super::OF_FRAME))
+                {
+                    search.spend(PAIR_COST + rest.len() as u64)?;
+                    for part in Vec::from_iter(rest.extract_if(.., |it| it.overlaps(&cube))) {
+                        rest.extend(part.minus(&cube));
+                        all.push(self.journey(from, to, part.and(&cube), Some((class, side))));
+                    }
+                }
+            }
+        }
+        all.extend(rest.into_iter().map(|packets| self.journey(from, to, packets, None)));
+        ControlFlow::Continue(all)
+    }
+
+    fn journey(
+        &self,
+        from: End<'_>,
+        to: End<'_>,
+        packets: Cube,
+        class: Option<(&Class, usize)>,
+    ) -> Journey<'_> {
+        let tags = class.and_then(|(it, _)| it.tags.as_ref()?.values().next());
+        let switch_of = |tag: &u16| {
+            self.entries.hops().find(|(_, hop)| hop.tag == *tag).map(|(_, hop)| hop.function.dpid)
+        };
+        let mut boxes = Vec::from_iter(tags.into_iter().flatten().filter_map(switch_of));
+        if class.is_some_and(|(_, side)| side == 1) {
+            boxes.reverse();
+        }
+        let mut fault = class.and_then(|(it, _)| {
+            Some(format!("its chain {} is cut: {}", it.name, it.fault.as_ref()?))
+        });
+        let ways = self.ways(from, to, &boxes, &mut fault);
+        boxes.reverse();
+        let back = self.ways(to, from, &boxes, &mut fault);
+        Journey { packets, ways, back, resolutions: self.resolutions(from, to), fault }
+    }
+
+    /// Hosts ask each other for their Ethernet addresses, or each asks the gateway.
+    fn resolutions(&self, from: End<'_>, to: End<'_>) -> Vec<(Cube, Way<'_>)> {
+        let (mut all, is_routed) = (Vec::new(), self.is_routed(from, to));
+        for (sender, receiver, is_reply) in [(from, to, false), (to, from, true)] {
+            let hop = self.policy.routing.next_hop(sender.1).filter(|_| is_routed);
+            let packets = match hop
+                .map_or((sender.1, receiver.1), |(hop, it)| (hop, it.address.addr()))
+            {
+                (IpAddr::V4(own), IpAddr::V4(other)) => Cube::any()
+                    .with(key::ETH_TYPE, ARP)
+                    .with(key::ARP_OP, 1 + u16::from(is_reply))
+                    .with(key::ARP_SPA, own)
+                    .with(key::ARP_TPA, other),
+                (own, other) => between(own, other)
+                    .with(key::IP_PROTO, ICMPV6)
+                    .with(key::ICMPV6_TYPE, if is_reply { ADVERTISEMENT } else { SOLICITATION }),
+            };
+            let ways =
+                match is_routed {
+                    true => vec![Ok(self
+                        .at_own_switch(sender.0, &Host { mac: GATEWAY_MAC, ..sender.0.clone() }))],
+                    false => self.ways(sender, receiver, &[], &mut None),
+                };
+            all.extend(ways.into_iter().map(|way| (packets.clone(), way)));
+        }
+        all
+    }
+
+    fn at_own_switch(&self, from: &Host, to: &Host) -> Vec<Check<'_>> {
+        let here = Transit { dpid: from.place.0, in_port: from.place.1, out_port: PortNo::ANY };
+        self.way(&[here], [from, to], [self.vlan_of(from).unwrap_or(0); 2], false)
+    }
+
+    fn is_routed(&self, from: End<'_>, to: End<'_>) -> bool {
+        let network = |address| self.policy.routing.gateway_of(address);
+        let is_remote = |(host, address): End<'_>| {
+            !host.addresses.contains(&address) && !address.is_multicast()
+        };
+        self.vlan_of(from.0) != self.vlan_of(to.0)
+            || is_remote(to)
+            || network(from.1).zip(network(to.1)).is_some_and(|(a, b)| a != b)
+    }
+
+    /// Returns the different ways from one host to another, by the switches of some middleboxes.
+    fn ways(
+        &self,
+        from: End<'_>,
+        to: End<'_>,
+        boxes: &[Dpid],
+        fault: &mut Option<String>,
+    ) -> Vec<Way<'_>> {
+        let (Some(first), Some(last)) = (self.vlan_of(from.0), self.vlan_of(to.0)) else {
+            return vec![Err("a port does not take the frames of its host".to_owned())];
+        };
+        let leads = |(host, address): End<'_>, vlan| {
+            self.policy
+                .routing
+                .next_hop(address)
+                .is_some_and(|(hop, it)| host.addresses.contains(&hop) && it.vlan == vlan)
+        };
+        if first != last && !(leads(from, first) && leads(to, last)) {
+            return vec![Err(format!("no gateway routes from VLAN {first} to VLAN {last}"))];
+        }
+        let end = |(dpid, in_port)| Transit { dpid, in_port, out_port: PortNo::ANY };
+        let (mut paths, mut at) = (vec![vec![end(from.0.place)]], from.0.place.0);
+        for &next in boxes.iter().chain([&to.0.place.0]) {
+            let legs = paths_between_ports(self.topology, (at, PortNo::ANY), (next, PortNo::ALL))
+                .unwrap_or_else(|_| {
+                    fault.get_or_insert(format!("no link leads from switch {at} to switch {next}"));
+                    vec![[at, next].map(|dpid| end((dpid, PortNo::ANY))).into()]
+                });
+            // Each path of each leg is in some way.
+            let count = paths.len().max(legs.len());
+            paths = paths
+                .iter()
+                .cycle()
+                .zip(legs.iter().cycle())
+                .take(count)
+                .map(|(path, leg)| [path, &leg[1..]].concat())
+                .collect();
+            at = next;
+        }
+        let mut ways =
+            Vec::from_iter(paths.iter().map(|path| {
+                self.way(path, [from.0, to.0], [first, last], self.is_routed(from, to))
+            }));
+        let is_same = |a: &Check<'_>, b: &Check<'_>| {
+            std::ptr::eq(a.list, b.list) && a.is_trusted == b.is_trusted
+        };
+        ways.dedup_by(|a, b| a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b)));
+        ways.into_iter().map(Ok).collect()
+    }
+
+    fn way(
+        &self,
+        path: &[Transit],
+        [from, to]: [&Host; 2],
+        [first, last]: [u16; 2],
+        is_routed: bool,
+    ) -> Vec<Check<'_>> {
+        let mut checks = Vec::new();
+        for (hop, &Transit { dpid, in_port, .. }) in path.iter().enumerate() {
+            let (src, dst, tag) = match (hop, is_routed) {
+                (0, true) => (from.mac, GATEWAY_MAC, from.tag.unwrap_or(0)),
+                (0, false) => (from.mac, to.mac, from.tag.unwrap_or(0)),
+                (_, true) => (GATEWAY_MAC, to.mac, last),
+                (_, false) => (from.mac, to.mac, first),
+            };
+            let frame = |src, dst, vlan| {
+                in_vlan(vlan)
+                    .with(key::IN_PORT, in_port)
+                    .with(key::ETH_SRC, src)
+                    .with(key::ETH_DST, dst)
+            };
+            if let Some(list) = self.policy.rules_of(dpid) {
+                let is_trusted = hop > 0
+                    && (is_routed || list.is_stateful())
+                    && self.policy.trusts(dpid, path[hop - 1].dpid);
+                let seen = |own, sent| if list.named.contains(&own) { own } else { sent };
+                checks.push(Check {
+                    dpid,
+                    list,
+                    is_flows: false,
+                    frame: frame(seen(from.mac, src), seen(to.mac, dst), first),
+                    is_trusted,
+                });
+            }
+            checks.extend(self.flows_of(dpid, frame(src, dst, tag)));
+        }
+        checks
+    }
+}
