@@ -146,10 +146,11 @@ impl Scoped for proto::WatchReply {
 
 impl Scoped for proto::ShowPolicyReply {
     fn limit(&mut self, visible: &dyn Fn(&str) -> bool) {
-        let mut lists = self.policy.take().unwrap_or_default().lists;
+        let proto::Policy { mut lists, mut bonds, .. } = self.policy.take().unwrap_or_default();
+        bonds.retain(|it| visible(&it.dpid));
         lists.iter_mut().for_each(|list| list.switches.retain(|dpid| visible(dpid)));
         lists.retain(|list| !list.switches.is_empty());
-        self.policy = Some(proto::Policy { lists, ..proto::Policy::default() });
+        self.policy = Some(proto::Policy { lists, bonds, ..proto::Policy::default() });
     }
 }
 

@@ -59,8 +59,10 @@ pub(crate) enum Flag {
     Translated,
     /// Its backend is its client.
     Hairpin,
-    /// The health checks have got a copy.
+    /// A copy of it has taken another way.
     Reported,
+    /// It is a fragment whose virtual address is known.
+    Sorted,
     /// It is on its way to a middlebox.
     Steered,
     /// It has passed its last middlebox.

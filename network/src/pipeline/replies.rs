@@ -91,7 +91,13 @@ pub(super) fn of_connections(requests: &Cube) -> Cube {
         ),
         None => cube,
     };
-    LABELLED.into_iter().fold(tuple_of(requests).swapped(&TUPLE).and(&tracked(0)), label)
+    LABELLED.into_iter().fold(
+        tuple_of(requests)
+            .swapped(&TUPLE)
+            .and(&requests.clone().only(&[nxm::IP_FRAG.id()]))
+            .and(&tracked(0)),
+        label,
+    )
 }
 
 /// Returns the packets that could be replies to `requests`.

@@ -226,17 +226,21 @@ impl Compiler<'_> {
     fn add_replies_of(&mut self, rule: &ParsedRule, ports: Option<&[PortNo]>, priority: u16) {
         let (at, dpid) = (self.at, self.dpid);
         let variants = || rule.selector.variants.iter().flat_map(replies::by_family);
-        let connections = |it: Variant| it.map(replies::of_connections);
+        // In user space, a later fragment does not show the ports of its connection.
+        let verdict =
+            if rule.verdict == Verdict::AllowStateful { Verdict::Allow } else { Verdict::Deny };
+        let connections =
+            |it: Variant| parts(&it, verdict).into_iter().map(|it| it.map(replies::of_connections));
         if rule.verdict != Verdict::AllowStateful {
             let ports =
                 ports.map(|it| it.iter().map(|port| replies::from_port(dpid, *port)).collect());
-            let known = variants().filter(replies::is_known).map(connections).map(|mut it| {
+            let known = variants().filter(replies::is_known).flat_map(connections).map(|mut it| {
                 it.lists.extend(ports.clone());
                 it
             });
             return self.add_all(Step::Replies, known, priority, &[at.run(Stage::Rules)]);
         }
-        self.add_all(Step::Replies, variants().map(connections), priority, &self.pass_reply());
+        self.add_all(Step::Replies, variants().flat_map(connections), priority, &self.pass_reply());
         if self.setup.is_switched() {
             let possible =
                 variants().flat_map(|it| parts(&it.map(replies::possible), rule.verdict));

@@ -4,10 +4,10 @@ use crate::cluster::log::Log;
 use crate::config::FlowTables;
 use crate::registry::Registry;
 use consensus::{Consensus, StateChange};
-use migration::ownership::{Connection, ObjectKind, Op, Protection};
+use migration::ownership::{Connection, Op, Protection};
 use network::connection::{Detours, Map, NoRoute, Route};
 use network::declared::cookie;
-use network::{Directory, Names, Topology, Vlans};
+use network::{Directory, Names, Topology};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,9 @@ pub(crate) async fn run(
         feed.take();
         let (links, directory) =
             (topology.borrow_and_update().clone(), hosts.borrow_and_update().clone());
-        let routes = plan(&log.consensus, &links, &directory, &tables);
+        let routes = plan_with_names(&log.consensus, &links, &directory, &tables, &|dpid| {
+            registry.port_names(dpid)
+        });
         let (has_any, pause) = (!routes.is_empty(), PAUSE.max(began.elapsed() * PAUSE_FACTOR));
         let is_done = decide(&log, routes).await;
         sleep(pause).await;
@@ -74,6 +76,17 @@ pub fn plan(
     directory: &Directory,
     tables: &FlowTables,
 ) -> Vec<Routed> {
+    plan_with_names(consensus, topology, directory, tables, &|_| None)
+}
+
+/// The same where VLANs are set for ports by name.
+pub fn plan_with_names(
+    consensus: &Consensus,
+    topology: &Topology,
+    directory: &Directory,
+    tables: &FlowTables,
+    ports: &dyn Fn(openflow::Dpid) -> Option<Arc<network::declared::PortNames>>,
+) -> Vec<Routed> {
     let (connections, mut protections) =
         consensus.read(|state| (state.connections().clone(), state.protections().clone()));
     if connections.is_empty() {
@@ -82,11 +95,10 @@ pub fn plan(
     let named: BTreeSet<_> = connections.values().flat_map(|it| it.pair.hosts).collect();
     let names = Names::find(directory, |name| named.contains(name));
     let vlans = |dpid| {
-        consensus.read(|state| {
-            let declared = state.declared().get(&dpid).into_iter();
-            let ports = declared.flat_map(|it| it.of_kind(ObjectKind::Port));
-            Vlans::new(ports.filter_map(|port| port.spec.parse().ok()))
-        })
+        consensus
+            .read(|state| state.declared().get(&dpid).cloned())
+            .unwrap_or_default()
+            .vlans(&*ports(dpid).unwrap_or_default())
     };
     let map = Map { topology, names: &names, vlans: &vlans, table: &|dpid| tables.of(dpid) };
     let (mut joined, mut groups) = (BTreeMap::new(), BTreeSet::new());

@@ -176,6 +176,7 @@ fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
         // These texts end with what to do.
         let parts = match alarm.kind.as_str() {
             "certificate-ends" | "miss-flow-refused" => text.rsplit_once(": "),
+            "expectation-broken" => text.rsplit_once("; next: "),
             "no-log" | "address-theft" | "declared-missing" | "guest-away" | "app-fails" | "oversized" | "sessions-full" | "backup-fails" | "timing-tight" | "duplicate-address" | "pipeline-refused" => text.rsplit_once("; "),
             _ => None,
         };

@@ -8,17 +8,17 @@
 //! Packets are looked up by address, and then matched by their connection's first packet. So fragments and ICMP errors go along.
 //! The connection's label has its backend's Ethernet address and VLAN, so it outlasts every change of the entry.
 
-use super::super::registers::{ARGUMENT, Flag, copy, load, set_flag};
+use super::super::registers::{ARGUMENT, Flag, LIST, copy, load, set_flag};
 use super::super::replies::{NOBODY, of_connections};
 use super::super::routes::resolution;
 use super::super::tracking::{NEW, REPLY, tracked};
-use super::super::{Flows, Section, Step, clone, icmp, nicira, resubmit};
+use super::super::{Flows, Layout, Section, Stage, Step, clone, icmp, nicira, resubmit};
 use super::{Switch, note};
 use crate::entries::{Address, Backend, CHECK_PORT, SERVICE_MAC};
 use crate::packet::ethernet::ARP;
 use crate::packet::resolution::ADVERTISEMENT;
 use crate::policy::cube::Cube;
-use crate::policy::rules::selector::{FRAGMENT, SIDES};
+use crate::policy::rules::selector::{FRAGMENT, LATER, SIDES};
 use crate::policy::rules::{digest, names};
 use crate::{GATEWAY_MAC, Routing};
 use openflow::nicira::{Conntrack, CtFlags, CtZone, Multipath, Nat, NatFlags, Subfield};
@@ -41,6 +41,8 @@ pub(crate) struct Shared {
 /// Where a label has the backend's VLAN, and the bit that says so. Release 0.3 wrote neither.
 const LABEL_VLAN: u16 = 48;
 const HAS_VLAN: u128 = 1 << 60;
+/// Ports of one IP address whose connections may begin with fragments. The actions of one flow name them all.
+const MAX_SORTED: usize = 256;
 /// `NX_HASH_FIELDS_SYMMETRIC_L3L4_UDP`.
 const BY_CONNECTION: u16 = 3;
 
@@ -88,6 +90,7 @@ impl Shared {
             flows.add(at.flow(Step::Restore, 1, &replies, [switch.look_up(Step::Restored)]));
         }
         flows.add(at.flow(Step::Steer, 9_001, &ours, []));
+        flows.add(at.flow(Stage::Flood, 902, &ours, []));
         self.add_readdress(switch, &ours, &mut flows);
         flows.add(at.flow(Step::Connection, 4, &translated(), [at.run(Step::Readdress)]));
         flows.add(at.flow(Step::Connection, 0, &Cube::any(), [untrack(), at.run(Step::Steer)]));
@@ -158,7 +161,7 @@ impl Shared {
 pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -> Section {
     let (mut flows, at) = (Flows::default(), switch.at);
     for &(name, address) in addresses {
-        let (connections, mut slots) = (of_connections(&address.requests()), 0_u16);
+        let (chosen, mut slots) = (Cube::any().with(LIST, number_of(address)), 0_u16);
         for (&ip, backend) in
             address.backends.iter().filter(|(ip, _)| ip.is_ipv4() == address.ip.is_ipv4())
         {
@@ -171,30 +174,41 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
                 flows.add(at.flow(
                     Step::Choose,
                     1,
-                    &connections.clone().with_masked(ARGUMENT, slot.into(), mask.into()),
+                    &chosen.clone().with_masked(ARGUMENT, slot.into(), mask.into()),
                     choose.clone(),
                 ));
                 // While weights change, a hash may lie beyond the slots.
-                flows.add(at.flow(Step::Choose, 0, &connections, choose.clone()));
+                flows.add(at.flow(Step::Choose, 0, &chosen, choose.clone()));
             }
         }
-        if let Some(max_link) = slots.checked_sub(1) {
-            let hash = Multipath {
-                fields: BY_CONNECTION,
-                basis: 0,
-                algorithm: 0,
-                max_link,
-                argument: 0,
-                target: Subfield::all(ARGUMENT),
-            };
-            flows.add(at.flow(
-                Step::Connection,
-                2,
-                &connections.and(&tracked(NEW)),
-                [nicira(NiciraAction::Multipath(hash)), at.run(Step::Choose)],
-            ));
-        }
-        flows.add(at.flow(Step::Connection, 1, &address.requests(), [note(name)]));
+        let (max_link, target) = (slots.saturating_sub(1), Subfield::all(ARGUMENT));
+        let hash = nicira(NiciraAction::Multipath(Multipath {
+            fields: BY_CONNECTION,
+            basis: 0,
+            algorithm: 0,
+            max_link,
+            argument: 0,
+            target,
+        }));
+        let begin = vec![
+            note(name),
+            set_flag(Flag::Sorted, false),
+            Action::set_field(LIST, number_of(address)),
+            hash,
+            at.run(Step::Choose),
+        ];
+        let beside = addresses
+            .iter()
+            .map(|it| it.1)
+            .filter(|it| (it.ip, it.is_udp) == (address.ip, address.is_udp));
+        add_first_packets(
+            at,
+            address,
+            &Vec::from_iter(beside.take(MAX_SORTED)),
+            &begin,
+            &mut flows,
+        );
+        flows.add(at.flow(Step::Connection, 1, &address.requests(), []));
         let (requests, answer) = resolution(at, address.ip, SERVICE_MAC);
         flows.add(at.flow(Step::Translate, 4, &of_clients(requests), answer));
         flows.add(at.flow(
@@ -211,6 +225,47 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
         ));
     }
     flows.finish_overlapping()
+}
+
+/// Adds the flows that `begin` a connection.
+///
+/// Open vSwitch in user space passes a datagram on in its fragments, and later ones show no port, not even that of their connection.
+/// If other addresses lie `beside` this one, each therefore gets a copy, in a zone of its own. Only one gets the first fragment too,
+/// and the tracker gives back only that one's.
+fn add_first_packets(
+    at: Layout,
+    address: &Address,
+    beside: &[&Address],
+    begin: &[Action],
+    flows: &mut Flows,
+) {
+    let first = of_connections(&address.requests()).and(&tracked(NEW));
+    let mut add = |priority, packets: Cube, actions: &[Action]| {
+        flows.add(at.flow(Step::Connection, priority, &packets, actions.to_vec()))
+    };
+    if beside.len() == 1 {
+        add(2, later(first.clone()), begin);
+        return add(2, first, begin);
+    }
+    let sort = |it: &Address| {
+        let (zone, table) = (CtZone::Number(it.port), Some(at.table(Step::Connection)));
+        let collect = nicira(NiciraAction::Ct(Conntrack {
+            flags: CtFlags::empty(),
+            zone,
+            table,
+            alg: 0,
+            actions: Vec::new(),
+        }));
+        clone([set_flag(Flag::Sorted, true), Action::set_field(LIST, number_of(it)), collect])
+    };
+    add(8, Cube::any().with_flag(Flag::Sorted, true).with(LIST, number_of(address)), begin);
+    add(2, later(first.clone()), &Vec::from_iter(beside.iter().copied().map(sort)));
+    add(2, fragments(first.clone()), &[sort(address)]);
+    add(2, whole(first), begin);
+}
+
+fn number_of(address: &Address) -> u32 {
+    digest(&address.requests()) as u32
 }
 
 impl Switch<'_> {
@@ -252,7 +307,7 @@ impl Switch<'_> {
         flows.add(at.flow(
             Step::Backend,
             1,
-            &connections.clone().with(ARGUMENT, number),
+            &Cube::to(address.ip).with(LIST, number_of(address)).with(ARGUMENT, number),
             [named("/new"), commit],
         ));
         let packets = connections.and(&translated()).and(&Cube::to(ip));
@@ -263,13 +318,14 @@ impl Switch<'_> {
         }
         if self.has(backend) {
             // A host drops packets from its own address, so its own requests come from the virtual one.
-            let actions = [named(""), set_address(0, address.ip), set_flag(Flag::Hairpin, true)];
-            flows.add(at.flow(
-                Step::Connection,
-                6,
-                &packets.and(&Cube::from(ip)),
-                actions.into_iter().chain(judge_again()),
-            ));
+            let actions = Vec::from_iter(
+                [named(""), set_address(0, address.ip), set_flag(Flag::Hairpin, true)]
+                    .into_iter()
+                    .chain(judge_again()),
+            );
+            for own in [later(packets.clone()), packets] {
+                flows.add(at.flow(Step::Connection, 6, &own.and(&Cube::from(ip)), actions.clone()));
+            }
             let replies = replies(address, ip).and(&Cube::to(address.ip));
             let back = [
                 untrack(),
@@ -277,11 +333,14 @@ impl Switch<'_> {
                 set_flag(Flag::Hairpin, true),
                 self.look_up(Step::Restored),
             ];
+            flows.add(at.flow(Step::Connection, 3, &of_connections(&replies), back.clone()));
+            let both =
+                [clone(back.clone()), set_flag(Flag::Reported, true), at.run(Step::Connection)];
             flows.add(at.flow(
                 Step::Connection,
                 3,
-                &fragments(of_connections(&replies)),
-                back.clone(),
+                &later(of_connections(&replies)).with_flag(Flag::Reported, false),
+                both,
             ));
             flows.add(at.flow(Step::Translate, 2, &of_clients(whole(replies)), back));
         }
@@ -339,6 +398,15 @@ fn whole(packets: Cube) -> Cube {
 
 fn fragments(packets: Cube) -> Cube {
     packets.with_masked(nxm::IP_FRAG, FRAGMENT, FRAGMENT)
+}
+
+/// Returns the later fragments that may belong to some connections.
+fn later(connections: Cube) -> Cube {
+    connections.without(&[nxm::CT_TP_SRC.id(), nxm::CT_TP_DST.id()]).with_masked(
+        nxm::IP_FRAG,
+        FRAGMENT | LATER,
+        FRAGMENT | LATER,
+    )
 }
 
 fn of_clients(packets: Cube) -> Cube {
