@@ -5,6 +5,7 @@ import select
 import socket
 import struct
 import time
+from dataclasses import replace
 from ipaddress import ip_address
 
 NUMBERS = {"tcp": 6, "udp": 17}
@@ -15,23 +16,27 @@ SOL_PACKET, PACKET_AUXDATA, TP_STATUS_VLAN_VALID, ETH_P_ALL = 263, 8, 0x10, 3
 
 
 class Wires:
-    """Sockets on the hosts' ends of cables; `names` has an interface for each place."""
+    """Sockets on the hosts' ends of cables; `names` has the interfaces of each place, of which a bond has several."""
 
     def __init__(self, names):
-        self.sockets = {}
-        for place, name in names.items():
-            wire = self.sockets[place] = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+        self.places, self.addresses = {}, {}
+        for place, name in ((place, it) for place, all in names.items() for it in all):
+            wire = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
             wire.setsockopt(SOL_PACKET, PACKET_AUXDATA, 1)
             wire.bind((name, ETH_P_ALL))
-        self.places = {wire: place for place, wire in self.sockets.items()}
+            self.places[wire] = place
+
+    def keep(self, places):
+        self.places = {wire: place for wire, place in self.places.items() if place in places}
 
     def close(self):
-        for wire in self.sockets.values():
+        for wire in self.places:
             wire.close()
 
     def send(self, frame, ethertype, packet):
         tag = b"" if frame.tag is None else struct.pack("!HH", 0x8100, frame.tag)
-        self.sockets[frame.place].send(mac(frame.target_mac) + mac(frame.source_mac) + tag + struct.pack("!H", ethertype) + packet)
+        wires = [wire for wire, place in self.places.items() if place == frame.place]
+        wires[frame.source_port % len(wires)].send(mac(frame.target_mac) + mac(frame.source_mac) + tag + struct.pack("!H", ethertype) + packet)
 
     def receive(self, wait_s):
         """Yields the number of each marked frame, whether it is a later fragment, its place and its tag, until all is quiet."""
@@ -42,19 +47,23 @@ class Wires:
                 # The kernel takes the tag off.
                 status, *_, tci, _ = struct.unpack("IIIHHHH", details)
                 if address[2] != socket.PACKET_OUTGOING and (mark := MARK.search(data)):
+                    ends = (data[26:30], data[30:34]) if data[12] == 8 else (data[22:38], data[38:54])
+                    self.addresses[int(mark[1]), self.places[wire]] = tuple(str(ip_address(it)) for it in ends)
                     yield int(mark[1]), bool(mark[2]), self.places[wire], tci & 0xFFF if status & TP_STATUS_VLAN_VALID else None
 
 
 def packets(frame, number, is_large):
     """Returns the ethertype of a frame and its packet, or the two fragments of a large one."""
-    payload = b"<frame %d>" % number
+    payload = (b"<frame %d>" % number).ljust(frame.length - 60)
     if frame.protocol == "arp":
         return 0x0806, [arp(frame) + payload]
     if is_large:
         payload = payload.ljust(LARGE - 40) + (b"<frame %d+>" % number).ljust(32)
     is_v4 = ip_address(frame.source).version == 4
     protocol = NUMBERS.get(frame.protocol, 1 if is_v4 else 58)
-    if frame.protocol == "udp":
+    if frame.about:
+        body, at = bytes((3, 3) if is_v4 else (1, 4)) + bytes(6) + packets(replace(frame.about, length=0), number, False)[1][0], 2
+    elif frame.protocol == "udp":
         body, at = struct.pack("!HHHH", frame.source_port, frame.target_port, 8 + len(payload), 0) + payload, 6
     elif frame.protocol == "tcp":
         acknowledged, flags = (1001, 0x12) if frame.is_reply else (0, 0x02)

@@ -1,12 +1,13 @@
 """The reference model of a site: who receives a frame, judged from the user's file and the cabling alone.
 
-It shares no code with Baton. VLANs follow ovs-vswitchd.conf.db(5), and rules follow docs/rules.md.
+It shares no code with Baton. VLANs follow ovs-vswitchd.conf.db(5), rules and gateways follow docs/rules.md, and each service its page.
+A bond is one port, and the bridge of a segment is a switch that the file does not name.
 """
 
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 
-GATEWAY_MAC = "02:ba:70:00:00:01"
+GATEWAY_MAC, SERVICE_MAC = "02:ba:70:00:00:01", "02:ba:5e:00:00:01"
 SERVICES = {"ssh": 22, "telnet": 23, "http": 80}
 # Words of ovs-ofctl that name an IP version and a protocol.
 PROTOCOLS = {"ip": (4, None), "tcp": (4, "tcp"), "udp": (4, "udp"), "icmp": (4, "icmp")}
@@ -30,9 +31,15 @@ class Frame:
     source_port: int = 0
     target_port: int = 0
     is_reply: bool = False
+    # Bytes of the packet, if it is long and whole.
+    length: int = 0
+    # The packet that an ICMP error is about.
+    about: "Frame | None" = None
 
     def connection(self) -> tuple:
         """Returns what a request and its reply have in common."""
+        if self.about:
+            return self.about.connection()
         ends = [(self.source, self.source_port), (self.target, self.target_port)]
         return (self.protocol, *(reversed(ends) if self.is_reply else ends))
 
@@ -83,28 +90,69 @@ class Site:
         self.connections: set[tuple] = set()
 
     def port(self, place: Place) -> Port:
-        texts = self.file["switches"][place[0]].get("ports", [])
+        texts = self.file["switches"].get(place[0], {}).get("ports", [])
         return Port(next((text for text in texts if parse(text)["port"] == [str(place[1])]), ""))
 
     def deliver(self, frame: Frame, has_rules: bool = True) -> set[tuple[Place, int | None]]:
         """Returns the ports that a frame leaves by, each with its tag there, and records its connection."""
-        vlan = self.port(frame.place).enter(frame.tag)
-        if vlan is None or has_rules and not self.passes(frame, vlan, frame.place):
-            return set()
-        onward, last_vlan = frame, vlan
-        if frame.target_mac == GATEWAY_MAC:
-            receiver = self.next_hop(frame, vlan)
-            onward, last_vlan = replace(frame, source_mac=GATEWAY_MAC, target_mac=receiver.mac), receiver.vlan
-            places = [receiver.place]
-        else:
-            known = [host.place for host in self.hosts if (host.mac, host.vlan) == (frame.target_mac, vlan)]
-            places = [place for place in known or self.edges if place != frame.place]
-        return {
-            (place, self.port(place).tag_of(last_vlan))
-            for place in places
-            if all(not has_rules or self.passes(onward, vlan, at) for at in self.arrivals(frame.place[0], place[0]))
-            and self.port(place).carries(last_vlan)
-        }
+        vlan, at, left = self.port(frame.place).enter(frame.tag), frame.place[0], set()
+        passes = lambda frame, places: not has_rules or all(self.passes(frame, vlan, it) for it in places)
+        sent, frame = frame, self.translated(frame)
+        if vlan is None or sent != frame and not passes(sent, [frame.place]):
+            return left
+        receiver = self.next_hop(frame, vlan) if frame.target_mac == GATEWAY_MAC else None
+        # Rules know a routed packet by the Ethernet addresses of its hosts.
+        frame = replace(frame, target_mac=receiver.mac) if receiver else frame
+        if not passes(frame, [frame.place]):
+            return left
+        for box in self.boxes(frame):
+            if not passes(frame, self.arrivals(at, box[0])):
+                return left
+            at, left = box[0], left | {(box, None)}
+        if receiver and frame.length > self.mtu(receiver.vlan) and ":" in frame.target:
+            return left | {(frame.place, self.port(frame.place).tag_of(vlan))}
+        last = receiver.vlan if receiver else vlan
+        places = [receiver.place] if receiver else [it for it in self.listeners(frame, vlan) if it != frame.place]
+        return left | {(it, self.port(it).tag_of(last)) for it in places if passes(frame, self.arrivals(at, it[0])) and self.port(it).carries(last)}
+
+    def section(self, name: str) -> dict:
+        return self.file.get("apps", {}).get(name, {})
+
+    def host_of(self, address: str) -> Host:
+        return next(host for host in self.hosts if address in host.addresses)
+
+    def mtu(self, vlan: int) -> int:
+        return next(it.get("mtu", 1500) for it in self.file["gateways"] if it["vlan"] == vlan)
+
+    def listeners(self, frame: Frame, vlan: int) -> list[Place]:
+        if members := [self.host_of(it) for it in self.section("multicast").get(frame.target, [])]:
+            return [host.place for host in members if host.vlan == vlan == members[0].vlan]
+        return [host.place for host in self.hosts if (host.mac, host.vlan) == (frame.target_mac, vlan)] or self.edges
+
+    def translated(self, frame: Frame) -> Frame:
+        """Returns a frame for a virtual address as one for its only backend with a weight."""
+        for it in self.section("addresses").values():
+            if (it["address"].replace("[", "").replace("]", ""), it["protocol"]) == (f"{frame.target}:{frame.target_port}", frame.protocol):
+                backend = max(it["backends"], key=it["backends"].get)
+                is_beside = frame.target_mac == SERVICE_MAC and self.host_of(backend).vlan == self.port(frame.place).enter(frame.tag)
+                return replace(frame, target=backend, target_port=it["backend_port"], target_mac=self.host_of(backend).mac if is_beside else GATEWAY_MAC)
+        return frame
+
+    def boxes(self, frame: Frame) -> list[Place]:
+        """Returns the ports by which a frame goes to middleboxes, in order."""
+        back = replace(frame, source=frame.target, target=frame.source, source_port=frame.target_port, target_port=frame.source_port)
+        for it in self.section("chains").get("classes", []):
+            for request, side, order in ((frame, "in", 1), (back, "out", -1)):
+                if any(self.matches(it["match"], form, 0, frame.place) for form in [request, *(self.as_virtual(request) if it["through"] else [])]):
+                    ports = [self.section("chains")["functions"][name][side].split(":") for name in it["through"][::order]]
+                    return [(switch, int(port)) for switch, port in ports]
+        return []
+
+    def as_virtual(self, frame: Frame) -> list[Frame]:
+        """Returns the frames for virtual addresses that could have become this one."""
+        fits = lambda it: frame.target in it["backends"] and (it["backend_port"], it["protocol"]) == (frame.target_port, frame.protocol)
+        ends = [it["address"].rsplit(":", 1) for it in self.section("addresses").values() if fits(it)]
+        return [replace(frame, target=address.strip("[]"), target_port=int(port)) for address, port in ends]
 
     def next_hop(self, frame: Frame, vlan: int) -> Host:
         assert any(gateway["vlan"] == vlan for gateway in self.file["gateways"])
@@ -119,13 +167,13 @@ class Site:
                 for (near, _), far in (ends, reversed(ends)):
                     if near in paths:
                         paths.setdefault(far[0], [*paths[near], far])
-        has_loop = len(self.cables) >= len(self.file["switches"])
+        has_loop = len(self.cables) >= len({switch for switch, _ in self.edges})
         return paths[last][-1:] if has_loop else paths[last]
 
     def passes(self, frame: Frame, vlan: int, place: Place) -> bool:
         """Returns whether the rules of a switch let a frame pass, which came from `vlan` and enters at `place`."""
-        own, connection = self.file["switches"][place[0]], (place[0], frame.connection())
-        if frame.is_reply and connection in self.connections:
+        own, connection = self.file["switches"].get(place[0]), (place[0], frame.connection())
+        if own is None or frame.is_reply and connection in self.connections:
             return True
         for rule in own.get("rules", []) + self.file["rules"]:
             if self.matches(rule.get("allow") or rule["deny"], frame, vlan, place):
@@ -141,6 +189,8 @@ class Site:
 
     def has_word(self, name: str, value: object, frame: Frame, vlan: int) -> bool:
         values = value if isinstance(value, list) else [value]
+        if name == "to" and str(value).startswith("02:"):
+            return frame.target_mac == value
         if name in ("from", "to"):
             members = [member for it in values for member in self.file["sets"].get(it, [it])]
             return any(is_in(frame.source if name == "from" else frame.target, member) for member in members)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
+"""Random sites that are upgraded from the last release get the same flows and meters as new ones: nothing is left over or missing.
 
     sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20]
 
@@ -16,7 +16,6 @@ import os
 import random
 import re
 import subprocess
-import time
 from collections import Counter
 from pathlib import Path
 
@@ -26,8 +25,6 @@ from harness import LONG_LEASES, ofctl, reconnect_quickly, running_cluster
 from sites import Trial
 
 RELEASE = "018b657e"
-# A flow's age has milliseconds, and is read a moment before the clock.
-AGE_ERROR_S = 0.05
 
 
 def main() -> None:
@@ -41,13 +38,13 @@ def main() -> None:
     os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
     for seed in range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
-            trial = Trial(random.Random(seed), cluster, Counter())
+            trial = Trial(random.Random(seed), cluster, Counter(), is_plain=True)
             try:
                 counts.update(compare(trial, newest))
             except (AssertionError, Failure) as error:
                 raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1") from error
             trial.take_down()
-    assert all(counts[kind] for kind in ("flows", "groups", "meters")), f"some kinds of objects were never compared: {counts}"
+    assert all(counts[kind] for kind in ("flows", "meters")), f"some kinds of objects were never compared: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
 
@@ -62,19 +59,16 @@ def compare(trial: Trial, newest: str) -> Counter:
         trial.cluster.ask("migrate", switch, "--to", "3")
     trial.announce()
     counts = Counter(["sites", trial.file["forwarding"], *add_services(trial)])
-    released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest)
-    await_tables(trial.switches, released, "the upgrade")
-    elapsed = time.monotonic() - since - AGE_ERROR_S
-    rewritten = [flow for flow, age in ages(trial.switches).items() if age < elapsed]
-    assert not rewritten, f"the upgrade has rewritten {rewritten}"
+    wait_until("the old objects of services to go", lambda: not re.search("cookie=0xba01|group_id", str(tables(trial.switches))))
+    upgraded = settled(trial.switches)
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
     # A site that has become reactive has unused meters left, which nobody restores.
-    used = {it for it in released if it[1] != "meters" or trial.file["forwarding"] == "switched"}
+    used = {it for it in upgraded if it[1] != "meters" or trial.file["forwarding"] == "switched"}
     await_tables(trial.switches, used, "the loss of all objects")
-    return counts + Counter(kind for _, kind, _ in released)
+    return counts + Counter(kind for _, kind, _ in upgraded)
 
 
 def add_services(trial: Trial) -> list[str]:

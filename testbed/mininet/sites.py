@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Random sites on real Open vSwitch: delivery equals the reference model, and `baton why` agrees.
 
-    sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200]
+    sudo python3 testbed/mininet/sites.py [--first SEED] [--sites 200] [--kernel]
 
-A seed chooses a topology, VLANs, rules and gateways. In each round the file is edited and applied, hosts and switches move,
-and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
+A seed chooses a topology, bonds, a segment, VLANs, rules, gateways, MTUs and services. In each round the file is edited and applied,
+hosts and switches move, a cable may be cut, and random frames are sent once. Ends with one JSON object; exits 0 only if all is well.
 """
 
 # scenario(short, waits): --sites 3
@@ -15,6 +15,7 @@ import http.client
 import itertools
 import json
 import random
+import re
 import subprocess
 import time
 from collections import Counter
@@ -26,7 +27,7 @@ import frames
 import sandbox
 from baton import Failure, wait_until
 from harness import LONG_LEASES, running_cluster, vsctl
-from reference import GATEWAY_MAC, Frame, Host, Site, port_name
+from reference import GATEWAY_MAC, SERVICE_MAC, Frame, Host, Site, port_name
 
 ROUNDS, FRAMES = 4, 50
 EDGE_PORTS = 3
@@ -38,37 +39,46 @@ BROADCAST = "ff:ff:ff:ff:ff:ff"
 # The groups of mDNS, which are flooded, for each IP version.
 GROUPS = [("01:00:5e:00:00:fb", "224.0.0.251"), ("33:33:00:00:00:fb", "ff02::fb")]
 REMOTE = [("192.168.0.0/16", "192.168.7.7"), ("2001:db8::/32", "2001:db8::7")]
-ARRIVAL_LIMIT_S, QUIET_S = 5, 0.1
+VIRTUAL, GROUP = ("10.7.0.1", "fd00:7::1"), ("01:00:5e:01:01:01", "239.1.1.1")
+CLASSES = ["tcp,tp_dst=80", "tcp6,tp_dst=22", "tcp6", "udp", "udp6", "udp,nw_dst=10.0.20.0/24", f"tcp,nw_dst={VIRTUAL[0]}"]
+# The bridge of the segment, with the port of its host; and what a bond's second member adds to the number of the first.
+SEGMENT, MEMBER = ("s9", 1), 50
+# Why the pages of the services say that a section is refused.
+REFUSALS = {"chains": "no cable that leads", "moves": "would leave the rules", "schedules": "need leaves and spines"}
+ARRIVAL_LIMIT_S, QUIET_S = 10, 0.1
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--sites", type=int, default=200)
+    parser.add_argument("--kernel", action="store_true", help="use the kernel's datapath")
     options = parser.parse_args()
     sandbox.enter()
     Path("/proc/sys/net/ipv6/conf/default/disable_ipv6").write_text("1")
     counts = Counter()
     for seed in range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
-            trial = Trial(random.Random(seed), cluster, counts)
+            trial = Trial(random.Random(seed), cluster, counts, "system" if options.kernel else "netdev")
             try:
                 trial.run()
             except (AssertionError, Failure) as error:
-                site = json.dumps({"cables": trial.cables, **trial.file})
+                site = json.dumps({"cables": trial.cables, "bonds": trial.bonds, **trial.file})
                 raise SystemExit(f"{error}\n{site}\nreplay: testbed/mininet/sites.py --first {seed} --sites 1") from error
             trial.take_down()
     kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
+    kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
     assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
 
 class Trial:
-    """One site."""
+    """One site. A plain one has only what reactive forwarding and the last release can do."""
 
-    def __init__(self, chance, cluster, counts):
-        self.chance, self.cluster, self.counts = chance, cluster, counts
-        self.numbers = itertools.count(1)
+    def __init__(self, chance, cluster, counts, datapath="netdev", is_plain=False):
+        self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
+        self.is_plain = chance.random() < 0.2 or is_plain
+        self.numbers, self.asked = itertools.count(1), {}
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
         pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
@@ -77,37 +87,112 @@ class Trial:
         self.places = chance.sample(self.edges, min(len(self.edges), max(3, len(self.edges) - 3)))
         self.settings = {place: chance.choice(SETTINGS) for place in self.edges}
         self.file = {"switches": {switch: {} for switch in self.switches}, "rules": []}
-        self.hosts = []
+        self.hosts, self.cut, self.spares = [], None, self.cables[len(self.switches) - 1 :]
+        self.bonds = [place for place in self.edges if self.draws(0.15)]
+        self.boxes = {name: (chance.choice(self.switches), port) for name, port in (("a", 30), ("b", 40)) if self.draws(0.6)}
+        if self.cables and not self.spares and self.draws(0.4):
+            self.cables += [(end, (SEGMENT[0], port)) for port, end in enumerate(self.cables.pop(), 2)]
+            self.edges.append(SEGMENT)
+            self.places.append(SEGMENT)
         self.api = http.client.HTTPConnection("127.0.0.1", cluster.ports[0]["admin"])
+
+    def draws(self, probability):
+        return not self.is_plain and self.chance.random() < probability
 
     def run(self):
         self.build()
         for _ in range(ROUNDS):
             self.edit()
             self.move_a_switch()
+            self.cut_a_cable()
             self.announce()
-            requests = self.send([self.random_frame() for _ in range(FRAMES)])
-            self.send([(self.reply_to(frame), False) for frame in requests if self.receiver_of(frame)])
-        assert self.cluster.call("status")[0] == 0, self.cluster.call("status")
+            self.add_services()
+            self.try_frames()
+        wait_until("health", self.cluster.is_healthy)
         self.counts["sites"] += 1
 
+    def try_frames(self):
+        drawn = (self.random_frame() for _ in itertools.count())
+        requests = self.send(list(itertools.islice((it for it in drawn if self.is_foreseeable(*it)), FRAMES)))
+        replies = [self.reply_to(frame) for frame in requests]
+        self.send([it for it in replies if self.is_foreseeable(*it)])
+
     def build(self):
+        sides = {name: [(switch, port), (switch, port + 1)] for name, (switch, port) in self.boxes.items()}
+        ends = self.edges + [(switch, port + MEMBER) for switch, port in self.bonds] + [it for both in sides.values() for it in both]
         pairs = [(port_name(one), port_name(other)) for one, other in self.cables]
-        pairs += [(port_name(place), f"h{port_name(place)}") for place in self.edges]
+        pairs += [(port_name(place), f"h{port_name(place)}") for place in ends]
         ip([f"link add {one} up type veth peer name {other}\nlink set {other} up" for one, other in pairs])
         self.interfaces = [one for one, _ in pairs]
-        self.wires = frames.Wires({place: f"h{port_name(place)}" for place in self.edges})
+        self.bridges = {f"box-{name}": [f"h{port_name(it)}" for it in both] for name, both in sides.items()}
+        if SEGMENT in self.edges:
+            self.add_bridge(SEGMENT[0], [port_name((SEGMENT[0], port)) for port in (1, 2, 3)])
+        self.wires = frames.Wires({logical(place): [f"h{port_name(it)}" for it in ends if logical(it) == logical(place)] for place in ends})
         targets = [f"tcp:127.0.0.1:{port}" for _, port in self.cluster.openflow_ports()]
         version, commands = self.chance.choice(("OpenFlow13", "OpenFlow14", "OpenFlow15")), []
         for switch in self.switches:
-            commands += ["--", "add-br", switch, "--", "set", "bridge", switch, "datapath_type=netdev", "fail_mode=secure"]
+            commands += ["--", "add-br", switch, "--", "set", "bridge", switch, f"datapath_type={self.datapath}", "fail_mode=secure"]
             commands += [f"other_config:datapath-id={dpid(switch)}", "other_config:disable-in-band=true", f"protocols={version}"]
             commands += ["--", "set-controller", switch, *targets]
-        for place in self.edges + [end for cable in self.cables for end in cable]:
+        for place in (it for it in ends + [end for cable in self.cables for end in cable] if it[0] in self.switches):
             commands += ["--", "add-port", place[0], port_name(place), "--", "set", "interface", port_name(place), f"ofport_request={place[1]}"]
         vsctl(*commands)
-        wait_until("every link", lambda: len(self.get("links")["links"]) == 2 * len(self.cables))
+        self.await_links()
         wait_until("every session", lambda: [len(it["connected"]) for it in self.get("switches")["switches"]] == [3] * len(self.switches))
+
+    def add_bridge(self, name, ports):
+        ip([f"link add {name} up type bridge mcast_snooping 0", *(f"link set {it} master {name}" for it in ports)])
+        self.interfaces.append(name)
+
+    def await_links(self):
+        count = len(self.cables) - bool(self.cut) - (SEGMENT in self.edges)
+        wait_until("every link", lambda: len(self.get("links")["links"]) == 2 * count)
+
+    def cut_a_cable(self):
+        """Cuts a cable that the site can do without, and mends the last one."""
+        if self.spares and self.draws(0.5):
+            self.cut = self.chance.choice(self.spares)
+            ip([f"link set {port_name(it[0])} {'down' if it == self.cut else 'up'}" for it in self.spares])
+            is_gone = lambda: all(it["from_port"] != self.cut[0][1] for it in self.get("links")["links"])
+            wait_until("the cut", is_gone)
+            self.await_links()
+            self.counts["cuts"] += 1
+
+    def add_services(self):
+        """Draws the section of each service anew. One that is refused for a listed reason is left out."""
+        chance, hosts, wanted = self.chance, [it for it in self.site.hosts if it.place != SEGMENT], {}
+        apps = self.file["apps"] = {name: it for name, it in self.file.get("apps", {}).items() if name == "moves"}
+        if len(hosts) > 1 and self.draws(0.6):
+            port, apps["addresses"] = 9000 + next(self.numbers), {}
+            for (family, address), protocol in itertools.product(enumerate((VIRTUAL[0], f"[{VIRTUAL[1]}]")), ("tcp", "udp")):
+                backends = {host.addresses[family]: weight for weight, host in enumerate(chance.sample(hosts, 2))}
+                section = {"address": f"{address}:{port}", "protocol": protocol, "backends": backends, "backend_port": chance.choice(PORTS)}
+                apps["addresses"][f"{protocol}{family}"] = section | {"check": False}
+        if hosts and self.draws(0.5):
+            apps["multicast"] = {GROUP[1]: [host.addresses[0] for host in chance.sample(hosts, (len(hosts) + 1) // 2)]}
+        if self.boxes:
+            functions = {name: {"in": f"{switch}:{port}", "out": f"{switch}:{port + 1}", "check": False} for name, (switch, port) in self.boxes.items()}
+            through = lambda text: chance.sample(sorted(functions), chance.randint("udp" in text, len(functions)))
+            wanted["chains"] = {"functions": functions, "classes": [{"name": it, "match": it, "through": through(it)} for it in chance.sample(CLASSES, 2)]}
+        if len(hosts) > 1 and self.draws(0.4):
+            wanted["schedules"] = {"link_mbit": 10, "jobs": {"a": {"ring": [it.addresses[0] for it in chance.sample(hosts, 2)], "compute_ms": 9, "megabytes": 1}}}
+        if hosts and "moves" not in apps and self.draws(0.3):
+            wanted["moves"] = {"a": {"hosts": {chance.choice(hosts).addresses[0]: "s1:77"}, "deadline_s": 3600}}
+        for name, section in wanted.items():
+            code, _, talk = self.cluster.call("apply", "-f", self.save({"apps": {name: section}}), "--dry-run")
+            assert code == 0 or REFUSALS[name] in talk, talk
+            apps |= {} if code else {name: section}
+            self.counts[f"refused {name}" if code else name] += 1
+        self.cluster.ask("apply", "-f", self.save({"apps": apps}), "--prune")
+        if "chains" not in apps:
+            self.wires.keep(self.edges)
+        while "chains" in apps and self.bridges:
+            self.add_bridge(*self.bridges.popitem())
+
+    def save(self, file):
+        path = self.cluster.place() / "site.json"
+        path.write_text(json.dumps(file))
+        return str(path)
 
     def take_down(self):
         self.wires.close()
@@ -126,16 +211,19 @@ class Trial:
         chance, file = self.chance, self.file
         self.settings[chance.choice(self.edges)] = chance.choice(SETTINGS)
         if free := [place for place in self.edges if place not in self.places]:
-            self.places[chance.randrange(len(self.places))] = chance.choice(free)
+            self.places[chance.randrange(len(self.places) - (SEGMENT in self.places))] = chance.choice(free)
             self.counts["moves of hosts"] += 1
         for switch, own in file["switches"].items():
             own["ports"] = [f"port={port},{text}" for (at, port), text in self.settings.items() if at == switch and text]
+            own |= {} if self.is_plain else {"bonds": [[port, port + MEMBER] for at, port in self.bonds if at == switch]}
         self.site = Site(file, self.cables, self.edges)
         before = dict(enumerate(self.hosts))
         self.hosts = [self.host_at(number, place, before.get(number)) for number, place in enumerate(self.places)]
-        file["forwarding"] = "reactive" if chance.random() < 0.25 else "switched"
+        file["forwarding"] = "reactive" if self.is_plain and chance.random() < 0.6 else "switched"
         routed = VLANS[:2] if file["forwarding"] == "switched" and chance.random() < 0.6 else ()
         file["gateways"] = [{"vlan": vlan, "address": it} for vlan in routed for it in (f"10.0.{vlan}.1/24", f"fd00:{vlan}::1/64")]
+        for gateway in file["gateways"][2:] if self.draws(0.5) else ():
+            gateway["mtu"] = 1280
         routers = [host for host in self.hosts if host.vlan in routed][:1]
         file["routes"] = [{"to": to, "via": via} for host in routers for (to, _), via in zip(REMOTE, host.addresses)]
         file["sets"] = {name: [it for host in chance.sample(self.hosts, 2) for it in host.addresses] for name in ("red", "blue")}
@@ -145,11 +233,10 @@ class Trial:
         for switch, own in file["switches"].items():
             place = (switch, chance.randint(1, EDGE_PORTS))
             by_port = {"deny": f"in_port={chance.choice((place[1], port_name(place)))},{chance.choice(('tcp', 'udp6', 'icmp'))}"}
+            # Either switch of a segment may route the frames of its host.
             is_tree = len(self.cables) < len(self.switches)
             own["rules"] = chance.choice([[], [], [by_port], [self.random_rule()] if is_tree else []])
-        path = self.cluster.place() / "site.json"
-        path.write_text(json.dumps(file))
-        self.cluster.ask("apply", "-f", str(path), "--prune")
+        self.cluster.ask("apply", "-f", self.save(file), "--prune")
         self.counts["edits"] += 1
 
     def host_at(self, number, place, before):
@@ -171,6 +258,8 @@ class Trial:
         packets = chance.choice([words | sides, words | sides, sides or words, chance.choice(plain)])
         if chance.random() < 0.5:
             return {"allow": packets, "stateful": chance.random() < 0.4}
+        if self.draws(0.15):
+            return {"deny": {"to": host.mac}}
         return {"deny": packets if chance.random() < 0.9 else f"dl_src={host.mac}"}
 
     def move_a_switch(self):
@@ -180,7 +269,7 @@ class Trial:
         self.counts["moves of switches"] += 1
 
         def is_installed():
-            ports = [port for it in self.cluster.ask("port", "list")["switches"] for port in it["objects"]]
+            ports = [port for it in self.cluster.ask("port", "list")["switches"] for port in it["objects"] if port["state"] != "no-port"]
             modes = {it["forwarding"] for it in self.get("switches")["switches"]}
             return all(it["state"] == "installed" for it in ports + self.get("rules")["rules"]) and modes == {self.file["forwarding"]}
 
@@ -189,18 +278,42 @@ class Trial:
     def announce(self):
         """Has each host say its addresses, until Baton knows all those that the rules let speak."""
         hello = {host: Frame(host.place, host.tag, host.mac, BROADCAST, "arp", *host.addresses[:1] * 2) for host in self.hosts}
-        self.site.hosts = [host for host in self.hosts if self.site.passes(hello[host], host.vlan, host.place)]
+        self.site.hosts = [host for host in self.hosts if self.site.passes(hello[host], host.vlan, self.first_port(host.place))]
 
         def are_known():
-            listed = {(it["mac"], it["vlan"], it["dpid"], it["port"], *it["addresses"]) for it in self.get("hosts")["hosts"]}
-            missing = [it for it in self.site.hosts if (it.mac, it.vlan, dpid(it.place[0]), it.place[1], *it.addresses) not in listed]
+            listed = {(it["mac"], it["vlan"], self.place_of(it["dpid"], it["port"]), *it["addresses"]) for it in self.get("hosts")["hosts"]}
+            missing = [it for it in self.site.hosts if (it.mac, it.vlan, it.place, *it.addresses) not in listed]
             for host in missing:
                 self.wires.send(hello[host], 0x0806, frames.arp(hello[host]))
                 of_ipv6 = replace(hello[host], target_mac="33:33:00:00:00:01", source=host.addresses[1], target="ff02::1")
                 self.wires.send(of_ipv6, 0x86DD, frames.advertisement(of_ipv6))
+                # A host in a segment is known once it has spoken to the gateway.
+                for kind, packet in ((0x0806, frames.arp(hello[host])), (0x86DD, frames.advertisement(of_ipv6))) * (host.place == SEGMENT):
+                    self.wires.send(replace(hello[host], target_mac=GATEWAY_MAC), kind, packet)
             return not missing
 
         wait_until("every host", are_known)
+
+    def first_port(self, place):
+        return self.cables[-1][0] if place == SEGMENT else place
+
+    def place_of(self, switch, port):
+        place = logical((f"s{int(switch, 16)}", port))
+        return SEGMENT if any((near, far[0]) == (place, SEGMENT[0]) for near, far in self.cables) else place
+
+    def is_foreseeable(self, frame, is_large):
+        """Returns whether the file alone decides what becomes of a frame."""
+        site, onward = self.site, self.site.translated(frame)
+        # Fragments of IPv6 take the classes of other protocols too, unless the kernel has reassembled them.
+        if is_large and ":" in frame.target and any("tcp6" in it["match"] and it["through"] for it in site.section("chains").get("classes", [])):
+            return False
+        if all(host.mac != frame.source_mac for host in site.hosts):
+            return onward.target_mac != GATEWAY_MAC and frame == onward and not site.boxes(frame)
+        if onward.target_mac != GATEWAY_MAC:
+            return True
+        # Open vSwitch in user space tracks no short fragment, and the rules of other switches judge an error from behind a chain.
+        is_narrow = site.mtu(site.next_hop(onward, site.port(frame.place).enter(frame.tag)).vlan) < 1500
+        return not (is_narrow and (is_large or frame.length and site.boxes(onward)))
 
     def random_frame(self):
         """Returns a frame, and whether it is sent in fragments."""
@@ -219,11 +332,18 @@ class Trial:
         far = [(GATEWAY_MAC, address) for address in far if vlan == sender.vlan and vlan in routed]
         anybody = chance.choice(self.hosts).addresses[family]
         unknown = [("02:02:00:00:00:99", anybody), (BROADCAST, anybody), GROUPS[family]]
-        target_mac, target = chance.choice(chance.choice([it for it in (neighbours, neighbours, far, far, unknown) if it]))
+        group = [GROUP] * (family == 0 and "multicast" in self.file.get("apps", {}))
+        target_mac, target = chance.choice(chance.choice([it for it in (neighbours, neighbours, far, far, unknown, group) if it]))
         if target_mac == BROADCAST and mac == sender.mac and chance.random() < 0.5:
             return Frame(sender.place, tag, mac, BROADCAST, "arp", sender.addresses[0], "10.9.9.9"), False
         frame = Frame(sender.place, tag, mac, target_mac, protocol, sender.addresses[family], target, 20000 + number, chance.choice(PORTS))
-        return frame, protocol == "udp" and chance.random() < 0.3
+        if (address := site.section("addresses").get(f"{protocol}{family}")) and sender.place != SEGMENT and chance.random() < 0.4:
+            backend = site.host_of(max(address["backends"], key=address["backends"].get))
+            macs = [SERVICE_MAC, GATEWAY_MAC] if {vlan, backend.vlan} <= routed else [SERVICE_MAC] * (vlan == backend.vlan)
+            if macs and backend != sender:
+                frame = replace(frame, target_mac=chance.choice(macs), target=VIRTUAL[family], target_port=int(address["address"].rsplit(":", 1)[1]))
+        is_large = protocol == "udp" and chance.random() < 0.3
+        return replace(frame, length=1400 * (protocol == "udp" and not is_large and self.draws(0.3))), is_large
 
     def receiver_of(self, frame):
         """Returns the known host that a known host has addressed."""
@@ -232,17 +352,21 @@ class Trial:
         return next(hosts, None) if is_known else None
 
     def reply_to(self, frame):
+        """Returns a reply or an ICMP error, and whether it is sent in fragments."""
         host = self.receiver_of(frame)
         target_mac = GATEWAY_MAC if frame.target_mac == GATEWAY_MAC else frame.source_mac
         ends = (frame.target, frame.source, frame.target_port, frame.source_port)
-        return Frame(host.place, host.tag, host.mac, target_mac, frame.protocol, *ends, is_reply=True)
+        reply = Frame(host.place, host.tag, host.mac, target_mac, frame.protocol, *ends, is_reply=True)
+        if frame.protocol == "udp" and self.chance.random() < 0.3:
+            return replace(reply, protocol="icmp", about=frame), False
+        return reply, frame.protocol == "udp" and self.chance.random() < 0.3
 
     def send(self, batch):
-        """Sends each frame once, and compares where it arrives with the model; returns those that arrived."""
+        """Sends each frame once, and compares where it arrives with the model; returns those that a known host has got."""
         sent = {next(self.numbers): (frame, is_large, self.site.deliver(frame)) for frame, is_large in batch}
-        # `why` knows no connections. It also shows when every switch has learnt where the hosts are.
+        # `why` knows neither connections nor lengths. It also shows when every switch has learnt where the hosts are.
         for frame, _, expected in sent.values():
-            if not frame.is_reply:
+            if not (frame.is_reply or frame.length or frame.place == SEGMENT):
                 self.await_agreement(frame, expected)
         subprocess.run(["ovs-appctl", "revalidator/purge"], check=True)
         due = Counter((number, is_later, *at) for number, (_, is_large, expected) in sent.items() for is_later in {False, is_large} for at in expected)
@@ -265,26 +389,45 @@ class Trial:
             raise AssertionError(f"{frame}, large: {is_large}\narrived at {got}\nand the model says {expected}")
         for frame, is_large, expected in sent.values():
             self.count(frame, is_large, expected)
-        return [frame for frame, _, expected in sent.values() if expected]
+        got = []
+        for number, (frame, *_) in sent.items():
+            onward = self.site.translated(frame)
+            if (host := self.receiver_of(onward)) and (found := self.wires.addresses.get((number, host.place))):
+                # A reply comes from the address that its request has named.
+                asked = self.asked.setdefault(onward.connection(), frame.target)
+                assert found == (asked if frame.is_reply else frame.source, onward.target), (frame, found)
+                got.append(onward)
+        return got
 
     def await_agreement(self, frame, expected):
         said = {}
 
         def agrees():
             said.update(self.get("why", packet=as_match(frame), dpid=dpid(frame.place[0])))
-            copies = [((f"s{int(visit['dpid'], 16)}", it["port"]), it.get("tag")) for visit in said["visits"] for it in visit["departures"]]
-            return sorted((copy for copy in copies if copy[0] in self.edges), key=str) == sorted(expected, key=str)
+            copies = [(logical((f"s{int(visit['dpid'], 16)}", it["port"])), it.get("tag")) for visit in said["visits"] for it in visit["departures"]]
+            notes = [(visit["dpid"], port) for visit in said["visits"] for port in re.findall(r"middlebox from port (\d+)", str(visit["notes"]))]
+            copies = [it for it in copies if it[0] in self.wires.places.values()] + [(self.place_of(at, int(port)), None) for at, port in notes]
+            # The verdict is for packets between known hosts.
+            host = self.receiver_of(self.site.translated(frame))
+            if host and said["verdict"].startswith("it arrives") != any(place == host.place for place, _ in expected):
+                return False
+            return sorted(copies, key=str) == sorted((it for it in expected if it[0] != SEGMENT), key=str)
 
         try:
             wait_until("baton why to agree", agrees, ARRIVAL_LIMIT_S)
         except Failure as error:
             outcomes = [(visit["dpid"], visit["outcome"]) for visit in said["visits"]]
-            raise AssertionError(f"{frame}\nbaton why says {outcomes}\nand the model says {expected}") from error
+            raise AssertionError(f"{frame}\nbaton why says {said['verdict']!r}, {outcomes}\nand the model says {expected}") from error
 
     def count(self, frame, is_large, expected):
         is_denied = expected != self.site.deliver(frame, has_rules=False)
         kinds = {"frames": True, "delivered": expected, "denied": is_denied, "flooded": len(expected) > 1, "tagged": frame.tag}
         kinds |= {"fragmented": is_large, "ipv6": ":" in frame.source, "routed": frame.target_mac == GATEWAY_MAC, "replies": frame.is_reply}
+        onward = self.site.translated(frame)
+        more = {"translated": onward != frame, "chained": self.site.boxes(onward), "to a group": frame.target == GROUP[1], "errors": frame.about}
+        more |= {"from a bond": frame.place in self.bonds, "from a segment": frame.place == SEGMENT}
+        more["above the MTU"] = onward.target_mac == GATEWAY_MAC and frame.length > self.site.mtu(self.site.next_hop(onward, VLANS[0]).vlan)
+        kinds |= more if expected else {}
         self.counts.update(kind for kind, applies in kinds.items() if applies)
 
 
@@ -299,6 +442,11 @@ def as_match(frame):
     if frame.protocol == "icmp":
         return f"{text}icmp_type={frames.icmp_type(frame)}"
     return f"{text}tp_src={frame.source_port},tp_dst={frame.target_port}"
+
+
+def logical(place):
+    """Returns the first member of a bond for the second."""
+    return place[0], place[1] % MEMBER
 
 
 def dpid(switch):

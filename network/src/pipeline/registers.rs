@@ -59,7 +59,7 @@ pub(crate) enum Flag {
     Translated,
     /// Its backend is its client.
     Hairpin,
-    /// A copy of it has taken another way.
+    /// The health checks have got a copy.
     Reported,
     /// It is a fragment whose virtual address is known.
     Sorted,

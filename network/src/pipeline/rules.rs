@@ -11,7 +11,7 @@
 //! connection for the [replies].
 
 use super::registers::{ARGUMENT, Flag, LIST, set_flag};
-use super::tracking::{RELATED, REPLY, tracked};
+use super::tracking::{self, RELATED, REPLY, tracked};
 use super::{
     CONTINUED, Flows, Layout, Section, Stage, Step, Table, icmp, nicira, replies, resubmit,
 };
@@ -171,7 +171,8 @@ impl Compiler<'_> {
     }
 
     fn pass_reply(&self) -> Vec<Action> {
-        [vec![set_flag(Flag::Doubtful, false)], self.pass(TableId(0))].concat()
+        [vec![set_flag(Flag::Doubtful, false), tracking::mark(false)], self.pass(TableId(0))]
+            .concat()
     }
 
     fn add(&mut self, table: impl Into<Table>, priority: u16, fields: Cube, actions: Vec<Action>) {
@@ -193,7 +194,9 @@ impl Compiler<'_> {
             );
         }
         self.add(Step::Replies, 0, Cube::any(), vec![at.run(Stage::Rules)]);
-        self.add(Stage::Rules, REPLIES, flagged(Flag::Doubtful), Vec::new());
+        for doubtful in [flagged(Flag::Doubtful), tracking::marked()] {
+            self.add(Stage::Rules, REPLIES, doubtful, Vec::new());
+        }
         for kind in [REPLY, RELATED] {
             let actions = vec![set_flag(Flag::Rejudged, true), at.run(Step::Replies)];
             self.add(

@@ -149,7 +149,6 @@ fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut
     let (list, doubtful) =
         (setup.policy.rules_of(dpid), Cube::any().with_flag(Flag::Doubtful, true));
     let trusts = |peer| list.is_none() || setup.policy.trusts(dpid, peer);
-    let mark = |is_set: bool| load(Subfield::of(nxm::ETH_SRC, 40, 1), is_set.into());
     for stage in [Stage::Flood, Stage::Copy, Stage::Egress] {
         flows.add(at.flow(stage, 900, &doubtful, []));
     }
@@ -160,7 +159,7 @@ fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut
         Step::Relay,
         1,
         &Cube::any().with_flag(Flag::Trusted, true),
-        [at.run(Stage::Port)],
+        [mark(false), at.run(Stage::Port)],
     ));
     if list.is_some_and(|it| it.is_stateful()) {
         let judge = [set_flag(Flag::Trusted, false), at.run(Stage::Vlan), at.run(Stage::Track)];
@@ -173,16 +172,21 @@ fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut
             &doubtful.clone().with(ARGUMENT, port.0),
             [mark(true), Action::output(port)],
         ));
-        let frames = Cube::any().with(key::IN_PORT, port).with_masked(key::ETH_SRC, GROUP, GROUP);
+        let frames = marked().with(key::IN_PORT, port);
         let flags = [Flag::Checked, Flag::Doubtful, Flag::Relayed].map(|flag| set_flag(flag, true));
-        let rest = [
-            mark(false),
-            set_flag(Flag::Trusted, trusts(peer)),
-            at.run(Step::Locate),
-            at.run(Step::Relay),
-        ];
+        let rest =
+            [set_flag(Flag::Trusted, trusts(peer)), at.run(Step::Locate), at.run(Step::Relay)];
         flows.add(at.flow(Stage::Entry, RELAYED, &frames, flags.into_iter().chain(rest)));
     }
+}
+
+/// Returns the frames with that bit. It stays until a frame has passed: the tracker gives all fragments the registers of the last.
+pub(super) fn marked() -> Cube {
+    Cube::any().with_masked(key::ETH_SRC, GROUP, GROUP)
+}
+
+pub(super) fn mark(is_set: bool) -> Action {
+    load(Subfield::of(nxm::ETH_SRC, 40, 1), is_set.into())
 }
 
 /// Returns whether the list has nothing to do for a frame in transit. Open vSwitch in user space tracks a frame six times at most.

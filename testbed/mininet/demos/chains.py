@@ -122,13 +122,12 @@ class Lab:
             self.seen[int(found[1])].append(where)
 
     def relay(self, source, target, where):
-        """Passes frames on with their VLAN tag, which the kernel has taken out."""
+        """Passes frames on. The kernel has taken out their VLAN tag, and they must have had none."""
         while True:
             data, [(_, _, auxiliary)], _, (_, _, kind, *_) = source.recvmsg(2_000, 64)
             if kind != socket.PACKET_OUTGOING:
-                self.note(data, where)
-                (tag,) = struct.unpack_from("H", auxiliary, 16)
-                target.send(data[:12] + (struct.pack("!HH", 0x8100, tag) if tag else b"") + data[12:])
+                self.note(data, "tagged" if struct.unpack_from("H", auxiliary, 16)[0] else where)
+                target.send(data)
 
     def send(self, sender, receiver, *header):
         number, (protocol, source, target, ports) = next(self.numbers), header

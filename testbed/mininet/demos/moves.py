@@ -3,6 +3,8 @@
 import itertools
 import socket
 import threading
+import time
+from statistics import median
 
 from baton import wait_until
 from harness import lost, say, vsctl
@@ -41,25 +43,54 @@ def run(is_short):
         result["kill"] = stream.finish()
         say(result)
         assert all(result[it]["lost"] == result[it]["twice"] == 0 for it in ("one_host", "deadline", "gateway")) and result["kill"]["lost"] == 0
+        result["live"] = live(site, sender, host, ports, 1 if is_short else 20)
         site.take_back()
         assert not lost(sender, host.IP(), 1), "the host has lost its VLAN"
         return {**result, "migrations": site.migrations}
 
 
-def begin(site, name, places, **more):
-    site.set({name: {"hosts": {host.IP(): "{}:{}".format(*place) for host, place in places.items()}, **more}})
+def begin(site, name, places, hold=True, **more):
+    site.set({name: {"hold": hold, "hosts": {host.IP(): "{}:{}".format(*place) for host, place in places.items()}, **more}})
 
 
 def finish(site, name, places):
     """Plugs the hosts' cables into their new ports, as a hypervisor would."""
     assert site.state()[f"move/{name}"] == "ready"
+    replug(places)
+    wait_until("the hosts to arrive", lambda: site.state()[f"move/{name}"] == "done")
+    wait_until("the direct way", lambda: site.cluster.ask("app", "list")["services"][0]["objects"] == 0)
+
+
+def replug(places):
     # One process runs all switches, and reads no port while it changes one. Many changes at once would overflow the sender's.
     for host, (switch, port) in places.items():
         cable = host.defaultIntf().link.intf2.name
         vsctl("del-port", cable)
         vsctl("add-port", switch, cable, "--", "set", "interface", cable, f"ofport_request={port}")
-    wait_until("the hosts to arrive", lambda: site.state()[f"move/{name}"] == "done")
-    wait_until("the direct way", lambda: site.cluster.ask("app", "list")["services"][0]["objects"] == 0)
+
+
+def live(site, sender, host, ports, moves):
+    """Compares planned moves, in which the host runs on while its memory is copied, with unplanned ones, under stateful rules."""
+    site.apply({"switches": {it.name: {} for it in site.switches}, "rules": [{"allow": {"from": sender.IP()}}], "stateful": True, "default": "deny"})
+    echo, result = Echo(sender, host), {}
+    for kind in ("unplanned", "planned"):
+        stream, stalls = Stream(sender, [host]), []
+        for _ in range(moves):
+            switch, port = "s1" if vsctl("port-to-br", host.defaultIntf().link.intf2.name) == "s2" else "s2", next(ports)
+            echo.longest_s, places = 0, {host: (switch, port)}
+            if kind == "planned":
+                begin(site, "live", places, hold=False)
+                echo.carry(100)
+                finish(site, "live", places)
+            else:
+                site.cluster.ask("port", "add", switch, f"port={port},tag=10")
+                replug(places)
+            echo.carry(5)
+            stalls.append(round(1_000 * echo.longest_s))
+        result[kind] = {"stall_ms": median(stalls), "longest_ms": max(stalls), **stream.finish()}
+    say(result)
+    assert result["planned"]["stall_ms"] < result["unplanned"]["stall_ms"] and result["planned"]["twice"] == 0
+    return result
 
 
 def misses_deadline(site, sender, host):
@@ -125,20 +156,24 @@ class Echo:
     """A TCP connection that carries bytes both ways all the time."""
 
     def __init__(self, sender, host):
-        server, self.client, self.count = inside(host), inside(sender), 0
-        server.bind(("", 7))
+        server, self.client, self.count, self.longest_s = inside(host), inside(sender), 0, 0
         server.listen()
-        self.client.connect((host.IP(), 7))
+        self.client.connect((host.IP(), server.getsockname()[1]))
         spawn(self.talk, server.accept()[0])
 
     def talk(self, far):
         for _ in paced(itertools.count(), 50):
+            began = time.monotonic()
             self.client.sendall(b".")
             far.sendall(far.recv(1))
             self.count += len(self.client.recv(1))
+            self.longest_s = max(self.longest_s, time.monotonic() - began)
+
+    def carry(self, count):
+        enough = self.count + count
+        wait_until("the connection to carry more", lambda: self.count >= enough)
 
     def finish(self):
-        before = self.count
-        wait_until("the connection to carry more", lambda: self.count > before)
+        self.carry(1)
         self.client.shutdown(socket.SHUT_RDWR)
         return self.count

@@ -4,11 +4,12 @@ import random
 import re
 import socket
 from collections import defaultdict
+from pathlib import Path
 
 from baton import wait_until
 from harness import lost, ofctl, say, vsctl
 
-from .site import Fabric, Site, frame, listen, paced, raw, settle
+from .site import Fabric, Site, frame, inside, listen, paced, raw, settle
 
 MARK = re.compile(rb"<(\d+)>")
 
@@ -29,7 +30,7 @@ def run(is_short):
             groups["239.3.0.0"] = vlans[0]
             with site.migrating():
                 lab.check(groups, vlans)
-            at_spine[count] = ofctl("dump-flows", "s101").count("cookie=0xba01")
+            at_spine[count] = ofctl("dump-flows", "s101").count("nw_dst=2")
         assert at_spine[10] == at_spine[many] > 0, at_spine
         with site.without_owner(site["s1"]):
             lab.try_groups(groups, vlans)
@@ -37,6 +38,7 @@ def run(is_short):
         site.take_back()
         refuses_old_switch(site)
         result = {"flows_at_a_spine": at_spine, "packets": lab.sent, "migrations": site.migrations}
+    result["against_igmp"] = against_igmp(20 if is_short else 200)
     if not is_short:
         say("42 switches with members, of which 40 have bits")
         with Site("multicast", Fabric(42, 1, 1)) as site:
@@ -45,6 +47,32 @@ def run(is_short):
             lab.check({"239.4.0.0": site.hosts} | {f"239.4.1.{number}": rng.sample(site.hosts, 12) for number in range(20)}, [site.hosts])
             assert "ordinary entries" in site.notes()
     return result
+
+
+def against_igmp(count):
+    """Returns the flows and the bytes on links that the same groups take, each with two members among eight leaves."""
+    with Site("multicast", Fabric(8, 2, 1)) as site:
+        site.meet(site.hosts)
+        rng, result = random.Random(1), {}
+        groups = {f"239.2.0.{number}": rng.sample(site.hosts, 2) for number in range(count)}
+        flows = lambda: [ofctl("dump-flows", it.name).count("nw_dst=2") for it in site.switches]
+        carried = lambda: sum(int(Path(f"/sys/class/net/{end}/statistics/tx_bytes").read_text()) for it in site.cables() for end in (it.intf1, it.intf2))
+
+        def measure():
+            before = carried()
+            Lab(site, random.Random(1)).try_groups(groups, [site.hosts])
+            more = [now - then for now, then in zip(flows(), idle)]
+            return {"flows_at_leaves": sum(more[:8]), "flows_at_spines": sum(more[8:]), "kilobytes_on_links": (carried() - before) // 1_000}
+
+        idle = flows()
+        site.set({address: [host.IP() for host in members] for address, members in groups.items()})
+        result["service"] = measure()
+        site.take_back()
+        joined = [(inside(host, socket.AF_INET, socket.SOCK_DGRAM), address, host) for address, members in groups.items() for host in members]
+        for udp, address, host in joined:
+            udp.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton(address) + socket.inet_aton(host.IP()))
+        wait_until("the joins", lambda: sum(flows()) - sum(idle) == len(joined))
+        return result | {"igmp": measure()}
 
 
 def refuses_old_switch(site):

@@ -103,8 +103,8 @@ class Site(Net):
 
     def take_back(self):
         self.apply({"apps": {}}, "--prune")
-        has_any = lambda switch: re.search(r"cookie=0xba01|group_id=", ofctl("dump-flows", switch.name) + ofctl("dump-groups", switch.name))
-        assert not any(map(has_any, self.switches)), "a flow or a group is left"
+        has_any = lambda switch: re.search(r"note:", ofctl("dump-flows", switch.name))
+        assert not any(map(has_any, self.switches)), "a flow is left"
         assert self.cluster.ask("app", "list")["services"] == []
         wait_until("health", self.cluster.is_healthy)
 

@@ -71,7 +71,7 @@ class Campus(Site):
             listener.bind(("", port))
             listener.listen()
             near = self.socket(client, address, socket.SOCK_STREAM)
-            near.connect((address, port))
+            assert near.connect_ex((address, port)) == 0, f"{client} cannot connect to {address} port {port}"
             far = listener.accept()[0]
         far.settimeout(LIMIT_S)
         return near, far

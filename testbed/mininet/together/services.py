@@ -107,6 +107,8 @@ def boxes(_):
 
         for client, server in (("h1", "h2"), ("h2", "h1"), ("h1", "h3"), ("h3", "h1")):
             assert [passed(client, server, it) for it in net.addresses(server)] == ["a", "a"]
+        run(net["h3"], "ip address add 10.0.20.77/24 dev h3-eth0")
+        assert passed("h1", "h3", "10.0.20.77") == "a", "the gateway resolves an address behind a chain"
         assert passed("h1", "h3", VIRTUAL[0], 81) == "ar"
         serve(net, "h3")
         assert ask(net, "h1", "10.0.20.3", 4_000) == "h3"

@@ -258,8 +258,8 @@ fn assert_exercised(tally: &Tally, least: &[(Activity, u64)]) {
     }
 }
 
-/// In these a crash meets a direct move, or a standby's session is newer than reports that still wait.
-const RARE_HISTORIES: [u64; 6] = [2_698, 3_066, 7_132, 7_229, 7_890, 9_217];
+/// In these a crash meets a direct move or an `EQUAL` owner, or a standby's session is newer than reports that still wait.
+const RARE_HISTORIES: [u64; 8] = [2_119, 2_698, 2_815, 3_066, 7_132, 7_229, 7_890, 9_217];
 
 fn compare_histories(seeds: u64) {
     let all = Vec::from_iter(

@@ -110,6 +110,7 @@ impl Apps {
     /// Takes in a packet-in. Later reports wait for it.
     #[inline]
     pub(crate) fn note_packet(&mut self, stamp: Option<Stamp>, has_copies: bool) {
+        self.has_heard_packet = true;
         self.last_packet = stamp.or(self.last_packet).filter(|_| has_copies);
     }
 
@@ -129,7 +130,9 @@ impl Apps {
             _ => return,
         };
         self.follow_cursors(cx);
-        let waiting = cx.gate.backlog().len() + cx.gate.held();
+        // The gate also holds markers.
+        let waiting =
+            cx.gate.backlog().len() + if self.has_heard_packet { cx.gate.held() } else { 0 };
         let after = self.last_packet.map_or(Place::Turn(self.turns + waiting as u64), Place::Stamp);
         for app in apps.filter(|app| self.chain.presence(*app) != Presence::Idle) {
             if !self.desks[app].journal.hear(event.clone(), after, cx.out.now()) && self.leads {

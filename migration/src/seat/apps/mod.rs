@@ -52,6 +52,9 @@ pub(super) struct Apps {
     /// Entries of the backlog that have been handled.
     turns: u64,
     last_packet: Option<crate::delivery::Stamp>,
+    has_heard_packet: bool,
+    /// Until when an `EQUAL` owner that has given up asks nothing. The log may give its switch away, and a new master would not fence it.
+    pub(crate) rests_until: Option<Duration>,
     /// How many entries of the backlog the chain knows of.
     scanned: usize,
     /// The replies to the packet-in at hand.
@@ -92,6 +95,8 @@ impl Apps {
             last_numbered: None,
             turns: 0,
             last_packet: None,
+            has_heard_packet: false,
+            rests_until: None,
             names,
             replica,
             scanned: 0,
@@ -110,7 +115,8 @@ impl Apps {
 
     /// Returns whether nothing is on its way to the applications, and none needs a tick.
     pub(super) fn is_calm(&self) -> bool {
-        self.chain.is_empty()
+        self.rests_until.is_none()
+            && self.chain.is_empty()
             && self.conditions.is_calm()
             && self.awaited.is_none()
             && !self.peers.is_searching()
@@ -185,6 +191,7 @@ impl Apps {
         self.wait_for_state(cx);
         self.window.tick();
         cx.out.look_at_clock();
+        self.rests_until.take_if(|until| cx.out.now() >= *until);
         if !self.leads {
             return self.follow_cursors(cx);
         }
@@ -228,7 +235,7 @@ impl Apps {
         route: impl Fn(&PacketIn) -> Route,
     ) {
         // What is asked now would rest on a state of the cluster that is about to change.
-        if self.conditions.is_pending() {
+        if self.conditions.is_pending() || self.rests_until.is_some() {
             return;
         }
         self.chain.greet();

@@ -226,7 +226,7 @@ impl Apps {
             self.chain.clear();
             self.hurried.clear();
             self.desks.iter_mut().for_each(|desk| desk.agenda = None);
-            self.conditions = Default::default();
+            (self.conditions, self.rests_until) = Default::default();
             // Changes that nobody has heard of make this version one of its own.
             if self.replica.unsent_bytes() > 0 {
                 self.replica.publish(own_token(cx));

@@ -17,6 +17,9 @@ use network::App;
 use openflow::{Dpid, PacketIn, Role};
 use std::time::Duration;
 
+/// Time in which the log shows that a node has given a switch up.
+const LOG_WITHIN: Duration = Duration::from_millis(500);
+
 impl<A: App> Seat<A> {
     /// Gives a new seat the node's applications, and the state that an earlier session has left. From then on,
     /// [`Self::advance_apps`] must follow every call, or run of frames.
@@ -109,6 +112,12 @@ impl<A: App> Seat<A> {
         }
         self.flush(out);
         out.look_at_clock();
+        if self.view.status.role == Role::Equal
+            && self.app_obstacle().is_some()
+            && let Some(apps) = self.apps.as_mut().filter(|apps| apps.leads() && apps.is_any_away())
+        {
+            apps.rests_until = Some(out.now() + LOG_WITHIN);
+        }
         // The source's last version has the changes of answers that the switch has refused, and that a replay repeats.
         if self.hand_over.replays_rest() {
             self.apps.iter_mut().for_each(|apps| apps.replay_state(false));

@@ -15,7 +15,7 @@ use super::super::tracking::{NEW, REPLY, tracked};
 use super::super::{Flows, Layout, Section, Stage, Step, clone, icmp, nicira, resubmit};
 use super::{Switch, note};
 use crate::entries::{Address, Backend, CHECK_PORT, SERVICE_MAC};
-use crate::packet::ethernet::ARP;
+use crate::packet::ethernet::{ARP, IPV4, IPV6};
 use crate::packet::resolution::ADVERTISEMENT;
 use crate::policy::cube::Cube;
 use crate::policy::rules::selector::{FRAGMENT, LATER, SIDES};
@@ -38,6 +38,9 @@ pub(crate) struct Shared {
     routed_vlans: BTreeSet<u16>,
 }
 
+/// The marks of connections.
+const TRANSLATED: u32 = 1;
+const HAIRPIN: u32 = 2;
 /// Where a label has the backend's VLAN, and the bit that says so. Release 0.3 wrote neither.
 const LABEL_VLAN: u16 = 48;
 const HAS_VLAN: u128 = 1 << 60;
@@ -51,7 +54,8 @@ impl Shared {
         let mut all = Self::default();
         for (_, it) in switch.entries.addresses() {
             all.ports.insert(
-                whole(replies(it, it.ip)).without(&[key::IPV4_SRC.id(), key::IPV6_SRC.id()]),
+                whole(it.to(it.ip, it.backend_port).swapped(&SIDES))
+                    .without(&[key::IPV4_SRC.id(), key::IPV6_SRC.id()]),
             );
             all.backends.extend(it.backends.keys());
             all.watched.extend(
@@ -93,6 +97,22 @@ impl Shared {
         flows.add(at.flow(Stage::Flood, 902, &ours, []));
         self.add_readdress(switch, &ours, &mut flows);
         flows.add(at.flow(Step::Connection, 4, &translated(), [at.run(Step::Readdress)]));
+        let (own, hairpin) =
+            (|state| tracked(state).with(nxm::CT_MARK, HAIRPIN), set_flag(Flag::Hairpin, true));
+        flows.add(at.flow(
+            Step::Connection,
+            3,
+            &own(0),
+            [hairpin.clone()].into_iter().chain(judge_again()),
+        ));
+        for family in [IPV4, IPV6] {
+            flows.add(at.flow(
+                Step::Connection,
+                4,
+                &own(REPLY).with(key::ETH_TYPE, family),
+                [hairpin.clone(), untrack(), switch.look_up(Step::Restored)],
+            ));
+        }
         flows.add(at.flow(Step::Connection, 0, &Cube::any(), [untrack(), at.run(Step::Steer)]));
         flows.add(at.flow(Step::Translate, 7, &flagged(Flag::Hairpin), reflect));
         flows.add(at.flow(Step::Translate, 6, &flagged(Flag::Translated), [at.run(Step::Steer)]));
@@ -287,20 +307,9 @@ impl Switch<'_> {
         let (mac, vlan) = backend.host.map_or((GATEWAY_MAC, 0), |(it, _)| (it.address, it.vlan));
         let label = mac.0.iter().fold(u64::from(vlan), |sum, it| sum << 8 | u64::from(*it))
             | HAS_VLAN as u64;
-        let (ipv4_min, ipv6_min) = match ip {
-            IpAddr::V4(ip) => (Some(ip), None),
-            IpAddr::V6(ip) => (None, Some(ip)),
-        };
-        let nat = Nat {
-            flags: NatFlags::DST,
-            ipv4_min,
-            ipv6_min,
-            proto_min: Some(address.backend_port),
-            ..Nat::default()
-        };
         let record = vec![
-            nicira(NiciraAction::Nat(nat)),
-            Action::set_field(nxm::CT_MARK, 1),
+            nat(NatFlags::DST, ip, Some(address.backend_port)),
+            Action::set_field(nxm::CT_MARK, TRANSLATED),
             load(Subfield::of(nxm::CT_LABEL, 0, 64), label),
         ];
         let commit = self.track(CtFlags::COMMIT, Some(Step::Connection), record);
@@ -317,32 +326,16 @@ impl Switch<'_> {
             flows.add(at.flow(Step::Connection, 7, &datagrams, self.evict(address, ip)));
         }
         if self.has(backend) {
-            // A host drops packets from its own address, so its own requests come from the virtual one.
-            let actions = Vec::from_iter(
-                [named(""), set_address(0, address.ip), set_flag(Flag::Hairpin, true)]
-                    .into_iter()
-                    .chain(judge_again()),
-            );
+            // A host drops packets from its own address, so a second connection lets its own requests come from the virtual one.
+            let record = vec![
+                nat(NatFlags::SRC, address.ip, None),
+                Action::set_field(nxm::CT_MARK, HAIRPIN),
+            ];
+            let actions =
+                [named(""), untrack(), self.track(CtFlags::COMMIT, Some(Step::Connection), record)];
             for own in [later(packets.clone()), packets] {
                 flows.add(at.flow(Step::Connection, 6, &own.and(&Cube::from(ip)), actions.clone()));
             }
-            let replies = replies(address, ip).and(&Cube::to(address.ip));
-            let back = [
-                untrack(),
-                set_address(1, ip),
-                set_flag(Flag::Hairpin, true),
-                self.look_up(Step::Restored),
-            ];
-            flows.add(at.flow(Step::Connection, 3, &of_connections(&replies), back.clone()));
-            let both =
-                [clone(back.clone()), set_flag(Flag::Reported, true), at.run(Step::Connection)];
-            flows.add(at.flow(
-                Step::Connection,
-                3,
-                &later(of_connections(&replies)).with_flag(Flag::Reported, false),
-                both,
-            ));
-            flows.add(at.flow(Step::Translate, 2, &of_clients(whole(replies)), back));
         }
         [Action::set_field(ARGUMENT, number), at.run(Step::Backend)]
     }
@@ -385,11 +378,7 @@ impl Switch<'_> {
 
 /// Returns the requests that have a backend.
 fn translated() -> Cube {
-    tracked(0).with_masked(nxm::CT_STATE, 0, REPLY).with(nxm::CT_MARK, 1)
-}
-
-fn replies(address: &Address, backend: IpAddr) -> Cube {
-    address.to(backend, address.backend_port).swapped(&SIDES)
+    tracked(0).with_masked(nxm::CT_STATE, 0, REPLY).with(nxm::CT_MARK, TRANSLATED)
 }
 
 fn whole(packets: Cube) -> Cube {
@@ -411,6 +400,14 @@ fn later(connections: Cube) -> Cube {
 
 fn of_clients(packets: Cube) -> Cube {
     packets.with_flag(Flag::Client, true)
+}
+
+fn nat(flags: NatFlags, address: IpAddr, proto_min: Option<u16>) -> Action {
+    let (ipv4_min, ipv6_min) = match address {
+        IpAddr::V4(it) => (Some(it), None),
+        IpAddr::V6(it) => (None, Some(it)),
+    };
+    nicira(NiciraAction::Nat(Nat { flags, ipv4_min, ipv6_min, proto_min, ..Nat::default() }))
 }
 
 fn untrack() -> Action {
