@@ -13,6 +13,7 @@ import argparse
 import bisect
 import json
 import socket
+import struct
 import sys
 import threading
 import time
@@ -20,6 +21,7 @@ from pathlib import Path
 
 PORT = 5_201
 CONNECT_WITHIN_S = 60
+SO_MAX_PACING_RATE = 47
 
 
 class Turns:
@@ -43,11 +45,13 @@ class Turns:
         time.sleep(max(0, self.last_ms - now_ms) / 1e3)
 
 
-def run_ring(turns: Turns, ring: list[str], rank: int, rounds: int) -> float:
+def run_ring(turns: Turns, ring: list[str], rank: int, rounds: int, pace_mbit: float = 0) -> float:
     """Runs the rounds; returns their mean length in milliseconds."""
     with socket.create_server((ring[rank], PORT)) as server:
         onward = connect(ring[(rank + 1) % len(ring)])
         inward = server.accept()[0].makefile("rb")
+    if pace_mbit > 0:
+        onward.setsockopt(socket.SOL_SOCKET, SO_MAX_PACING_RATE, struct.pack("L", int(pace_mbit * 1e6 / 8)))
     burst, ends = bytes(int(turns.plan["job"]["bytes"])), []
 
     def receive(count: int) -> None:
@@ -90,12 +94,13 @@ def main() -> None:
     parser.add_argument("--ring", required=True, help="the addresses of all hosts, with commas")
     parser.add_argument("--rank", type=int, required=True, help="this host's place among them, from 0")
     parser.add_argument("--rounds", type=int, default=30)
+    parser.add_argument("--pace-mbit", type=float, default=0, help="send no faster than this (Linux)")
     arguments = parser.parse_args()
     ring = arguments.ring.split(",")
     if not 0 <= arguments.rank < len(ring) or arguments.rounds < 1:
         parser.error(f"--rank is 0 to {len(ring) - 1}, and --rounds at least 1")
     try:
-        round_ms = run_ring(Turns(arguments.state, arguments.job), ring, arguments.rank, arguments.rounds)
+        round_ms = run_ring(Turns(arguments.state, arguments.job), ring, arguments.rank, arguments.rounds, arguments.pace_mbit)
     except (LookupError, OSError, ValueError) as error:
         sys.exit(f"error: {error}")
     print(json.dumps({"round_ms": round(round_ms, 1)}))

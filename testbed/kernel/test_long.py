@@ -1,6 +1,8 @@
 """More than CI has time for. Each test has a site of its own."""
 
 import socket
+import subprocess
+from pathlib import Path
 
 import pytest
 from stateful_site import (
@@ -37,3 +39,7 @@ def test_a_virtual_address_carries_a_connection():
     section = 'apps: { addresses: { web: { address: "10.0.10.100:80", backends: [10.0.10.12], vlan: 10 } } }'
     with Site(section) as site, Connection(site["h1"], site["h2"], "10.0.10.100") as connection:
         connection.assert_carries()
+
+
+def test_random_sites_deliver_what_the_model_says():
+    subprocess.run([Path(__file__).parents[1] / "mininet/sites.py", "--kernel", "--sites", "10"], check=True)

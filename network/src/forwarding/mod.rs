@@ -273,8 +273,13 @@ impl App for Forwarding {
                 self.pipeline.is_switched() && place.is_some_and(|it| it.dpid != cx.dpid);
             let is_here =
                 |port| !self.view.is_link(port) && !has_left && !self.is_forgotten(cx, *station);
+            let is_beside = |port| {
+                place.is_some_and(|it| {
+                    cx.topology.segment(cx.dpid, port).contains(&(it.dpid, it.port))
+                })
+            };
             match self.hosts.find(*station) {
-                Some(port) if is_here(port) => {}
+                Some(port) if is_here(port) || is_beside(port) => {}
                 None if !has_stale_flows => {}
                 _ => {
                     self.hosts.forget(*station);

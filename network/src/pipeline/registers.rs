@@ -67,6 +67,8 @@ pub(crate) enum Flag {
     Steered,
     /// It has passed its last middlebox.
     Chained,
+    /// One attempt has been made to delete its connection.
+    Evicted,
 }
 
 /// The actions by which a held frame goes on: it has passed the rules and the services, and is not held again.

@@ -1,10 +1,10 @@
 """Exactly the members of a group receive its packets, and spines have no flow for it."""
 
+import json
 import random
 import re
 import socket
 from collections import defaultdict
-from pathlib import Path
 
 from baton import wait_until
 from harness import lost, ofctl, say, vsctl
@@ -56,7 +56,8 @@ def against_igmp(count):
         rng, result = random.Random(1), {}
         groups = {f"239.2.0.{number}": rng.sample(site.hosts, 2) for number in range(count)}
         flows = lambda: [ofctl("dump-flows", it.name).count("nw_dst=2") for it in site.switches]
-        carried = lambda: sum(int(Path(f"/sys/class/net/{end}/statistics/tx_bytes").read_text()) for it in site.cables() for end in (it.intf1, it.intf2))
+        sent_by = lambda end: json.loads(end.node.pexec("ip", "-s", "-j", "link", "show", end.name)[0])[0]["stats64"]["tx"]["bytes"]
+        carried = lambda: sum(sent_by(end) for it in site.cables() for end in (it.intf1, it.intf2))
 
         def measure():
             before = carried()

@@ -11,11 +11,12 @@ from mininet.link import TCLink
 from .site import ROOT, Fabric, Site
 
 LINK_MBIT = 5
-MODES = ("hashed", "time", "paths", "both")
+# Without the service, Baton's own forwarding hashes the flows.
+MODES = ("off", "time", "paths", "both")
 
 
 def run(is_short):
-    placements, rounds, modes = (1, 4, ("hashed", "both")) if is_short else (5, 30, MODES)
+    placements, rounds, modes = (1, 4, ("off", "both")) if is_short else (5, 20, MODES)
     with Site("schedules", Fabric(4, 2, 4, cls=TCLink, bw=LINK_MBIT)) as site:
         site.meet(site.hosts)
         for host in site.hosts:
@@ -28,15 +29,29 @@ def run(is_short):
             for mode in modes:
                 with site.migrating(every_s=1):
                     measured[mode].append(mean(measure(site, jobs, mode, rounds)))
-                predicted[mode] += [it["round_ms"] for it in site.cluster.ask("schedule", "show")["modes"] if it["mode"] == mode]
-                say(f"placement {seed + 1}, {mode}: {measured[mode][-1]:.0f} ms, predicted {predicted[mode][-1]:.0f}")
+                say(f"placement {seed + 1}, {mode}: {measured[mode][-1]:.0f} ms")
+            simulated = {it["mode"]: it["round_ms"] for it in site.cluster.ask("schedule", "show")["modes"]}
+            for mode in modes:
+                predicted[mode].append(simulated[mode.replace("off", "hashed")])
         with site.without_owner(site["s1"]):
             after_kill = mean(measure(site, jobs, "both", 4))
         site.take_back()
-    gain = lambda rounds_ms, mode: round(100 * mean(1 - ours / hashed for ours, hashed in zip(rounds_ms[mode], rounds_ms["hashed"])), 1)
+    gain = lambda rounds_ms, mode: round(100 * mean(1 - ours / hashed for ours, hashed in zip(rounds_ms[mode], rounds_ms["off"])), 1)
     error = lambda mode: round(100 * mean(guess / real - 1 for guess, real in zip(predicted[mode], measured[mode])), 1)
     summary = lambda mode: {"round_ms": round(mean(measured[mode])), "gain": gain(measured, mode), "predicted_gain": gain(predicted, mode), "simulator_off": error(mode)}
-    return {"placements": placements, "rounds": rounds, "migrations": site.migrations, "after_kill_ms": round(after_kill), **{mode: summary(mode) for mode in modes}}
+    result = {"placements": placements, "rounds": rounds, "migrations": site.migrations, "after_kill_ms": round(after_kill), **{mode: summary(mode) for mode in modes}}
+    return result if is_short else result | {"one_spine": start_times(rounds)}
+
+
+def start_times(rounds):
+    """Returns the rounds of three jobs on one link, which no choice of paths relieves, with and without pacing."""
+    with Site("schedules", Fabric(2, 1, 3, cls=TCLink, bw=LINK_MBIT)) as site:
+        site.meet(site.hosts)
+        for host in site.hosts:
+            host.cmd("sysctl -w net.ipv4.tcp_slow_start_after_idle=0")
+        jobs = {a.name: {"ring": [a.IP(), b.IP()], "compute_ms": 400, "megabytes": 0.1} for a, b in zip(site.hosts, site.hosts[3:])}
+        paces = {"unpaced": 0, "paced": 0.95 * LINK_MBIT}
+        return {name: {mode: [round(mean(measure(site, jobs, mode, rounds, pace))) for _ in range(3)] for mode in ("off", "time")} for name, pace in paces.items()}
 
 
 def place(site, rng):
@@ -46,19 +61,21 @@ def place(site, rng):
     return {name: job(hosts[4 * number : 4 * number + 4]) for number, name in enumerate("abcd")}
 
 
-def measure(site, jobs, mode, rounds):
+def measure(site, jobs, mode, rounds, pace_mbit=0):
     """Runs the agents; returns the mean round of each host. Each uplink must have carried what the plan gives it."""
-    site.set({"link_mbit": LINK_MBIT, "mode": mode, "jobs": jobs})
+    site.set({"link_mbit": LINK_MBIT, "mode": mode.replace("off", "hashed"), "jobs": jobs})
     file, state, hosts = site.folder / "state.json", site.state(), {host.IP(): host for host in site.hosts}
     file.write_text(json.dumps(site.cluster.ask("app", "state", "schedules")))
+    if mode == "off":
+        site.take_back()
     uplinks = {(int(it.intf1.node.name[1:]) - 1, int(it.intf2.node.name[1:]) - 101): it for it in site.cables()}
     before, planned, agents = {key: sent(link) for key, link in uplinks.items()}, dict.fromkeys(uplinks, 0), []
     for name, job in jobs.items():
         leaves, spines = state[f"job/{name}"]["job"]["leaves"], state[f"job/{name}"]["spines"]
         for rank, address in enumerate(job["ring"]):
-            if leaves[rank] != leaves[(rank + 1) % len(leaves)]:
+            if mode != "off" and leaves[rank] != leaves[(rank + 1) % len(leaves)]:
                 planned[leaves[rank], spines[rank]] += (rounds + 1) * job["megabytes"] * 1e6 / 1_448
-            options = ["--ring", ",".join(job["ring"]), "--rank", str(rank), "--rounds", str(rounds)]
+            options = ["--ring", ",".join(job["ring"]), "--rank", str(rank), "--rounds", str(rounds), "--pace-mbit", str(pace_mbit)]
             agents.append(hosts[address].popen([sys.executable, str(ROOT / "apps/schedules/agent.py"), str(file), name, *options], stderr=None))
     rounds_ms = [json.loads(agent.communicate()[0])["round_ms"] for agent in agents]
     carried = {key: sent(link) - before[key] for key, link in uplinks.items()}

@@ -41,6 +41,7 @@ impl fmt::Display for Named {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match bridge(self.0) {
             Some(name) => write!(f, "{} ({name})", self.0),
+            None if self.0 == network::EVERY_SWITCH => f.write_str("*"),
             None => write!(f, "{}", self.0),
         }
     }

@@ -47,7 +47,7 @@ pub(crate) async fn run(reporter: Reporter) -> String {
     let Reporter { member, registry, peers, .. } = &reporter;
     let log = &member.log;
     let mut dirty = DirtySwitches { feed: log.feed.clone(), since: BTreeMap::new() };
-    let mut registration = Registration::default();
+    let mut registration = Registration { first: log.boot(), ..Registration::default() };
     let mut alone_since = None;
     loop {
         peers.warm(log.consensus.status().members.into_keys());
@@ -94,6 +94,8 @@ struct Registration {
     seen: bool,
     /// How often another incarnation has displaced it.
     displaced: u32,
+    /// The boot id of this process's first incarnation. Later ones count up from it.
+    first: u64,
 }
 
 impl Registration {
@@ -102,6 +104,10 @@ impl Registration {
     /// Two processes with one node id would displace each other for ever, so the younger exits. A single displacement may be a
     /// delayed message of an earlier incarnation. An older release never exits.
     fn yields_to(&mut self, own: u64, other: u64) -> bool {
+        // Any number of this process's own proposals may arrive after they have timed out.
+        if (self.first..own).contains(&other) {
+            return false;
+        }
         self.displaced += 1;
         self.displaced >= MAX_DISPLACEMENTS || (self.displaced >= 2 && own > other)
     }
@@ -268,9 +274,20 @@ impl DirtySwitches {
 mod tests {
     use super::*;
 
+    fn since(first: u64) -> Registration {
+        Registration { first, ..Registration::default() }
+    }
+
+    #[test]
+    fn a_process_never_yields_to_its_own_earlier_incarnation() {
+        let mut it = since(200);
+        assert!((0..2 * MAX_DISPLACEMENTS).all(|_| !it.yields_to(202, 201)));
+        assert_eq!([(); 2].map(|()| it.yields_to(202, 100)), [false, true]);
+    }
+
     #[test]
     fn of_two_processes_the_later_ends_and_neither_registers_for_ever() {
-        let (mut earlier, mut later) = (Registration::default(), Registration::default());
+        let (mut earlier, mut later) = (since(100), since(200));
         assert!(!later.yields_to(200, 100), "a delayed message of the last incarnation");
         assert!(later.yields_to(200, 100));
         let rounds = (1..).find(|_| earlier.yields_to(100, 200));

@@ -323,7 +323,15 @@ impl Switch<'_> {
         flows.add(at.flow(Step::Connection, 5, &packets, [named(""), at.run(Step::Readdress)]));
         if backend.is_gone && backend.weight == 0 && address.is_udp {
             let datagrams = whole(packets.clone().with(key::IP_PROTO, address.protocol()));
-            flows.add(at.flow(Step::Connection, 7, &datagrams, self.evict(address, ip)));
+            for is_second in [false, true] {
+                let datagrams = datagrams.clone().with_flag(Flag::Evicted, is_second);
+                flows.add(at.flow(
+                    Step::Connection,
+                    7,
+                    &datagrams,
+                    self.evict(address, ip, is_second),
+                ));
+            }
         }
         if self.has(backend) {
             // A host drops packets from its own address, so a second connection lets its own requests come from the virtual one.
@@ -341,7 +349,11 @@ impl Switch<'_> {
     }
 
     /// Returns the actions that delete a datagram's connection, and translate it anew. Only a forced commit of a reply deletes one.
-    fn evict(self, address: &Address, backend: IpAddr) -> [Action; 5] {
+    ///
+    /// Open vSwitch 3.1 in user space needs a second attempt: it finds the connection only by a reply that is already translated.
+    fn evict(self, address: &Address, backend: IpAddr, is_second: bool) -> [Action; 6] {
+        let (source, port) =
+            if is_second { (address.ip, address.port) } else { (backend, address.backend_port) };
         let reply = [
             if backend.is_ipv4() {
                 copy(nxm::IP_SRC, nxm::IP_DST, 32)
@@ -349,14 +361,15 @@ impl Switch<'_> {
                 copy(nxm::IPV6_SRC, nxm::IPV6_DST, 128)
             },
             copy(nxm::UDP_SRC, nxm::UDP_DST, 16),
-            set_address(0, backend),
-            Action::set_field(key::UDP_SRC, address.backend_port),
+            set_address(0, source),
+            Action::set_field(key::UDP_SRC, port),
             Action::set_field(key::ETH_DST, NOBODY),
             self.track(CtFlags::COMMIT | CtFlags::FORCE, None, Vec::new()),
         ];
         [
+            clone((!is_second).then(untrack).into_iter().chain(reply)),
             untrack(),
-            clone(reply),
+            set_flag(Flag::Evicted, true),
             set_address(1, address.ip),
             Action::set_field(key::UDP_DST, address.port),
             self.look_up(Step::Connection),

@@ -114,7 +114,11 @@ impl Operations {
         for (port, packet) in exits {
             let links = topology.links_at(dpid, port).chain(topology.paths_at(dpid, port));
             let links = links.filter(|link| (link.from, link.from_port) == (dpid, port));
-            let ends: Vec<_> = links.map(|link| (link.to, link.to_port)).collect();
+            let mut ends: Vec<_> = links.map(|link| (link.to, link.to_port)).collect();
+            // The bridges of a segment deliver to their own hosts.
+            if self.receiver_at(topology.segment(dpid, port), &packet).is_some() {
+                ends.clear();
+            }
             visit.outcome.push(self.departure(dpid, port, &packet, &ends));
             visit
                 .departures
@@ -131,6 +135,17 @@ impl Operations {
         Ok((proto::Visit { decisions, ..visit }, next))
     }
 
+    /// Returns a packet's receiver, if it is at one of some ports.
+    fn receiver_at(&self, ports: &[(Dpid, PortNo)], packet: &Packet) -> Option<openflow::MacAddr> {
+        let directory = self.node.registry.hosts.directory();
+        let is_there = |address: &_| {
+            directory
+                .iter()
+                .any(|host| host.station.address == *address && ports.contains(&host.place()))
+        };
+        packet.get(key::ETH_DST).filter(|it| !ports.is_empty() && is_there(it))
+    }
+
     fn departure(
         &self,
         dpid: Dpid,
@@ -141,14 +156,9 @@ impl Operations {
         if let [(to, to_port), ..] = ends {
             return format!("sent by port {port} to port {to_port} of switch {to}");
         }
-        let directory = self.node.registry.hosts.directory();
-        let address = packet.get(key::ETH_DST);
-        let host = directory
-            .iter()
-            .find(|host| host.place() == (dpid, port) && Some(host.station.address) == address);
         let tag = tag_of(packet).map(|vlan| format!(", tagged {vlan}")).unwrap_or_default();
-        match host {
-            Some(host) => format!("delivered by port {port} to {}{tag}", host.station.address),
+        match self.receiver_at(&[(dpid, port)], packet) {
+            Some(host) => format!("delivered by port {port} to {host}{tag}"),
             None => format!("sent by port {port}{tag}"),
         }
     }
