@@ -76,12 +76,12 @@ mod tests {
             let (mut section, network) = (SECTIONS[which].to_owned(), Network::leaves_and_spines(2, 1, 2));
             let (_, service) = &Builder::default().extensions.services[which];
             let plan = |state, section: &str| Plan::of(&**service, &network, state, Some(section));
-            prop_assert!(!plan(Default::default(), &section).unwrap().objects.is_empty());
+            prop_assert!(!plan(Default::default(), &section).unwrap().entries.is_empty());
             let place = place.index(section.len());
             section.replace_range(place..=place, &text);
             if let Ok(first) = plan(Default::default(), &section) {
                 let second = plan(first.state.clone(), &section).unwrap();
-                prop_assert_eq!((first.objects, first.state), (second.objects, second.state));
+                prop_assert_eq!((first.entries, first.state), (second.entries, second.state));
             }
         }
     }

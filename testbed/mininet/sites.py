@@ -203,6 +203,7 @@ class Trial:
         self.api.request("GET", f"/v1/{path}?{urlencode(query)}")
         reply = self.api.getresponse()
         body = json.load(reply)
+        self.api.close()
         assert reply.status == 200, body
         return body
 
@@ -293,6 +294,10 @@ class Trial:
             return not missing
 
         wait_until("every host", are_known)
+        # A host asks for its gateway before it sends, and so its bridge learns a port for that.
+        for host, gateway in itertools.product(self.site.hosts, self.file["gateways"]):
+            if (host.place, host.vlan) == (SEGMENT, gateway["vlan"]) and "." in gateway["address"]:
+                self.wires.send(hello[host], 0x0806, frames.arp(replace(hello[host], target=gateway["address"].split("/")[0])))
 
     def first_port(self, place):
         return self.cables[-1][0] if place == SEGMENT else place
@@ -384,6 +389,9 @@ class Trial:
             frame, is_large, expected = sent[number]
             # A later fragment has no ports, so it may pass where its first does not. It must stay in its VLAN.
             if is_later and tuple(at) in self.site.deliver(frame, has_rules=False) - expected:
+                continue
+            # A foreign bridge floods the packets of a group that cross it.
+            if (at[0], frame.target) == (SEGMENT, GROUP[1]):
                 continue
             got = [key[1:] for key in arrived.elements() if key[0] == number]
             raise AssertionError(f"{frame}, large: {is_large}\narrived at {got}\nand the model says {expected}")

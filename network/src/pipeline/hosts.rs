@@ -5,7 +5,7 @@
 
 use super::ports::HIGHEST_RANDOM_WEIGHT;
 use super::registers::{ARGUMENT, Flag, set_flag, set_port};
-use super::{Flows, Layout, Section, Stage, Step, nicira, short};
+use super::{Flows, Inner, Layout, Section, Stage, nicira, short};
 use crate::policy::cube::Cube;
 use crate::policy::rules::digest;
 use crate::{GATEWAY_MAC, Station};
@@ -103,7 +103,7 @@ pub(super) fn locate(
     place: Flag,
 ) -> openflow::FlowMod {
     at.flow(
-        Step::Locate,
+        Inner::Locate,
         priority,
         &Cube::any().with(key::ETH_DST, station.address),
         [set_flag(place, true)],

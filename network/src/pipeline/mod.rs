@@ -23,20 +23,20 @@ pub mod flat;
 pub(crate) mod floods;
 pub(crate) mod found;
 pub(crate) mod hosts;
+mod inner;
 pub(crate) mod ports;
 pub(crate) mod registers;
 pub(crate) mod replies;
 pub(crate) mod routes;
 pub(crate) mod rules;
 pub(crate) mod services;
-mod step;
 pub(crate) mod tracking;
 
+use inner::{Inner, Table};
 use registers::Flag;
 pub use registers::RELEASE;
 pub use rules::rule_at;
 pub use services::name_of;
-use step::{Step, Table};
 pub use tables::{Stage, removal};
 
 use crate::declared::Setup;
@@ -54,7 +54,7 @@ use tables::{Section, standard};
 pub(crate) struct Layout {
     /// The table of [`Stage::Vlan`].
     first: u8,
-    /// The table of the first [`Step`].
+    /// The table of the first [`Inner`].
     steps: u8,
     /// Whether a declared flow says `continue`.
     continues: bool,
@@ -136,7 +136,7 @@ impl Layout {
         TableId(match table.into() {
             Table::Stage(Stage::Entry) => 0,
             Table::Stage(stage) => self.first + (stage as u8 - 1),
-            Table::Step(step) => self.steps + step as u8,
+            Table::Inner(step) => self.steps + step as u8,
         })
     }
 

@@ -41,8 +41,6 @@ pub(crate) enum Flag {
     Doubtful,
     /// It has come as such from another switch.
     Relayed,
-    /// A rule has mirrored it, or counted it for its rate.
-    Treated,
     /// It exceeds the MTU of its next network.
     Large,
     /// A declared flow has said `continue`.
@@ -70,6 +68,9 @@ pub(crate) enum Flag {
     /// One attempt has been made to delete its connection.
     Evicted,
 }
+
+/// Where [`FLAGS`] has the priority of the last rule that has mirrored the frame, or counted it for its rate.
+pub(super) const TREATED_BY: u16 = 16;
 
 /// The actions by which a held frame goes on: it has passed the rules and the services, and is not held again.
 pub const RELEASE: &str = "load:1->NXM_NX_REG15[13],load:0x3f->NXM_NX_REG12[0..5],resubmit(,0)";

@@ -2,7 +2,7 @@
 
 use super::floods::MULTICAST;
 use super::registers::{Flag, copy, from_bit, set_flag, set_in_port, set_vlan};
-use super::{Flows, Layout, Section, Stage, Step, icmp, nicira};
+use super::{Flows, Inner, Layout, Section, Stage, icmp, nicira};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
 use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::ethertype;
@@ -47,7 +47,7 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
         routing.gateways.iter().map(|it| (it.vlan, ethertype(it.address.addr()))).collect();
     for (vlan, family) in families {
         let packets = served(vlan).with(key::ETH_DST, GATEWAY_MAC).with(key::ETH_TYPE, family);
-        flows.add(at.flow(Stage::Destination, FOR_GATEWAY, &packets, [at.run(Step::Size)]));
+        flows.add(at.flow(Stage::Destination, FOR_GATEWAY, &packets, [at.run(Inner::Size)]));
         if family == IPV6 {
             add_resolution(at, vlan, GATEWAY_LINK_LOCAL, &mut flows);
         }
@@ -96,7 +96,7 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
     flows.finish()
 }
 
-/// Adds [`Step::Size`].
+/// Adds [`Inner::Size`].
 fn add_sizes(at: Layout, policy: &Policy, flows: &mut Flows) {
     let differs = policy.interfaces.vlans.values().any(|it| it.mtu.is_some());
     let networks = policy.routing.networks().filter(|_| differs);
@@ -112,7 +112,7 @@ fn add_sizes(at: Layout, policy: &Policy, flows: &mut Flows) {
             };
             let frames = packets.clone().with_masked(key::VLAN_VID, tag, key::VLAN_PRESENT);
             flows.add(at.flow(
-                Step::Size,
+                Inner::Size,
                 priority,
                 &frames,
                 [nicira(check), at.run(Stage::Route)],

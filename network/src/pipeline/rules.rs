@@ -10,10 +10,10 @@
 //! **Connections.** Every packet in the direction of the first is judged by the rules, and a stateful rule records its
 //! connection for the [replies].
 
-use super::registers::{ARGUMENT, Flag, LIST, set_flag};
+use super::registers::{ARGUMENT, Flag, LIST, TREATED_BY, load, set_flag};
 use super::tracking::{self, RELATED, REPLY, tracked};
 use super::{
-    CONTINUED, Flows, Layout, Section, Stage, Step, Table, icmp, nicira, replies, resubmit,
+    CONTINUED, Flows, Inner, Layout, Section, Stage, Table, icmp, nicira, replies, resubmit,
 };
 use crate::declared::{RULES_PRIORITY, Setup};
 use crate::packet::ethernet::{IPV4, IPV6};
@@ -22,12 +22,14 @@ use crate::policy::cube::Cube;
 use crate::policy::rules::effects::Rate;
 use crate::policy::rules::selector::{LATER, Variant};
 use crate::policy::rules::{ParsedList, ParsedRule, Verdict, digest};
+use openflow::nicira::Subfield;
 use openflow::{
     Action, BandEffect, Dpid, Instruction, MeterBand, MeterFlags, MeterId, MeterMod,
     MeterModCommand, NiciraAction, PortNo, TableId, key, nxm,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use tables::layout::meters::RATES;
+use tables::layout::registers::FLAGS;
 
 /// The priority of the first rule. Each rule has two: packets that are tracked take the higher.
 const FIRST: u16 = 60_000;
@@ -123,9 +125,9 @@ pub(crate) fn compile(at: Layout, setup: &Setup, dpid: Dpid) -> Section {
     ));
     let unchecked = Cube::any().with_flag(Flag::Checked, false);
     let mut actions = vec![set_flag(Flag::Checked, true), at.run(Stage::Vlan), at.run(Stage::Mark)];
-    actions.extend(is_stateful.then(|| at.run(Step::Locate)));
+    actions.push(at.run(Inner::Locate));
     actions.extend(
-        [Step::Sender, Step::Receiver].into_iter().filter(|_| is_masked).map(|it| at.run(it)),
+        [Inner::Sender, Inner::Receiver].into_iter().filter(|_| is_masked).map(|it| at.run(it)),
     );
     actions.push(at.run(Stage::Track));
     flows.add_entry(at, [RULES_PRIORITY, CONTINUED[0]], &unchecked, &actions);
@@ -163,7 +165,7 @@ impl Compiler<'_> {
     /// Returns the actions that make a packet again what it was before the rules.
     fn restore(&self) -> Vec<Action> {
         let untrack = self.is_stateful.then(|| nicira(NiciraAction::CtClear));
-        untrack.into_iter().chain(self.is_masked.then(|| self.at.run(Step::Unmask))).collect()
+        untrack.into_iter().chain(self.is_masked.then(|| self.at.run(Inner::Unmask))).collect()
     }
 
     fn pass(&self, to: TableId) -> Vec<Action> {
@@ -187,18 +189,18 @@ impl Compiler<'_> {
         for mark in marks {
             // Release 0.3 wrote no label.
             self.add(
-                Step::Replies,
+                Inner::Replies,
                 REPLIES,
                 tracked(0).with(nxm::CT_MARK, mark).with(nxm::CT_LABEL, 0),
                 self.pass_reply(),
             );
         }
-        self.add(Step::Replies, 0, Cube::any(), vec![at.run(Stage::Rules)]);
+        self.add(Inner::Replies, 0, Cube::any(), vec![at.run(Stage::Rules)]);
         for doubtful in [flagged(Flag::Doubtful), tracking::marked()] {
             self.add(Stage::Rules, REPLIES, doubtful, Vec::new());
         }
         for kind in [REPLY, RELATED] {
-            let actions = vec![set_flag(Flag::Rejudged, true), at.run(Step::Replies)];
+            let actions = vec![set_flag(Flag::Rejudged, true), at.run(Inner::Replies)];
             self.add(
                 Stage::Rules,
                 REPLIES + 1,
@@ -221,7 +223,7 @@ impl Compiler<'_> {
             flagged(Flag::Control),
             flagged(Flag::Rejudged),
         ] {
-            self.add(Step::Doubt, REPLIES, no_reply, Vec::new());
+            self.add(Inner::Doubt, REPLIES, no_reply, Vec::new());
         }
     }
 
@@ -241,14 +243,19 @@ impl Compiler<'_> {
                 it.lists.extend(ports.clone());
                 it
             });
-            return self.add_all(Step::Replies, known, priority, &[at.run(Stage::Rules)]);
+            return self.add_all(Inner::Replies, known, priority, &[at.run(Stage::Rules)]);
         }
-        self.add_all(Step::Replies, variants().flat_map(connections), priority, &self.pass_reply());
+        self.add_all(
+            Inner::Replies,
+            variants().flat_map(connections),
+            priority,
+            &self.pass_reply(),
+        );
         if self.setup.is_switched() {
             let possible =
                 variants().flat_map(|it| parts(&it.map(replies::possible), rule.verdict));
             self.add_all(
-                Step::Doubt,
+                Inner::Doubt,
                 possible,
                 priority,
                 &[set_flag(Flag::Doubtful, true), at.run(Stage::Port)],
@@ -258,7 +265,7 @@ impl Compiler<'_> {
 
     fn add_all(
         &mut self,
-        step: Step,
+        step: Inner,
         variants: impl Iterator<Item = Variant>,
         priority: u16,
         actions: &[Action],
@@ -270,7 +277,7 @@ impl Compiler<'_> {
         }
     }
 
-    /// Adds the flow that mirrors and meters a rule's packets; returns the actions that run it. A packet that is judged twice counts once.
+    /// Adds the flow that mirrors and meters a rule's packets; returns the actions that run it. A packet that meets it twice counts once.
     fn add_effects(
         &mut self,
         rule: &ParsedRule,
@@ -280,19 +287,28 @@ impl Compiler<'_> {
         if rule.effects.is_empty() {
             return Vec::new();
         }
-        let packets =
-            self.in_force.clone().with(ARGUMENT, priority.into()).with_flag(Flag::Treated, false);
+        let packets = self.in_force.clone().with(ARGUMENT, priority.into());
+        let treated = packets.clone().with_masked(
+            FLAGS,
+            u32::from(priority) << TREATED_BY,
+            u32::MAX << TREATED_BY,
+        );
+        self.flows.add(self.at.flow(Inner::Treat, 2, &treated, []));
         let copies = rule
             .effects
             .mirrors
             .iter()
             .filter_map(|it| it.number(&*self.setup.port_names))
             .map(Action::output);
-        let mut flow =
-            self.at.flow(Step::Treat, 1, &packets, copies.chain([set_flag(Flag::Treated, true)]));
+        let mut flow = self.at.flow(
+            Inner::Treat,
+            1,
+            &packets,
+            copies.chain([load(Subfield::of(FLAGS, TREATED_BY, 16), priority.into())]),
+        );
         flow.instructions.insert_many(0, meter.map(|it| Instruction::Meter(it.meter_id)));
         self.flows.add(flow);
-        vec![Action::set_field(ARGUMENT, priority.into()), self.at.run(Step::Treat)]
+        vec![Action::set_field(ARGUMENT, priority.into()), self.at.run(Inner::Treat)]
     }
 
     fn add_rule(
@@ -326,7 +342,7 @@ impl Compiler<'_> {
             let next = match rule.verdict.allows() {
                 // It skips users' flows in table 0 if Baton has another table, as it did in release 0.2.
                 true => Some(resubmit(self.setup.table)),
-                false => (self.is_stateful && ports.is_none()).then(|| self.at.run(Step::Doubt)),
+                false => (self.is_stateful && ports.is_none()).then(|| self.at.run(Inner::Doubt)),
             };
             let mut actions = Vec::from_iter(mark.map(|mark| replies::commit(self.dpid, mark)));
             actions.extend(self.restore().into_iter().chain(effects.iter().cloned()).chain(next));

@@ -2,7 +2,7 @@
 
 use super::ports::GROUP;
 use super::registers::{self, ARGUMENT, Flag, load, set_flag, set_vlan};
-use super::{Flows, Layout, RELAYED, Section, Stage, Step, nicira, resubmit};
+use super::{Flows, Inner, Layout, RELAYED, Section, Stage, nicira, resubmit};
 use crate::declared::Setup;
 use crate::packet::ethernet::{EXPERIMENTAL, IPV4, IPV6, LLDP};
 use crate::packet::ip::{SCTP, TCP, UDP};
@@ -51,7 +51,8 @@ pub(crate) fn prepare(
     around: &Around,
 ) -> Section {
     let (mut flows, cables) = (Flows::default(), &around.cables);
-    if setup.is_switched() && setup.policy.lists.iter().any(|it| it.list.is_stateful()) {
+    // A stateful list stays in force while the switch refuses its successor, and its doubtful packets must reach no host.
+    if setup.is_switched() && !setup.policy.lists.is_empty() {
         add_relay(at, setup, dpid, around, &mut flows);
     }
     let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };
@@ -97,7 +98,12 @@ pub(crate) fn prepare(
     }
     if list.is_stateful() && spares_transit(setup, dpid, list, around) {
         let transit = Cube::any().with_flag(Flag::Trusted, true).with_flag(Flag::Local, false);
-        flows.add(at.flow(Stage::Track, 8, &transit, [at.run(Step::Unmask), resubmit(TableId(0))]));
+        flows.add(at.flow(
+            Stage::Track,
+            8,
+            &transit,
+            [at.run(Inner::Unmask), resubmit(TableId(0))],
+        ));
     }
     add_tracking(at, setup, list.is_stateful().then_some(dpid), &mut flows);
     flows.finish()
@@ -156,14 +162,14 @@ fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut
         flows.add(at.flow(Stage::Path, 900, &doubtful.clone().with(key::METADATA, home.0), []));
     }
     flows.add(at.flow(
-        Step::Relay,
+        Inner::Relay,
         1,
         &Cube::any().with_flag(Flag::Trusted, true),
         [mark(false), at.run(Stage::Port)],
     ));
     if list.is_some_and(|it| it.is_stateful()) {
         let judge = [set_flag(Flag::Trusted, false), at.run(Stage::Vlan), at.run(Stage::Track)];
-        flows.add(at.flow(Step::Relay, 2, &Cube::any().with_flag(Flag::Local, true), judge));
+        flows.add(at.flow(Inner::Relay, 2, &Cube::any().with_flag(Flag::Local, true), judge));
     }
     for &(port, peer) in &around.cables {
         flows.add(at.flow(
@@ -175,7 +181,7 @@ fn add_relay(at: Layout, setup: &Setup, dpid: Dpid, around: &Around, flows: &mut
         let frames = marked().with(key::IN_PORT, port);
         let flags = [Flag::Checked, Flag::Doubtful, Flag::Relayed].map(|flag| set_flag(flag, true));
         let rest =
-            [set_flag(Flag::Trusted, trusts(peer)), at.run(Step::Locate), at.run(Step::Relay)];
+            [set_flag(Flag::Trusted, trusts(peer)), at.run(Inner::Locate), at.run(Inner::Relay)];
         flows.add(at.flow(Stage::Entry, RELAYED, &frames, flags.into_iter().chain(rest)));
     }
 }
@@ -201,6 +207,7 @@ fn spares_transit(setup: &Setup, dpid: Dpid, list: &ParsedList, around: &Around)
     setup.is_switched()
         && setup.table == TableId(0)
         && around.has_paths
+        && setup.entries.functions().all(|(_, it)| it.dpid != dpid)
         && around.reached.iter().all(is_alike)
         && !list.rules.iter().any(concerns)
 }
@@ -214,13 +221,18 @@ pub(crate) fn masks(
 ) -> Section {
     let mut flows = Flows::default();
     let sides = [
-        (Step::Sender, key::ETH_SRC, Flag::FromGateway),
-        (Step::Receiver, key::ETH_DST, Flag::ToGateway),
+        (Inner::Sender, key::ETH_SRC, Flag::FromGateway),
+        (Inner::Receiver, key::ETH_DST, Flag::ToGateway),
     ];
     for (side, (step, field, flag)) in sides.into_iter().enumerate() {
         let undo =
-            [Action::set_field(field, GATEWAY_MAC), set_flag(flag, false), at.run(Step::Unmask)];
-        flows.add(at.flow(Step::Unmask, 1 + side as u16, &Cube::any().with_flag(flag, true), undo));
+            [Action::set_field(field, GATEWAY_MAC), set_flag(flag, false), at.run(Inner::Unmask)];
+        flows.add(at.flow(
+            Inner::Unmask,
+            1 + side as u16,
+            &Cube::any().with_flag(flag, true),
+            undo,
+        ));
         let hosts = directory.iter().filter(|host| named.contains(&host.station.address)).flat_map(
             |host| {
                 let is_routed =

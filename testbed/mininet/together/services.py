@@ -110,6 +110,8 @@ def boxes(_):
         run(net["h3"], "ip address add 10.0.20.77/24 dev h3-eth0")
         assert passed("h1", "h3", "10.0.20.77") == "a", "the gateway resolves an address behind a chain"
         assert passed("h1", "h3", VIRTUAL[0], 81) == "ar"
+        run(net["r"], "ip route add 10.0.20.3 via 10.9.1.2 mtu lock 1300")
+        assert passed("h1", "h3", VIRTUAL[0], 81) == "ar" and "mtu 1300" in net["h1"].cmd("ip route get", VIRTUAL[0])
         serve(net, "h3")
         assert ask(net, "h1", "10.0.20.3", 4_000) == "h3"
         with net.socket("h1", "") as sender, net.socket("h2", "") as member:

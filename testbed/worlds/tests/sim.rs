@@ -133,7 +133,7 @@ fn the_pipeline_never_forwards_without_rules_and_ends_as_wanted(scale: u64) {
 fn moves_neither_lose_nor_double_the_state_of_applications(scale: u64) {
     for delivery in [Delivery::BestEffort, Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
         // With `direct` the switch refuses the source's last answers, and the checkpoints with their changes.
-        for (protocol, runs) in [(None, 4), (Some(Protocol::Direct), 3)] {
+        for (protocol, runs) in [(None, 4), (Some(Protocol::Direct), 4)] {
             let scenario = Scenario {
                 workload: Workload::Apps,
                 faults: 0,

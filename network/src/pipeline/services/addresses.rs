@@ -12,7 +12,7 @@ use super::super::registers::{ARGUMENT, Flag, LIST, copy, load, set_flag};
 use super::super::replies::{NOBODY, of_connections};
 use super::super::routes::resolution;
 use super::super::tracking::{NEW, REPLY, tracked};
-use super::super::{Flows, Layout, Section, Stage, Step, clone, icmp, nicira, resubmit};
+use super::super::{Flows, Inner, Layout, Section, Stage, clone, icmp, nicira, resubmit};
 use super::{Switch, note};
 use crate::entries::{Address, Backend, CHECK_PORT, SERVICE_MAC};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
@@ -82,45 +82,45 @@ impl Shared {
             Action::set_field(key::ETH_SRC, SERVICE_MAC),
             Action::output(PortNo::IN_PORT),
         ];
-        flows.add(at.flow(Step::Restored, 1, &flagged(Flag::Hairpin), reflect.clone()));
-        flows.add(at.flow(Step::Restored, 0, &Cube::any(), [untrack(), resubmit(TableId(0))]));
+        flows.add(at.flow(Inner::Restored, 1, &flagged(Flag::Hairpin), reflect.clone()));
+        flows.add(at.flow(Inner::Restored, 0, &Cube::any(), [untrack(), resubmit(TableId(0))]));
         for elsewhere in [Flag::Translated, Flag::Remote] {
-            flows.add(at.flow(Step::Restore, 2, &flagged(elsewhere), [resubmit(TableId(0))]));
+            flows.add(at.flow(Inner::Restore, 2, &flagged(elsewhere), [resubmit(TableId(0))]));
         }
         let errors = [(true, 3), (true, 11), (false, 1), (false, 2), (false, 3)]
             .map(|(is_v4, kind)| whole(icmp(is_v4, kind)));
         let fragments = self.backends.iter().map(|ip| fragments(Cube::from(*ip)));
         for replies in self.ports.iter().cloned().chain(errors).chain(fragments) {
-            flows.add(at.flow(Step::Restore, 1, &replies, [switch.look_up(Step::Restored)]));
+            flows.add(at.flow(Inner::Restore, 1, &replies, [switch.look_up(Inner::Restored)]));
         }
-        flows.add(at.flow(Step::Steer, 9_001, &ours, []));
+        flows.add(at.flow(Inner::Steer, 9_001, &ours, []));
         flows.add(at.flow(Stage::Flood, 902, &ours, []));
         self.add_readdress(switch, &ours, &mut flows);
-        flows.add(at.flow(Step::Connection, 4, &translated(), [at.run(Step::Readdress)]));
+        flows.add(at.flow(Inner::Connection, 4, &translated(), [at.run(Inner::Readdress)]));
         let (own, hairpin) =
             (|state| tracked(state).with(nxm::CT_MARK, HAIRPIN), set_flag(Flag::Hairpin, true));
         flows.add(at.flow(
-            Step::Connection,
+            Inner::Connection,
             3,
             &own(0),
             [hairpin.clone()].into_iter().chain(judge_again()),
         ));
         for family in [IPV4, IPV6] {
             flows.add(at.flow(
-                Step::Connection,
+                Inner::Connection,
                 4,
                 &own(REPLY).with(key::ETH_TYPE, family),
-                [hairpin.clone(), untrack(), switch.look_up(Step::Restored)],
+                [hairpin.clone(), untrack(), switch.look_up(Inner::Restored)],
             ));
         }
-        flows.add(at.flow(Step::Connection, 0, &Cube::any(), [untrack(), at.run(Step::Steer)]));
-        flows.add(at.flow(Step::Translate, 7, &flagged(Flag::Hairpin), reflect));
-        flows.add(at.flow(Step::Translate, 6, &flagged(Flag::Translated), [at.run(Step::Steer)]));
+        flows.add(at.flow(Inner::Connection, 0, &Cube::any(), [untrack(), at.run(Inner::Steer)]));
+        flows.add(at.flow(Inner::Translate, 7, &flagged(Flag::Hairpin), reflect));
+        flows.add(at.flow(Inner::Translate, 6, &flagged(Flag::Translated), [at.run(Inner::Steer)]));
         for answers in
             [Cube::any().with(key::ETH_TYPE, ARP).with(key::ARP_OP, 2), icmp(false, ADVERTISEMENT)]
         {
             flows.add(at.flow(
-                Step::Translate,
+                Inner::Translate,
                 4,
                 &answers.and(&ours),
                 report(Action::output(PortNo::CONTROLLER)),
@@ -135,10 +135,10 @@ impl Shared {
             let actions = [
                 clone(report(at.ask_controller())),
                 set_flag(Flag::Reported, true),
-                at.run(Step::Translate),
+                at.run(Inner::Translate),
             ];
             flows.add(at.flow(
-                Step::Translate,
+                Inner::Translate,
                 5,
                 &closed.and(&Cube::from(ip)).with_flag(Flag::Reported, false),
                 actions,
@@ -153,7 +153,7 @@ impl Shared {
             (copy(nxm::CT_LABEL, nxm::ETH_DST, 48), Action::set_field(key::ETH_DST, GATEWAY_MAC));
         let mut add = |priority, frames: Cube, first: Option<&Action>| {
             flows.add(at.flow(
-                Step::Readdress,
+                Inner::Readdress,
                 priority,
                 &frames,
                 first.cloned().into_iter().chain(judge_again()),
@@ -192,13 +192,13 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
                 (first < slots).then(|| names::masks(first..=slots - 1)).into_iter().flatten()
             {
                 flows.add(at.flow(
-                    Step::Choose,
+                    Inner::Choose,
                     1,
                     &chosen.clone().with_masked(ARGUMENT, slot.into(), mask.into()),
                     choose.clone(),
                 ));
                 // While weights change, a hash may lie beyond the slots.
-                flows.add(at.flow(Step::Choose, 0, &chosen, choose.clone()));
+                flows.add(at.flow(Inner::Choose, 0, &chosen, choose.clone()));
             }
         }
         let (max_link, target) = (slots.saturating_sub(1), Subfield::all(ARGUMENT));
@@ -215,7 +215,7 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
             set_flag(Flag::Sorted, false),
             Action::set_field(LIST, number_of(address)),
             hash,
-            at.run(Step::Choose),
+            at.run(Inner::Choose),
         ];
         let beside = addresses
             .iter()
@@ -228,20 +228,20 @@ pub(crate) fn compile(switch: Switch<'_>, addresses: &[([&str; 2], &Address)]) -
             &begin,
             &mut flows,
         );
-        flows.add(at.flow(Step::Connection, 1, &address.requests(), []));
+        flows.add(at.flow(Inner::Connection, 1, &address.requests(), []));
         let (requests, answer) = resolution(at, address.ip, SERVICE_MAC);
-        flows.add(at.flow(Step::Translate, 4, &of_clients(requests), answer));
+        flows.add(at.flow(Inner::Translate, 4, &of_clients(requests), answer));
         flows.add(at.flow(
-            Step::Translate,
+            Inner::Translate,
             3,
             &address.to(address.ip, CHECK_PORT),
             report(Action::output(PortNo::CONTROLLER)),
         ));
         flows.add(at.flow(
-            Step::Translate,
+            Inner::Translate,
             1,
             &of_clients(Cube::to(address.ip)),
-            [switch.look_up(Step::Connection)],
+            [switch.look_up(Inner::Connection)],
         ));
     }
     flows.finish_overlapping()
@@ -261,14 +261,14 @@ fn add_first_packets(
 ) {
     let first = of_connections(&address.requests()).and(&tracked(NEW));
     let mut add = |priority, packets: Cube, actions: &[Action]| {
-        flows.add(at.flow(Step::Connection, priority, &packets, actions.to_vec()))
+        flows.add(at.flow(Inner::Connection, priority, &packets, actions.to_vec()))
     };
     if beside.len() == 1 {
         add(2, later(first.clone()), begin);
         return add(2, first, begin);
     }
     let sort = |it: &Address| {
-        let (zone, table) = (CtZone::Number(it.port), Some(at.table(Step::Connection)));
+        let (zone, table) = (CtZone::Number(it.port), Some(at.table(Inner::Connection)));
         let collect = nicira(NiciraAction::Ct(Conntrack {
             flags: CtFlags::empty(),
             zone,
@@ -312,21 +312,21 @@ impl Switch<'_> {
             Action::set_field(nxm::CT_MARK, TRANSLATED),
             load(Subfield::of(nxm::CT_LABEL, 0, 64), label),
         ];
-        let commit = self.track(CtFlags::COMMIT, Some(Step::Connection), record);
+        let commit = self.track(CtFlags::COMMIT, Some(Inner::Connection), record);
         flows.add(at.flow(
-            Step::Backend,
+            Inner::Backend,
             1,
             &Cube::to(address.ip).with(LIST, number_of(address)).with(ARGUMENT, number),
             [named("/new"), commit],
         ));
         let packets = connections.and(&translated()).and(&Cube::to(ip));
-        flows.add(at.flow(Step::Connection, 5, &packets, [named(""), at.run(Step::Readdress)]));
+        flows.add(at.flow(Inner::Connection, 5, &packets, [named(""), at.run(Inner::Readdress)]));
         if backend.is_gone && backend.weight == 0 && address.is_udp {
             let datagrams = whole(packets.clone().with(key::IP_PROTO, address.protocol()));
             for is_second in [false, true] {
                 let datagrams = datagrams.clone().with_flag(Flag::Evicted, is_second);
                 flows.add(at.flow(
-                    Step::Connection,
+                    Inner::Connection,
                     7,
                     &datagrams,
                     self.evict(address, ip, is_second),
@@ -339,13 +339,21 @@ impl Switch<'_> {
                 nat(NatFlags::SRC, address.ip, None),
                 Action::set_field(nxm::CT_MARK, HAIRPIN),
             ];
-            let actions =
-                [named(""), untrack(), self.track(CtFlags::COMMIT, Some(Step::Connection), record)];
+            let actions = [
+                named(""),
+                untrack(),
+                self.track(CtFlags::COMMIT, Some(Inner::Connection), record),
+            ];
             for own in [later(packets.clone()), packets] {
-                flows.add(at.flow(Step::Connection, 6, &own.and(&Cube::from(ip)), actions.clone()));
+                flows.add(at.flow(
+                    Inner::Connection,
+                    6,
+                    &own.and(&Cube::from(ip)),
+                    actions.clone(),
+                ));
             }
         }
-        [Action::set_field(ARGUMENT, number), at.run(Step::Backend)]
+        [Action::set_field(ARGUMENT, number), at.run(Inner::Backend)]
     }
 
     /// Returns the actions that delete a datagram's connection, and translate it anew. Only a forced commit of a reply deletes one.
@@ -372,15 +380,15 @@ impl Switch<'_> {
             set_flag(Flag::Evicted, true),
             set_address(1, address.ip),
             Action::set_field(key::UDP_DST, address.port),
-            self.look_up(Step::Connection),
+            self.look_up(Inner::Connection),
         ]
     }
 
-    fn look_up(self, then: Step) -> Action {
+    fn look_up(self, then: Inner) -> Action {
         self.track(CtFlags::empty(), Some(then), vec![nicira(NiciraAction::Nat(Nat::default()))])
     }
 
-    fn track(self, flags: CtFlags, then: Option<Step>, actions: Vec<Action>) -> Action {
+    fn track(self, flags: CtFlags, then: Option<Inner>, actions: Vec<Action>) -> Action {
         let (zone, table) = (
             CtZone::Number(zones::ADDRESSES.pick(self.dpid.0)),
             then.map(|step| self.at.table(step)),

@@ -1,6 +1,6 @@
 //! Service chains. Between switches, a frame has the tag of its next hop in place of its VLAN.
 //!
-//! A middlebox sees no tag, so its switch notes the tag in [`Step::Learnt`], under something that comes back:
+//! A middlebox sees no tag, so its switch notes the tag in [`Inner::Learnt`], under something that comes back:
 //!
 //! - For a wire or a bridge, the first two bytes of the server's Ethernet address name the hop. A host that is both client and server thus
 //!   has two addresses there, and a bridge learns each on one side.
@@ -11,11 +11,11 @@ use super::super::registers::{
     ARGUMENT, Flag, STATE, copy, copy_bits, from_bit, load, set_flag, set_forwarding_flags,
     set_in_port, set_vlan, vlan_from_tag,
 };
-use super::super::{FROM_BOX, Flows, Layout, Section, Stage, Step, icmp, nicira};
+use super::super::{FROM_BOX, Flows, Inner, Layout, Section, Stage, icmp, nicira};
 use super::{CLASSES, Switch, generation, note};
 use crate::entries::{Class, FIRST_TAG, Function, Hop, SERVICE_MAC};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
-use crate::packet::ip::{TCP, UDP};
+use crate::packet::ip::{ICMP, ICMPV6, TCP, UDP};
 use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
 use crate::policy::cube::Cube;
 use crate::policy::rules::parse::in_vlan;
@@ -59,13 +59,13 @@ pub(crate) fn compile(switch @ Switch { at, dpid, entries, roles, .. }: Switch<'
             key::VLAN_PRESENT | FIRST_TAG,
         );
         flows.add(at.flow(
-            Step::Translate,
+            Inner::Translate,
             9,
             &tagged.clone().with_flag(Flag::Fresh, false),
-            [at.run(Step::Hop)],
+            [at.run(Inner::Hop)],
         ));
         // A host must not choose its own tag.
-        flows.add(at.flow(Step::Translate, 8, &tagged, []));
+        flows.add(at.flow(Inner::Translate, 8, &tagged, []));
     }
     for (_, hop) in entries.hops() {
         (0..2).for_each(|side| add_hop(switch, hop, side, &mut flows));
@@ -80,7 +80,7 @@ pub(crate) fn compile(switch @ Switch { at, dpid, entries, roles, .. }: Switch<'
         add_class(switch, class, &fresh, priority, &mut flows);
     }
     for packets in control_packets().filter(|_| entries.classes().next().is_some()) {
-        flows.add(at.flow(Step::Steer, FIRST_CLASS + 1, &packets, [at.run(Step::Restore)]));
+        flows.add(at.flow(Inner::Steer, FIRST_CLASS + 1, &packets, [at.run(Inner::Restore)]));
     }
     flows.finish_overlapping()
 }
@@ -95,7 +95,7 @@ fn add_class(
     let named = note([service, &class.name]);
     for (all, side) in class.packets(entries).into_iter().zip(0..) {
         for packets in all.into_iter().flat_map(|it| class.by_fragments(it.and(fresh))) {
-            let exempt = class.tags.is_none().then(|| at.run(Step::Restore));
+            let exempt = class.tags.is_none().then(|| at.run(Inner::Restore));
             for (vlan, tags) in class.tags.iter().flatten() {
                 let Some(first) = (if side == 0 { tags.first() } else { tags.last() }) else {
                     continue;
@@ -104,17 +104,17 @@ fn add_class(
                     named.clone(),
                     set_in_port(PortNo(0)),
                     set_vlan(first + side),
-                    at.run(Step::Hop),
+                    at.run(Inner::Hop),
                 ];
                 flows.add(at.flow(
-                    Step::Steer,
+                    Inner::Steer,
                     priority - side,
                     &packets.clone().in_vlan(*vlan),
                     actions,
                 ));
             }
             flows.add(at.flow(
-                Step::Steer,
+                Inner::Steer,
                 priority - 2,
                 &packets,
                 [named.clone()].into_iter().chain(exempt),
@@ -135,17 +135,17 @@ fn add_hop(Switch { at, dpid, .. }: Switch<'_>, hop: &Hop, side: usize, flows: &
             Action::set_field(key::METADATA, function.dpid.0),
             at.run(Stage::Path),
         ];
-        return flows.add(at.flow(Step::Hop, 1, &frames, actions));
+        return flows.add(at.flow(Inner::Hop, 1, &frames, actions));
     }
     let onward = match hop.next[side] {
-        Some(next) => vec![set_vlan(next | side as u16), at.run(Step::Hop)],
+        Some(next) => vec![set_vlan(next | side as u16), at.run(Inner::Hop)],
         None => vec![
             set_vlan(hop.vlan),
             at.run(Stage::Tag),
             set_in_port(PortNo::CONTROLLER),
             set_flag(Flag::Chained, true),
-            at.run(Step::Locate),
-            at.run(Step::Restore),
+            at.run(Inner::Locate),
+            at.run(Inner::Restore),
         ],
     };
     // A router may take one of its ports for both directions.
@@ -155,7 +155,7 @@ fn add_hop(Switch { at, dpid, .. }: Switch<'_>, hop: &Hop, side: usize, flows: &
         .filter(|it| function.router.is_some() || *it != function.ports[side])
     {
         flows.add(at.flow(
-            Step::Returned,
+            Inner::Returned,
             1,
             &frames.clone().with(key::IN_PORT, port),
             onward.clone(),
@@ -181,7 +181,7 @@ fn add_hop(Switch { at, dpid, .. }: Switch<'_>, hop: &Hop, side: usize, flows: &
             ),
         ];
         return flows.add(at.flow(
-            Step::Hop,
+            Inner::Hop,
             1,
             &frames,
             [Action::set_field(key::METADATA, 0)].into_iter().chain(actions).chain(send),
@@ -197,11 +197,12 @@ fn add_hop(Switch { at, dpid, .. }: Switch<'_>, hop: &Hop, side: usize, flows: &
         let actions = [
             name_router(&function),
             learn(at, priority, specs),
+            learn(at, 0, errors(&packets, tag)),
             Action::set_field(key::ETH_SRC, SERVICE_MAC),
             Action::set_field(key::ETH_DST, macs[side]),
         ];
         flows.add(at.flow(
-            Step::Hop,
+            Inner::Hop,
             priority,
             &packets.and(&frames),
             actions.into_iter().chain(send.clone()),
@@ -213,11 +214,11 @@ fn add_hop(Switch { at, dpid, .. }: Switch<'_>, hop: &Hop, side: usize, flows: &
 fn add_exit(at: Layout, name: [&str; 2], function: &Function, side: usize, flows: &mut Flows) {
     let frames = Cube::any().with(key::IN_PORT, function.ports[1 - side]);
     let recall = match function.router {
-        Some(_) => vec![name_router(function), at.run(Step::Learnt)],
+        Some(_) => vec![name_router(function), at.run(Inner::Learnt)],
         None => vec![
             copy(SERVER[side], key::METADATA, 48),
             set_vlan(side as u16),
-            at.run(Step::Learnt),
+            at.run(Inner::Learnt),
             copy_bits(from_bit(ARGUMENT, 0), from_bit(SERVER[side], 32), 16),
         ],
     };
@@ -229,7 +230,7 @@ fn add_exit(at: Layout, name: [&str; 2], function: &Function, side: usize, flows
         seen,
         set_flag(Flag::Checked, true),
         set_flag(Flag::Served, true),
-        at.run(Step::Returned),
+        at.run(Inner::Returned),
     ];
     flows.add(at.flow(Stage::Entry, FROM_BOX, &frames, recall.into_iter().chain(rest)));
     for packets in [
@@ -285,6 +286,24 @@ fn connections() -> Vec<(u16, Cube, Vec<LearnSpec>)> {
     all
 }
 
+/// Returns the note by which a router's own ICMP errors go back to the sender of a packet, like replies.
+fn errors(packets: &Cube, tag: u16) -> Vec<LearnSpec> {
+    let from = |source: LearnSpec, to: LearnSpec| LearnSpec { source: source.source, ..to };
+    let (family, protocol, sender) = match packets.value(key::ETH_TYPE) == Some(IPV4.into()) {
+        true => (IPV4, ICMP, from(same(nxm::IP_SRC, 32), same(nxm::IP_DST, 32))),
+        false => (IPV6, ICMPV6, from(same(nxm::IPV6_SRC, 128), same(nxm::IPV6_DST, 128))),
+    };
+    vec![
+        fixed(nxm::ETH_TYPE, 16, family),
+        fixed(nxm::IP_PROTO, 8, protocol.into()),
+        sender,
+        same(key::METADATA, 64),
+        from(same(nxm::ETH_DST, 48), restored(nxm::ETH_SRC, 0, 48)),
+        from(same(nxm::ETH_SRC, 48), restored(nxm::ETH_DST, 0, 48)),
+        from(fixed(STATE, 12, tag ^ 1), restored(STATE, 0, 12)),
+    ]
+}
+
 fn learn(at: Layout, priority: u16, specs: Vec<LearnSpec>) -> Action {
     let learn = Learn {
         idle_timeout: LEARNT_FOR_S,
@@ -292,7 +311,7 @@ fn learn(at: Layout, priority: u16, specs: Vec<LearnSpec>) -> Action {
         priority,
         cookie: cookies::LEARNT,
         flags: LearnFlags::empty(),
-        table_id: at.table(Step::Learnt),
+        table_id: at.table(Inner::Learnt),
         fin_idle_timeout: 0,
         fin_hard_timeout: 0,
         specs,

@@ -9,7 +9,7 @@
 use super::super::floods::{MEMBERS, MULTICAST, by_egress};
 use super::super::ports::Role;
 use super::super::registers::{ARGUMENT, Flag, copy, load, set_port};
-use super::super::{Flows, Section, Stage, Step, clone};
+use super::super::{Flows, Inner, Section, Stage, clone};
 use super::{Switch, note};
 use crate::entries::BITS;
 use crate::policy::cube::Cube;
@@ -62,14 +62,14 @@ pub(crate) fn compile(
         }
         let Some(address) = address else { continue };
         if members.is_some() {
-            flows.add(at.flow(Step::Members, 1, &packets, outputs(false)));
+            flows.add(at.flow(Inner::Members, 1, &packets, outputs(false)));
         }
         if has_senders {
             let actions = [
                 note(name),
                 Action::set_field(key::ETH_DST, mac(address)),
                 set_port(PortNo::ALL),
-                at.run(Step::Bits),
+                at.run(Inner::Bits),
             ];
             flows.add(at.flow(
                 Stage::Flood,
@@ -108,7 +108,7 @@ fn add_bits(
             HERE => clone([
                 Action::set_field(key::ETH_DST, mac(0x0100_5e00_0000)),
                 copy(nxm::IP_DST, nxm::ETH_DST, 23),
-                at.run(Step::Members),
+                at.run(Inner::Members),
             ]),
             _ => clone(clear.chain([Action::output(port)])),
         };
@@ -119,12 +119,12 @@ fn add_bits(
                 mac(1 << bit),
                 mac(1 << bit),
             );
-            flows.add(at.flow(Step::Bits, u16::from(*bit) + 1, &packets, [action.clone()]));
+            flows.add(at.flow(Inner::Bits, u16::from(*bit) + 1, &packets, [action.clone()]));
         }
     }
-    let copies = behind.keys().flat_map(|port| [set_port(*port), at.run(Step::Bits)]);
+    let copies = behind.keys().flat_map(|port| [set_port(*port), at.run(Inner::Bits)]);
     flows.add(at.flow(
-        Step::Bits,
+        Inner::Bits,
         0,
         &Cube::any().with(ARGUMENT, PortNo::ALL.0 & 0xffff),
         copies.clone(),

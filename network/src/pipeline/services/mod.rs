@@ -7,7 +7,7 @@ pub(crate) mod moves;
 
 use super::ports::{ADMITTED, Role};
 use super::registers::{ARGUMENT, Flag, load, set_flag, set_vlan, vlan_from_tag};
-use super::{CONTINUED, Flows, Layout, Section, Stage, Step, nicira, resubmit, short};
+use super::{CONTINUED, Flows, Inner, Layout, Section, Stage, nicira, resubmit, short};
 use crate::Vlans;
 use crate::declared::setup::actions_of;
 use crate::discovery::topology::Routes;
@@ -47,15 +47,15 @@ pub(crate) fn entrance(Switch { at, entries, roles, vlans, .. }: Switch<'_>) -> 
         return flows.finish();
     }
     let (any, fresh) = (Cube::any, || set_flag(Flag::Fresh, true));
-    flows.add(at.flow(Step::Admit, 0, &any(), [fresh(), set_vlan(NO_VLAN)]));
+    flows.add(at.flow(Inner::Admit, 0, &any(), [fresh(), set_vlan(NO_VLAN)]));
     flows.add(at.flow(
-        Step::Admit,
+        Inner::Admit,
         ADMITTED,
         &any().with(key::IN_PORT, PortNo::CONTROLLER),
         [vlan_from_tag()],
     ));
     flows.add(at.flow(
-        Step::Admit,
+        Inner::Admit,
         ADMITTED + 2,
         &any().with_flag(Flag::Relayed, true),
         [fresh(), vlan_from_tag()],
@@ -64,22 +64,22 @@ pub(crate) fn entrance(Switch { at, entries, roles, vlans, .. }: Switch<'_>) -> 
         for (priority, frames, vlan) in role.admitted(vlans) {
             let actions =
                 [vlan, set_flag(Flag::Fresh, !role.is_cable), set_flag(Flag::Client, role.is_edge)];
-            flows.add(at.flow(Step::Admit, priority, &frames, actions));
+            flows.add(at.flow(Inner::Admit, priority, &frames, actions));
         }
     }
-    flows.add(at.flow(Step::Restore, 0, &any(), [resubmit(TableId(0))]));
+    flows.add(at.flow(Inner::Restore, 0, &any(), [resubmit(TableId(0))]));
     flows.add(at.flow(
-        Step::Steer,
+        Inner::Steer,
         0,
         &any().with(CLASSES, generation(entries)),
-        [at.run(Step::Restore)],
+        [at.run(Inner::Restore)],
     ));
-    flows.add(at.flow(Step::Translate, 0, &any(), [at.run(Step::Steer)]));
+    flows.add(at.flow(Inner::Translate, 0, &any(), [at.run(Inner::Steer)]));
     // The flows that release 0.3 has declared stay for a moment, and skip packets with their bit.
     let seen = load(Subfield::of(FLAGS, 0, 2), u64::from(is_used[0]) | u64::from(is_used[1]) << 1);
     let marks =
         [set_flag(Flag::Served, true), seen, Action::set_field(CLASSES, generation(entries))];
-    let steps = [Step::Admit, Step::Locate, Step::Translate].map(|step| at.run(step));
+    let steps = [Inner::Admit, Inner::Locate, Inner::Translate].map(|step| at.run(step));
     flows.add_entry(
         at,
         [SERVICES, CONTINUED[1]],

@@ -3,7 +3,7 @@
 use super::super::hosts::{HOST, locate, to};
 use super::super::registers::{ARGUMENT, Flag, set_in_port};
 use super::super::routes::{NEIGHBOUR, forward};
-use super::super::{Flows, Section, Stage, Step, short};
+use super::super::{Flows, Inner, Section, Stage, short};
 use super::{Switch, first_live, note};
 use crate::Routing;
 use crate::policy::cube::Cube;
@@ -39,25 +39,26 @@ pub(crate) fn compile(
         let mut actions = vec![note(name)];
         if home == dpid {
             flows.add(at.flow(
-                Step::Present,
+                Inner::Present,
                 1,
                 &may_hold.with(ARGUMENT, short(PortNo::ANY).0.into()),
                 hold,
             ));
             flows.add(at.flow(
-                Step::Present,
+                Inner::Present,
                 0,
                 &Cube::any(),
                 at.leave().into_iter().chain([at.run(Stage::Egress)]),
             ));
-            actions.extend([first_live(&[port]), at.run(Step::Present)]);
+            actions.extend([first_live(&[port]), at.run(Inner::Present)]);
         } else {
             // Switches learn the new place at different times, so a frame may have to turn back.
             actions.extend((it.holds && has_paths).then(|| set_in_port(PortNo(0))));
             actions.extend([Action::set_field(key::METADATA, home.0), at.run(Stage::Path)]);
         }
         flows.add(at.flow(Stage::Destination, MOVING, &frames, actions));
-        flows.add(locate(at, 3, it.station, if home == dpid { Flag::Local } else { Flag::Remote }));
+        let (priority, place) = if home == dpid { (3, Flag::Local) } else { (0, Flag::Remote) };
+        flows.add(locate(at, priority, it.station, place));
         // The directory forgets a host without a port.
         for &address in &it.addresses {
             if routing

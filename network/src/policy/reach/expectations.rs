@@ -263,7 +263,7 @@ impl<'a> Checker<'a> {
             .collect()
     }
 
-    /// Checks that a route leads to the receivers of senders that are not known, and back to them.
+    /// Checks that a route leads to the receivers of senders that are not known, and back from known receivers.
     fn check_routes(
         &mut self,
         variant: &Variant,
@@ -274,11 +274,14 @@ impl<'a> Checker<'a> {
         let real = receivers
             .iter()
             .filter(|to| self.must_pass && site.entries.addresses().all(|(_, it)| it.ip != to.1));
-        for (from, to) in real.flat_map(|to| {
-            senders.iter().filter(|it| it.is_ipv4() == to.1.is_ipv4()).map(|from| (*from, to.1))
+        for (from, (host, to)) in real.flat_map(|to| {
+            senders.iter().filter(|it| it.is_ipv4() == to.1.is_ipv4()).map(|from| (*from, *to))
         }) {
             self.search.spend(1 + site.policy.routing.routes.len() as u64)?;
-            let lost = [(from, to), (to, from)].into_iter().find(|it| site.lacks_route(it.0, it.1));
+            let lost = [(from, to)]
+                .into_iter()
+                .chain(host.map(|_| (to, from)))
+                .find(|it| site.lacks_route(it.0, it.1));
             if let Some(((_, lost), packets)) = lost.zip(variant.first_overlap(&between(from, to)))
             {
                 self.fate = format!("no route leads to {lost}");

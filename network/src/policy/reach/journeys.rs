@@ -134,11 +134,17 @@ impl Site<'_> {
         let backends = address.backends.iter().filter(|(_, it)| it.weight > 0);
         for (host, ip) in backends.filter_map(|(ip, _)| Some((self.neighbour(*ip)?, *ip))) {
             let translation = address.to(ip, address.backend_port);
+            // A backend's own requests come from the virtual address.
+            let seen = translation.clone().and(&Cube::from(if ip == from.1 {
+                address.ip
+            } else {
+                from.1
+            }));
             for mut journey in
                 self.steered(search, from, (host, ip), &packets.clone().and(&translation))?
             {
                 for checks in journey.ways.iter_mut().flatten() {
-                    checks.iter_mut().for_each(|it| it.frame = it.frame.clone().and(&translation));
+                    checks.iter_mut().for_each(|it| it.frame = it.frame.clone().and(&seen));
                     checks.splice(..0, first.clone());
                 }
                 all.push(Journey { packets: journey.packets.and(&address.requests()), ..journey });

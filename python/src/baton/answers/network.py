@@ -97,6 +97,8 @@ class Explanation(Answer):
     """The packet with the headers that were filled in."""
     visits: list[Visit]
     """Each switch that the packet comes to, in order."""
+    verdict: str = ""
+    """Whether the packet and its reply arrive; empty unless its hosts are known."""
 
 
 class HostChange(Answer):

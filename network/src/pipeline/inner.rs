@@ -1,10 +1,10 @@
-//! The tables inside the stages. A cookie has room for 16 stages, so the flows of a step have the cookie of a stage near it.
+//! The tables inside the stages. A cookie has room for 16 stages, so the flows of an inner table have the cookie of a stage near it.
 
 use tables::Stage;
 
 /// An inner table. Switches keep their numbers across upgrades, so new ones come last.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Step {
+pub(crate) enum Inner {
     /// Takes in a reply that another switch does not know.
     Relay,
     /// Finds out whether the receiver is at this switch.
@@ -59,7 +59,7 @@ pub(crate) enum Step {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Table {
     Stage(Stage),
-    Step(Step),
+    Inner(Inner),
 }
 
 impl Table {
@@ -67,9 +67,9 @@ impl Table {
     pub(super) fn stage(self) -> Stage {
         match self {
             Self::Stage(stage) => stage,
-            Self::Step(step) if step <= Step::Treat => Stage::Track,
-            Self::Step(step) if step <= Step::Readdress => Stage::Route,
-            Self::Step(_) => Stage::Path,
+            Self::Inner(step) if step <= Inner::Treat => Stage::Track,
+            Self::Inner(step) if step <= Inner::Readdress => Stage::Route,
+            Self::Inner(_) => Stage::Path,
         }
     }
 
@@ -77,7 +77,7 @@ impl Table {
     pub(super) fn has_own_priorities(self) -> bool {
         matches!(
             self,
-            Self::Stage(Stage::Entry | Stage::Rules) | Self::Step(Step::Replies | Step::Doubt)
+            Self::Stage(Stage::Entry | Stage::Rules) | Self::Inner(Inner::Replies | Inner::Doubt)
         )
     }
 }
@@ -88,8 +88,8 @@ impl From<Stage> for Table {
     }
 }
 
-impl From<Step> for Table {
-    fn from(step: Step) -> Self {
-        Self::Step(step)
+impl From<Inner> for Table {
+    fn from(step: Inner) -> Self {
+        Self::Inner(step)
     }
 }
