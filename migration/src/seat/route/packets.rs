@@ -27,7 +27,7 @@ impl<A: App> Seat<A> {
             if checkpoint.by != out.me() {
                 self.follow_entry(out, packet);
             } else if let Some(apps) = &mut self.apps {
-                apps.hear_own_checkpoint(cx!(self, out), Checkpoint::piece(packet));
+                apps.hear_own_checkpoint(&*cx!(self, out), Checkpoint::piece(packet));
             }
             return self.handle_checkpoint(out, checkpoint);
         }
