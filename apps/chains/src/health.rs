@@ -3,8 +3,8 @@
 
 use baton_app::openflow::{Dpid, MacAddr, PortNo};
 use baton_app::service::entries::SERVICE_MAC;
-use baton_app::service::frames;
 use baton_app::service::layout::metadata::CHAINS;
+use baton_app::service::{GATEWAY_MAC, frames};
 use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict, limits};
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr};
@@ -112,8 +112,10 @@ fn boxes<'a>(switch: &Switch<'a>) -> Vec<(&'a str, Watched)> {
 }
 
 /// Returns the source of the checks at one port. A bridge must not see one address on both sides.
+///
+/// Routed replies go to the gateway, by `in`. A bridge that ran before its chain may have learnt that address at the other port.
 fn sender(side: usize) -> MacAddr {
-    MacAddr([2, 0xba, 0x5e, 0, 1, side as u8])
+    [GATEWAY_MAC, MacAddr([2, 0xba, 0x5e, 0, 1, 1])][side]
 }
 
 /// Tells the planner a value, if it is news.

@@ -81,7 +81,8 @@ impl Tables {
         // Withdrawn objects have no names.
         states.retain(|status| !status.name.is_empty());
         let ports = states.iter_mut().filter(|status| status.kind == Kind::Port);
-        for (status, port) in ports.zip(self.target().vlans.ports()) {
+        for status in ports {
+            let Some(port) = self.setup().port_names.find(&status.name) else { continue };
             if view.ports.get(port).is_none() {
                 status.state = State::NoPort(port.to_string());
             } else if view.topology.is_cable(view.dpid, port) {

@@ -13,6 +13,16 @@ pub struct PortNames(BTreeMap<String, PortNo>);
 const MAX_PORTS: usize = 1 << 16;
 
 impl PortNames {
+    /// Returns the port with a number or a name.
+    pub fn find(&self, text: &str) -> Option<PortNo> {
+        let is_local = text.eq_ignore_ascii_case("local");
+        text.parse()
+            .ok()
+            .map(PortNo)
+            .or_else(|| self.number(text))
+            .or(is_local.then_some(PortNo::LOCAL))
+    }
+
     /// Returns the names of these ports.
     pub fn of<'p>(ports: impl IntoIterator<Item = &'p Port>) -> Self {
         ports.into_iter().map(|port| (port.name.to_string(), port.port_no)).collect()

@@ -34,7 +34,13 @@ impl Interfaces {
     pub fn bonds_at(&self, dpid: Dpid, names: &dyn Ports) -> Vec<Vec<PortNo>> {
         let number = |name: &String| name.parse().ok().map(PortNo).or_else(|| names.number(name));
         let bonds = self.bonds.get(&dpid).into_iter().flatten();
-        bonds.map(|members| members.iter().filter_map(number).collect()).collect()
+        // A file may give one port by its number and by its name.
+        let mut seen = BTreeSet::new();
+        bonds
+            .map(|members| {
+                members.iter().filter_map(number).filter(|it| seen.insert(*it)).collect()
+            })
+            .collect()
     }
 
     /// Returns these ports with the other members of their bonds.

@@ -1,6 +1,7 @@
 """Services with gateways, stateful rules and each other."""
 
 import os
+import select
 import socket
 import subprocess
 import time
@@ -8,7 +9,7 @@ from statistics import median
 from unittest.mock import patch
 
 from baton import find_baton, wait_until
-from demos.site import ROOT, listen, raw, spawn
+from demos.site import ROOT, raw, spawn
 from harness import ofctl, running_cluster
 from same_tables import RELEASE, upgrade
 
@@ -80,12 +81,19 @@ def bridge(host):
     run(host, "ip link add br0 up type bridge", *(f"ip link set {it} master br0" for it in host.intfNames()))
 
 
+def has_data(tap):
+    """Returns whether a long frame has come in at a raw socket, and closes that."""
+    with tap:
+        while select.select([tap], [], [], 0)[0]:
+            frame, (_, _, kind, *_) = tap.recvfrom(2_000)
+            if kind != socket.PACKET_OUTGOING and len(frame) > 1_000:
+                return True
+    return False
+
+
 def boxes(_):
     """A Linux bridge with a spare, and a Linux router, in one chain."""
     with Campus("h1-s1 h2-s3 h3-s3 a-s2 a-s2 b-s1 b-s1 r-s3 r-s3 s1-s2 s2-s3", "chains", h1=10, h2=10, h3=20) as net:
-        seen = {name: [] for name in "abr"}
-        for name, frames in seen.items():
-            listen(raw(net[name]), lambda frame, frames=frames: len(frame) > 1_000 and frames.append(frame))
         bridge(net["a"])
         run(net["r"], "sysctl -qw net.ipv4.ip_forward=1", *(f"ip address add 10.9.{side}.1/24 dev r-eth{side}" for side in (0, 1)))
         run(net["r"], "ip route add 10.0.10.1 via 10.9.0.2", "ip route add default via 10.9.1.2")
@@ -99,11 +107,10 @@ def boxes(_):
         wait_until("the router", lambda: "macs/r" in net.state() and net.cluster.is_healthy())
 
         def passed(*ends):
-            for frames in seen.values():
-                frames.clear()
+            taps = {name: raw(net[name]) for name in "abr"}
             near, far = net.connect(*ends)
             assert carries(far, near, 20_000) and carries(near, far, 20_000), ends
-            return "".join(name for name, frames in seen.items() if frames)
+            return "".join(name for name, tap in taps.items() if has_data(tap))
 
         for client, server in (("h1", "h2"), ("h2", "h1"), ("h1", "h3"), ("h3", "h1")):
             assert [passed(client, server, it) for it in net.addresses(server)] == ["a", "a"]
