@@ -74,6 +74,8 @@ def live(site, sender, host, ports, moves):
     site.apply({"switches": {it.name: {} for it in site.switches}, "rules": [{"allow": {"from": sender.IP()}}], "stateful": True, "default": "deny"})
     echo, result = Echo(sender, host), {}
     for kind in ("unplanned", "planned"):
+        # An unplanned move loses the address in the directory, until the host uses ARP.
+        site.meet([host])
         stream, stalls = Stream(sender, [host]), []
         for _ in range(moves):
             switch, port = "s1" if vsctl("port-to-br", host.defaultIntf().link.intf2.name) == "s2" else "s2", next(ports)
