@@ -468,6 +468,7 @@ impl Forwarding {
         self.forget_earlier_vlans(cx, out);
     }
 
+    #[inline(always)]
     fn handle_frame(
         &mut self,
         cx: &Context<'_>,
@@ -516,7 +517,7 @@ impl Forwarding {
             && !is_copy
             && let Some(parts) = Self::fragments_of(cx, &header, packet)
         {
-            return parts.iter().try_for_each(|part| self.handle_frame(cx, part, choose, out));
+            return self.handle_fragments(cx, &parts, choose, out);
         }
         self.forget_if_misled(header.to(), in_port);
         let egress = choose(in_port, self.route_of(cx, &header, in_port));
@@ -652,10 +653,24 @@ impl Forwarding {
         self.term.is_some_and(|term| term.has_settled(up_since, self.now))
     }
 
+    /// Keeps the recursion out of [`Self::handle_frame`], so that can be inlined.
+    #[cold]
+    #[inline(never)]
+    fn handle_fragments(
+        &mut self,
+        cx: &Context<'_>,
+        parts: &[PacketIn],
+        choose: &mut dyn FnMut(PortNo, Route) -> Egress,
+        out: &mut dyn Out,
+    ) -> Result<(), DropReason> {
+        parts.iter().try_for_each(|part| self.handle_frame(cx, part, choose, out))
+    }
+
     /// Returns whether a port accepts host traffic, and may have known hosts behind it.
+    #[inline(always)]
     fn accepts_from(&self, cx: &Context<'_>, entry: &PortEntry) -> bool {
         let port = entry.port.port_no;
-        if self.logical.idle.contains(&port) {
+        if !self.logical.idle.is_empty() && self.logical.idle.contains(&port) {
             false
         } else if self.view.is_link(port) {
             !self.view.closed.contains(&port)
