@@ -91,7 +91,12 @@ def live(site, sender, host, ports, moves):
             stalls.append(round(1_000 * echo.longest_s))
         result[kind] = {"stall_ms": median(stalls), "longest_ms": max(stalls), **stream.finish()}
     say(result)
-    assert result["planned"]["stall_ms"] < result["unplanned"]["stall_ms"] and result["planned"]["twice"] == 0
+    planned, unplanned = result["planned"], result["unplanned"]
+    assert planned["lost"] < unplanned["lost"] and planned["twice"] == 0
+    if moves == 1:
+        say("stalls are not compared: one move beside other tests is no measurement")
+    else:
+        assert planned["stall_ms"] < unplanned["stall_ms"]
     return result
 
 
