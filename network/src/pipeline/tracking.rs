@@ -52,7 +52,7 @@ pub(crate) fn prepare(
 ) -> Section {
     let (mut flows, cables) = (Flows::default(), &around.cables);
     // A stateful list stays in force while the switch refuses its successor, and its doubtful packets must reach no host.
-    if setup.is_switched() && !setup.policy.lists.is_empty() {
+    if setup.is_switched() && setup.policy.has_rules() {
         add_relay(at, setup, dpid, around, &mut flows);
     }
     let Some(list) = setup.policy.rules_of(dpid) else { return flows.finish() };

@@ -11,9 +11,7 @@ async fn after_a_cold_restart_of_all_every_switch_has_its_owner_and_no_older_tok
     let before = seen(&lab).await;
     assert_eq!(before[&moved].0, Some(target));
 
-    for node in lab.cluster.ids() {
-        lab.cluster.kill(node).await.unwrap();
-    }
+    lab.cluster.kill_all().await.unwrap();
     lab.cluster.run_all().unwrap();
     lab.cluster.healthy().await.unwrap();
     lab.settled().await.unwrap();

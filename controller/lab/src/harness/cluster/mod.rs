@@ -363,6 +363,15 @@ impl Cluster {
         self.node(node)?.kill().await
     }
 
+    /// Kills all nodes, as a power cut would: none sees another die, and takes its switches.
+    pub async fn kill_all(&mut self) -> Result<(), Failure> {
+        self.ids().try_for_each(|node| self.pause(node))?;
+        for node in self.ids() {
+            self.kill(node).await?;
+        }
+        Ok(())
+    }
+
     /// Kills `node` (SIGKILL) without waiting for its end, which is for [`Cluster::kill`] to do.
     pub fn kill_at_once(&self, node: u64) -> Result<(), Failure> {
         self.process(node)?.signal(Signal::KILL)
