@@ -291,6 +291,23 @@ mod tests {
     }
 
     #[test]
+    fn the_next_move_of_a_host_holds_what_the_last_one_has_not_released() {
+        let (mut network, mut plan) = (network(), Plan::default());
+        let held = |plan: &Plan| {
+            let is_held =
+                |key: &&String| plan.get::<Mover>(key).is_ok_and(|it| it.unwrap().is_held());
+            Vec::from_iter(plan.state.keys().filter(is_held).cloned())
+        };
+        after(1, &mut network, &mut plan, Some(BOTH));
+        let first = held(&plan);
+        assert_eq!(first.len(), 2);
+        for next in [BOTH.replace("s2:9", "s2:8"), BOTH.replace("rack", "again")] {
+            after(5_000, &mut network, &mut plan, Some(&next));
+            assert_eq!(held(&plan), first, "{next}");
+        }
+    }
+
+    #[test]
     fn the_deadline_and_a_withdrawal_release_the_frames_and_restore_the_port() {
         for (ms, section, word) in [(5_000, Some(BOTH), "returned"), (1, None, "")] {
             let (mut network, mut plan) = (network(), Plan::default());

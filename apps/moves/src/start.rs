@@ -62,11 +62,20 @@ pub(crate) fn start(
                     .then(|| (place.clone(), old.vlans.of(host.at.1).map(ToString::to_string))),
                 deadline_ms: network.unix_ms + u64::from(deadline_s) * 1_000,
             };
-            let first = digest(&format!("{of:?} {} {}", host.mac, host.vlan)) as u32 >> 1;
-            movers.insert((first..).find(|id| !movers.contains_key(id)).unwrap_or(first), mover);
+            add(mover, movers);
         }
     }
     Ok(())
+}
+
+/// Gives a host the number of its last move, so that frames which are not released yet wait again.
+fn add(mover: Mover, movers: &mut Movers) {
+    let station = |it: &Mover| (it.mac, it.vlan);
+    let first = digest(&format!("{:?}", station(&mover))) as u32 >> 1;
+    let own = (first..).find(|id| movers.get(id).is_none_or(|it| station(it) == station(&mover)));
+    if let Some(finished) = movers.insert(own.unwrap_or(first), mover) {
+        movers.extend((first..).find(|id| !movers.contains_key(id)).map(|id| (id, finished)));
+    }
 }
 
 /// Completes a move to a port that is given by name, once that exists.

@@ -70,19 +70,24 @@ def replug(places):
 
 
 def live(site, sender, host, ports, moves):
-    """Compares planned moves, in which the host runs on while its memory is copied, with unplanned ones, under stateful rules."""
+    """Compares planned moves, in which the host runs on while its memory is copied, with unplanned ones, under stateful rules.
+
+    In announced ones, the hypervisor also asks for `hold` when the copy is done.
+    """
     site.apply({"switches": {it.name: {} for it in site.switches}, "rules": [{"allow": {"from": sender.IP()}}], "stateful": True, "default": "deny"})
     echo, result = Echo(sender, host), {}
-    for kind in ("unplanned", "planned"):
+    for kind in ("unplanned", "planned", "announced"):
         # An unplanned move loses the address in the directory, until the host uses ARP.
         site.meet([host])
         stream, stalls = Stream(sender, [host]), []
         for _ in range(moves):
             switch, port = "s1" if vsctl("port-to-br", host.defaultIntf().link.intf2.name) == "s2" else "s2", next(ports)
             echo.longest_s, places = 0, {host: (switch, port)}
-            if kind == "planned":
+            if kind != "unplanned":
                 begin(site, "live", places, hold=False)
                 echo.carry(100)
+                if kind == "announced":
+                    begin(site, "live", places)
                 finish(site, "live", places)
             else:
                 site.cluster.ask("port", "add", switch, f"port={port},tag=10")
@@ -93,6 +98,7 @@ def live(site, sender, host, ports, moves):
     say(result)
     planned, unplanned = result["planned"], result["unplanned"]
     assert planned["lost"] < unplanned["lost"] and planned["twice"] == 0
+    assert result["announced"]["lost"] == result["announced"]["twice"] == 0
     if moves == 1:
         say("stalls are not compared: one move beside other tests is no measurement")
     else:
