@@ -1,4 +1,4 @@
-//! What a switch says to its hosts unasked: probes for hosts that services wait for, and router advertisements.
+//! What a switch says to its hosts unasked: probes for hosts that services wait for, and where the gateway is.
 
 use super::Forwarding;
 use crate::entries::Entry;
@@ -20,11 +20,16 @@ pub(super) struct Calls {
     /// What was advertised last, by which ports, and when that is repeated.
     advertised: (BTreeMap<u16, Interface>, Vec<PortNo>),
     advertise_at: Duration,
+    teach_at: Duration,
 }
 
 /// Probes a second.
 const MAX_SOUGHT: usize = 200;
 const ADVERTISE_EVERY: Duration = Duration::from_secs(200);
+/// Half of the shortest ageing time of a bridge (IEEE 802.1Q).
+const TEACH_EVERY: Duration = Duration::from_secs(5);
+/// The type of Ethernet's loopback frames, which bridges send to their own address too.
+const LOOPBACK: u16 = 0x9000;
 
 impl Forwarding {
     /// Returns the VLANs that hosts may be in, also silent ones.
@@ -76,6 +81,25 @@ impl Forwarding {
                 send(cx, it.station.vlan, &[port], probe(*address, GATEWAY_MAC, None), out);
             }
         }
+    }
+
+    /// Keeps the gateway's address in the bridges of segments. Else they flood its frames, and each switch there routes a copy.
+    pub(super) fn teach_bridges(&mut self, cx: &Context<'_>, out: &mut dyn Out) {
+        let gateways = &cx.setup.policy.routing.gateways;
+        if gateways.is_empty() || self.now < self.calls.teach_at {
+            return;
+        }
+        let mut ports = self.host_ports(cx);
+        ports.retain(|port| {
+            let mut ends = cx.topology.segment(cx.dpid, *port).iter();
+            ends.find(|(dpid, port)| cx.topology.floods(*dpid, *port)) == Some(&(cx.dpid, *port))
+        });
+        for vlan in BTreeSet::from_iter(gateways.iter().map(|it| it.vlan)) {
+            let header =
+                Header { dst: GATEWAY_MAC, src: GATEWAY_MAC, tag: None, vlan, ethertype: LOOPBACK };
+            send(cx, vlan, &ports, header.frame(&[0; 46]), out);
+        }
+        self.calls.teach_at = self.now + TEACH_EVERY;
     }
 
     /// Sends the router advertisements that are due.

@@ -404,6 +404,7 @@ impl Forwarding {
             self.query_members(cx, out);
             self.seek(cx, out);
             self.advertise(cx, out);
+            self.teach_bridges(cx, out);
         }
     }
 

@@ -6,6 +6,7 @@ import subprocess
 from baton import wait_until
 from demos.site import frame, listen, raw
 from harness import set_link, vsctl
+from reference import GATEWAY_MAC
 
 from .campus import Campus, receive, run
 
@@ -59,6 +60,9 @@ def bonds(_):
         run(net["h2"], "ip neighbour flush all")
         net.await_pings("h2", *net.addresses("h4"))
         assert net.pings("h2", "10.0.20.4", count=20) == 20
+        # No host of VLAN 20 is in the segment, so no routed frame teaches its bridge.
+        subprocess.check_output(["ovs-appctl", "fdb/flush", "s9"])
+        wait_until("the gateway's address", lambda: f"20  {GATEWAY_MAC}" in subprocess.check_output(["ovs-appctl", "fdb/show", "s9"], text=True))
 
 
 def broadcasts(net, name, count=20):
