@@ -37,6 +37,7 @@ impl Service for Addresses {
             } else if network.routing.gateways.iter().any(|it| it.address.addr() == ip) {
                 plan.fails(format!("{name}: the gateway uses {ip}; choose a free address"));
             }
+            plan.notes.extend(mistake(address, network).map(|why| format!("{name}: {why}")));
             let mut backends = backends(name, address, (network, &hosts), plan);
             // Those that were taken out may still have connections.
             let former =
@@ -72,6 +73,20 @@ impl Service for Addresses {
     }
 }
 
+/// Returns why an address that is valid cannot work.
+fn mistake(address: &Address, Network { routing, .. }: &Network) -> Option<String> {
+    let is_gateway =
+        |ip: &IpAddr| routing.gateway_of(*ip).is_some_and(|it| it.address.addr() == *ip);
+    if routing.is_broadcast(address.address.ip()) {
+        Some("its address is the broadcast address of its network".to_owned())
+    } else if let Some(ip) = address.backends().map(|(it, _)| it.address.ip()).find(is_gateway) {
+        Some(format!("backend {ip} is the gateway, which serves no port"))
+    } else {
+        let is_drained = address.backends().all(|(_, weight)| weight == 0);
+        is_drained.then(|| "all weights are 0, so it takes no new connection".to_owned())
+    }
+}
+
 /// Returns the backends, of which those that are unknown or down have no weight. If all fail their checks, the checks may be wrong.
 fn backends(
     name: &str,
@@ -102,6 +117,9 @@ fn backends(
         all.iter_mut()
             .filter(|(ip, _)| down.contains(ip))
             .for_each(|(_, it)| (it.weight, it.is_gone) = (0, true));
+    } else if all.values().any(|it| it.weight > 0) {
+        let from = address.address.ip();
+        plan.notes.insert(format!("{name}: no backend passes its check, so all get connections; the rules must allow checks from {from}"));
     }
     all
 }

@@ -64,7 +64,7 @@ impl Spec {
     pub fn read_with(kind: Kind, text: &str, ports: &dyn Ports) -> Result<Self, NoSpec> {
         let (spec, adds) = match kind {
             Kind::Flow => {
-                let flow = ofctl::parse_flow(&spelt_out(text), ports)?;
+                let flow = ofctl::parse_flow(&spelt_out(text), ports).map_err(explain_continue)?;
                 let adds = flow.command == FlowModCommand::Add;
                 (Self::Flow(flow), adds)
             }
@@ -197,6 +197,13 @@ pub(super) fn spelt_out(text: &str) -> Cow<'_, str> {
         Some((rest, _)) => format!("{rest}{}", continuation()).into(),
         None => text.into(),
     }
+}
+
+fn explain_continue(mut error: ParseError) -> ParseError {
+    if error.part.eq_ignore_ascii_case("continue") {
+        error.reason = ofctl::Reason::Expected("it only as the last action");
+    }
+    error
 }
 
 /// Returns the settings of a port with its number in place of its name.

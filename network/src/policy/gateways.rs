@@ -167,6 +167,13 @@ impl Routing {
         self.gateways.iter().copied().find(|gateway| gateway.address.contains(&address))
     }
 
+    /// Returns whether this is the broadcast address of a gateway's network.
+    pub fn is_broadcast(&self, address: IpAddr) -> bool {
+        let network = self.gateway_of(address).map(|it| it.address);
+        address.is_ipv4()
+            && network.is_some_and(|it| it.prefix_len() < 31 && it.broadcast() == address)
+    }
+
     /// Returns the gateways of a VLAN.
     pub fn in_vlan(&self, vlan: u16) -> &[Gateway] {
         let first = self.gateways.partition_point(|gateway| gateway.vlan < vlan);

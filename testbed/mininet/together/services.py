@@ -48,9 +48,26 @@ def ask(net, name, address, size=2, port=0, limit_s=3):
         return (receive(client, limit_s) or b"-").decode().strip()
 
 
+def assert_warnings(net):
+    """Settings that cannot work."""
+    web = lambda address, backends: {"apps": {"addresses": {"web": {"address": f"{address}:80", "backends": backends}}}}
+    for words, sections in {
+        "broadcast address of its network": web("10.0.10.255", ["10.0.10.2"]),
+        "is the gateway": web(VIRTUAL[0], ["10.0.10.254"]),
+        "all weights are 0": web(VIRTUAL[0], {"10.0.10.2": 0}),
+        "is a broadcast address": {"routes": [{"to": "default", "via": "10.0.10.255"}]},
+        "a host uses the address": {"gateways": [{"address": "10.0.10.2/24", "vlan": 10}]},
+        "only in a /64": {"gateways": [{"address": "fd00:30::1/80", "vlan": 30, "advertise": True}]},
+        "only as the last action": {"switches": {"s1": {"flows": ["ip,actions=continue,output:1"]}}},
+        "VLANs of its own": {"switches": {"s1": {"bonds": [["s1-eth1", "s1-eth2"]], "ports": ["port=1,tag=10", "port=2,tag=20"]}}},
+    }.items():
+        assert words in str(answer := net.try_apply(sections, *["--dry-run"] * ("apps" not in sections))), answer
+
+
 def balanced(_):
     """Virtual addresses of both families, with one backend behind the gateway."""
     with Campus("h1-s1 h2-s1 h3-s2 s1-s2", "addresses", h1=10, h2=10, h3=20) as net:
+        assert_warnings(net)
         servers = {name: serve(net, name) for name in ("h2", "h3")}
         section = virtual(net, 53, servers, protocol="udp") | virtual(net, 80, ["h2"], check=False) | virtual(net, 54, ["h3"], protocol="udp")
         for rules in ({}, {"rules": [{"allow": {"port": [53, 54, 80]}}], **STATEFUL}):
@@ -59,6 +76,10 @@ def balanced(_):
                 assert (got := {ask(net, name, address) for _ in range(30)}) == {"h2", "h3"}, (rules, name, address, got)
                 assert ask(net, name, address, 4_000) in servers, (rules, name, address)
                 assert carries(*net.connect(name, "h2", address), 50_000), (rules, name, address)
+            for targets in zip(VIRTUAL, *map(net.addresses, servers)):
+                for order in (targets, targets[::-1]):
+                    with net.socket("h1", order[0]) as client:
+                        assert tuple(client.sendto(b"?", (it, 53)) and client.recvfrom(9)[1][0] for it in 2 * order) == 2 * order
             for address in VIRTUAL:
                 with net.socket("h1", address) as client:
                     client.connect((address, 54))

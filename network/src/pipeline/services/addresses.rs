@@ -33,6 +33,8 @@ pub(crate) struct Shared {
     /// The whole packets that come from the port of some backends.
     ports: BTreeSet<Cube>,
     backends: BTreeSet<IpAddr>,
+    /// The datagrams that go to a backend's port without a virtual address.
+    direct: BTreeSet<Cube>,
     /// The UDP backends at this switch.
     watched: BTreeSet<IpAddr>,
     routed_vlans: BTreeSet<u16>,
@@ -58,6 +60,8 @@ impl Shared {
                     .without(&[key::IPV4_SRC.id(), key::IPV6_SRC.id()]),
             );
             all.backends.extend(it.backends.keys());
+            let of_udp = it.backends.keys().filter(|_| it.is_udp);
+            all.direct.extend(of_udp.map(|ip| whole(it.to(*ip, it.backend_port))));
             all.watched.extend(
                 it.backends
                     .iter()
@@ -96,6 +100,7 @@ impl Shared {
         flows.add(at.flow(Inner::Steer, 9_001, &ours, []));
         flows.add(at.flow(Stage::Flood, 902, &ours, []));
         self.add_readdress(switch, &ours, &mut flows);
+        self.add_direct(switch, &mut flows);
         flows.add(at.flow(Inner::Connection, 4, &translated(), [at.run(Inner::Readdress)]));
         let (own, hairpin) =
             (|state| tracked(state).with(nxm::CT_MARK, HAIRPIN), set_flag(Flag::Hairpin, true));
@@ -145,6 +150,22 @@ impl Shared {
             ));
         }
         flows.finish()
+    }
+
+    /// One socket may send to a virtual address and to its backend, whose replies would then look alike. So the tracker learns of both
+    /// connections, and gives the later one another port. A translation without a range changes nothing else.
+    fn add_direct(&self, switch: Switch<'_>, flows: &mut Flows) {
+        for datagrams in &self.direct {
+            let same = Nat { flags: NatFlags::SRC, ..Nat::default() };
+            let record = vec![nicira(NiciraAction::Nat(same))];
+            let commit = switch.track(CtFlags::COMMIT, Some(Inner::Readdress), record);
+            flows.add(switch.at.flow(
+                Inner::Translate,
+                1,
+                &of_clients(datagrams.clone()),
+                [commit],
+            ));
+        }
     }
 
     /// A request goes to its backend, or to the gateway if the backend is in another VLAN or the client has addressed the gateway.

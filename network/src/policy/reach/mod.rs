@@ -6,6 +6,7 @@
 mod changes;
 mod expectations;
 mod journeys;
+mod mistakes;
 #[cfg(test)]
 mod tests;
 

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// Warnings about one list.
-const MAX_WARNINGS: usize = 20;
+pub(super) const MAX_WARNINGS: usize = 20;
 
 impl Operations {
     /// Refuses new lists that a switch cannot carry out, and warns of likely mistakes in them.

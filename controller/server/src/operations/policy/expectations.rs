@@ -1,5 +1,6 @@
 //! Asks who reaches whom: before a change, for `baton why`, and whenever the network has changed.
 
+use super::checks::MAX_WARNINGS;
 use crate::operations::declared::BySwitch;
 use crate::operations::{Operations, offload};
 use baton_proto::admin as proto;
@@ -71,13 +72,18 @@ impl Operations {
     }
 
     /// Refuses a change that breaks an expectation. If it `lists_access`, it returns the pairs that gain or lose some.
-    pub(in crate::operations) fn check_reach(
+    pub(in crate::operations) fn check_reach<'a>(
         &self,
-        [now, next]: [&Intent; 2],
+        [now, next]: [&'a Intent; 2],
         lists_access: bool,
         is_tenant: bool,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<proto::AccessChange>, Status> {
+        let parts = |it: &'a Intent| (&it.policy.routing, &it.policy.interfaces);
+        if !is_tenant && parts(now) != parts(next) {
+            let [known, all] = self.with_sites([now, next], |sites| sites.map(|it| it.mistakes()));
+            warnings.extend(all.difference(&known).take(MAX_WARNINGS).cloned());
+        }
         let lists_access = lists_access && !is_tenant && now != next;
         if next.policy.expectations.is_empty() && !lists_access {
             return Ok(Vec::new());
