@@ -46,6 +46,9 @@ const MAX_BACKLOG_S: f64 = 0.5;
 const MEASURABLE: f64 = 0.2;
 
 impl Demand {
+    /// The time within which the measured rate fades, in seconds.
+    pub const WINDOW_S: f64 = 1.0;
+
     /// Returns the share of its owner that the switch asks for.
     pub fn share(self) -> f64 {
         self.offered_per_s * self.service_s

@@ -53,6 +53,7 @@
 //! assert_eq!((plan.before.spread, plan.after.spread), (1_000, 0));
 //! ```
 
+mod balancer;
 mod change;
 mod demand;
 mod descent;
@@ -68,6 +69,7 @@ mod repair;
 mod tests;
 mod unit;
 
+pub use balancer::{Balancer, Decision, Reports};
 pub use change::{MAX_VARIABLES, Refusal};
 pub use demand::Demand;
 pub use group::Links;

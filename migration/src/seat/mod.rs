@@ -61,7 +61,7 @@ pub use delivery::{CopiesNote, Unconfirmed};
 pub use fence::Right;
 pub use guarantees::{Guarantee, Guarantees};
 pub use guest::{GuestConfiguration, GuestNote, GuestPacket, Writer};
-pub use hand_over::Party;
+pub use hand_over::{Party, hesitation};
 pub use io::{Disposition, Excess, Forger, Io, Refused, SeatEvent, SwitchStatus, Timer};
 pub use marker::{Marker, Reading};
 pub use wire::{Account, Body, Ending, HandOver, WireError};

@@ -36,7 +36,7 @@ pub(crate) struct DemandMeter {
     busy_s: f64,
 }
 
-const WINDOW_S: f64 = 1.0;
+const WINDOW_S: f64 = Demand::WINDOW_S;
 /// The largest factor by which the measured times of a saturated node are corrected.
 const MAX_CORRECTION: f64 = 4.0;
 

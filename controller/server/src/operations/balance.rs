@@ -2,7 +2,7 @@
 
 use super::Operations;
 use super::request::Attributed;
-use balance::{LOAD_OF_ONE, Quiet, Settings};
+use balance::{Quiet, Settings};
 use baton_proto::admin as proto;
 use migration::ownership::{Balancer, Op, Ownership};
 use tonic::Status;
@@ -10,8 +10,6 @@ use tonic::Status;
 /// Moves in one round.
 const MAX_MOVES: u32 = 1_000;
 const MINUTES_OF_A_DAY: u16 = 24 * 60;
-/// Packet-ins a second at each node below which nothing is worth a move.
-const IDLE: u64 = 10;
 
 impl Operations {
     /// Turns the balancer on or off.
@@ -70,7 +68,7 @@ fn settings_of(request: &proto::BalanceRequest) -> Result<Settings, Status> {
         budget: moves as usize,
         start_percent: threshold_percent.map_or(usual.start_percent, u64::from),
         cooldown_ms: cooldown_ms.unwrap_or(usual.cooldown_ms),
-        idle_load: IDLE * LOAD_OF_ONE,
+        idle_load: balance::Balancer::IDLE_LOAD,
         quiet: request.quiet.iter().map(quiet).collect::<Result<_, Status>>()?,
         ..usual
     })

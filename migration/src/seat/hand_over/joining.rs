@@ -154,20 +154,20 @@ impl HandOvers {
     /// Returns whether this node lets the other candidates of a race go first, because packet-ins wait here. Its marker does not
     /// wait for them, and would win the switch for a node that answers late.
     fn hesitates(&mut self, cx: &mut Cx<'_, impl Io>, id: MigrationId) -> bool {
-        let waiting = cx.out.waiting();
+        let delay = hesitation(cx.out.waiting());
         let is_race = match &cx.view.log.running {
             Some((running, it)) if *running == id => {
                 it.candidates.len() > 1 && it.state == State::Open
             }
             _ => cx.view.log.may_yet_join(id),
         };
-        if !is_race || waiting < SHORT_WAIT {
+        if !is_race || delay.is_zero() {
             return false;
         }
         cx.out.look_at_clock();
         let now = cx.out.now();
         self.late_start.take_if(|(race, _)| *race != id);
-        let (_, at) = *self.late_start.get_or_insert((id, now + hesitation(waiting)));
+        let (_, at) = *self.late_start.get_or_insert((id, now + delay));
         if now < at {
             cx.out.set_timer(Timer::Lease, at - now);
         }
@@ -218,8 +218,11 @@ impl HandOvers {
     }
 }
 
-/// Returns the delay of a candidate: about its waiting time while that is short, and always more for a longer one.
-fn hesitation(waiting: Duration) -> Duration {
+/// Returns the delay of a candidate in a race: about the waiting time of its packet-ins while that is short, and always more for a longer one.
+pub fn hesitation(waiting: Duration) -> Duration {
+    if waiting < SHORT_WAIT {
+        return Duration::ZERO;
+    }
     MAX_HESITATION.mul_f64(waiting.div_duration_f64(waiting + MAX_HESITATION))
 }
 

@@ -7,6 +7,7 @@ mod markers;
 mod party;
 mod transfer;
 
+pub use joining::hesitation;
 pub use party::Party;
 pub(super) use transfer::{earlier_packets, encode};
 
