@@ -11,6 +11,9 @@ use std::io;
 use tokio::time::timeout;
 
 pub(super) async fn ready(common: &Common, http: &str) -> Result<(), Failure> {
+    if common.admin != ["127.0.0.1:6655"] && http == "127.0.0.1:6656" {
+        out::notice(format!("this asks the node at {http}; name another with --http, not --admin"));
+    }
     let answer = timeout(common.timeout(), get(http, "/readyz", MAX_ANSWER)).await;
     let no_node = |why: String| {
         Failure::new(Exit::Unhealthy, format!("no node answers at {http}"), why)

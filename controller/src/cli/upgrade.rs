@@ -90,6 +90,14 @@ impl Check {
             reasons
                 .push(format!("{} switches have no owner that serves them", status.orphans.len()));
         }
+        // The restart may be what mends an application, so this is no reason against it.
+        let failing = status.alarms.iter().filter(|alarm| alarm.kind == "app-fails");
+        warnings.extend(failing.map(|it| {
+            format!(
+                "the node's switches may find no working application: {} {}",
+                it.subject, it.text
+            )
+        }));
         if voters.len() < 3 {
             warnings.push(
                 "nothing can be changed while the node restarts: too few others vote".to_owned(),
