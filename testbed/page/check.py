@@ -53,12 +53,28 @@ def delay_of_a_migration(page, cluster):
     return seen - record["started_at_ms"]
 
 
+def draws_a_map(page, cluster, _):
+    sites = {"s1": {"label": HOSTILE, "latitude": 35, "longitude": 139, "nodes": [2]}, "s2": {"label": "Honolulu", "latitude": 21, "longitude": -158}}
+    cluster.ask("app", "set", "map", "config", json.dumps(sites))
+    page.refresh()
+    wait_until("the names", lambda: "Honolulu" in page.text("#picture") and len(page.all(".switch")) == 8)
+    west, east = (page.find(f".switch[data-dpid='{dpid:016}'] rect").location for dpid in (1, 2))
+    assert west["x"] < east["x"] and west["y"] < east["y"] and page.find(".site").text == "node 2" and not page.all("img")
+    cluster.ask("app", "unset", "map", "config")
+    page.refresh()
+    wait_until("eight switches", lambda: len(page.all(".switch")) == 8)
+
+
 def shows_graphs_traffic_and_flows(page, *_):
     assert "undefined" not in page.text("body")
     heading, name = page.find(".columns [value=name]"), page.find(".list .name")
     assert heading.text == "Switch" and abs(heading.location["x"] - name.location["x"]) <= 2
     wait_until("a line for each node", lambda: len(page.all("#load-graph polyline")) == 3)
     page.find("#time-graph circle")
+    ends = "return [...document.querySelectorAll('#graphs svg')].map((it) => [...it.children].slice(-2).map((end) => end.textContent))"
+    loads, times = page.execute_script(ends)
+    assert loads == times, "the graphs cover different times"
+    assert page.find(".marks summary") and page.execute_script("const it = document.querySelector('.marks'); return it.scrollHeight <= it.clientHeight")
     wait_until("the traffic of a link", lambda: "bit/s" in page.text(".links title"))
     page.find(".list [data-dpid='0000000000000001']").click()
     page.find("#story summary").click()
@@ -247,6 +263,7 @@ def say(text):
 
 CHECKS = (
     shows_names_as_text,
+    draws_a_map,
     sees_migrations_at_once,
     shows_graphs_traffic_and_flows,
     shows_backlogs,

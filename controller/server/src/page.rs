@@ -115,6 +115,7 @@ files! {
     "icon.svg" SVG,
     "index.html" HTML,
     "layout.js" JS,
+    "map.js" JS,
     "marks.js" JS,
     "migrations.js" JS,
     "nodes.js" JS,

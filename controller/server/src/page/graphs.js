@@ -17,28 +17,31 @@ export class Graphs {
     const ids = [...cluster.nodes.keys()];
     const points = loads.flatMap((it) => ids.map((id) => [it.at_ms, it.byNode.get(id) ?? 0]));
     const last = ids.map((id) => `node ${id} ${rate(loads.at(-1)?.byNode.get(id) ?? 0)}`);
-    plot(this.load, points, rate, `Packet-ins a second: ${last.join(", ")}`, (x, y) => ids.map((id) => {
+    const done = [...cluster.migrations.values()].filter((it) => it.phases?.total_us);
+    // Both graphs cover the time for which the page keeps loads, and less while nothing is that old.
+    const times = [...loads.map((it) => it.at_ms), ...done.map((it) => it.started_at_ms)];
+    const end = Math.max(...times);
+    const span = [Math.min(end - SHORTEST_MS, ...times.filter((at) => at >= Math.min(end - LONGEST_MS, loads[0]?.at_ms ?? end))), end];
+    const shown = done.filter((it) => it.started_at_ms >= span[0]);
+    plot(this.load, span, points, rate, `Packet-ins a second: ${last.join(", ")}`, (x, y) => ids.map((id) => {
       const line = loads.map((it) => `${x(it.at_ms)},${y(it.byNode.get(id) ?? 0)}`);
       return svg("polyline", { class: classOf(id), points: line.join(" ") }, svg("title", {}, `node ${id}`));
     }));
-    const done = [...cluster.migrations.values()].filter((it) => it.phases?.total_us);
     const took = (it) => it.phases.total_us / 1000;
-    plot(this.times, done.map((it) => [it.started_at_ms, took(it)]), duration, `Times of ${done.length} migrations`, (x, y) => done.map((it) =>
+    plot(this.times, span, shown.map((it) => [it.started_at_ms, took(it)]), duration, `Times of ${shown.length} migrations`, (x, y) => shown.map((it) =>
       svg("circle", { class: classOf(it.winner), cx: x(it.started_at_ms), cy: y(took(it)), r: 3 },
         svg("title", {}, `migration ${it.id}: ${duration(took(it))}`))));
   }
 }
 
 /** Draws axes that have room for all points, and what `marks` returns for their scales. */
-function plot(picture, points, words, label, marks) {
+function plot(picture, [begin, end], points, words, label, marks) {
   const { width, height } = picture.getBoundingClientRect();
-  const key = `${width} ${height} ${points.length} ${points.at(-1)}`;
+  const key = `${width} ${height} ${begin} ${end} ${points.length} ${points.at(-1)}`;
   if (picture.drawn === key) return;
   picture.drawn = key;
   set(picture, "aria-label", label);
   if (!points.length) return picture.replaceChildren(svg("text", { x: LEFT, y: height / 2 }, "Nothing yet."));
-  const end = Math.max(...points.map(([at]) => at));
-  const begin = Math.min(end - SHORTEST_MS, ...points.map(([at]) => at));
   const top = roundUp(Math.max(...points.map(([, value]) => value)));
   const x = (at) => (LEFT + ((width - LEFT - 8) * (at - begin)) / (end - begin)).toFixed(1);
   const y = (value) => (8 + (height - 8 - BOTTOM) * (1 - value / top)).toFixed(1);
@@ -58,3 +61,4 @@ function roundUp(value) {
 const LEFT = 52;
 const BOTTOM = 18;
 const SHORTEST_MS = 30_000;
+const LONGEST_MS = 300_000;

@@ -13,7 +13,8 @@ export function drawMarks(element, migration) {
   const why = html("p", { class: "why" }, [migration.actor, migration.reason].filter(Boolean).join(": "));
   element.replaceChildren(title, why);
   if (!marks.length) return element.append(html("p", {}, "No party has told what it did."));
-  element.append(chartOf(marks, name), html("ol", {}, ...marks.map((mark) => lineOf(mark, marks[0].at_us))));
+  const lines = html("ol", {}, ...marks.map((mark) => lineOf(mark, marks[0].at_us)));
+  element.append(chartOf(marks, name), html("details", {}, html("summary", {}, `${marks.length} steps`), lines));
 }
 
 function chartOf(marks, name) {

@@ -48,6 +48,7 @@ class Page {
     this.poll(LOADS_MS, () => this.cluster.traffic.poll(this.cluster.links));
     this.poll(FLOWS_MS, () => this.story.askFlows());
     this.poll(HOSTS_MS, () => this.askNetwork());
+    this.poll(MAP_MS, async () => this.picture.locate((await ask("v1/apps")).configs.map));
   }
 
   happened(event) {
@@ -152,6 +153,7 @@ const STATUS_MS = 5000;
 const LOADS_MS = 2000;
 const FLOWS_MS = 5000;
 const HOSTS_MS = 15_000;
+const MAP_MS = 60_000;
 const SOON_MS = 300;
 const MAX_REST_MS = 100;
 

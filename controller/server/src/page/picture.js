@@ -3,6 +3,7 @@
 import { list, say, set, svg } from "./dom.js";
 import { classOf } from "./owner.js";
 import { nameOf } from "./cluster.js";
+import { project, sitesOf } from "./map.js";
 import { View } from "./view.js";
 import { bits } from "./words.js";
 
@@ -15,13 +16,26 @@ export class Picture {
     this.marks = svg("g", { class: "switches" });
     this.view = new View(section, this.svg, svg("g", {}, this.cables, this.marks));
     this.places = new Map();
+    this.sites = new Map();
     this.drawn = { switches: "", links: new Set() };
     this.worker = new Worker(new URL("layout.js", import.meta.url), { type: "module" });
-    this.worker.onmessage = ({ data }) => this.arranged(data);
+    this.worker.onmessage = ({ data }) => this.isMap || this.arranged(data);
     this.svg.addEventListener("click", (event) => {
       const mark = event.target.closest("[data-dpid]");
       if (mark && !this.view.hasMoved) choose(mark.dataset.dpid);
     });
+  }
+
+  /** Takes the section with the places of switches, if the cluster has one. */
+  locate(section) {
+    if (section === this.map) return;
+    this.map = section;
+    this.sites = sitesOf(section);
+    this.drawn.switches = "";
+  }
+
+  siteOf(dpid) {
+    return this.sites.get(dpid) ?? this.sites.get(this.cluster.switches.get(dpid).name);
   }
 
   draw(cluster, shown) {
@@ -47,6 +61,8 @@ export class Picture {
     const isSame = ids.join() === this.drawn.switches && links.every((key) => this.drawn.links.has(key));
     if (isSame || !ids.length) return;
     this.drawn = { switches: ids.join(), links: new Set([...this.drawn.links, ...links]) };
+    this.isMap = ids.some((id) => this.siteOf(id));
+    if (this.isMap) return this.arranged(project(ids.map((id) => [id, this.siteOf(id)])));
     const pairs = [...this.drawn.links].map((key) => key.split(" "));
     this.worker.postMessage({ ids, links: pairs, aspect: this.view.aspect() });
   }
@@ -81,6 +97,7 @@ export class Picture {
     const { chosen, matches } = this.shown;
     const states = [
       [it.dpid === chosen, "chosen"],
+      [this.isMap && this.places.size <= MAX_NAMED, "named"],
       [!matches(it), "dim"],
       [it.migration !== null, "moving"],
       [!it.connected.length, "unreachable"],
@@ -89,8 +106,10 @@ export class Picture {
     set(mark, "class", ["switch", classOf(it.owner), ...words].join(" "));
     set(mark, "transform", `translate(${place[0].toFixed(1)} ${place[1].toFixed(1)})`);
     say(mark.number, it.owner ?? "–");
-    say(mark.name, short(nameOf(it)));
-    say(mark.title, `${nameOf(it)}: ${it.owner === null ? "no owner" : `node ${it.owner}`}`);
+    const { label, nodes } = this.siteOf(it.dpid) ?? {};
+    say(mark.name, short(String(label || nameOf(it))));
+    say(mark.nodes, nodes?.length ? `node ${nodes}` : "");
+    say(mark.title, `${nameOf(it)}${label ? ` (${label})` : ""}: ${it.owner === null ? "no owner" : `node ${it.owner}`}`);
     this.drawHosts(mark, it.dpid, place);
   }
 
@@ -101,8 +120,11 @@ export class Picture {
     if (mark.drawnHosts === key) return;
     mark.drawnHosts = key;
     const away = this.awayFromLinks(dpid, x, y);
-    // The name is on the other side.
-    set(mark.name, "y", hosts.length && Math.sin(away) > 0.3 ? -15 : 22);
+    // The name is on the other side. On a map, it avoids a switch that lies just below.
+    const isBelow = (it) => Math.abs(it[0] - x) < UNIT && it[1] > y && it[1] - y < UNIT;
+    const isAbove = this.isMap ? [...this.places.values()].some(isBelow) : hosts.length && Math.sin(away) > 0.3;
+    set(mark.name, "y", isAbove ? -15 : 22);
+    set(mark.nodes, "y", isAbove ? -27 : 34);
     const shown = hosts.length > FAN ? [null] : hosts;
     const spread = Math.min(0.6, 2.4 / shown.length);
     mark.hosts.replaceChildren(...shown.map((host, index) => {
@@ -130,8 +152,9 @@ function markOf(it) {
   mark.hosts = svg("g", { class: "hosts" });
   mark.number = svg("text", { class: "number", y: 4 });
   mark.name = svg("text", { class: "name", y: 22 });
+  mark.nodes = svg("text", { class: "site" });
   const box = svg("rect", { x: -11, y: -11, width: 22, height: 22, rx: 4 });
-  mark.append(svg("g", { class: "mark" }, mark.title, mark.hosts, box, mark.number, mark.name));
+  mark.append(svg("g", { class: "mark" }, mark.title, mark.hosts, box, mark.number, mark.name, mark.nodes));
   return mark;
 }
 
@@ -179,6 +202,8 @@ function short(name) {
 
 /** Distance between neighbours, in the units of the picture. */
 const UNIT = 72;
+/** A map with more switches than these shows names only when it is zoomed. */
+const MAX_NAMED = 25;
 /** More hosts than these are one mark with their number. */
 const FAN = 8;
 /** Less traffic than this, in bits a second, does not show. */
