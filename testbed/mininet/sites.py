@@ -78,7 +78,7 @@ class Trial:
     def __init__(self, chance, cluster, counts, datapath="netdev", is_plain=False):
         self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
         self.is_plain = chance.random() < 0.2 or is_plain
-        self.numbers, self.asked = itertools.count(1), {}
+        self.numbers, self.asked, self.sent = itertools.count(1), {}, {}
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]
         pairs += [chance.sample(self.switches, 2) for _ in range(chance.choice((0, 0, 1, 3)) if pairs else 0)]
@@ -385,8 +385,9 @@ class Trial:
         while due - arrived and time.monotonic() < limit:
             arrived.update(self.wires.receive(0.005))
         arrived.update(self.wires.receive(QUIET_S))
+        self.sent |= sent
         for number, is_later, *at in (due - arrived) + (arrived - due):
-            frame, is_large, expected = sent[number]
+            frame, is_large, expected = self.sent[number]
             # A later fragment has no ports, so it may pass where its first does not. It must stay in its VLAN.
             if is_later and tuple(at) in self.site.deliver(frame, has_rules=False) - expected:
                 continue
