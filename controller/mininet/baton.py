@@ -98,8 +98,9 @@ class BatonCluster(Controller):
 
     # The topology of `mn --topo baton`.
     usual_topology: str | None = None
-    # The cluster of the controllers that have a port.
+    # The cluster of the controllers that have a port, or that `mn` makes, and its options.
     shared: Cluster | None = None
+    options: object = None
 
     def __init__(
         self,
@@ -127,7 +128,12 @@ class BatonCluster(Controller):
         topology = topology or self.usual_topology
         size = len(describe_topology(topology, nodes)["nodes"]) if topology else int(nodes or 3)
         is_node, shared = port is not None and nodes is None and not topology, BatonCluster.shared
-        if is_node and shared and not shared.is_over:
+        # `mn` gives every controller to every switch, so two clusters would both claim them.
+        options = (nodes, extra, tls, app, guest, topology)
+        if IS_RUN_BY_MN and BatonCluster.options not in (None, options):
+            raise Failure("all controllers of mn are one cluster, and these have different options. Next: name one, with nodes=N")
+        BatonCluster.options = options
+        if (is_node or IS_RUN_BY_MN) and shared and not shared.is_over:
             self.cluster = shared
         else:
             self.cluster = Cluster(size, extra, tls=tls, guest=guest, room=MAX_NODES if is_node else size)
@@ -138,7 +144,7 @@ class BatonCluster(Controller):
             self.cluster.apps = {"chain": find_apps(app), "python": python} if app else {}
         self.node = self.cluster.assign(int(port)) if port is not None else None
         self.is_node = is_node
-        if is_node:
+        if is_node or IS_RUN_BY_MN:
             BatonCluster.shared = self.cluster
         params.pop("ip", None)
         super().__init__(name, port=self.cluster.openflow_port(self.node or 1), **params)
@@ -239,7 +245,9 @@ def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
     for controller in [node_behind(one) for one in controllers]:
         cluster = getattr(controller, "cluster", None)
         is_node = getattr(controller, "is_node", False)
-        if is_node and cluster is switch.cluster:
+        if cluster and switch.cluster not in (None, cluster):
+            raise Failure(f"{switch.name} has two clusters, and both would claim it. Next: add one controller, with nodes=N")
+        if cluster and cluster is switch.cluster:
             switch.first_owner = None
             continue
         endpoints += getattr(controller, "endpoints", [controller])
@@ -418,6 +426,9 @@ class Cluster:
         for node in range(1, self.size + 1):
             self.start_node(node)
         wait_until("a healthy cluster", self.is_healthy)
+        if self.topology and (places := describe_topology(self.topology, self.size).get("map")):
+            (file := self.directory / "map.json").write_text(json.dumps({"apps": {"map": places}}))
+            self.ask("apply", "-f", str(file))
 
     def place(self) -> Path:
         """Returns the directory of a cluster that runs."""

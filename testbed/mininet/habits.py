@@ -67,12 +67,13 @@ def try_names():
 
 # scenario(short, waits, tls)
 def try_stock():
-    """`mn` without `--switch`, on a topology with delays: every switch has every node, and moves as slowly as its hops."""
+    """`mn` without `--switch` and with two controllers, on a topology with delays: it has one cluster, and moves as slowly as its hops."""
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         file.write("topology: ring,3\nnodes: 3\ndelays: [{delay: 20ms}]\n")
         file.flush()
-        command = ["mn", "--custom", HERE / "baton.py", "--controller", "baton", "--topo", f"baton,{file.name}"]
-        said = typed(command, "pingall", "sh baton migrate s1 --auto=1 -o json", "dpctl dump-flows")
+        command = ["mn", "--custom", HERE / "baton.py", *2 * ["--controller", "baton"], "--topo", f"baton,{file.name}"]
+        said = typed(command, "pingall", "sh baton migrate s1 --auto=1 -o json", "dpctl dump-flows", "sh ovs-vsctl get-controller s1")
+    assert said.count(":127.0.0.1:") == 3, said
     migration = json.loads(re.search(r"\{.*\}", said)[0])
     assert " 0% dropped (6/6" in said and "actions=" in said and migration["phases"]["total_us"] >= 8 * 20_000, said
 

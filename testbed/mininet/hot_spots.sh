@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The balancer spreads a hot spot on Open vSwitch: six switches of one node begin to send 1.6 times its capacity.
-# Without --short, the answers are quick again within 5 s, and in the example `balance` it cuts p99 to a fifth.
+# Without --short, the answers are quick again within 5 s.
 #
 # scenario(short, alone): --short
 # scenario(long, alone)
@@ -29,8 +29,3 @@ took = max([3, *ends]) - 3
 print(f"the hot spot is spread over {len(nodes)} nodes; the last slow answer came {took:.1f} s after it began")
 sys.exit(len(nodes) < 2 or (took > 5 and "--short" not in sys.argv))
 END
-[ "${1-}" != --short ] || exit 0
-
-"$BATON" experiment example balance >balance.yaml
-"$BATON" experiment run balance.yaml -o json | jq -c '.cases | map({case, response_p99_ms, migrations, lost})' | tee result
-jq -e '5 * .[1].response_p99_ms <= .[0].response_p99_ms and .[1].lost == 0' result

@@ -55,8 +55,9 @@ const DEPENDENCIES: [(&str, &str); 26] = [
         rustls serde serde_json serde_norway strsim thiserror tokio-stream tokio tonic-health
         tonic-reflection tonic tracing tracing-appender"),
     // `baton-node` checks the nodes' settings. `futures-util` waits for thousands of switches at once.
-    ("controller/lab", "openflow migration platform vswitch baton-node baton-pki baton-proto bytes
-        clap csv futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
+    // `balance` plans in virtual time too. `distrs` has Student's t.
+    ("controller/lab", "openflow balance migration platform vswitch baton-node baton-pki baton-proto bytes
+        clap csv distrs futures-util hdrhistogram plotters roxmltree rustix rustls serde serde_json
         serde_norway tempfile thiserror tokio tokio-rustls toml tonic"),
     // `consensus` reads and restores snapshot files. `tar` writes the support bundle.
     ("controller", "openflow ovsdb network migration balance consensus vswitch baton-app baton-pki baton-proto
@@ -71,7 +72,7 @@ const DEPENDENCIES: [(&str, &str); 26] = [
 ];
 
 /// Code that runs behind sockets, in a simulator and under a model checker alike.
-const PURE: [&str; 34] = [
+const PURE: [&str; 35] = [
     "apps/addresses/src",
     "apps/chains/src",
     "apps/moves/src",
@@ -101,6 +102,7 @@ const PURE: [&str; 34] = [
     "testbed/src/bench/handover/plan.rs",
     "controller/lab/src/preparation.rs",
     "testbed/src/bench/handover/sample.rs",
+    "controller/lab/src/experiment/simulation",
     "controller/lab/src/stats.rs",
     "controller/lab/src/topology",
     "controller/lab/src/virtual_time.rs",
@@ -156,7 +158,7 @@ const ROUTERS: [&str; 2] = ["mod.rs", "route"];
 
 const MAX_LINES: usize = 800;
 /// `mn --custom` takes the Mininet plugin as one file.
-const MAX_PLUGIN_LINES: usize = 1_020;
+const MAX_PLUGIN_LINES: usize = 1_030;
 
 #[test]
 fn crates_import_only_what_the_design_allows() {

@@ -13,4 +13,5 @@ pub mod scaler;
 pub mod spreadsheet;
 pub mod stats;
 pub mod topology;
+mod units;
 pub mod virtual_time;

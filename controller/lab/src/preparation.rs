@@ -53,6 +53,11 @@ impl Roles {
     }
 }
 
+/// Returns whether a protocol needs a node that is `EQUAL`, or leaves one.
+pub(crate) fn involves_equals(protocol: &str) -> bool {
+    needs_equal_target(protocol) || needs_equal_owner(protocol) || protocol == "erc-m2e-s2m"
+}
+
 fn needs_equal_target(protocol: &str) -> bool {
     matches!(protocol, "erc-m2s-e2m" | "erc-m2e-e2m")
 }

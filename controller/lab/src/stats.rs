@@ -9,7 +9,7 @@ pub struct Summary {
     pub n: usize,
     /// Arithmetic mean.
     pub mean: f64,
-    /// Half the width of the mean's 95 % confidence interval, by the normal approximation.
+    /// Half the width of the mean's 95 % confidence interval, by Student's t.
     pub ci95: f64,
     /// Median.
     pub p50: u64,
@@ -31,14 +31,12 @@ impl Summary {
         values.sort_unstable();
         let n = values.len();
         let at = |quantile| quantile_of(&values, quantile);
-        let mean = mean(values.iter().map(|&value| value as f64));
-        let squares: f64 = values.iter().map(|&value| (value as f64 - mean).powi(2)).sum();
-        let deviation = if n > 1 { (squares / (n - 1) as f64).sqrt() } else { 0.0 };
+        let samples = Vec::from_iter(values.iter().map(|&value| value as f64));
         Self {
             n,
-            mean,
-            ci95: if n > 1 { 1.96 * deviation / (n as f64).sqrt() } else { 0.0 },
-            p50: at(0.5),
+            mean: mean(samples.iter().copied()),
+            ci95: half_width(&samples).unwrap_or_default(),
+            p50: interpolated(&values, 0.5).unwrap_or_default() as u64,
             p95: at(0.95),
             p99: at(0.99),
             p999: at(0.999),
@@ -51,6 +49,21 @@ impl Summary {
 pub fn quantile_of(sorted: &[u64], quantile: f64) -> u64 {
     let rank = (quantile * sorted.len() as f64).ceil() as usize;
     sorted.get(rank.saturating_sub(1)).copied().unwrap_or(0)
+}
+
+/// Returns a quantile of sorted values as pandas and R do: between the two nearest ranks.
+pub(crate) fn interpolated(sorted: &[u64], quantile: f64) -> Option<f64> {
+    let rank = quantile * sorted.len().checked_sub(1)? as f64;
+    let [low, high] = [rank.floor(), rank.ceil()].map(|at| sorted[at as usize] as f64);
+    Some(low + (high - low) * rank.fract())
+}
+
+/// Returns half the width of the 95 % confidence interval of the mean of independent samples, by Student's t; two are needed.
+pub(crate) fn half_width(samples: &[f64]) -> Option<f64> {
+    let (n, middle) = (samples.len() as f64, mean(samples.iter().copied()));
+    let squares: f64 = samples.iter().map(|it| (it - middle).powi(2)).sum();
+    (samples.len() > 1)
+        .then(|| distrs::StudentsT::ppf(0.975, n - 1.0) * (squares / (n - 1.0) / n).sqrt())
 }
 
 /// Returns the 95 % confidence interval of the median of sorted values, whatever their distribution; six are needed.
@@ -83,8 +96,10 @@ mod tests {
     fn the_interval_shrinks_with_the_root_of_n() {
         let few = Summary::of([10, 20].repeat(50));
         let many = Summary::of([10, 20].repeat(5_000));
-        assert!((few.ci95 - 0.985).abs() < 0.01, "{}", few.ci95);
-        assert!((few.ci95 / many.ci95 - 10.0).abs() < 0.1);
+        assert!((few.ci95 - 0.997).abs() < 0.01, "{}", few.ci95);
+        assert!((few.ci95 / many.ci95 - 10.0).abs() < 0.2);
+        let two = Summary::of([10, 20]);
+        assert_eq!((two.p50, two.ci95.round()), (15, 64.0), "t is 12.7 for two samples");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! Each message arrives in the order of its channel. Nothing but messages and commits takes time.
 
+use crate::topology;
 use migration::engine::{
     Action, Barrier, Engine, Event, PeerMessage, Proposal, Standing, SwitchEvent, Terms,
 };
@@ -53,6 +54,16 @@ pub enum Place {
     Node(NodeId),
     /// The switch.
     Switch,
+}
+
+impl Place {
+    /// Returns its place in a network, if the switch with this index moves.
+    pub(crate) fn at(self, switch: usize) -> topology::Place {
+        match self {
+            Self::Node(node) => topology::Place::Node(node.0),
+            Self::Switch => topology::Place::Switch(switch),
+        }
+    }
 }
 
 /// What arrives somewhere.

@@ -5,7 +5,7 @@ use super::args::ExperimentVerb;
 use super::exit::{Exit, Failure};
 use super::out::{self, Format, or_dash};
 use super::{block_on, lab, run};
-use baton_lab::experiment::{CaseSummary, EXAMPLES, Ending, Experiment, Folder, Kind};
+use baton_lab::experiment::{CaseSummary, EXAMPLES, Ending, Experiment, Folder, Kind, Setting};
 use baton_lab::harness::{Diallers, Distances, Proxy};
 use baton_lab::topology::{Network, Place};
 use baton_node::config::text;
@@ -15,7 +15,7 @@ use std::cell::Cell;
 use std::io::{self, IsTerminal};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 pub(super) fn execute(format: Format, verb: ExperimentVerb) -> Result<(), Failure> {
@@ -28,9 +28,11 @@ pub(super) fn execute(format: Format, verb: ExperimentVerb) -> Result<(), Failur
             describe(format, &experiment.network, Some(&experiment))
         }
         ExperimentVerb::Check { file, nodes } => describe(format, &network(&file, nodes)?, None),
-        ExperimentVerb::Run { file, out, mininet, dry_run } => {
+        ExperimentVerb::Run { file, out, mininet, virtual_time, dry_run } => {
+            let live = if mininet { Kind::OpenVswitch } else { Kind::Virtual };
             let (experiment, kind) =
-                (read(&file)?, if mininet { Kind::OpenVswitch } else { Kind::Virtual });
+                (read(&file)?, if virtual_time { Kind::Simulated } else { live });
+            experiment.check(kind).map_err(|why| wrong(&file, why))?;
             check_machine(kind)?;
             let folder = folder(&file, out)?;
             if dry_run {
@@ -43,6 +45,7 @@ pub(super) fn execute(format: Format, verb: ExperimentVerb) -> Result<(), Failur
         }
         ExperimentVerb::Proxies { file, openflow, peer } => {
             let network = network(&file, u16::try_from(peer.len()).ok())?;
+            out::warn_once(network.guesses());
             run::raise_file_limit();
             block_on(async {
                 serve_proxies(&network, &openflow, &peer).await.map_err(|it| failed(&it))
@@ -51,7 +54,7 @@ pub(super) fn execute(format: Format, verb: ExperimentVerb) -> Result<(), Failur
     }
 }
 
-/// Returns the network of an experiment's file, of a file in GraphML or GML, or of a generated topology.
+/// Returns the network of an experiment's file, of a topology's file, or of a generated topology.
 pub(super) fn network(name: &str, nodes: Option<u16>) -> Result<Network, Failure> {
     let path = Path::new(name);
     let (text, home) = match is_experiment(name) {
@@ -62,7 +65,14 @@ pub(super) fn network(name: &str, nodes: Option<u16>) -> Result<Network, Failure
 }
 
 fn is_experiment(name: &str) -> bool {
-    name == "-" || [".yaml", ".yml", ".json"].iter().any(|it| name.to_lowercase().ends_with(it))
+    let has_ending = |ending| name.to_lowercase().ends_with(ending);
+    let is_graph = || {
+        let file = apply::read(Path::new(name))
+            .ok()
+            .and_then(|it| serde_json::from_str(&text::tidy(&it)).ok());
+        file.is_some_and(|it: serde_json::Value| it["links"].is_array() || it["edges"].is_array())
+    };
+    name == "-" || has_ending(".yaml") || has_ending(".yml") || has_ending(".json") && !is_graph()
 }
 
 fn read(file: &Path) -> Result<Experiment, Failure> {
@@ -95,7 +105,7 @@ fn check_machine(kind: Kind) -> Result<(), Failure> {
         Err(Failure::new(Exit::Failed, "--mininet", what).hint("nothing was started").hint(next))
     };
     match kind {
-        Kind::Virtual => Ok(()),
+        Kind::Virtual | Kind::Simulated => Ok(()),
         _ if !rustix::process::geteuid().is_root() => {
             lacks("it needs root", "run it with sudo, or leave --mininet out")
         }
@@ -141,6 +151,7 @@ async fn run_all(
         lab::interruption().await;
         stopper.send_replace(true);
     });
+    out::warn_once(&experiment.guesses());
     let mut folder = Folder::create(experiment, kind, path.to_owned()).map_err(|it| failed(&it))?;
     let (runs, mut failure) = (experiment.runs(), None);
     for (number, run) in (1..).zip(&runs) {
@@ -151,8 +162,9 @@ async fn run_all(
             run.repetition
         );
         out::notice(&title);
-        let shown_s = Cell::new(u64::MAX);
-        let progress = |time: Duration| show_progress(time, experiment.duration, &shown_s);
+        let (shown_at, duration) =
+            (Cell::new(Instant::now()), experiment.setting_of(run.case).duration);
+        let progress = |time: Duration| show_progress(time, duration, &shown_at);
         failure = match folder.run(*run, stop.clone(), &progress).await {
             Ok(Ending::Complete) => continue,
             Ok(Ending::Interrupted) => {
@@ -186,9 +198,10 @@ async fn run_all(
 }
 
 /// Shows each second on a terminal, in one line, and else each tenth second.
-fn show_progress(time: Duration, duration: Duration, shown_s: &Cell<u64>) {
+fn show_progress(time: Duration, duration: Duration, shown_at: &Cell<Instant>) {
     let (now_s, is_terminal) = (time.as_secs(), io::stderr().is_terminal());
-    if shown_s.replace(now_s) != now_s && (is_terminal || now_s.is_multiple_of(10)) {
+    if shown_at.get().elapsed().as_secs() >= if is_terminal { 1 } else { 10 } {
+        shown_at.set(Instant::now());
         let end = if is_terminal { '\r' } else { '\n' };
         // Progress that cannot be shown is no failure.
         let _ = io::Write::write_fmt(
@@ -200,8 +213,15 @@ fn show_progress(time: Duration, duration: Duration, shown_s: &Cell<u64>) {
 
 fn table(summaries: &[CaseSummary]) -> String {
     let row = |it: &CaseSummary| {
-        let times = [it.total.p50_ms, it.total.p95_ms, it.predicted_p50_ms, it.pause.p50_ms];
-        let [median, tail, predicted, pause] =
+        let times = [
+            it.total.p50_ms,
+            it.total.p95_ms,
+            it.predicted_p50_ms,
+            it.pause.p50_ms,
+            it.mean["response_mean_ms"],
+            it.mean["response_p99_ms"],
+        ];
+        let [median, tail, predicted, pause, response, slowest] =
             times.map(|ms| or_dash(ms.map(|ms| format!("{ms:.1} ms"))));
         let [packet_ins, lost, repeated] =
             [it.packet_ins, it.lost, it.repeated].map(|count| count.to_string());
@@ -215,10 +235,26 @@ fn table(summaries: &[CaseSummary]) -> String {
             packet_ins,
             lost,
             repeated,
+            response,
+            slowest,
+            it.verdict.clone(),
         ]
     };
     out::table(
-        ["CASE", "MOVES", "MEDIAN", "P95", "PREDICTED", "PAUSE", "PACKET-INS", "LOST", "REPEATED"],
+        [
+            "CASE",
+            "MOVES",
+            "MEDIAN",
+            "P95",
+            "PREDICTED",
+            "PAUSE",
+            "PACKET-INS",
+            "LOST",
+            "REPEATED",
+            "RESPONSE",
+            "P99",
+            "VERDICT",
+        ],
         summaries.iter().map(row),
     )
 }
@@ -228,9 +264,54 @@ fn describe(
     network: &Network,
     experiment: Option<&Experiment>,
 ) -> Result<(), Failure> {
-    let (topology, mut record) = (&network.topology, network.describe());
+    let mut record = network.describe();
     record["cases"] =
         experiment.iter().flat_map(|it| &it.cases).map(|case| case.name.clone()).collect();
+    let guesses = experiment.map_or_else(|| network.guesses().to_vec(), Experiment::guesses);
+    out::warn_once(&guesses);
+    record["guesses"] = guesses.into();
+    let Some(experiment) = experiment else {
+        return out::show(format, &record, |_| network_text(network));
+    };
+    record["settings"] = experiment.settings().iter().map(Setting::describe).collect();
+    let mut text = String::from_iter(experiment.settings().iter().map(setting_text));
+    text += &format!(
+        "runs: {} of {:?}, with these cases:\n",
+        experiment.runs().len(),
+        experiment.duration
+    );
+    text.extend(experiment.cases.iter().map(|case| format!("  {}\n", case.name)));
+    out::show(format, &record, |_| text)
+}
+
+fn setting_text(setting: &Setting) -> String {
+    let (Setting { name, network, first_owners, duration, .. }, rates) = (setting, setting.rates());
+    let busiest =
+        rates.switches_per_s.iter().enumerate().rev().max_by(|one, other| one.1.total_cmp(other.1));
+    let busiest =
+        or_dash(busiest.map(|(at, rate)| format!("{} with {rate:.1}", network.topology.name(at))));
+    let row = |(id, node): (u64, &baton_lab::topology::Node)| {
+        let own = rates.switches_per_s.iter().zip(first_owners).filter(|(_, owner)| **owner == id);
+        let load = own.clone().fold(0.0, |sum, (rate, _)| sum + rate);
+        let share =
+            node.capacity.map(|capacity| format!("{:.0} %", 100.0 * load / f64::from(capacity)));
+        [id.to_string(), own.count().to_string(), format!("{load:.1}"), or_dash(share)]
+    };
+    format!(
+        "{}{}load: {:.1} packet-ins a second over {duration:?}, {:.1} at the peak; the busiest switch is {busiest}\n\n{}\n",
+        if name.is_empty() { String::new() } else { format!("with {name}:\n") },
+        network_text(network),
+        rates.mean_per_s,
+        rates.peak_per_s,
+        out::table(
+            ["NODE", "FIRST SWITCHES", "THEIR MEAN LOAD", "OF ITS CAPACITY"],
+            (1..).zip(&network.nodes).map(row)
+        ),
+    )
+}
+
+fn network_text(network: &Network) -> String {
+    let topology = &network.topology;
     let placed = topology.switches.iter().filter(|switch| switch.position.is_some()).count();
     let mut text = format!(
         "switches: {} ({placed} with coordinates), links: {}\n\n",
@@ -257,15 +338,10 @@ fn describe(
         ["NODE", "AT", "CAPACITY", "MS TO NODES", "MS TO FURTHEST SWITCH"],
         (1..).zip(&network.nodes).map(row),
     );
-    if let Some(experiment) = experiment {
-        text += &format!(
-            "\nruns: {} of {:?}, with these cases:\n",
-            experiment.runs().len(),
-            experiment.duration
-        );
-        text.extend(experiment.cases.iter().map(|case| format!("  {}\n", case.name)));
-    }
-    out::show(format, &record, |_| text)
+    let [mean, longest] = network.delays_to_nearest().map(|it| it.as_secs_f64() * 1e3);
+    text + &format!(
+        "\nto the nearest of all nodes: {mean:.2} ms in the mean, {longest:.2} ms at most\n"
+    )
 }
 
 async fn serve_proxies(

@@ -5,9 +5,10 @@ mod pool;
 use super::args::{self, Common, Condition, Wait};
 use super::exit::{Exit, Failure};
 use super::wait::wait;
-use super::{experiment, out};
-use crate::lab::{ArpStats, Lab, LabError, Plan};
+use super::{actor, connect, experiment, out, request};
+use crate::lab::{ArpStats, Lab, LabError, MAX_NODES, Plan};
 use baton_pki::utc::unix_ms;
+use baton_proto::admin::SetAppStateRequest;
 use pool::Pool;
 use std::pin::pin;
 use std::time::Duration;
@@ -21,6 +22,11 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
     let sizes =
         network.as_ref().map(|it| (it.nodes.len() as u16, it.topology.switches.len() as u16));
     let (nodes, switches) = sizes.unwrap_or((args.nodes.unwrap_or(3), args.switches));
+    if nodes > MAX_NODES {
+        let why = format!("it has {nodes} nodes, and a lab has {MAX_NODES} at most");
+        return Err(Failure::new(Exit::Usage, "--topology", why).hint("nothing was started"));
+    }
+    network.iter().for_each(|it| out::warn_once(it.guesses()));
     let max_nodes = args.max_nodes.unwrap_or(nodes);
     if max_nodes < nodes {
         let why = format!("the lab starts with {nodes} nodes; allow more, or lower --nodes");
@@ -49,6 +55,19 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
     tokio::select! {
         ready = ready(&common, &lab, plan) => ready?,
         () = &mut interrupted => return Ok(()),
+    }
+    if let Some(map) = network.and_then(|it| it.map()) {
+        let (app, key, value) =
+            ("map".to_owned(), baton_app::SECTION.to_owned(), Some(map.to_string()));
+        let asked = request(
+            &common,
+            SetAppStateRequest { app, key, value, actor: actor(), ..Default::default() },
+        );
+        connect(&common)
+            .await?
+            .set_app_state(asked)
+            .await
+            .map_err(|it| Failure::from_status("the page has no map", &it))?;
     }
     let mut pool = match args.max_nodes {
         Some(_) => Some(Pool::start(&common, plan).await?),

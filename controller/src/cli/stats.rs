@@ -105,10 +105,10 @@ fn rows(finished: &Finished) -> Vec<Row> {
         // A migration that another node has finished for its parties has no times.
         let mut times: Vec<u64> = done.clone().filter(|it| it.total_us > 0).map(of).collect();
         times.sort_unstable();
-        let mean_us =
-            (!times.is_empty()).then(|| Summary::of(times.iter().copied()).mean.round() as u64);
-        let [p50_us, p90_us, p95_us, p99_us, max_us] =
-            [0.5, 0.9, 0.95, 0.99, 1.0].map(|it| mean_us.map(|_| quantile_of(&times, it)));
+        let summary = (!times.is_empty()).then(|| Summary::of(times.iter().copied()));
+        let (mean_us, p50_us) = summary.map(|it| (it.mean.round() as u64, it.p50)).unzip();
+        let [p90_us, p95_us, p99_us, max_us] =
+            [0.9, 0.95, 0.99, 1.0].map(|it| mean_us.map(|_| quantile_of(&times, it)));
         let (done, protocol, all) = (done.count(), protocol.clone(), finished[protocol].len());
         Row {
             protocol,
@@ -168,7 +168,7 @@ mod tests {
         let rows = rows(&finished);
         let figures =
             |row: &Row| (row.phase, row.done, row.aborted, row.p50_us, row.p99_us, row.max_us);
-        assert_eq!(figures(&rows[0]), ("total", 100, 1, Some(500), Some(990), Some(1_000)));
+        assert_eq!(figures(&rows[0]), ("total", 100, 1, Some(505), Some(990), Some(1_000)));
         assert_eq!(figures(&rows[5]), ("window", 100, 1, Some(50), Some(99), Some(100)));
     }
 }

@@ -172,3 +172,23 @@ async fn the_pool_follows_the_load_and_loses_nothing() {
     let timeline = rows(home.path(), "timeline.csv");
     assert!(timeline.iter().any(|row| row["node"] == "4" && number(row, "packet_ins_per_s") > 0.0));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_function_finds_the_first_owners_and_gets_its_move_and_its_node() {
+    admit(5).await;
+    let home = tempfile::tempdir().unwrap();
+    let policy = "import time\ntime.sleep(2)\ndef policy(cluster):\n    \
+        return {it: 1 for it in cluster.switches if it.owner == 3 and it.load > 0}, 4";
+    fs::write(home.path().join("mine.py"), policy).unwrap();
+    let file = format!(
+        "topology: linear,3\nnodes: 4\nmin_nodes: 3\nfirst_owners: [2, 3, 2]\nduration: 5s\npolicy_every: 500ms\n\
+         compare: {{policy: mine.py, protocol: elasticon}}\n{LEASES}"
+    );
+    end(begin(home.path(), &file), DONE).await;
+    let column =
+        |file, name| Vec::from_iter(rows(home.path(), file).iter().map(|row| row[name].clone()));
+    assert_eq!(column("owners.csv", "owner"), ["2", "3", "2", "1"]);
+    assert_eq!(column("migrations.csv", "protocol"), ["elasticon"]);
+    assert_eq!(column("faults.csv", "event"), ["node 4 is started"]);
+}

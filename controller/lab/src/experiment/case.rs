@@ -1,11 +1,12 @@
-//! What an experiment compares: every combination of its policies, protocols, numbers of candidates and guests.
+//! What an experiment compares: every combination of its settings, policies, protocols, numbers of candidates and guests.
 
 use super::file::within;
 use super::programs::check_program;
-use super::values::{Value, Word, normal};
-use migration::ownership::Protocol;
+use super::sweep::{Sweep, Swept, name_of};
+use super::values::normal;
+use super::{Setting, function};
+use migration::ownership::{ClusterSettings, Protocol};
 use migration::protocol::Probe;
-use serde::Deserialize;
 use std::fmt;
 use std::path::Path;
 
@@ -18,6 +19,11 @@ pub struct Case {
     pub policy: Policy,
     /// The command line of the guest beside each node.
     pub guest: Option<String>,
+    pub(super) protocol: Protocol,
+    /// The index of its setting.
+    pub(super) setting: usize,
+    /// A key that does not apply to it has an empty value.
+    pub(super) swept: Swept,
 }
 
 /// What moves the switches.
@@ -31,19 +37,21 @@ pub enum Policy {
     BuiltIn,
     /// A shell command, which gets `BATON_ADMIN`.
     Program(String),
+    /// A Python function: a baseline by its name, or one in a file.
+    Function(String),
 }
 
-/// The section `compare`.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+/// The keys of `compare` that are not keys of the file.
+#[derive(Debug)]
 pub(super) struct Compare {
-    protocol: Option<Value<Vec<Word>>>,
-    candidates: Option<Value<Vec<Word>>>,
-    policy: Option<Value<Vec<Word>>>,
-    guest: Option<Value<Vec<Word>>>,
+    policies: Vec<Policy>,
+    protocols: Vec<Protocol>,
+    counts: Vec<usize>,
+    guests: Vec<Option<String>>,
 }
 
-const MAX_CASES: usize = 200;
+/// Stands for the protocol in a command.
+pub(super) const PROTOCOL: &str = "{protocol}";
 
 impl Policy {
     /// Reads the name of a policy; any other text is a command.
@@ -55,6 +63,17 @@ impl Policy {
             _ => Self::Program(text.to_owned()),
         }
     }
+
+    /// Returns whether it can move switches by a protocol. Only `round-robin` prepares the roles that some need.
+    fn takes(&self, protocol: Protocol) -> bool {
+        match self {
+            Self::None => false,
+            Self::RoundRobin(..) => true,
+            Self::BuiltIn => ClusterSettings::PROTOCOLS.contains(&protocol),
+            Self::Program(command) => command.contains(PROTOCOL),
+            Self::Function(_) => !crate::preparation::involves_equals(protocol.name()),
+        }
+    }
 }
 
 impl fmt::Display for Policy {
@@ -63,101 +82,145 @@ impl fmt::Display for Policy {
             Self::None => "none",
             Self::RoundRobin(..) => "round-robin",
             Self::BuiltIn => "built-in",
-            Self::Program(command) => command,
+            Self::Program(text) | Self::Function(text) => text,
         })
     }
 }
 
 impl Compare {
-    pub(super) fn cases(self, nodes: usize, home: &Path) -> Result<Vec<Case>, String> {
-        let sets_moves = self.protocol.is_some() || self.candidates.is_some();
-        let policies =
-            list("policy", self.policy, "round-robin", |text| policy(text, nodes, home))?;
-        if sets_moves && !policies.iter().any(|it| matches!(it, Policy::RoundRobin(..))) {
-            return Err(
-                "compare: only the policy round-robin uses protocol and candidates".to_owned()
-            );
-        }
-        let protocols = list("protocol", self.protocol, "erc", |text| {
+    /// Takes its keys out of a sweep.
+    pub(super) fn take(sweep: &mut Sweep, home: &Path) -> Result<Self, String> {
+        let policies = list(sweep, "policy", "round-robin", |text| policy(text, home))?;
+        let protocols = list(sweep, "protocol", "erc", |text| {
             normal(text).parse::<Protocol>().map_err(|it| it.to_string())
         })?;
-        let counts = list("candidates", self.candidates, "1", |text| {
+        let counts = list(sweep, "candidates", "1", |text| {
             text.parse::<usize>().map_err(|it| it.to_string())
         })?;
-        counts
-            .iter()
-            .try_for_each(|count| within("compare.candidates", *count, 1..=(nodes - 1).max(1)))?;
-        let guests = list("guest", self.guest, "none", |text| guest(text, home))?;
-        let mut named = Vec::new();
-        for policy in &policies {
-            let name = Vec::from_iter((policies.len() > 1).then(|| policy.to_string()));
-            if !matches!(policy, Policy::RoundRobin(..)) {
-                named.push((name, policy.clone()));
-                continue;
-            }
-            for (&protocol, &count) in
-                protocols.iter().flat_map(|it| counts.iter().map(move |count| (it, count)))
-            {
-                let table = protocol.table();
-                if count > 1 && (table.probe == Probe::None || table.exchange.target_was_equal) {
-                    return Err(format!(
-                        "compare: {protocol} takes one candidate here, not {count}"
-                    ));
-                }
-                let mut name = name.clone();
-                name.extend(
-                    (protocols.len() > 1 || policies.len() == 1).then(|| protocol.to_string()),
-                );
-                name.extend(
-                    (counts.len() > 1)
-                        .then(|| format!("{count} candidate{}", if count == 1 { "" } else { "s" })),
-                );
-                named.push((name, Policy::RoundRobin(protocol, count)));
-            }
+        let is_unused = |protocol: &&Protocol| !policies.iter().any(|it| it.takes(**protocol));
+        if let Some(unused) =
+            protocols.iter().filter(|it| **it != Protocol::default()).find(is_unused)
+        {
+            let some = ClusterSettings::PROTOCOLS.map(Protocol::name).join(", ");
+            return Err(format!(
+                "compare: no policy here moves by {unused}; only the policy round-robin takes every protocol, built-in takes {some}, and a command needs {PROTOCOL}"
+            ));
         }
-        within("the number of cases", named.len() * guests.len(), 1..=MAX_CASES)?;
-        let case = |(name, policy): &(Vec<String>, Policy), guest: &Option<String>| {
-            let mut name = if name.is_empty() { vec![policy.to_string()] } else { name.clone() };
-            name.extend(
-                (guests.len() > 1).then(|| guest.clone().unwrap_or_else(|| "no guest".to_owned())),
+        if counts != [1] && !policies.iter().any(|it| matches!(it, Policy::RoundRobin(..))) {
+            return Err(
+                "compare: only the policy round-robin uses candidates; a function names its own"
+                    .to_owned(),
             );
-            Case { name: name.join(", "), policy: policy.clone(), guest: guest.clone() }
+        }
+        Ok(Self {
+            policies,
+            protocols,
+            counts,
+            guests: list(sweep, "guest", "none", |text| guest(text, home))?,
+        })
+    }
+
+    /// Returns the cases of the setting with this index, which has these values.
+    pub(super) fn cases(&self, setting: usize, values: &Swept) -> impl Iterator<Item = Case> {
+        let with_protocols = self.policies.iter().flat_map(|policy| {
+            let own = Vec::from_iter(
+                self.protocols.iter().copied().filter(|it| policy.takes(*it)).map(Some),
+            );
+            let is_usual =
+                own.is_empty() || *policy == Policy::BuiltIn && own == [Some(Protocol::default())];
+            if is_usual { vec![None] } else { own }
+                .into_iter()
+                .map(move |protocol| (policy, protocol))
+        });
+        let with_counts = with_protocols.flat_map(|(policy, protocol)| match policy {
+            Policy::RoundRobin(..) => Vec::from_iter(
+                self.counts
+                    .iter()
+                    .map(|it| (Policy::RoundRobin(protocol.unwrap_or_default(), *it), protocol)),
+            ),
+            _ => vec![(policy.clone(), protocol)],
+        });
+        with_counts.flat_map(move |(policy, protocol)| {
+            self.guests.iter().map(move |guest| {
+                let (name, swept) = self.describe(&policy, protocol, guest.as_deref(), values);
+                let (policy, protocol) = (policy.clone(), protocol.unwrap_or_default());
+                Case { name, policy, guest: guest.clone(), protocol, setting, swept }
+            })
+        })
+    }
+
+    /// Returns the name of a case, which always says what moves its switches, and its swept values.
+    fn describe(
+        &self,
+        policy: &Policy,
+        protocol: Option<Protocol>,
+        guest: Option<&str>,
+        values: &Swept,
+    ) -> (String, Swept) {
+        let count =
+            if let Policy::RoundRobin(_, count) = policy { Some(count.to_string()) } else { None };
+        let first = if count.is_some() && self.policies.len() == 1 { "protocol" } else { "policy" };
+        let keys = [
+            ("policy", Some(policy.to_string()), self.policies.len()),
+            ("protocol", protocol.map(|it| it.to_string()), self.protocols.len()),
+            ("candidates", count, self.counts.len()),
+            ("guest", Some(guest.unwrap_or("none").to_owned()), self.guests.len()),
+        ];
+        let with = |always: &str| {
+            let own = keys.iter().filter(|(key, _, choices)| *choices > 1 || *key == always);
+            Swept::from_iter(
+                own.map(|(key, it, _)| ((*key).to_owned(), it.clone().unwrap_or_default()))
+                    .chain(values.clone()),
+            )
         };
-        Ok(named.iter().flat_map(|it| guests.iter().map(move |guest| case(it, guest))).collect())
+        (name_of(&with(first)), with(""))
+    }
+}
+
+impl Case {
+    /// Refuses a policy that cannot work in its setting.
+    pub(super) fn check(&self, setting: &Setting) -> Result<(), String> {
+        let Policy::RoundRobin(protocol, count) = self.policy else { return Ok(()) };
+        let (nodes, table) = (setting.network.nodes.len(), protocol.table());
+        if nodes == 1 {
+            Err("compare.policy: a move needs two nodes; choose the policy none".to_owned())
+        } else if setting.min_nodes < nodes {
+            Err("min_nodes: the policy round-robin needs all nodes; set compare.policy to built-in"
+                .to_owned())
+        } else if count > 1 && (table.probe == Probe::None || table.exchange.target_was_equal) {
+            Err(format!("compare: {protocol} takes one candidate here, not {count}"))
+        } else {
+            within("compare.candidates", count, 1..=nodes - 1)
+        }
     }
 }
 
 fn list<T: PartialEq>(
+    sweep: &mut Sweep,
     key: &str,
-    given: Option<Value<Vec<Word>>>,
     usual: &str,
     read: impl Fn(&str) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {
-    let words = given.map_or_else(|| vec![usual.to_owned()], Value::into_words);
-    within(&format!("the length of compare.{key}"), words.len(), 0..=MAX_CASES)?;
     let mut all = Vec::new();
-    for word in words {
+    for word in sweep.take(key).unwrap_or_else(|| vec![usual.to_owned()]) {
         let value = read(&word).map_err(|why| format!("compare.{key}: {why}"))?;
         if all.contains(&value) {
             return Err(format!("compare.{key} has {word:?} twice"));
         }
         all.push(value);
     }
-    if all.is_empty() { Err(format!("compare.{key} is empty")) } else { Ok(all) }
+    Ok(all)
 }
 
-fn policy(text: &str, nodes: usize, home: &Path) -> Result<Policy, String> {
-    let policy = Policy::of(text);
-    match &policy {
-        Policy::RoundRobin(..) if nodes == 1 => {
-            return Err("a move needs two nodes; choose the policy none".to_owned());
-        }
-        Policy::Program(command) => {
-            check_program(command, home).map_err(|why| {
-                format!("{why}; a policy is none, round-robin, built-in or a command")
-            })?;
-        }
-        _ => {}
+fn policy(text: &str, home: &Path) -> Result<Policy, String> {
+    if let Some(name) = function::find(text, home) {
+        return Ok(Policy::Function(name));
+    }
+    let (policy, baselines) = (Policy::of(text), function::BASELINES.join(", "));
+    if let Policy::Program(command) = &policy {
+        check_program(command, home).map_err(|why| {
+            format!("{why}; a policy is none, round-robin, built-in, {baselines}, FILE.py:FUNCTION or a command")
+        })?;
     }
     Ok(policy)
 }

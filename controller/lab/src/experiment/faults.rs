@@ -1,9 +1,9 @@
-//! Faults of nodes at given times.
+//! What happens to nodes: faults at given times, and starts and stops by the load.
 
+use super::Setting;
 use super::file::{node_number, within};
 use super::values::{Time, Word, normal};
-use crate::harness::proxy::Mode;
-use crate::harness::{Cluster, Failure};
+use crate::scaler::Scaler;
 use serde::Deserialize;
 use std::time::Duration;
 
@@ -29,19 +29,43 @@ pub(super) struct Fault {
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Kind {
+pub(super) enum Kind {
     Kill,
     Freeze,
     Isolate,
 }
 
-/// The faults of one run.
+/// What happens to a node.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Change {
+    Struck(Kind),
+    Back(Kind),
+    Started,
+    Stopped,
+}
+
+/// A change, with its time and its node.
+pub(super) type Event = (Duration, u64, Change);
+
+/// Decides the changes of one run. A real or a simulated cluster carries them out.
 #[derive(Debug)]
-pub(super) struct Injector {
+pub(super) struct Schedule {
     planned: Vec<Fault>,
     running: Vec<(Fault, u64)>,
-    /// What it has done, and when.
-    pub(super) events: Vec<(Duration, String)>,
+    scaler: Scaler,
+    size: u64,
+    most: u64,
+    least: u64,
+    pub(super) events: Vec<Event>,
+}
+
+/// The number of nodes without a fault that a pool should have.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Need {
+    /// What the cluster says, which is followed with a delay.
+    pub(super) measured: u64,
+    /// What the policy has last asked for. It is followed at once.
+    pub(super) wanted: Option<u64>,
 }
 
 pub(super) fn check(
@@ -64,7 +88,7 @@ pub(super) fn check(
         };
         let node = (normal(word) != "leader").then(|| node_number(word).unwrap_or_default());
         within(
-            &format!("{key}: the node, unless it is leader,"),
+            &format!("{key}: the node is leader, or one that always runs, and so"),
             node.unwrap_or(1),
             1..=nodes as u64,
         )?;
@@ -83,59 +107,81 @@ pub(super) fn check(
     Ok(faults)
 }
 
-impl Injector {
-    pub(super) fn new(faults: &[Fault]) -> Self {
-        Self { planned: faults.to_vec(), running: Vec::new(), events: Vec::new() }
+impl Schedule {
+    pub(super) fn new(setting: &Setting) -> Self {
+        let size = setting.min_nodes as u64;
+        let scaler = Scaler::new(size..=*setting.nodes().end());
+        Self {
+            planned: setting.faults.clone(),
+            running: Vec::new(),
+            scaler,
+            size,
+            most: *setting.nodes().end(),
+            least: size,
+            events: Vec::new(),
+        }
     }
 
-    /// Returns the nodes that have a fault now.
-    pub(super) fn struck(&self) -> impl Iterator<Item = u64> {
-        self.running.iter().map(|(_, node)| *node)
+    /// Returns the times at which faults begin or end.
+    pub(super) fn times(&self) -> impl Iterator<Item = Duration> {
+        self.planned.iter().flat_map(|it| [it.at, it.until]).filter(|it| *it < Duration::MAX)
     }
 
-    /// Ends and begins the faults that are due. One for the leader waits until a node without a fault leads.
-    pub(super) async fn advance(
+    pub(super) fn fault_of(&self, node: u64) -> Option<Kind> {
+        self.running.iter().find(|(_, at)| *at == node).map(|(fault, _)| fault.kind)
+    }
+
+    /// Returns a change that is due. A fault for the leader waits until a node without one leads. Without a `need`, the pool stays.
+    pub(super) fn next(
         &mut self,
-        cluster: &mut Cluster,
         now: Duration,
-        leader: Option<u64>,
-    ) -> Result<(), Failure> {
-        while let Some(place) = self.running.iter().position(|(fault, _)| fault.until <= now) {
-            let (fault, node) = self.running.remove(place);
-            match fault.kind {
-                Kind::Kill => cluster.run(node)?,
-                Kind::Freeze => cluster.resume(node)?,
-                Kind::Isolate => self.reconnect(cluster, node)?,
-            }
-            self.events.push((now, format!("node {node} is back")));
-        }
-        for fault in std::mem::take(&mut self.planned) {
-            let node = fault
-                .node
-                .or(leader)
-                .filter(|node| fault.at <= now && self.struck().all(|it| it != *node));
-            let Some(node) = node else {
-                self.planned.push(fault);
-                continue;
-            };
-            let done = match fault.kind {
-                Kind::Kill => cluster.kill(node).await.map(|()| "killed"),
-                Kind::Freeze => cluster.pause(node).map(|()| "frozen"),
-                Kind::Isolate => cluster.isolate(node).map(|()| "isolated"),
-            };
-            self.events.push((now, format!("node {node} is {}", done?)));
-            self.running.push((fault, node));
-        }
-        Ok(())
+        leader: u64,
+        need: Option<Need>,
+    ) -> Option<(u64, Change)> {
+        let (node, change) = self.next_fault(now, leader).or_else(|| self.next_size(now, need?))?;
+        self.events.push((now, node, change));
+        Some((node, change))
     }
 
-    fn reconnect(&self, cluster: &Cluster, node: u64) -> Result<(), Failure> {
-        let is_isolated = |other: &u64| {
-            self.running.iter().any(|(it, at)| (it.kind, at) == (Kind::Isolate, other))
+    fn next_fault(&mut self, now: Duration, leader: u64) -> Option<(u64, Change)> {
+        if let Some(place) = self.running.iter().position(|(fault, _)| fault.until <= now) {
+            let (fault, node) = self.running.remove(place);
+            return Some((node, Change::Back(fault.kind)));
+        }
+        let is_due =
+            |it: &Fault| it.at <= now && self.fault_of(it.node.unwrap_or(leader)).is_none();
+        let fault = self.planned.remove(self.planned.iter().position(is_due)?);
+        self.running.push((fault, fault.node.unwrap_or(leader)));
+        Some((fault.node.unwrap_or(leader), Change::Struck(fault.kind)))
+    }
+
+    fn next_size(&mut self, now: Duration, need: Need) -> Option<(u64, Change)> {
+        let struck = self.running.len() as u64;
+        let next = match need.wanted {
+            Some(wanted) => wanted.saturating_add(struck).clamp(self.least, self.most),
+            None => self.scaler.next_size(self.size, need.measured + struck, now),
         };
-        let mut others = cluster.ids().filter(|other| !is_isolated(other));
-        others.try_for_each(|other| {
-            cluster.link(node, other, Mode::Forward).and(cluster.link(other, node, Mode::Forward))
-        })
+        if next > self.size {
+            self.size += 1;
+            Some((self.size, Change::Started))
+        } else if next < self.size && self.running.is_empty() {
+            self.size -= 1;
+            Some((self.size + 1, Change::Stopped))
+        } else {
+            None
+        }
+    }
+}
+
+impl Change {
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::Struck(Kind::Kill) => "killed",
+            Self::Struck(Kind::Freeze) => "frozen",
+            Self::Struck(Kind::Isolate) => "isolated",
+            Self::Back(_) => "back",
+            Self::Started => "started",
+            Self::Stopped => "stopped",
+        }
     }
 }

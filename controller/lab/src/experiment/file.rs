@@ -1,8 +1,14 @@
 //! Reads and checks the file of an experiment. Every error names its key.
 
-use super::values::{Time, Value, Word, normal};
-use super::{Experiment, Policy, Slowdowns, case, faults, load, settings};
-use crate::topology::{GENERATED, MAX_DELAY, MAX_NODES, Network, Node, Place, Topology};
+use super::case::Compare;
+use super::setting::{Overheads, Slowdowns};
+use super::sweep::{MAX_CASES, Sweep, Swept, name_of};
+use super::values::{Keyword, Time, Value, Word, normal};
+use super::{Experiment, Setting, faults, load, owners, settings};
+use crate::topology::{
+    Coordinates, DelayUnit, GENERATED, Hints, MAX_DELAY, MAX_SIMULATED_NODES, Network, Node, Place,
+    Placement, Topology,
+};
 use baton_node::config::text;
 use serde::Deserialize;
 use std::io::Read;
@@ -14,7 +20,11 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 struct File {
     name: Option<Word>,
-    topology: Word,
+    topology: Option<Word>,
+    coordinates: Option<Keyword<Coordinates>>,
+    delay_unit: Option<Keyword<DelayUnit>>,
+    placement: Option<Keyword<Placement>>,
+    first_owners: Option<Value<owners::Listed>>,
     link_delay: Option<Time>,
     nodes: Option<Value<Vec<Value<NodeEntry>>>>,
     min_nodes: Option<usize>,
@@ -26,7 +36,10 @@ struct File {
     faults: Option<Vec<faults::Entry>>,
     delivery: Option<Word>,
     move_every: Option<Time>,
-    compare: Option<case::Compare>,
+    policy_every: Option<Time>,
+    warm_up: Option<Time>,
+    overheads: Option<Overheads>,
+    compare: Option<serde_norway::Mapping>,
     settings: Option<toml::Table>,
     apps: Option<Vec<std::path::PathBuf>>,
     duration: Option<Time>,
@@ -70,56 +83,39 @@ impl Experiment {
     /// Checks the text of a file, and reads the files that it names, relative to the folder `home`.
     pub fn read(text: &str, home: &Path) -> Result<Self, String> {
         let file = File::parse(text)?;
-        let network = file.network(home, None)?;
-        let (nodes, duration) =
-            (network.nodes.len(), file.duration.map_or(Duration::from_secs(10), |it| it.0));
-        let (move_every, repetitions) = (
-            file.move_every.map_or(Duration::from_millis(250), |it| it.0),
-            file.repetitions.unwrap_or(1),
-        );
-        within("duration", duration, DURATIONS)?;
-        within("move_every", move_every, Duration::from_millis(1)..=duration)?;
+        let (repetitions, mut sweep) =
+            (file.repetitions.unwrap_or(1), Sweep::of(file.compare.unwrap_or_default())?);
         within("repetitions", repetitions, 1..=MAX_REPETITIONS)?;
-        if let Some(Slowdowns { share, factor }) = file.slowdowns {
-            within("slowdowns.share", share, 0.0..=1.0)?;
-            within("slowdowns.factor", factor, 1.0..=MAX_SLOWDOWN)?;
+        let (compare, mut settings, mut cases) =
+            (Compare::take(&mut sweep, home)?, Vec::new(), Vec::new());
+        for (swept, file) in File::swept(text, &sweep)? {
+            let name = name_of(&swept);
+            let named = |why| if name.is_empty() { why } else { format!("with {name}: {why}") };
+            let setting = file.setting(name.clone(), home).map_err(named)?;
+            for case in compare.cases(settings.len(), &swept) {
+                case.check(&setting).map_err(named)?;
+                cases.push(case);
+                within("the number of cases", cases.len(), 1..=MAX_CASES)?;
+            }
+            settings.push(setting);
         }
-        let min_nodes = file.min_nodes.unwrap_or(nodes);
-        within("min_nodes", min_nodes, nodes.min(NODES)..=nodes)?;
-        let experiment = Self {
-            min_nodes,
-            name: file.name.map_or_else(|| "Experiment".to_owned(), |name| name.0),
-            cases: file.compare.unwrap_or_default().cases(nodes, home)?,
+        let Setting { network, duration, seed, .. } = settings[0].clone();
+        let name = file.name.map_or_else(|| "Experiment".to_owned(), |name| name.0);
+        Ok(Self {
+            name,
+            network,
+            cases,
             repetitions,
             duration,
-            seed: file.seed.unwrap_or(1),
-            load: file.load.unwrap_or_default().check(&network.topology, duration, home)?,
-            faults: faults::check(&file.faults.unwrap_or_default(), min_nodes, duration)?,
-            delivery: file
-                .delivery
-                .map(|it| it.0.to_lowercase().parse())
-                .transpose()
-                .map_err(|why| format!("delivery: {why}"))?,
-            move_every,
-            slowdowns: file.slowdowns,
-            settings: settings::with_apps(file.settings.unwrap_or_default(), file.apps, home)?,
+            seed,
+            settings,
             text: text.to_owned(),
-            home: home.to_owned(),
-            network,
-        };
-        let mut policies = experiment.cases.iter().map(|case| &case.policy);
-        if min_nodes < nodes && policies.any(|policy| matches!(policy, Policy::RoundRobin(..))) {
-            return Err(
-                "min_nodes: the policy round-robin needs all nodes; set compare.policy to built-in"
-                    .to_owned(),
-            );
-        }
-        settings::check(&experiment).map(|()| experiment)
+        })
     }
 }
 
 impl Network {
-    /// Returns the network of an experiment's text. If the caller asks for a number of `nodes`, the text must not contradict it.
+    /// Returns the network of an experiment's text, without `compare`. If the caller asks for a number of `nodes`, the text must not contradict it.
     pub fn of_experiment(text: &str, home: &Path, nodes: Option<usize>) -> Result<Self, String> {
         File::parse(text)?.network(home, nodes)
     }
@@ -130,9 +126,75 @@ impl File {
         serde_norway::from_str(text).map_err(|error| error.to_string())
     }
 
+    /// Returns the file for each combination of a sweep's values.
+    fn swept(text: &str, sweep: &Sweep) -> Result<Vec<(Swept, Self)>, String> {
+        let files =
+            sweep.files(serde_norway::from_str(text).map_err(|error| error.to_string())?)?;
+        let read = |(swept, file)| match serde_norway::from_value(file) {
+            Ok(file) => Ok((swept, file)),
+            Err(error) => {
+                Err(format!("{}: {error}", format!("compare {}", name_of(&swept)).trim()))
+            }
+        };
+        files.into_iter().map(read).collect()
+    }
+
+    fn setting(self, name: String, home: &Path) -> Result<Setting, String> {
+        let (network, ms) = (self.network(home, None)?, Duration::from_millis);
+        let time = |key, given: Option<Time>, usual_ms, range| {
+            let time = given.map_or(ms(usual_ms), |it| it.0);
+            within(key, time, range).map(|()| time)
+        };
+        let (nodes, duration) =
+            (network.nodes.len(), time("duration", self.duration, 10_000, DURATIONS)?);
+        if let Some(Slowdowns { share, factor }) = self.slowdowns {
+            within("slowdowns.share", share, 0.0..=1.0)?;
+            within("slowdowns.factor", factor, 1.0..=MAX_SLOWDOWN)?;
+        }
+        let (min_nodes, overheads) =
+            (self.min_nodes.unwrap_or(nodes), self.overheads.unwrap_or_default());
+        within("min_nodes", min_nodes, nodes.min(NODES)..=nodes)?;
+        within(
+            "overheads",
+            overheads.message.0.max(overheads.commit.0).max(overheads.answer.0),
+            ms(0)..=MAX_DELAY,
+        )?;
+        let first_owners = owners::choose(self.first_owners.as_ref(), &network, min_nodes as u64);
+        let delivery = self.delivery.map(|it| normal(&it.0).parse()).transpose();
+        let own_file = self.topology.filter(|it| Topology::generate(&it.0).is_none());
+        let setting = Setting {
+            name,
+            min_nodes,
+            duration,
+            first_owners: first_owners.map_err(|why| format!("first_owners: {why}"))?,
+            seed: self.seed.unwrap_or(1),
+            load: self.load.unwrap_or_default().check(
+                (&network.topology, own_file),
+                duration,
+                home,
+            )?,
+            faults: faults::check(&self.faults.unwrap_or_default(), min_nodes, duration)?,
+            delivery: delivery.map_err(|why| format!("delivery: {why}"))?,
+            warm_up: time("warm_up", self.warm_up, 500, ms(0)..=duration)?,
+            move_every: time("move_every", self.move_every, 250, ms(1)..=duration)?,
+            policy_every: time("policy_every", self.policy_every, 1_000, ms(100)..=duration)?,
+            slowdowns: self.slowdowns,
+            overheads,
+            settings: settings::with_apps(self.settings.unwrap_or_default(), self.apps, home)?,
+            home: home.to_owned(),
+            network,
+        };
+        settings::check(&setting).map(|()| setting)
+    }
+
     fn network(&self, home: &Path, asked: Option<usize>) -> Result<Network, String> {
-        let topology = topology(&self.topology.0, home)
-            .map_err(|why| format!("topology {:?}: {why}", self.topology.0))?;
+        let Word(name) = self.topology.as_ref().ok_or("missing field `topology`")?;
+        let hints = Hints {
+            coordinates: self.coordinates.map(|it| it.0),
+            delay_unit: self.delay_unit.map(|it| it.0),
+        };
+        let topology =
+            topology(name, hints, home).map_err(|why| format!("topology {name:?}: {why}"))?;
         let nodes = self.nodes(&topology, asked.unwrap_or(NODES))?;
         if let Some(asked) = asked.filter(|asked| *asked != nodes.len()) {
             return Err(format!(
@@ -140,9 +202,18 @@ impl File {
                 nodes.len()
             ));
         }
+        if self.placement.is_some() && nodes.iter().all(|it| it.at.is_some()) {
+            return Err("placement: every node has a place already; give nodes a number".to_owned());
+        }
         let link_delay = self.link_delay.map_or(LINK_DELAY, |it| it.0);
         within("link_delay", link_delay, Duration::ZERO..=MAX_DELAY)?;
-        let mut network = Network::new(topology, nodes, link_delay);
+        let mut network = Network::placed(
+            topology,
+            nodes,
+            link_delay,
+            self.placement.unwrap_or_default().0,
+            self.min_nodes.unwrap_or(0),
+        );
         network.delays_log = self.delay_log.unwrap_or(true);
         for (index, entry) in self.delays.iter().flatten().enumerate() {
             entry.apply(&mut network).map_err(|why| format!("delays[{index}]: {why}"))?;
@@ -150,7 +221,7 @@ impl File {
         let longest = network.pairs().map(|(one, other)| network.delay(one, other)).max();
         match longest.filter(|longest| *longest > MAX_DELAY) {
             Some(longest) => Err(format!(
-                "the longest delay is {longest:?}, and {MAX_DELAY:?} is the most; lower link_delay or delays"
+                "the longest delay is {longest:?}, and {MAX_DELAY:?} is the most; lower link_delay or delays, or set delay_unit"
             )),
             None => Ok(network),
         }
@@ -170,7 +241,7 @@ impl File {
             Some(Value::Word(count)) => {
                 let count: usize =
                     count.parse().map_err(|_| "nodes: expected a number, or a list of places")?;
-                vec![node(None, None)?; count.min(MAX_NODES + 1)]
+                vec![node(None, None)?; count.min(MAX_SIMULATED_NODES + 1)]
             }
             Some(Value::Nested(entries)) => {
                 let nodes = entries.iter().map(|entry| match entry {
@@ -182,7 +253,7 @@ impl File {
                 nodes.collect::<Result<_, _>>()?
             }
         };
-        within("nodes", nodes.len(), 1..=MAX_NODES).map(|()| nodes)
+        within("nodes", nodes.len(), 1..=MAX_SIMULATED_NODES).map(|()| nodes)
     }
 }
 
@@ -222,12 +293,11 @@ pub(super) fn node_number(word: &str) -> Option<u64> {
     normal(word).trim_start_matches("node").trim_start_matches('-').parse().ok()
 }
 
-fn topology(name: &str, home: &Path) -> Result<Topology, String> {
+fn topology(name: &str, hints: Hints, home: &Path) -> Result<Topology, String> {
     Topology::generate(name).unwrap_or_else(|| {
-        let text = read(name, home).map_err(|why| {
-            format!("{why}; name a file in GraphML or GML, or one of {GENERATED}")
-        })?;
-        Topology::read(&text)
+        let text =
+            read(name, home).map_err(|why| format!("{why}; name a file, or one of {GENERATED}"))?;
+        Topology::read_with(&text, hints)
     })
 }
 
@@ -296,12 +366,47 @@ mod tests {
     }
 
     #[test]
+    fn any_key_is_swept_and_a_policy_with_its_protocol() {
+        let experiment = read(
+            "compare: {nodes: [2, 4], rate: [10, 30], policy: nearest, protocol: [erc, elasticon]}",
+        )
+        .unwrap();
+        let (case, count) = (&experiment.cases[5], experiment.cases.len());
+        let setting = experiment.setting_of(case);
+        assert_eq!((count, &*case.name), (8, "nearest, elasticon, nodes 4, rate 10"));
+        assert_eq!((setting.network.nodes.len(), setting.rates().mean_per_s), (4, 10.0));
+    }
+
+    #[test]
+    fn first_owners_are_even_nearest_or_listed() {
+        for (key, expected) in [
+            ("even", [1, 2, 1, 2]),
+            ("Nearest", [1, 1, 1, 2]),
+            ("2", [2; 4]),
+            ("{Chicago: 2}", [1, 2, 1, 2]),
+        ] {
+            let experiment =
+                read(&format!("nodes: [New York, Seattle]\nfirst_owners: {key}")).unwrap();
+            assert_eq!(experiment.settings[0].first_owners[..4], expected, "{key}");
+        }
+    }
+
+    #[test]
     fn a_wrong_file_is_refused_with_its_key() {
         for (more, reason) in [
             ("repetition: 2", "unknown field `repetition`"),
             ("duration: 10", "expected a time like"),
             ("duration: 0s", "duration must be"),
-            ("nodes: 10", "nodes must be from 1 to 9"),
+            ("nodes: 65", "nodes must be from 1 to 64"),
+            ("first_owners: [1, 2]", "2 owners for 11 switches"),
+            ("first_owners: {Denver: 4}", "from 1 to 3"),
+            ("compare: {node: [3, 4]}", "unknown field `node`"),
+            ("compare: {nodes: [3, 0]}", "with nodes 0: nodes must be"),
+            ("compare: {topology.size: [1, 2]}", "no such place"),
+            (
+                "compare: {policy: built-in, protocol: [erc, elasticon]}",
+                "no policy here moves by elasticon",
+            ),
             ("nodes: [Boston]", "no switch \"Boston\""),
             ("nodes: [{at: s1, capacity: 0}]", "capacity must be"),
             ("nodes: 5\nmin_nodes: 2", "min_nodes must be from 3 to 5"),
@@ -310,7 +415,7 @@ mod tests {
             ("delays: [{from: s1, to: s2, delay: 1ms}]", "delays[0]: no connection"),
             ("delays: [{from: node 4, delay: 1ms}]", "a node must be from 1 to 3"),
             ("delays: [{delay: 2s}]", "the longest delay"),
-            ("load: {kind: burst}", "unknown variant `burst`"),
+            ("load: {kind: spikes}", "unknown variant `spikes`"),
             ("load: {kind: poisson, rate: .nan}", "load.rate must be"),
             ("load: {kind: poisson, share: 0.5}", "load.share belongs to"),
             ("load: {rate: 100000}\nduration: 1h", "a run has at most"),
@@ -337,7 +442,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_example_is_valid_and_a_damaged_one_is_read_or_refused(example in 0..4_usize, at: usize, new in "[-0-9e.:, \n]{0,5}") {
+        fn an_example_is_valid_and_a_damaged_one_is_read_or_refused(example in 0..EXAMPLES.len(), at: usize, new in "[-0-9e.:, \n]{0,5}") {
             let mut text = EXAMPLES[example].2.to_owned();
             Experiment::read(&text, Path::new(".")).unwrap();
             let at = at % text.len();

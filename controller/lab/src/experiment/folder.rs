@@ -1,12 +1,17 @@
 //! The folder of an experiment's results. Its files are complete after each run, so an interrupted experiment keeps what it has.
 
-use super::results::{CaseSummary, Results};
-use super::run::{self, Ending};
-use super::{Experiment, Kind, Run, report, settings};
+use super::function::Function;
+use super::load::Load;
+use super::observed::Observed;
+use super::results::Results;
+use super::simulation::Simulation;
+use super::{
+    Case, CaseSummary, Ending, Experiment, Kind, Policy, Run, Setting, figures, live, report,
+    settings,
+};
 use crate::figure;
 use crate::harness::{Context, Failure};
 use crate::spreadsheet::Table;
-use crate::topology::Place;
 use baton_pki::utc::{moment, unix_ms};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -30,6 +35,7 @@ pub struct Folder<'a> {
 impl<'a> Folder<'a> {
     /// Creates the folder, with the experiment's file and its record.
     pub fn create(experiment: &'a Experiment, kind: Kind, path: PathBuf) -> Result<Self, Failure> {
+        experiment.check(kind).map_err(Failure)?;
         fs::create_dir_all(&path).context(path.display())?;
         let folder =
             Self { experiment, kind, path, record: record(experiment, kind), results: Vec::new() };
@@ -46,12 +52,14 @@ impl<'a> Folder<'a> {
     ) -> Result<Ending, Failure> {
         let logs = self.path.join(format!("logs/run{}", self.results.len() + 1));
         fs::create_dir_all(&logs).context(logs.display())?;
-        let Some(observed) =
-            run::run(self.experiment, run, (self.kind, &logs), stop, progress).await?
-        else {
-            return Ok(Ending::Interrupted);
+        let setting = self.experiment.setting_of(run.case);
+        let observed = match self.kind {
+            Kind::Simulated => simulate(setting, run, &logs, stop, progress).await?,
+            kind => live::run(setting, run, (kind, &logs), stop, progress).await?,
         };
-        let results = Results::of(self.experiment, run, &observed);
+        let Some(observed) = observed else { return Ok(Ending::Interrupted) };
+        let results = Results::of(setting, run, &observed);
+        self.append("owners.csv", &results.owners)?;
         self.append("runs.csv", std::slice::from_ref(&results.run))?;
         self.append("migrations.csv", &results.migrations)?;
         self.append("timeline.csv", &results.timeline)?;
@@ -62,24 +70,40 @@ impl<'a> Folder<'a> {
 
     /// Returns the results of each case that has run.
     pub fn summaries(&self) -> Vec<CaseSummary> {
-        let all =
-            self.experiment.cases.iter().map(|case| CaseSummary::of(&case.name, &self.results));
+        let all = self.experiment.cases.iter().map(|case| CaseSummary::of(case, &self.results));
         all.filter(|summary| summary.runs > 0).collect()
     }
 
     /// Returns what a reader must know before trusting the results.
     pub fn warnings(&self) -> Vec<String> {
-        let (planned, runs) =
-            (self.experiment.runs().len(), || self.results.iter().map(|it| &it.run));
-        let complete = runs().filter(|run| run.complete).count();
-        let lag_ms = runs().map(|run| run.load_lag_ms).fold(0.0, f64::max);
-        let refused: usize = runs().map(|run| run.refused).sum();
-        let warnings = [
+        let (planned, complete) = (
+            self.experiment.runs().len(),
+            self.results.iter().filter(|it| it.run.complete).count(),
+        );
+        let mut warnings = self.experiment.guesses();
+        warnings.extend(
             (complete < planned).then(|| format!("only {complete} of {planned} runs are complete")),
-            (lag_ms > MAX_LAG_MS).then(|| format!("this machine fell up to {lag_ms:.0} ms behind the load, so the results include its own delays")),
-            runs().find_map(|run| run.first_refusal.as_ref()).map(|why| format!("{refused} moves were refused or not followed to their end, the first with: {why}")),
-        ];
-        warnings.into_iter().flatten().collect()
+        );
+        warnings.extend((self.experiment.repetitions == 1).then(|| {
+            "one repetition gives no confidence interval; add `repetitions: 5`".to_owned()
+        }));
+        let is_regular = |it: &Case| {
+            matches!(
+                (&it.policy, &self.experiment.setting_of(it).load),
+                (Policy::RoundRobin(..), Load::Constant { .. })
+            )
+        };
+        warnings.extend(self.experiment.cases.iter().any(is_regular).then(|| {
+            "a constant load can keep step with the moves, and miss or meet every pause; set `load: {kind: poisson}`".to_owned()
+        }));
+        let mut seen = std::collections::BTreeSet::new();
+        for Results { run, doubts, .. } in &self.results {
+            let new = doubts.iter().filter(|it| seen.insert((&run.case, it.word)));
+            warnings.extend(new.map(|it| {
+                format!("{}, repetition {}: {}: {}", run.case, run.repetition, it.word, it.why)
+            }));
+        }
+        warnings
     }
 
     fn write_summaries(&self) -> Result<(), Failure> {
@@ -90,7 +114,7 @@ impl<'a> Folder<'a> {
         let table = Table::of(Some(&CaseSummary::default()), &summaries).context("summary.csv")?;
         self.write("summary.csv", &(table.header() + &table.body()))?;
         self.write("record.json", &format!("{record:#}\n"))?;
-        let figures = report::figures(self.experiment, &summaries, &self.results);
+        let figures = figures::draw(self.experiment, self.kind, &summaries, &self.results);
         figure::save(&figures, &self.path.join("figures")).context("save the figures")?;
         self.write(
             "report.html",
@@ -115,8 +139,38 @@ impl<'a> Folder<'a> {
     }
 }
 
-/// A lag of the load that timers and ordinary pauses do not explain.
-const MAX_LAG_MS: f64 = 100.0;
+/// Runs one case in virtual time, which stands still while a function decides.
+async fn simulate(
+    setting: &Setting,
+    run: Run<'_>,
+    logs: &Path,
+    mut stop: watch::Receiver<bool>,
+    progress: &dyn Fn(Duration),
+) -> Result<Option<Observed>, Failure> {
+    let mut simulation = Simulation::new(setting, run);
+    let steps = async {
+        let mut function = Function::start(setting, run, logs).await?;
+        for now in
+            (1..).map(|step| setting.policy_every * step).take_while(|it| *it < setting.duration)
+        {
+            simulation.run_until(now);
+            if let Some(function) = &mut function
+                && let Some(view) = simulation.view()
+            {
+                simulation.obey(function.decide(&view).await?);
+            }
+            progress(now);
+            tokio::task::yield_now().await;
+        }
+        Ok::<_, Failure>(Ending::Complete)
+    };
+    let ending = tokio::select! {
+        biased;
+        _ = stop.wait_for(|stops| *stops) => Ending::Interrupted,
+        ending = steps => ending?,
+    };
+    Ok(Some(simulation.finish(ending)).filter(|it| !it.length.is_zero()))
+}
 
 /// Returns the versions and settings from which the experiment can be repeated.
 fn record(experiment: &Experiment, kind: Kind) -> Value {
@@ -137,34 +191,9 @@ fn record(experiment: &Experiment, kind: Kind) -> Value {
         "duration_s": experiment.duration.as_secs_f64(),
         "repetitions": experiment.repetitions,
         "cases": experiment.cases.iter().map(|case| &case.name).collect::<Vec<_>>(),
-        "node_settings": settings::text(experiment, None, Path::new("history"), None),
+        "node_settings": settings::text(&experiment.settings[0], None, Path::new("history"), None),
         "network": experiment.network.describe(),
+        "settings": Vec::from_iter(experiment.settings.iter().map(Setting::describe)),
+        "guesses": experiment.guesses(),
     })
-}
-
-impl crate::topology::Network {
-    /// Returns the nodes, switches and links, with the one-way delay from each node in microseconds.
-    pub fn describe(&self) -> Value {
-        let nodes = 1..=self.nodes.len() as u64;
-        let delays = |place| {
-            nodes
-                .clone()
-                .map(|node| self.delay(Place::Node(node), place).as_micros() as u64)
-                .collect::<Vec<_>>()
-        };
-        let node = |(id, node): (u64, &crate::topology::Node)| {
-            let at = self.topology.name(self.site(Place::Node(id)));
-            json!({ "id": id, "at": at, "capacity_per_s": node.capacity, "delays_us": delays(Place::Node(id)) })
-        };
-        let switch = |(at, switch): (usize, &crate::topology::Switch)| {
-            let (name, has_coordinates) = (format!("s{}", at + 1), switch.position.is_some());
-            json!({ "name": name, "label": switch.label, "has_coordinates": has_coordinates, "delays_us": delays(Place::Switch(at)) })
-        };
-        json!({
-            "nodes": nodes.clone().zip(&self.nodes).map(node).collect::<Vec<_>>(),
-            "switches": self.topology.switches.iter().enumerate().map(switch).collect::<Vec<_>>(),
-            "links": self.topology.links.iter().map(|ends| ends.map(|at| format!("s{}", at + 1))).collect::<Vec<_>>(),
-            "delays_log": self.delays_log,
-        })
-    }
 }

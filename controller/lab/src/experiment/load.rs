@@ -2,9 +2,9 @@
 
 use super::file::{read, within};
 use super::trace;
-use super::values::{Time, Word, keyword};
+use super::values::{Keyword, Time, Word};
 use crate::topology::Topology;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::time::Duration;
 use vswitch::seeded::Seeded;
@@ -13,11 +13,12 @@ use vswitch::seeded::Seeded;
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Entry {
-    #[serde(default, deserialize_with = "keyword")]
-    kind: Kind,
+    #[serde(default)]
+    kind: Keyword<Kind>,
     rate: Option<f64>,
     exponent: Option<f64>,
     share: Option<f64>,
+    factor: Option<f64>,
     every: Option<Time>,
     file: Option<Word>,
 }
@@ -31,6 +32,9 @@ enum Kind {
     Zipf,
     #[serde(alias = "hotspot")]
     HotSpot,
+    Bursts,
+    Day,
+    Matrix,
     Trace,
 }
 
@@ -41,7 +45,21 @@ pub(super) enum Load {
     Poisson { rate: f64 },
     Zipf { rate: f64, exponent: f64 },
     HotSpot { rate: f64, share: f64, every: Duration },
+    Bursts { rate: f64, share: f64, factor: f64, every: Duration },
+    Day { rate: f64, factor: f64 },
+    Matrix(Vec<f64>),
     Trace(Vec<Change>),
+}
+
+/// The packet-ins a second that a run has, before chance.
+#[derive(Clone, Debug, Serialize)]
+pub struct Rates {
+    /// The mean of all switches together.
+    pub mean_per_s: f64,
+    /// Their highest.
+    pub peak_per_s: f64,
+    /// The mean of each switch.
+    pub switches_per_s: Vec<f64>,
 }
 
 /// From this time on, a switch has this rate.
@@ -61,6 +79,7 @@ pub(super) struct Arrivals {
     /// The number of packet-ins so far, if they come in turn and at even intervals.
     even: Option<usize>,
     now_s: f64,
+    end: Duration,
     chance: Seeded,
 }
 
@@ -68,26 +87,42 @@ pub(super) struct Arrivals {
 const MAX_PACKET_INS: f64 = 10e6;
 pub(super) const MAX_RATE: f64 = 1e6;
 const SHORTEST_STAY: Duration = Duration::from_millis(100);
+/// A day has a rate for each quarter of an hour.
+const STEPS_OF_A_DAY: u32 = 96;
+/// Switches times periods of the kind `bursts`.
+const MAX_DRAWS: f64 = 10e6;
 
 impl Entry {
+    /// Returns the load for a topology, whose own file may have a traffic matrix.
     pub(super) fn check(
         self,
-        topology: &Topology,
+        (topology, own_file): (&Topology, Option<Word>),
         duration: Duration,
         home: &Path,
     ) -> Result<Load, String> {
-        let Self { kind, rate, exponent, share, every, file } = self;
+        let Self { kind: Keyword(kind), rate, exponent, share, factor, every, file } = self;
+        let has_periods = matches!(kind, Kind::HotSpot | Kind::Bursts);
         for (key, is_misplaced, kinds) in [
-            ("rate", rate.is_some() && kind == Kind::Trace, "every kind but trace"),
             ("exponent", exponent.is_some() && kind != Kind::Zipf, "the kind zipf"),
-            ("share", share.is_some() && kind != Kind::HotSpot, "the kind hot-spot"),
-            ("every", every.is_some() && kind != Kind::HotSpot, "the kind hot-spot"),
-            ("file", file.is_some() && kind != Kind::Trace, "the kind trace"),
+            ("share", share.is_some() && !has_periods, "the kinds hot-spot and bursts"),
+            ("every", every.is_some() && !has_periods, "the kinds hot-spot and bursts"),
+            (
+                "factor",
+                factor.is_some() && !matches!(kind, Kind::Bursts | Kind::Day),
+                "the kinds bursts and day",
+            ),
+            (
+                "file",
+                file.is_some() && !matches!(kind, Kind::Trace | Kind::Matrix),
+                "the kinds trace and matrix",
+            ),
         ] {
             if is_misplaced {
                 return Err(format!("load.{key} belongs to {kinds}"));
             }
         }
+        let (wanted, factor) = (rate, factor.unwrap_or(10.0));
+        within("load.factor", factor, 1.0..=MAX_RATE)?;
         let (rate, exponent, share) =
             (rate.unwrap_or(100.0), exponent.unwrap_or(1.0), share.unwrap_or(0.5));
         let every = every.map_or((duration / 4).max(SHORTEST_STAY), |it| it.0);
@@ -100,14 +135,36 @@ impl Entry {
             Kind::Poisson => Load::Poisson { rate },
             Kind::Zipf => Load::Zipf { rate, exponent },
             Kind::HotSpot => Load::HotSpot { rate, share, every },
+            Kind::Bursts => {
+                let draws = topology.switches.len() as f64 * duration.div_duration_f64(every);
+                within(
+                    "load.every: the number of periods times that of the switches",
+                    draws,
+                    1.0..=MAX_DRAWS,
+                )?;
+                Load::Bursts { rate, share, factor, every }
+            }
+            Kind::Day => Load::Day { rate, factor },
+            Kind::Matrix => {
+                let Word(name) = file
+                    .or(own_file)
+                    .ok_or("load.file is missing: the kind matrix needs a traffic matrix")?;
+                let shares = read(&name, home).and_then(|text| topology.read_demands(&text));
+                let shares = shares.map_err(|why| format!("load.file {name:?}: {why}"))?;
+                Load::Matrix(shares.iter().map(|share| share * rate).collect())
+            }
             Kind::Trace => {
                 let Word(name) =
                     file.ok_or("load.file is missing: the kind trace needs a CSV file")?;
                 let changes = read(&name, home).and_then(|text| trace::read(&text, topology));
-                Load::Trace(changes.map_err(|why| format!("load.file {name:?}: {why}"))?)
+                let mut changes = changes.map_err(|why| format!("load.file {name:?}: {why}"))?;
+                let mean = Rates::of(&changes, topology, duration).mean_per_s;
+                let scale = wanted.filter(|_| mean > 0.0).map_or(1.0, |rate| rate / mean);
+                changes.iter_mut().for_each(|it| it.rate *= scale);
+                Load::Trace(changes)
             }
         };
-        match expected(&load.changes(topology, duration, &mut Seeded::new(0)), topology, duration) {
+        match load.rates(topology, duration, Seeded::new(0)).mean_per_s * duration.as_secs_f64() {
             count if count > MAX_PACKET_INS => Err(format!(
                 "load: a run has at most {MAX_PACKET_INS} packet-ins, not {count:.0}; lower the rate or the duration, and add repetitions"
             )),
@@ -129,8 +186,24 @@ impl Load {
             sums: Vec::new(),
             even: matches!(self, Self::Constant { .. }).then_some(0),
             now_s: 0.0,
+            end: duration,
             chance,
         }
+    }
+
+    pub(super) fn rates(
+        &self,
+        topology: &Topology,
+        duration: Duration,
+        mut chance: Seeded,
+    ) -> Rates {
+        Rates::of(&self.changes(topology, duration, &mut chance), topology, duration)
+    }
+
+    pub(super) fn guess(&self, duration: Duration) -> Option<String> {
+        let Self::Trace(changes) = self else { return None };
+        let last = changes.last().filter(|it| it.at > duration)?.at;
+        Some(format!("the trace has rates up to {last:?}, and the run ends after {duration:?}"))
     }
 
     fn changes(&self, topology: &Topology, duration: Duration, chance: &mut Seeded) -> Vec<Change> {
@@ -162,6 +235,30 @@ impl Load {
                 }
                 changes
             }
+            Self::Bursts { rate, share, factor, every } => {
+                let calm = rate / size as f64 / (1.0 + share * (factor - 1.0));
+                let times = (0..).map(|period| every * period).take_while(|at| *at < duration);
+                let change = |(at, switch)| Change {
+                    at,
+                    switch,
+                    rate: if chance.chance(share) { calm * factor } else { calm },
+                };
+                times.flat_map(|at| (0..size).map(move |switch| (at, switch))).map(change).collect()
+            }
+            Self::Day { rate, factor } => {
+                let step = |step| {
+                    let angle = std::f64::consts::TAU * f64::from(step) / f64::from(STEPS_OF_A_DAY);
+                    let rate =
+                        rate / size as f64 * (1.0 - angle.cos() * (factor - 1.0) / (factor + 1.0));
+                    (0..size).map(move |switch| Change {
+                        at: duration * step / STEPS_OF_A_DAY,
+                        switch,
+                        rate,
+                    })
+                };
+                (0..STEPS_OF_A_DAY).flat_map(step).collect()
+            }
+            Self::Matrix(ref rates) => at_start(rates.clone()),
             Self::Trace(ref changes) => {
                 changes.iter().copied().take_while(|it| it.at < duration).collect()
             }
@@ -176,14 +273,27 @@ pub fn zipf(switches: usize, rate: f64, exponent: f64) -> Vec<f64> {
     weights.map(|weight| rate * weight / sum).collect()
 }
 
-/// Returns the mean number of packet-ins of a run.
-fn expected(changes: &[Change], topology: &Topology, duration: Duration) -> f64 {
-    let mut rates = vec![0.0; topology.switches.len()];
-    let more = |it: &Change| {
-        (it.rate - std::mem::replace(&mut rates[it.switch], it.rate))
-            * (duration - it.at).as_secs_f64()
-    };
-    changes.iter().map(more).sum()
+impl Rates {
+    fn of(changes: &[Change], topology: &Topology, duration: Duration) -> Self {
+        let [mut rates, mut means] = [(); 2].map(|()| vec![0.0; topology.switches.len()]);
+        let (mut total, mut peak) = (0.0, 0.0_f64);
+        for together in
+            changes.chunk_by(|one, other| one.at == other.at).take_while(|it| it[0].at < duration)
+        {
+            for it in together {
+                let more = it.rate - std::mem::replace(&mut rates[it.switch], it.rate);
+                means[it.switch] += more * (duration - it.at).div_duration_f64(duration);
+                total += more;
+            }
+            peak = peak.max(total);
+        }
+        let rounded = |rate: f64| (rate * 1e6).round() / 1e6;
+        Self {
+            mean_per_s: rounded(means.iter().sum()),
+            peak_per_s: rounded(peak),
+            switches_per_s: means.into_iter().map(rounded).collect(),
+        }
+    }
 }
 
 impl Iterator for Arrivals {
@@ -199,7 +309,10 @@ impl Iterator for Arrivals {
                 self.changes.peek().map(|it| it.at).filter(|at| at.as_secs_f64() <= at_s)
             else {
                 self.now_s = at_s;
-                return Some((Duration::try_from_secs_f64(at_s).ok()?, self.choose(total)));
+                return Some((
+                    Duration::try_from_secs_f64(at_s).ok().filter(|at| *at < self.end)?,
+                    self.choose(total),
+                ));
             };
             while let Some(change) = self.changes.next_if(|it| it.at == changed) {
                 self.rates[change.switch] = change.rate;
@@ -255,6 +368,14 @@ mod tests {
             counts(&Load::Zipf { rate: 2_500.0, exponent: 1.0 }, 1)[0],
             [300.0, 400.0, 600.0, 1_200.0]
         ));
+        let bursts = Load::Bursts { rate: 400.0, share: 0.2, factor: 6.0, every: S / 100 };
+        assert!(is_near(counts(&bursts, 1)[0], [100.0; 4]));
+        let day = Load::Day { rate: 200.0, factor: 3.0 }.rates(
+            &Topology::generate("ring,3").unwrap().unwrap(),
+            96 * S,
+            Seeded::new(1),
+        );
+        assert_eq!((day.mean_per_s, day.peak_per_s), (200.0, 300.0));
         assert_eq!(counts(&Load::Poisson { rate: 0.0 }, 1), [[0.0; 4]; 2]);
         let change = |at: u32, switch, rate| Change { at: at * S, switch, rate };
         let trace = counts(&Load::Trace(vec![change(50, 2, 200.0), change(75, 2, 0.0)]), 1);

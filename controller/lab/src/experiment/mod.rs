@@ -1,84 +1,80 @@
 //! `baton experiment`: a topology, a load and the cases to compare, from one file to CSV files and a report.
 //!
 //! ```text
-//!   file ──> Experiment ──> for each repetition and case: run ──> results ──> folder, report
-//!                                                          │
-//!                                 a cluster of its own: switches, load, moves, faults, programs
+//!   file ──> sweep ──> a Setting for each Case ──┬─> live: real nodes ─────────┬─> Observed ──> results, verdict ──> summary ──> folder
+//!                                                └─> simulation: virtual time ─┘
 //! ```
 //!
-//! All cases of a repetition meet the same packet-ins, targets and slow-downs, and run in an order that the seed shuffles.
+//! All cases of a repetition begin with the same owners and leader, meet the same packet-ins, targets and slow-downs, and run in an
+//! order that the seed shuffles.
 
-mod bridges;
 mod case;
 mod faults;
+mod figures;
 mod file;
 mod folder;
+mod function;
+mod live;
 mod load;
-mod moves;
+mod observed;
+mod owners;
 mod programs;
 mod report;
 mod results;
-mod run;
+mod setting;
 mod settings;
-mod switches;
+mod simulation;
+mod summary;
+mod sweep;
 mod trace;
 mod values;
+mod verdict;
 
 pub use case::{Case, Policy};
 pub use folder::Folder;
-pub use load::zipf;
+pub use load::{Rates, zipf};
+pub use observed::Ending;
 pub use programs::Program;
-pub use results::CaseSummary;
-pub use run::Ending;
-pub use switches::Kind;
+pub use setting::Setting;
+pub use summary::CaseSummary;
 pub use trace::read as read_trace;
 
-use crate::topology::Network;
-use faults::Fault;
-use load::Load;
-use serde::Deserialize;
-use std::path::PathBuf;
+use crate::topology::{MAX_NODES, Network};
+use serde::Serialize;
+use setting::Purpose;
+use std::collections::BTreeSet;
 use std::time::Duration;
-use vswitch::seeded::Seeded;
 
 /// An experiment, checked.
 #[derive(Clone, Debug)]
 pub struct Experiment {
     /// Its title.
     pub name: String,
-    /// The switches, the nodes and the delays.
+    /// The switches, the nodes and the delays of the first case.
     pub network: Network,
     /// What is compared.
     pub cases: Vec<Case>,
     /// Runs of each case.
     pub repetitions: u32,
-    /// The measured time of each run.
+    /// The measured time of a run of the first case.
     pub duration: Duration,
-    /// Decides all that is random.
+    /// The seed of the first case.
     pub seed: u64,
-    /// The nodes that always run. The others run while the load needs them.
-    min_nodes: usize,
-    load: Load,
-    faults: Vec<Fault>,
-    /// What a crash does to packet-ins, unless it is the default.
-    delivery: Option<migration::delivery::Delivery>,
-    move_every: Duration,
-    slowdowns: Option<Slowdowns>,
-    /// More configuration for every node.
-    settings: toml::Table,
-    /// The text of its file, and the folder in which its commands run.
+    settings: Vec<Setting>,
+    /// The text of its file.
     text: String,
-    home: PathBuf,
 }
 
-/// Candidates that are slow for the length of a move.
-#[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Slowdowns {
-    /// The probability for each node and move.
-    share: f64,
-    /// By how much the delays to a slow node grow.
-    factor: f64,
+/// Which switches an experiment has.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// Baton's own, in this process.
+    Virtual,
+    /// Bridges of Open vSwitch; they need root.
+    OpenVswitch,
+    /// Models, like the nodes, in virtual time.
+    Simulated,
 }
 
 /// One run of one case.
@@ -91,7 +87,7 @@ pub struct Run<'a> {
 }
 
 /// Files to start from: the name, what it shows, and the text.
-pub const EXAMPLES: [(&str, &str, &str); 4] = [
+pub const EXAMPLES: [(&str, &str, &str); 7] = [
     ("erc", "ERC against ElastiCon", include_str!("examples/erc.yaml")),
     ("meta", "Meta-Migration against a fixed target", include_str!("examples/meta.yaml")),
     (
@@ -104,28 +100,55 @@ pub const EXAMPLES: [(&str, &str, &str); 4] = [
         "policies under a moving hot spot, with a crash",
         include_str!("examples/balance.yaml"),
     ),
+    ("nodes", "response time against the number of nodes", include_str!("examples/nodes.yaml")),
+    ("elastic", "an elastic pool over a day's load", include_str!("examples/elastic.yaml")),
+    (
+        "bursts",
+        "Meta-Migration's tail against the number of candidates",
+        include_str!("examples/bursts.yaml"),
+    ),
 ];
-
-/// The independent streams of chance.
-#[derive(Clone, Copy)]
-enum Purpose {
-    Order,
-    Load,
-    Moves,
-}
 
 impl Experiment {
     /// Returns all runs, in their order.
     pub fn runs(&self) -> Vec<Run<'_>> {
         let of = |repetition| {
             let mut runs: Vec<_> = self.cases.iter().map(|case| Run { case, repetition }).collect();
-            self.chance(Purpose::Order, repetition).shuffle(&mut runs);
+            self.settings[0].chance(Purpose::Order, repetition).shuffle(&mut runs);
             runs
         };
         (1..=self.repetitions).flat_map(of).collect()
     }
 
-    fn chance(&self, purpose: Purpose, repetition: u32) -> Seeded {
-        Seeded::of(self.seed, &[purpose as u64, repetition.into()])
+    /// Returns the different settings of the cases.
+    pub fn settings(&self) -> &[Setting] {
+        &self.settings
+    }
+
+    /// Returns the setting of one of its cases.
+    pub fn setting_of(&self, case: &Case) -> &Setting {
+        &self.settings[case.setting]
+    }
+
+    /// Returns what its files leave open, and what was taken for it. A guess that holds only for some settings names them.
+    pub fn guesses(&self) -> Vec<String> {
+        let all = Vec::from_iter(self.settings.iter().map(|it| (&it.name, it.guesses())));
+        let named = |name, guess: &String| match all.iter().all(|(_, own)| own.contains(guess)) {
+            true => guess.clone(),
+            false => format!("{name}: {guess}"),
+        };
+        let guesses = all.iter().flat_map(|(name, own)| own.iter().map(move |it| named(name, it)));
+        BTreeSet::from_iter(guesses).into_iter().collect()
+    }
+
+    /// Refuses what cannot run with this kind of switches.
+    pub fn check(&self, kind: Kind) -> Result<(), String> {
+        self.cases.iter().try_for_each(|case| match (kind, self.setting_of(case)) {
+            (Kind::Simulated, setting) => simulation::check(setting, case),
+            (_, setting) if setting.network.nodes.len() > MAX_NODES => Err(format!(
+                "nodes must be from 1 to {MAX_NODES} on this machine; for more, add --virtual-time"
+            )),
+            _ => Ok(()),
+        })
     }
 }

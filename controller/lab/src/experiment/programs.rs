@@ -4,8 +4,9 @@ use crate::harness::{Context, Failure, Process};
 use rustix::process::{Signal, kill_process_group};
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use tokio::process::{Child, Command};
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 /// A running shell command. Dropping it kills it, with all its children.
 #[derive(Debug)]
@@ -18,6 +19,10 @@ pub struct Program {
 
 /// Lines of a failed program's output that its error shows.
 const LAST_LINES: usize = 10;
+/// A program has started once it is found waiting so many times in a row. One that never waits gets 30 s.
+const CALM_LOOKS: usize = 4;
+const MAX_LOOKS: usize = 3_000;
+const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 impl Program {
     /// Starts a command in the folder `home`, with its output in `log`. It finds this `baton` in its path, and the cluster at `admin`.
@@ -30,31 +35,70 @@ impl Program {
         let mut shell = Command::new("sh");
         shell.args(["-c", command]).current_dir(home).env("PATH", path).env("BATON_ADMIN", admin);
         // An empty variable counts as unset, and the user's own context must not apply here.
-        shell.env("BATON_TLS", "").env("BATON_CONTEXT", "").process_group(0);
+        shell.env("BATON_TLS", "").env("BATON_CONTEXT", "");
         shell
             .stdin(Stdio::null())
             .stdout(output.try_clone().context(log.display())?)
             .stderr(output);
-        let child = shell.spawn().context(command)?;
-        Ok(Self {
-            command: command.to_owned(),
-            group: child.id().and_then(Process::new),
-            child,
-            log,
-        })
+        Self::spawn(command, shell, log)
+    }
+
+    /// Starts a program that is talked to, with its standard error in `log`.
+    pub(super) fn with_pipes(
+        name: &str,
+        mut command: Command,
+        log: PathBuf,
+    ) -> Result<(Self, ChildStdin, ChildStdout), Failure> {
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(File::create(&log).context(log.display())?);
+        let mut program = Self::spawn(name, command, log)?;
+        let (input, output) =
+            program.child.stdin.take().zip(program.child.stdout.take()).expect("both are piped");
+        Ok((program, input, output))
+    }
+
+    fn spawn(name: &str, mut command: Command, log: PathBuf) -> Result<Self, Failure> {
+        let child = command
+            .process_group(0)
+            .spawn()
+            .context(format!("start {} for {name:?}", command.as_std().get_program().display()))?;
+        Ok(Self { command: name.to_owned(), group: child.id().and_then(Process::new), child, log })
+    }
+
+    /// Waits until it has loaded what it needs: until it has ended, or waits itself.
+    pub(super) async fn started(&self) {
+        let mut calm = 0;
+        for _ in 0..MAX_LOOKS {
+            calm = if self.group.is_some_and(Process::is_group_busy) { 0 } else { calm + 1 };
+            if calm == CALM_LOOKS {
+                return;
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
     }
 
     /// Fails if the program has ended with an error.
     pub fn check(&mut self) -> Result<(), Failure> {
-        let Some(status) = self.child.try_wait().ok().flatten().filter(|status| !status.success())
-        else {
-            return Ok(());
-        };
+        let failed = self.child.try_wait().ok().flatten().filter(|status| !status.success());
+        failed.map_or(Ok(()), |status| Err(self.failure(status)))
+    }
+
+    /// Waits for the end of a program that should have run on.
+    pub(super) async fn ended(&mut self) -> Failure {
+        self.child
+            .wait()
+            .await
+            .map_or_else(|error| Failure::new(&self.command, error), |status| self.failure(status))
+    }
+
+    fn failure(&self, status: ExitStatus) -> Failure {
         let output =
             String::from_utf8_lossy(&std::fs::read(&self.log).unwrap_or_default()).into_owned();
         let lines: Vec<_> = output.lines().collect();
         let last = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
-        Err(Failure(format!("{:?} ended ({status}); its last output:\n{last}", self.command)))
+        Failure(format!("{:?} ended ({status}); its last output:\n{last}", self.command))
     }
 }
 

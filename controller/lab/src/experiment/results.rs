@@ -1,9 +1,11 @@
 //! Turns what was observed into the rows of an experiment's CSV files.
 
-use super::run::{Ending, Observed};
-use super::{Experiment, Run};
-use crate::stats::{Summary, median_interval, quantile_of};
-use crate::topology::{Network, Place};
+use super::faults::Change;
+use super::observed::{Ending, Observed};
+use super::verdict::{self, Doubt};
+use super::{Run, Setting};
+use crate::stats::{interpolated, mean};
+use crate::topology::Network;
 use crate::virtual_time::{self, Medium};
 use baton_proto::admin::Migration;
 use migration::NodeId;
@@ -18,6 +20,8 @@ pub(super) struct Results {
     pub(super) migrations: Vec<MigrationRow>,
     pub(super) timeline: Vec<PeriodRow>,
     pub(super) faults: Vec<FaultRow>,
+    pub(super) owners: Vec<OwnerRow>,
+    pub(super) doubts: Vec<Doubt>,
 }
 
 /// A row of `runs.csv`.
@@ -27,17 +31,30 @@ pub(super) struct RunRow {
     pub(super) repetition: u32,
     pub(super) complete: bool,
     pub(super) length_s: f64,
-    packet_ins: u64,
-    lost: u64,
-    repeated: u64,
-    response_p50_ms: Option<f64>,
-    response_p99_ms: Option<f64>,
-    response_max_ms: Option<f64>,
-    migrations: usize,
-    aborted: usize,
+    pub(super) packet_ins: u64,
+    pub(super) lost: u64,
+    pub(super) repeated: u64,
+    pub(super) response_p50_ms: Option<f64>,
+    pub(super) response_p99_ms: Option<f64>,
+    pub(super) response_max_ms: Option<f64>,
+    pub(super) migrations: usize,
+    pub(super) aborted: usize,
     pub(super) refused: usize,
     pub(super) first_refusal: Option<String>,
     pub(super) load_lag_ms: f64,
+    pub(super) starved_share: f64,
+    pub(super) response_mean_ms: Option<f64>,
+    pub(super) total_p50_ms: Option<f64>,
+    pub(super) total_p95_ms: Option<f64>,
+    pub(super) pause_p50_ms: Option<f64>,
+    pub(super) predicted_p50_ms: Option<f64>,
+    pub(super) imbalance: Option<f64>,
+    pub(super) nodes: f64,
+    pub(super) cost_messages: u64,
+    pub(super) cost_pause_ms: f64,
+    verdict: String,
+    doubts: String,
+    swept: BTreeMap<String, String>,
 }
 
 /// A row of `migrations.csv`.
@@ -60,7 +77,7 @@ pub(super) struct MigrationRow {
     drain_us: Option<u64>,
     commit_us: Option<u64>,
     take_over_us: Option<u64>,
-    predicted_us: Option<u64>,
+    pub(super) predicted_us: Option<u64>,
     held_packet_ins: u64,
     messages: u64,
     reason: String,
@@ -80,6 +97,23 @@ pub(super) struct PeriodRow {
     pub(super) response_p99_ms: Option<f64>,
     pub(super) lost: u64,
     pub(super) repeated: u64,
+    pub(super) response_mean_ms: Option<f64>,
+    /// What the node owns, and whether it runs without a fault, at the start of the period.
+    pub(super) switches: usize,
+    pub(super) running: bool,
+}
+
+/// A row of `owners.csv`.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct OwnerRow {
+    case: String,
+    repetition: u32,
+    time_s: f64,
+    #[serde(skip)]
+    pub(super) index: usize,
+    switch: String,
+    label: String,
+    pub(super) owner: u64,
 }
 
 /// A row of `faults.csv`.
@@ -89,37 +123,6 @@ pub(super) struct FaultRow {
     repetition: u32,
     pub(super) time_s: f64,
     pub(super) event: String,
-}
-
-/// A row of `summary.csv`: all runs of one case. The intervals have a confidence of 95 %.
-#[derive(Clone, Debug, Default, Serialize)]
-#[allow(missing_docs, reason = "docs/experiments.md describes the columns")]
-pub struct CaseSummary {
-    pub case: String,
-    pub runs: usize,
-    pub migrations: usize,
-    pub aborted: usize,
-    pub refused: usize,
-    pub total: Times,
-    pub pause: Times,
-    pub predicted_p50_ms: Option<f64>,
-    pub response_p99_ms: Option<f64>,
-    pub packet_ins: u64,
-    pub lost: u64,
-    pub repeated: u64,
-}
-
-/// The distribution of a time; empty without samples.
-#[derive(Clone, Debug, Default, Serialize)]
-#[allow(missing_docs, reason = "the names say it")]
-pub struct Times {
-    pub p50_ms: Option<f64>,
-    pub p50_low_ms: Option<f64>,
-    pub p50_high_ms: Option<f64>,
-    pub p95_ms: Option<f64>,
-    pub p99_ms: Option<f64>,
-    pub mean_ms: Option<f64>,
-    pub mean_ci95_ms: Option<f64>,
 }
 
 #[derive(Default)]
@@ -136,53 +139,26 @@ const SHORTEST_PERIOD_US: u64 = 250_000;
 const UNDECIDED: Duration = Duration::from_secs(2);
 
 impl Results {
-    pub(super) fn of(experiment: &Experiment, run: Run<'_>, observed: &Observed) -> Self {
+    pub(super) fn of(setting: &Setting, run: Run<'_>, observed: &Observed) -> Self {
         let (case, repetition, complete) =
             (&run.case.name, run.repetition, observed.ending == Ending::Complete);
         let length =
             if complete { observed.length } else { observed.length.saturating_sub(UNDECIDED) };
-        let period_us =
-            (experiment.duration.as_micros() as u64 / PERIODS).next_multiple_of(SHORTEST_PERIOD_US);
-        let mut periods =
-            periods(observed, experiment.network.nodes.len() as u64, period_us, length, complete);
-        let timeline = periods.iter_mut().map(|(&(start_us, node), period)| {
-            period.responses_us.sort_unstable();
-            let period_s = period_us.min(length.as_micros() as u64 - start_us) as f64 / 1e6;
-            PeriodRow {
-                case: case.clone(),
-                repetition,
-                time_s: start_us as f64 / 1e6,
-                period_s,
-                node,
-                packet_ins_per_s: ((period.responses_us.len() as u64 + period.lost) as f64
-                    / period_s
-                    * 10.0)
-                    .round()
-                    / 10.0,
-                response_p50_ms: quantile_ms(&period.responses_us, 0.5),
-                response_p99_ms: quantile_ms(&period.responses_us, 0.99),
-                lost: period.lost,
-                repeated: period.repeated,
-            }
-        });
-        let timeline: Vec<_> = timeline.collect();
-        let responses = sorted(periods.into_values().flat_map(|period| period.responses_us));
-        let began =
-            observed.started_at_ms..observed.started_at_ms + observed.length.as_millis() as u64;
-        let migrations = observed.migrations.iter().filter(|it| began.contains(&it.started_at_ms));
-        let migrations: Vec<_> =
-            migrations.map(|it| MigrationRow::of(it, &experiment.network, run, observed)).collect();
+        let (timeline, responses) = timeline(setting, run, observed, length);
+        let end_ms = observed.started_at_ms + observed.length.as_millis() as u64;
+        let migrations = observed.migrations.iter().filter(|it| it.started_at_ms < end_ms);
+        let migrations = Vec::from_iter(
+            migrations.map(|it| MigrationRow::of(it, &setting.network, run, observed)),
+        );
+        let times = |of: fn(&MigrationRow) -> Option<u64>| sorted(migrations.iter().filter_map(of));
         let (lost, done) = (
             timeline.iter().map(|it| it.lost).sum(),
             migrations.iter().filter(|it| it.outcome == "done").count(),
         );
-        let fault = |(at, event): &(Duration, String)| FaultRow {
-            case: case.clone(),
-            repetition,
-            time_s: seconds(*at),
-            event: event.clone(),
-        };
-        let run = RunRow {
+        let imbalances = Vec::from_iter(
+            by_period(&timeline).filter_map(|rows| imbalance(rows, &setting.network)),
+        );
+        let mut row = RunRow {
             case: case.clone(),
             repetition,
             complete,
@@ -196,11 +172,127 @@ impl Results {
             migrations: done,
             aborted: migrations.len() - done,
             refused: observed.refusals.len(),
-            first_refusal: observed.refusals.first().map(ToString::to_string),
-            load_lag_ms: ms(observed.lag.as_micros() as u64),
+            first_refusal: observed.refusals.first().cloned(),
+            load_lag_ms: observed.lag.as_micros() as f64 / 1e3,
+            starved_share: rounded(
+                observed.starved.div_duration_f64(observed.length.max(UNDECIDED / 2)),
+            ),
+            response_mean_ms: mean_ms(&responses),
+            total_p50_ms: quantile_ms(&times(|it| it.total_us), 0.5),
+            total_p95_ms: quantile_ms(&times(|it| it.total_us), 0.95),
+            pause_p50_ms: quantile_ms(&times(|it| it.pause_us), 0.5),
+            predicted_p50_ms: quantile_ms(&times(|it| it.predicted_us), 0.5),
+            imbalance: (!imbalances.is_empty()).then(|| rounded(mean(imbalances))),
+            nodes: rounded(mean(by_period(&timeline).map(running))),
+            cost_messages: migrations.iter().map(|it| it.messages).sum(),
+            cost_pause_ms: times(|it| it.pause_us).iter().sum::<u64>() as f64 / 1e3,
+            swept: run.case.swept.iter().cloned().collect(),
+            ..RunRow::default()
         };
-        Self { run, migrations, timeline, faults: observed.faults.iter().map(fault).collect() }
+        let doubts = verdict::doubts(&row, &timeline, run.case, setting);
+        (row.verdict, row.doubts) =
+            (verdict::words(&doubts), Vec::from_iter(doubts.iter().map(|it| &*it.why)).join("; "));
+        let fault = |&(at, node, change): &(Duration, u64, Change)| FaultRow {
+            case: case.clone(),
+            repetition,
+            time_s: seconds(at),
+            event: format!("node {node} is {}", change.word()),
+        };
+        let first = setting
+            .first_owners
+            .iter()
+            .enumerate()
+            .map(|(switch, owner)| (Duration::ZERO, switch, *owner));
+        let owners = first.chain(observed.owners.iter().copied()).map(|(at, index, owner)| {
+            let (switch, label) =
+                (format!("s{}", index + 1), setting.network.topology.switches[index].label.clone());
+            OwnerRow {
+                case: case.clone(),
+                repetition,
+                time_s: seconds(at),
+                index,
+                switch,
+                label,
+                owner,
+            }
+        });
+        Self {
+            run: row,
+            migrations,
+            timeline,
+            faults: observed.events.iter().map(fault).collect(),
+            owners: owners.collect(),
+            doubts,
+        }
     }
+}
+
+/// Returns the rows of the timeline, and all response times, sorted.
+fn timeline(
+    setting: &Setting,
+    run: Run<'_>,
+    observed: &Observed,
+    length: Duration,
+) -> (Vec<PeriodRow>, Vec<u64>) {
+    let period_us =
+        (setting.duration.as_micros() as u64 / PERIODS).next_multiple_of(SHORTEST_PERIOD_US);
+    let mut periods = periods(
+        observed,
+        *setting.nodes().end(),
+        period_us,
+        length,
+        observed.ending == Ending::Complete,
+    );
+    let (mut owners, mut changes) =
+        (setting.first_owners.clone(), observed.owners.iter().peekable());
+    let rows = periods.iter_mut().map(|(&(start_us, node), period)| {
+        let (start, responses) = (Duration::from_micros(start_us), &mut period.responses_us);
+        while let Some(&(_, switch, owner)) = changes.next_if(|(at, ..)| *at <= start) {
+            owners[switch] = owner;
+        }
+        responses.sort_unstable();
+        let period_s = period_us.min(length.as_micros() as u64 - start_us) as f64 / 1e6;
+        let last = observed.events.iter().rfind(|(at, of, _)| *at <= start && Some(*of) == node);
+        let is_first = node.is_some_and(|it| it <= setting.min_nodes as u64);
+        PeriodRow {
+            case: run.case.name.clone(),
+            repetition: run.repetition,
+            time_s: start_us as f64 / 1e6,
+            period_s,
+            node,
+            packet_ins_per_s: rounded((responses.len() as u64 + period.lost) as f64 / period_s),
+            response_p50_ms: quantile_ms(responses, 0.5),
+            response_p99_ms: quantile_ms(responses, 0.99),
+            lost: period.lost,
+            repeated: period.repeated,
+            response_mean_ms: mean_ms(responses),
+            switches: owners.iter().filter(|it| Some(**it) == node).count(),
+            running: last.map_or(is_first, |(.., change)| {
+                matches!(change, Change::Back(_) | Change::Started)
+            }),
+        }
+    });
+    (rows.collect(), sorted(periods.into_values().flat_map(|period| period.responses_us)))
+}
+
+pub(super) fn by_period(timeline: &[PeriodRow]) -> impl Iterator<Item = &[PeriodRow]> {
+    timeline.chunk_by(|one, other| one.time_s == other.time_s)
+}
+
+/// Returns the number of nodes that run in a period.
+pub(super) fn running(rows: &[PeriodRow]) -> f64 {
+    rows.iter().filter(|it| it.running).count() as f64
+}
+
+/// Returns the highest load of a running node over their mean. If all nodes have capacities, a load is a share of that.
+pub(super) fn imbalance(rows: &[PeriodRow], network: &Network) -> Option<f64> {
+    let capacities: Option<Vec<u32>> = network.nodes.iter().map(|it| it.capacity).collect();
+    let capacity = |node: u64| capacities.as_ref().map_or(1.0, |all| all[node as usize - 1].into());
+    let loads = rows
+        .iter()
+        .filter(|it| it.running)
+        .filter_map(|it| Some(it.packet_ins_per_s / capacity(it.node?)));
+    Some(loads.clone().fold(0.0, f64::max) / mean(loads)).filter(|it| it.is_finite())
 }
 
 /// Sorts the packet-ins by the start of their period, and by the node that answered.
@@ -236,14 +328,12 @@ fn periods(
 
 impl MigrationRow {
     fn of(migration: &Migration, network: &Network, run: Run<'_>, observed: &Observed) -> Self {
-        let at = Duration::from_millis(migration.started_at_ms - observed.started_at_ms);
+        let at =
+            Duration::from_millis(migration.started_at_ms.saturating_sub(observed.started_at_ms));
         let dpid = usize::from_str_radix(&migration.dpid, 16).unwrap_or(1);
-        let leader = observed
-            .leaders
-            .iter()
-            .rfind(|(since, _)| *since <= at)
-            .map_or(1, |(_, leader)| *leader);
-        let phases = migration.phases.filter(|_| migration.state == "done");
+        let leader = observed.leader_at(at);
+        // A migration that another node has finished for its parties has no times.
+        let phases = migration.phases.filter(|it| migration.state == "done" && it.total_us > 0);
         Self {
             case: run.case.name.clone(),
             repetition: run.repetition,
@@ -302,11 +392,7 @@ impl Medium for Hops<'_> {
         to: virtual_time::Place,
         now_us: u64,
     ) -> u64 {
-        let [from, to] = [from, to].map(|place| match place {
-            virtual_time::Place::Node(node) => Place::Node(node.0),
-            virtual_time::Place::Switch => Place::Switch(self.switch),
-        });
-        now_us + self.network.delay(from, to).as_micros() as u64
+        now_us + self.network.delay(from.at(self.switch), to.at(self.switch)).as_micros() as u64
     }
 
     fn commit_us(&self, by: NodeId) -> u64 {
@@ -314,66 +400,23 @@ impl Medium for Hops<'_> {
     }
 }
 
-impl CaseSummary {
-    pub(super) fn of(case: &str, all: &[Results]) -> Self {
-        let runs = || all.iter().filter(|it| it.run.case == case);
-        let times = |of| times_us(case, all, of);
-        let tails =
-            sorted(runs().filter_map(|it| Some((it.run.response_p99_ms? * 1e3).round() as u64)));
-        Self {
-            case: case.to_owned(),
-            runs: runs().count(),
-            migrations: runs().map(|it| it.run.migrations).sum(),
-            aborted: runs().map(|it| it.run.aborted).sum(),
-            refused: runs().map(|it| it.run.refused).sum(),
-            total: Times::of(&times(|it| it.total_us)),
-            pause: Times::of(&times(|it| it.pause_us)),
-            predicted_p50_ms: quantile_ms(&times(|it| it.predicted_us), 0.5),
-            response_p99_ms: quantile_ms(&tails, 0.5),
-            packet_ins: runs().map(|it| it.run.packet_ins).sum(),
-            lost: runs().map(|it| it.run.lost).sum(),
-            repeated: runs().map(|it| it.run.repeated).sum(),
-        }
-    }
-}
-
-/// Returns one time of all migrations of a case, sorted.
-pub(super) fn times_us(
-    case: &str,
-    all: &[Results],
-    of: fn(&MigrationRow) -> Option<u64>,
-) -> Vec<u64> {
-    sorted(all.iter().filter(|it| it.run.case == case).flat_map(|it| &it.migrations).filter_map(of))
-}
-
-impl Times {
-    fn of(sorted_us: &[u64]) -> Self {
-        let (summary, interval) =
-            (Summary::of(sorted_us.iter().copied()), median_interval(sorted_us));
-        Self {
-            p50_ms: quantile_ms(sorted_us, 0.5),
-            p50_low_ms: interval.map(|[low, _]| ms(low)),
-            p50_high_ms: interval.map(|[_, high]| ms(high)),
-            p95_ms: quantile_ms(sorted_us, 0.95),
-            p99_ms: quantile_ms(sorted_us, 0.99),
-            mean_ms: (summary.n > 0).then(|| ms(summary.mean as u64)),
-            mean_ci95_ms: interval.map(|_| ms(summary.ci95 as u64)),
-        }
-    }
-}
-
-fn sorted(values: impl Iterator<Item = u64>) -> Vec<u64> {
+pub(super) fn sorted(values: impl Iterator<Item = u64>) -> Vec<u64> {
     let mut values: Vec<_> = values.collect();
     values.sort_unstable();
     values
 }
 
-fn quantile_ms(sorted_us: &[u64], quantile: f64) -> Option<f64> {
-    (!sorted_us.is_empty()).then(|| ms(quantile_of(sorted_us, quantile)))
+pub(super) fn quantile_ms(sorted_us: &[u64], quantile: f64) -> Option<f64> {
+    interpolated(sorted_us, quantile).map(|us| rounded(us / 1e3))
 }
 
-fn ms(us: u64) -> f64 {
-    us as f64 / 1e3
+pub(super) fn mean_ms(times_us: &[u64]) -> Option<f64> {
+    (!times_us.is_empty()).then(|| rounded(mean(times_us.iter().map(|us| *us as f64)) / 1e3))
+}
+
+/// Returns a figure with the six decimals of the CSV files.
+pub(super) fn rounded(value: f64) -> f64 {
+    (value * 1e6).round() / 1e6
 }
 
 fn seconds(time: Duration) -> f64 {
@@ -383,6 +426,7 @@ fn seconds(time: Duration) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::experiment::Experiment;
     use crate::harness::Ledger;
     use baton_proto::admin::{Candidate, Phases};
     use std::path::Path;
@@ -406,7 +450,7 @@ mod tests {
             state: "done".to_owned(),
             source: 2,
             candidates: vec![Candidate { node: 3, probe_us: None }],
-            phases: Some(Phases::default()),
+            phases: Some(Phases { total_us: 378_000, ..Phases::default() }),
             started_at_ms: 1_500,
             ..Migration::default()
         };
@@ -415,13 +459,19 @@ mod tests {
             started_at_ms: 1_000,
             length: experiment.duration,
             ledgers: vec![(ledger, Duration::from_secs(5))],
-            migrations: vec![Migration { started_at_ms: 999, ..migration.clone() }, migration],
-            refusals: Vec::new(),
-            faults: Vec::new(),
+            migrations: vec![Migration { started_at_ms: 4_000, ..migration.clone() }, migration],
             leaders: vec![(Duration::ZERO, 1)],
-            lag: Duration::ZERO,
+            starved: Duration::from_secs(2),
+            ..Observed::default()
         };
-        Results::of(&experiment, experiment.runs()[0], &observed)
+        Results::of(&experiment.settings[0], experiment.runs()[0], &observed)
+    }
+
+    #[test]
+    fn the_verdict_has_every_doubt() {
+        let RunRow { verdict, doubts, .. } = results(Ending::Complete).run;
+        assert_eq!(verdict, "excess few-samples losses starved");
+        assert!(doubts.contains("378.0 ms") && doubts.contains("160.0"), "{doubts}");
     }
 
     #[test]

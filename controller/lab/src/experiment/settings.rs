@@ -1,6 +1,6 @@
 //! The configuration of an experiment's nodes.
 
-use super::Experiment;
+use super::Setting;
 use baton_node::config::Config;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -10,19 +10,19 @@ use toml::{Table, Value};
 const RESERVED: [&str; 6] = ["node", "listen", "cluster", "tls", "history", "guest.address"];
 
 /// Refuses settings that a node would refuse.
-pub(super) fn check(experiment: &Experiment) -> Result<(), String> {
+pub(super) fn check(setting: &Setting) -> Result<(), String> {
     let is_set = |key: &&str| match key.split_once('.') {
         Some((section, key)) => {
-            experiment.settings.get(section).is_some_and(|it| it.get(key).is_some())
+            setting.settings.get(section).is_some_and(|it| it.get(key).is_some())
         }
-        None => experiment.settings.contains_key(*key),
+        None => setting.settings.contains_key(*key),
     };
     if let Some(key) = RESERVED.into_iter().find(is_set) {
         return Err(format!("settings.{key}: the experiment sets this itself"));
     }
     let text = format!(
         "{}[node]\nid = 1\ndata_dir = 'data'\n",
-        text(experiment, experiment.network.capacity_of(1), Path::new("history"), None)
+        text(setting, setting.network.capacity_of(1), Path::new("history"), None)
     );
     Config::parse("settings", &text, []).map(drop).map_err(|error| error.to_string())
 }
@@ -50,23 +50,21 @@ pub(super) fn with_apps(
 
 /// Returns what a node has beyond its addresses.
 pub(super) fn text(
-    experiment: &Experiment,
+    setting: &Setting,
     capacity: Option<u32>,
     history: &Path,
     guest: Option<SocketAddr>,
 ) -> String {
-    // The balancer looks back over a minute by default, which a short run does not have.
-    let balance_ms = (experiment.duration.as_millis() as i64 / 10).clamp(1_000, 60_000);
     let defaults = [
         ("openflow", "forwarding", Value::from("reactive")),
         ("lab", "unsafe_protocols", Value::from(true)),
-        ("timing", "balance_ms", Value::from(balance_ms)),
+        ("timing", "balance_ms", Value::from(setting.balance_ms() as i64)),
         ("history", "dir", Value::from(history.display().to_string())),
     ];
     let capacity = capacity.filter(|_| guest.is_none());
     let capacity = capacity.map(|per_second| ("lab", "capacity", Value::from(per_second)));
     let guest = guest.map(|address| ("guest", "address", Value::from(address.to_string())));
-    let mut all = experiment.settings.clone();
+    let mut all = setting.settings.clone();
     for (section, key, value) in defaults.into_iter().chain(guest).chain(capacity) {
         if let Value::Table(section) = all.entry(section).or_insert_with(|| Table::new().into()) {
             section.entry(key).or_insert(value);

@@ -9,82 +9,166 @@
 //! A rate holds until the switch's next one. The first row is the start of the run.
 
 use super::load::{Change, MAX_RATE};
-use super::values::{normal, time};
+use super::values::normal;
 use crate::topology::Topology;
+use crate::units::time;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// The rows of a file from its header on, each with its line.
+struct Sheet {
+    header: csv::StringRecord,
+    rows: Vec<csv::StringRecord>,
+    time_at: usize,
+    /// The decimal mark, if the file shows it.
+    mark: Option<char>,
+}
+
 /// Returns the changes of rates, sorted by time.
 pub fn read(text: &str, topology: &Topology) -> Result<Vec<Change>, String> {
-    // Excel takes its delimiter from such a line.
-    let text = if text.starts_with("sep=") { text.trim_start_matches(|c| c != '\n') } else { text };
-    let first = text.lines().find(|line| !line.trim().is_empty()).unwrap_or_default();
-    let delimiter =
-        [b'\t', b';'].into_iter().find(|it| first.as_bytes().contains(it)).unwrap_or(b',');
-    let mut reader = csv::ReaderBuilder::new();
-    let reader = reader.delimiter(delimiter).flexible(true).has_headers(false).trim(csv::Trim::All);
-    let mut rows = reader
-        .from_reader(text.as_bytes())
-        .into_records()
-        .flatten()
-        .filter(|row| !row.as_slice().is_empty());
-    let header = rows.next().unwrap_or_default();
-    let column = |name: &str| header.iter().position(|it| normal(it).starts_with(name));
-    let time_at = column("time")
+    let sheet =
+        [b'\t', b';', b',', b'|'].into_iter().find_map(|delimiter| Sheet::of(text, delimiter));
+    let sheet = sheet
         .ok_or("its first row must name the columns: time,switch,rate, or time and the switches")?;
-    let unit = if header[time_at].to_lowercase().contains("ms") { 1e-3 } else { 1.0 };
-    let long = column("switch").zip(column("rate"));
-    let (mut changes, mut known) = (Vec::new(), BTreeMap::new());
-    for row in rows {
-        let cell = |at: usize| row.get(at).unwrap_or_default();
-        let cells: Vec<(&str, &str)> = match long {
-            Some((switch, rate)) => vec![(cell(switch), cell(rate))],
-            None => (0..row.len())
-                .filter(|at| *at != time_at)
-                .map(|at| (header.get(at).unwrap_or_default(), cell(at)))
-                .collect(),
+    let (mut rates, mut known) = (BTreeMap::new(), BTreeMap::new());
+    for row in &sheet.rows {
+        let mut take = || {
+            for (name, rate) in sheet.rates(row)? {
+                let switch = known.entry(name).or_insert_with(|| topology.find(name)).clone()?;
+                if rates.insert((sheet.time(row)?, switch), rate).is_some_and(|it| it != rate) {
+                    return Err(format!("{name} has another rate for the same time already"));
+                }
+            }
+            Ok(())
         };
-        let change = |(name, rate): (&str, &str)| {
-            let at = moment(cell(time_at), unit)
-                .ok_or_else(|| format!("{:?} is no time, like 2.5 or 0:01:30", cell(time_at)))?;
-            let rate = number(rate, delimiter)
-                .filter(|it| (0.0..=MAX_RATE).contains(it))
-                .ok_or_else(|| format!("{rate:?} is no rate from 0 to {MAX_RATE}"))?;
-            let switch =
-                known.entry(name.to_owned()).or_insert_with(|| topology.find(name)).clone()?;
-            Ok(Change { at, switch, rate })
-        };
-        let more: Result<Vec<_>, String> =
-            cells.into_iter().filter(|(_, rate)| !rate.is_empty()).map(change).collect();
-        changes.extend(more.map_err(|why| {
+        take().map_err(|why| {
             format!("line {}: {why}", row.position().map_or(0, csv::Position::line))
-        })?);
+        })?;
     }
-    changes.sort_by_key(|change| change.at);
-    let start = changes.first().ok_or("it has no rates")?.at;
-    Ok(changes.into_iter().map(|change| Change { at: change.at - start, ..change }).collect())
+    let &(start, _) = rates.keys().next().ok_or("it has no rates")?;
+    Ok(rates
+        .into_iter()
+        .map(|((at, switch), rate)| Change { at: at - start, switch, rate })
+        .collect())
 }
 
-/// Reads `1234.5`; also `1,234.5` where commas part the cells, and `1.234,5` where they do not.
-fn number(text: &str, delimiter: u8) -> Option<f64> {
-    let is_grouped = delimiter == b','
-        && text.split(',').skip(1).all(|it| it.split('.').next().is_some_and(|it| it.len() == 3));
-    let text = match text.contains(',') {
-        true if is_grouped || text.rfind('.') > text.rfind(',') => text.replace(',', ""),
-        true => text.replace('.', "").replace(',', "."),
-        false => text.to_owned(),
+impl Sheet {
+    /// Skips what stands above the header, such as a title or Excel's `sep=;`.
+    fn of(text: &str, delimiter: u8) -> Option<Self> {
+        let mut reader = csv::ReaderBuilder::new();
+        let reader =
+            reader.delimiter(delimiter).flexible(true).has_headers(false).trim(csv::Trim::All);
+        let mut rows = reader.from_reader(text.as_bytes()).into_records().flatten();
+        let (time_at, header) = rows.find_map(|row| {
+            let is_wide = row.iter().filter(|it| !it.is_empty()).count() > 1;
+            Some((column(&row, "time").filter(|_| is_wide)?, row))
+        })?;
+        let rows = Vec::from_iter(rows.filter(|row| !row.as_slice().is_empty() && *row != header));
+        let shown = rows.iter().flatten().find_map(|cell| {
+            match ['.', ','].map(|mark| number(cell, mark)) {
+                [Some(_), None] => Some('.'),
+                [None, Some(_)] => Some(','),
+                _ => None,
+            }
+        });
+        Some(Self { header, rows, time_at, mark: shown.or((delimiter == b',').then_some('.')) })
+    }
+
+    /// Returns the switches of a row, with their packet-ins a second.
+    fn rates<'a>(&'a self, row: &'a csv::StringRecord) -> Result<Vec<(&'a str, f64)>, String> {
+        if row.iter().skip(self.header.len()).any(|it| !it.is_empty()) {
+            return Err("it has more cells than the first row; put numbers with a comma in quotes"
+                .to_owned());
+        }
+        let cell = |at: usize| row.get(at).unwrap_or_default();
+        let (cells, per_s) = match column(&self.header, "switch").zip(column(&self.header, "rate"))
+        {
+            Some((switch, rate)) => {
+                (vec![(cell(switch), cell(rate))], 1.0 / unit_s(&self.header[rate])?)
+            }
+            None => (
+                self.header
+                    .iter()
+                    .zip(row)
+                    .enumerate()
+                    .filter(|(at, _)| *at != self.time_at)
+                    .map(|it| it.1)
+                    .collect(),
+                1.0,
+            ),
+        };
+        let read = |(name, text)| {
+            let rate =
+                self.number(text)?.map(|it| it * per_s).filter(|it| (0.0..=MAX_RATE).contains(it));
+            Ok((name, rate.ok_or_else(|| format!("{text:?} is no rate from 0 to {MAX_RATE}"))?))
+        };
+        cells.into_iter().filter(|(_, rate)| !rate.is_empty()).map(read).collect()
+    }
+
+    fn time(&self, row: &csv::StringRecord) -> Result<Duration, String> {
+        let text = row.get(self.time_at).unwrap_or_default();
+        let time = match self.number(text)? {
+            Some(number) => {
+                Duration::try_from_secs_f64(number * unit_s(&self.header[self.time_at])?).ok()
+            }
+            None => moment(text),
+        };
+        time.ok_or_else(|| format!("{text:?} is no time, like 2.5 or 0:01:30"))
+    }
+
+    fn number(&self, text: &str) -> Result<Option<f64>, String> {
+        match (self.mark, number(text, '.'), number(text, ',')) {
+            (None, Some(one), Some(other)) if one != other => Err(format!(
+                "{text:?} may be {one} or {other}; write it without groups of digits, or with four decimals"
+            )),
+            (Some(','), point, comma) => Ok(comma.or(point)),
+            (_, point, comma) => Ok(point.or(comma)),
+        }
+    }
+}
+
+fn column(header: &csv::StringRecord, name: &str) -> Option<usize> {
+    header.iter().position(|it| normal(it).starts_with(name))
+}
+
+/// Returns the seconds of the unit in a column's name, like `time (ms)` or `rate per minute`.
+fn unit_s(name: &str) -> Result<f64, String> {
+    let unit = |word: &str| match word {
+        "us" | "µs" | "microseconds" => Some(Ok(1e-6)),
+        "ms" | "msec" | "timems" | "milliseconds" => Some(Ok(1e-3)),
+        "min" | "minute" | "minutes" => Some(Ok(60.0)),
+        "h" | "hour" | "hours" => Some(Ok(3_600.0)),
+        "k" | "kpps" | "mpps" | "thousands" | "bps" | "kbps" | "mbps" | "gbps" | "kbit"
+        | "mbit" | "gbit" => Some(Err(format!(
+            "the column {name:?} is not in packet-ins; call it rate, and scale it with load.rate"
+        ))),
+        _ => None,
     };
-    text.replace(' ', "").parse().ok()
+    name.to_lowercase().split(|c: char| !c.is_alphabetic()).find_map(unit).unwrap_or(Ok(1.0))
 }
 
-/// Reads a number of `unit_s`, a time with its own unit, or `[hours:]minutes:seconds`.
-fn moment(text: &str, unit_s: f64) -> Option<Duration> {
+/// Reads a number with this decimal mark. The other mark, a space or an apostrophe may part its digits into groups of three.
+fn number(text: &str, mark: char) -> Option<f64> {
+    let (whole, fraction) =
+        text.split_once(mark).map_or((text, None), |(whole, it)| (whole, Some(it)));
+    let groups = Vec::from_iter(whole.split(|c: char| c.is_whitespace() || ".,'’".contains(c)));
+    let is_first = (1..=3).contains(&groups[0].len()) && !groups[0].starts_with('0');
+    let is_valid = groups[1..]
+        .iter()
+        .all(|it| is_first && it.len() == 3 && it.bytes().all(|it| it.is_ascii_digit()));
+    let digits = groups.concat();
+    fraction
+        .map_or_else(|| digits.parse(), |it| format!("{digits}.{it}").parse())
+        .ok()
+        .filter(|it: &f64| is_valid && it.is_finite())
+}
+
+/// Reads a time with its own unit, or `[hours:]minutes:seconds`.
+fn moment(text: &str) -> Option<Duration> {
     let text = text.replace(',', ".");
     let seconds =
         text.split(':').try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?));
-    let unit_s = if text.contains(':') { 1.0 } else { unit_s };
-    seconds
-        .map_or_else(|| time(&text), |seconds| Duration::try_from_secs_f64(seconds * unit_s).ok())
+    seconds.map_or_else(|| time(&text), |seconds| Duration::try_from_secs_f64(seconds).ok())
 }
 
 #[cfg(test)]
@@ -104,6 +188,7 @@ mod tests {
             "Rate (1/s),Time (ms),Switch\n\"1,200.5\",3500,s4\n100,1000,S1\n,,\n",
             "sep=;\nTime;New York;Seattle;\n0;100;;\n2,5;;1.200,5;\n;;;\n",
             "time\ts1\ts4\n12:00:00\t100\n12:00:02.5\t\t1 200,5\n",
+            "Load of May\ntime (ms);switch;rate per minute\n0;s1;6.000\n2.500;s4;72.030,0\n",
             "time_s, s1, s4\n0s, 1E2\n2500ms, , 1200.5",
         ] {
             assert_eq!(rows(text), Ok(vec![(0, 0, 100.0), (2_500, 3, 1_200.5)]), "{text}");
@@ -114,6 +199,9 @@ mod tests {
     fn a_wrong_cell_is_named_with_its_line() {
         for (text, reason) in [
             ("0,s1,5", "must name the columns"),
+            ("time;s1\n0;1.200", "may be 1.2 or 1200"),
+            ("time,switch,rate\n0,s1,1,200", "more cells"),
+            ("time,switch,rate (Mbit/s)\n0,s1,12", "not in packet-ins"),
             ("time,s1\n", "no rates"),
             ("time,s1\n0,5\n1,-5", "line 3: \"-5\" is no rate"),
             ("time,s1\nnoon,5", "line 2: \"noon\" is no time"),

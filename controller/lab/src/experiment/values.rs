@@ -1,5 +1,6 @@
 //! The forms that values take in an experiment's file: one or a list, a word or a map, and times.
 
+use crate::units::time;
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor};
@@ -15,21 +16,16 @@ pub(super) enum Value<T> {
 }
 
 /// A number or a text.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) struct Word(pub(super) String);
 
 /// A time with its unit, like `250ms` or `1.5 s`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Time(pub(super) Duration);
 
-impl Value<Vec<Word>> {
-    pub(super) fn into_words(self) -> Vec<String> {
-        match self {
-            Self::Word(word) => vec![word],
-            Self::Nested(words) => words.into_iter().map(|word| word.0).collect(),
-        }
-    }
-}
+/// A name of an enum in any letter case, with dashes, underscores or spaces.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Keyword<T>(pub(super) T);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Value<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -85,32 +81,12 @@ impl<'de> Deserialize<'de> for Time {
     }
 }
 
-/// Reads a name of an enum in any letter case, with dashes, underscores or spaces.
-pub(super) fn keyword<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    deserializer: D,
-) -> Result<T, D::Error> {
-    T::deserialize(normal(&Word::deserialize(deserializer)?.0).into_deserializer())
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Keyword<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::deserialize(normal(&Word::deserialize(deserializer)?.0).into_deserializer()).map(Self)
+    }
 }
 
 pub(super) fn normal(word: &str) -> String {
     word.trim().to_lowercase().replace(['_', ' '], "-")
 }
-
-pub(super) fn time(text: &str) -> Option<Duration> {
-    let text = text.to_lowercase();
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let number: f64 = number.trim().parse().ok()?;
-    let seconds = match unit {
-        "us" | "µs" => 1e-6,
-        "ms" => 1e-3,
-        "s" => 1.0,
-        "m" | "min" => 60.0,
-        "h" => 3_600.0,
-        "" if number == 0.0 => 0.0,
-        _ => return None,
-    };
-    Duration::try_from_secs_f64(number * seconds).ok().filter(|time| *time <= MAX_TIME)
-}
-
-/// Longer than any run.
-const MAX_TIME: Duration = Duration::from_secs(86_400 * 365);

@@ -30,14 +30,19 @@ pub(super) const COLOURS: [RGBColor; 10] = [
 pub(super) const FONT: &str = "sans-serif";
 
 /// Draws one figure.
-pub(super) fn draw(title: &str, caption: &str, plot: impl FnOnce(&Area<'_>) -> Drawn) -> String {
+pub(super) fn draw(
+    title: &str,
+    caption: &str,
+    height: u32,
+    plot: impl FnOnce(&Area<'_>) -> Drawn,
+) -> String {
     let mut svg = String::new();
     let drawn = (|| {
-        let canvas = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
+        let canvas = SVGBackend::with_string(&mut svg, (WIDTH, height)).into_drawing_area();
         canvas.fill(&BACKGROUND)?;
         let (above, below) =
-            canvas.split_vertically(SIZE.1 - lines(caption).len() as u32 * LEADING - 14);
-        above.titled(title, text_style(19))?;
+            canvas.split_vertically(height - lines(caption).len() as u32 * LEADING - 14);
+        above.titled(&shortened(title, 90), text_style(19))?;
         let (_, plotted) = above.split_vertically(34);
         plot(&plotted)?;
         for (line, number) in lines(caption).iter().zip(0..) {
@@ -68,6 +73,11 @@ pub(super) fn centred(size: u32) -> TextStyle<'static> {
     text_style(size).pos(Pos::new(HPos::Center, VPos::Center))
 }
 
+/// Returns about the width of a text of size 13.
+pub(super) fn width_of(text: &str) -> i32 {
+    6 * text.chars().count() as i32 + 4
+}
+
 /// Returns a name of at most `most` characters.
 pub(super) fn shortened(name: &str, most: usize) -> String {
     match name.chars().count() > most {
@@ -78,6 +88,10 @@ pub(super) fn shortened(name: &str, most: usize) -> String {
 
 /// Breaks a caption into lines.
 fn lines(caption: &str) -> Vec<String> {
+    caption.split('\n').flat_map(wrapped).collect()
+}
+
+fn wrapped(caption: &str) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in caption.split_whitespace() {
         match lines.last_mut() {
@@ -107,7 +121,8 @@ fn with_dark_theme(svg: &str, title: &str) -> String {
     }
 }
 
-const SIZE: (u32, u32) = (860, 540);
+const WIDTH: u32 = 860;
+pub(super) const HEIGHT: u32 = 540;
 const LEADING: u32 = 18;
 /// Characters in a line of a caption.
 const LINE: usize = 130;
@@ -118,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_figure_has_its_text_and_a_dark_theme() {
-        let svg = draw("savings < all", "What is shown, at length.", |_| Ok(()));
+        let svg = draw("savings < all", "What is shown, at length.", HEIGHT, |_| Ok(()));
         assert!(svg.contains("savings &lt; all") && svg.contains("What is shown, at length."));
         assert!(svg.contains("prefers-color-scheme:dark"));
         assert!(svg.contains("fill=\"#FFFFFF\""), "the style sheet swaps the background: {svg}");

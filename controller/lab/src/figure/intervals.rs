@@ -48,7 +48,7 @@ impl Intervals {
         for (index, (row, colour)) in self.rows.iter().zip(COLOURS.iter().cycle()).enumerate() {
             let y = (self.rows.len() - index) as f64 - 0.6;
             let [low, high] = row.ends.unwrap_or([row.value; 2]);
-            area.draw(&PathElement::new([(low, y), (high, y)], colour.stroke_width(3)))?;
+            area.draw(&PathElement::new([(low.max(0.0), y), (high, y)], colour.stroke_width(3)))?;
             area.draw(&Circle::new((row.value, y), 5, colour.filled()))?;
             let text = format!("{}: {}", shortened(&row.name, 100), tick(row.value));
             area.draw(&(EmptyElement::at((0.0, y)) + Text::new(text, (6, -22), text_style(14))))?;

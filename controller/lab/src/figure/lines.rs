@@ -1,8 +1,12 @@
 //! Curves.
 
-use super::canvas::{Area, BACKGROUND, COLOURS, Drawn, FOREGROUND, GRID, shortened, text_style};
+use super::Estimate;
+use super::canvas::{
+    Area, BACKGROUND, COLOURS, Drawn, FOREGROUND, GRID, shortened, text_style, width_of,
+};
 use super::scale::{Scale, tick};
 use plotters::prelude::*;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 /// Curves.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,6 +23,10 @@ pub struct Lines {
     pub ticks: Vec<(f64, usize)>,
     /// Places on the horizontal axis that get a line and a text.
     pub events: Vec<(f64, String)>,
+    /// Points that get a mark and an interval: the curve, the place on the horizontal axis, and the estimate.
+    pub estimates: Vec<(usize, f64, Estimate)>,
+    /// Whether the curves have no colours, because those stand for something else in other figures.
+    pub is_grey: bool,
 }
 
 /// A curve.
@@ -30,15 +38,34 @@ pub struct Series {
     pub points: Vec<(f64, f64)>,
 }
 
+/// Rows above the plot for the texts of events, and the height of each.
+const EVENT_ROWS: usize = 4;
+const EVENT_ROW: i32 = 14;
+/// Values that lie further apart than this factor get a logarithmic axis.
+const MAX_LINEAR: f64 = 50.0;
+
 impl Lines {
+    /// Makes each axis linear, unless that would hide the small values.
+    pub(crate) fn choose_scales(&mut self) {
+        self.is_linear = [0, 1].map(|axis| {
+            let values = self.series.iter().flat_map(|it| &it.points).map(|(x, y)| [*x, *y][axis]);
+            let (least, most) =
+                values.fold((f64::MAX, 0.0), |(least, most), it| (it.min(least), it.max(most)));
+            least <= 0.0 || most / least <= MAX_LINEAR
+        });
+    }
+
     pub(super) fn draw(&self, area: &Area<'_>) -> Drawn {
         let points = || self.series.iter().flat_map(|series| &series.points);
         let x = Scale::over(points().map(|point| point.0), self.is_linear[0]);
-        let y = Scale::over(points().map(|point| point.1), self.is_linear[1]);
+        let tops = self.estimates.iter().map(|(.., it)| it.ends()[1]);
+        let y = Scale::over(points().map(|point| point.1).chain(tops), self.is_linear[1]);
+        let is_counted = points().all(|point| point.0.fract() == 0.0);
         // The legend has a row of its own for each three curves, so that it covers no data.
         let (legend, area) = area.split_vertically(self.series.len().div_ceil(3) as u32 * 18);
         let mut chart = ChartBuilder::on(&area)
             .margin(12)
+            .margin_top(12 + self.events.len().min(EVENT_ROWS) as i32 * EVENT_ROW)
             .x_label_area_size(46)
             .y_label_area_size(64)
             .build_cartesian_2d(x, y)?;
@@ -46,7 +73,9 @@ impl Lines {
             .configure_mesh()
             .x_desc(self.x_label.as_str())
             .y_desc(self.y_label.as_str())
-            .x_label_formatter(&|x| tick(*x))
+            .x_label_formatter(&|x| {
+                if is_counted && x.fract() != 0.0 { String::new() } else { tick(*x) }
+            })
             .y_label_formatter(&|y| tick(*y))
             .axis_desc_style(text_style(14))
             .label_style(text_style(13))
@@ -60,14 +89,36 @@ impl Lines {
                 &(EmptyElement::at((at, y.low)) + PathElement::new([(0, 0), (0, -12)], style)),
             )?;
         }
-        for (index, (at, text)) in (0..).zip(&self.events) {
+        // The texts stand above the plot, each in the lowest row that has room. No line crosses them there.
+        let (mut ends, right) = ([i32::MIN; EVENT_ROWS], chart.backend_coord(&(x.high, y.high)).0);
+        for (at, text) in &self.events {
             chart
                 .plotting_area()
-                .draw(&PathElement::new([(*at, y.low), (*at, y.high)], FOREGROUND))?;
-            let text = Text::new(text.clone(), (4, 2 + index % 4 * 15), text_style(13));
+                .draw(&PathElement::new([(*at, y.low), (*at, y.high)], FOREGROUND.mix(0.5)))?;
+            let (place, width) = (chart.backend_coord(&(*at, y.high)).0, width_of(text) + 12);
+            let (text, side, shift, left) = match place + width > right {
+                true => (format!("{text} ▾"), HPos::Right, 3, place - width),
+                false => (format!("▾ {text}"), HPos::Left, -3, place),
+            };
+            let Some(row) = ends.iter().position(|end| *end <= left) else { continue };
+            ends[row] = left + width;
+            let text = Text::new(
+                text,
+                (shift, -12 - row as i32 * EVENT_ROW),
+                text_style(13).pos(Pos::new(side, VPos::Top)),
+            );
             chart.plotting_area().draw(&(EmptyElement::at((*at, y.high)) + text))?;
         }
-        for (index, (series, colour)) in (0..).zip(self.series.iter().zip(COLOURS.iter().cycle())) {
+        let colours =
+            if self.is_grey { &[FOREGROUND, RGBColor(0xa0, 0xa8, 0xb0)] } else { &COLOURS[..] };
+        for &(curve, at, estimate) in &self.estimates {
+            let colour = colours[curve % colours.len()];
+            chart
+                .plotting_area()
+                .draw(&PathElement::new(estimate.ends().map(|end| (at, end.max(y.low))), colour))?;
+            chart.plotting_area().draw(&Circle::new((at, estimate.value), 4, colour.filled()))?;
+        }
+        for (index, (series, colour)) in (0..).zip(self.series.iter().zip(colours.iter().cycle())) {
             // A point without a value interrupts the curve.
             for part in series.points.split(|point| point.1.is_nan()).filter(|it| !it.is_empty()) {
                 chart.draw_series(LineSeries::new(part.iter().copied(), colour.stroke_width(2)))?;

@@ -1,4 +1,4 @@
-//! Figures as SVG: curves, bars, intervals and heat maps.
+//! Figures as SVG: curves, bars, intervals, heat maps and maps.
 //!
 //! The colours are few and fixed, so one style sheet gives a dark theme. Every figure has a caption.
 
@@ -7,12 +7,16 @@ mod canvas;
 mod heat;
 mod intervals;
 mod lines;
+mod map;
+mod panels;
 mod scale;
 
 pub use bars::Bars;
 pub use heat::Heat;
 pub use intervals::{Interval, Intervals};
 pub use lines::{Lines, Series, exceedance};
+pub use map::{Map, Site};
+pub use panels::{Estimate, Panels};
 
 use serde::Serialize;
 use std::fs;
@@ -42,6 +46,10 @@ pub enum Plot {
     Intervals(Intervals),
     /// A grid of numbers.
     Heat(Heat),
+    /// Estimates of several quantities, side by side.
+    Panels(Panels),
+    /// A topology on Earth.
+    Map(Map),
 }
 
 /// A plot with its title and caption.
@@ -61,11 +69,21 @@ impl Spec {
     /// Draws it.
     pub fn draw(self) -> Figure {
         let Self { name, title, caption, plot } = self;
-        let svg = canvas::draw(&title, &caption, |area| match &plot {
+        let height = match &plot {
+            Plot::Panels(panels) => 140 + panels.rows.len() as u32 * panels::ROW,
+            Plot::Intervals(intervals) => {
+                (180 + intervals.rows.len() as u32 * panels::ROW).max(340)
+            }
+            Plot::Lines(lines) => canvas::HEIGHT + lines.series.len() as u32 / 12 * 72,
+            _ => canvas::HEIGHT,
+        };
+        let svg = canvas::draw(&title, &caption, height, |area| match &plot {
             Plot::Lines(lines) => lines.draw(area),
             Plot::Bars(bars) => bars.draw(area),
             Plot::Intervals(intervals) => intervals.draw(area),
             Plot::Heat(heat) => heat.draw(area),
+            Plot::Panels(panels) => panels.draw(area),
+            Plot::Map(map) => map.draw(area),
         });
         Figure { name, caption, svg }
     }

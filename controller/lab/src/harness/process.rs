@@ -2,7 +2,9 @@
 
 use crate::harness::{Context, Failure};
 use rustix::process::{Pid, Signal, kill_process};
+use std::path::PathBuf;
 use std::process::{Command, Output};
+use std::time::Duration;
 use std::{fmt, fs, io};
 
 /// A process that any thread can signal. The handle is valid until the process is waited for.
@@ -45,6 +47,24 @@ impl Process {
         kill_process(self.0, signal).context(format!("send {signal:?} to process {}", self.0))
     }
 
+    /// Returns whether a process of the group that it leads computes, or waits for a disk. Only Linux tells.
+    pub(crate) fn is_group_busy(self) -> bool {
+        let group = self.id().to_string();
+        files_in("/proc", "stat").any(|(_, text)| {
+            let fields = Vec::from_iter(
+                text.rsplit(')').next().unwrap_or_default().split_whitespace().take(3),
+            );
+            matches!(fields[..], ["R" | "D", _, own] if own == group)
+        })
+    }
+
+    /// Returns how long each of its threads has waited for a processor. Only Linux tells.
+    pub(crate) fn waits(self) -> impl Iterator<Item = (PathBuf, Duration)> {
+        files_in(&format!("/proc/{}/task", self.id()), "schedstat").filter_map(|(thread, text)| {
+            Some((thread, Duration::from_nanos(text.split(' ').nth(1)?.parse().ok()?)))
+        })
+    }
+
     /// Returns a memory figure of proc_pid_status(5), such as `VmRSS:`.
     pub fn memory_kib(self, field: &str) -> Result<u64, Failure> {
         let path = format!("/proc/{}/status", self.0);
@@ -80,4 +100,10 @@ pub fn pinned<T>(processor: usize, work: impl FnOnce() -> T) -> Result<T, Failur
     let done = work();
     platform::set_affinity(&before).context("restore the processor affinity")?;
     Ok(done)
+}
+
+/// Returns each folder in a folder that has a file of this name, with its text.
+fn files_in(folder: &str, name: &'static str) -> impl Iterator<Item = (PathBuf, String)> + use<> {
+    let folders = fs::read_dir(folder).into_iter().flatten().flatten();
+    folders.filter_map(move |it| Some((it.path(), fs::read_to_string(it.path().join(name)).ok()?)))
 }

@@ -41,7 +41,11 @@ impl Topology {
 
     fn unlabelled(size: usize, links: impl Iterator<Item = [usize; 2]>) -> Result<Self, String> {
         check_size(size, 0)?;
-        Ok(Self { switches: vec![Switch::default(); size], links: links.collect() })
+        Ok(Self {
+            switches: vec![Switch::default(); size],
+            links: links.collect(),
+            ..Self::default()
+        })
     }
 }
 
@@ -75,7 +79,7 @@ fn abilene() -> Topology {
     let mut topology = Topology::default();
     for (at, (label, latitude, longitude, neighbours)) in ABILENE.into_iter().enumerate() {
         let position = Position::new(latitude, longitude);
-        topology.switches.push(Switch { label: label.to_owned(), position });
+        topology.switches.push(Switch { label: label.to_owned(), position, id: String::new() });
         topology.links.extend(neighbours.iter().map(|other| [at, *other]));
     }
     topology

@@ -11,6 +11,10 @@ const EARTH_RADIUS_KM: f64 = 6_371.0;
 /// Two thirds of the speed of light.
 const KM_PER_S: f64 = 200_000.0;
 
+pub(super) fn fibre_delay(km: f64) -> Duration {
+    Duration::from_micros((km / KM_PER_S * 1e6) as u64)
+}
+
 impl Position {
     /// Returns the place at these degrees, if there is one.
     pub fn new(latitude: f64, longitude: f64) -> Option<Self> {
@@ -22,9 +26,13 @@ impl Position {
     /// Returns the one-way delay along the great circle.
     pub fn delay_to(self, other: Self) -> Duration {
         let cosine: f64 = self.0.iter().zip(other.0).map(|(one, other)| one * other).sum();
-        Duration::from_micros(
-            (cosine.clamp(-1.0, 1.0).acos() * EARTH_RADIUS_KM / KM_PER_S * 1e6) as u64,
-        )
+        fibre_delay(cosine.clamp(-1.0, 1.0).acos() * EARTH_RADIUS_KM)
+    }
+
+    /// Returns its longitude and its latitude.
+    pub fn degrees(self) -> [f64; 2] {
+        let [x, y, z] = self.0;
+        [y.atan2(x), z.clamp(-1.0, 1.0).asin()].map(|it| (it.to_degrees() * 1e5).round() / 1e5)
     }
 
     fn middle(all: impl Iterator<Item = Self>) -> Option<Self> {
@@ -36,7 +44,7 @@ impl Position {
 
 impl Topology {
     /// Returns the position of each switch. One without coordinates lies in the middle of its neighbours, if any has a position.
-    pub(super) fn positions(&self) -> Vec<Option<Position>> {
+    pub(crate) fn positions(&self) -> Vec<Option<Position>> {
         let neighbours = self.neighbours();
         let mut known: Vec<_> = self.switches.iter().map(|it| it.position).collect();
         loop {

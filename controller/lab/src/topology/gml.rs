@@ -18,11 +18,15 @@ pub(super) fn read(text: &str) -> Result<Graph, String> {
             continue;
         }
         if !key.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') {
-            return Err(tokens.error("expected a key of GML, or a file in GraphML"));
+            return Err(tokens.error("expected a key of GML, or a file in GraphML, node-link JSON, or the format of SNDlib or Repetita"));
         }
         match tokens.next()? {
             Some("[") => open.push(key),
             None | Some("]") => return Err(tokens.error("a key has no value")),
+            // networkx writes a pair as one key, twice.
+            Some(y) if open.len() == 2 && key == "pos" && fields.contains_key("pos") => {
+                fields.entry(key).and_modify(|x| *x = format!("{x},{y}"));
+            }
             Some(value) if open.len() == 2 => drop(fields.insert(key, unquoted(value))),
             Some(_) => {}
         }
@@ -35,7 +39,9 @@ fn add(graph: &mut Graph, kind: &str, mut fields: Fields) -> Result<(), &'static
         "node" => graph.nodes.push((fields.remove("id").ok_or("a node has no id")?, fields)),
         "edge" => {
             let ends = fields.remove("source").zip(fields.remove("target"));
-            graph.edges.push(ends.ok_or("an edge lacks its source or its target")?.into());
+            graph
+                .edges
+                .push((ends.ok_or("an edge lacks its source or its target")?.into(), fields));
         }
         _ => {}
     }

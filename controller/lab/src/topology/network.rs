@@ -1,8 +1,9 @@
 //! Nodes on a topology, and the one-way delays between them and to the switches.
 
-use super::Topology;
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use super::paths::Paths;
+use super::{Placement, Topology};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A topology with nodes.
@@ -16,6 +17,7 @@ pub struct Network {
     pub delays_log: bool,
     /// The delay of each of [`Self::pairs`].
     delays: BTreeMap<(Place, Place), Duration>,
+    guesses: Vec<String>,
 }
 
 /// A controller node.
@@ -38,27 +40,72 @@ pub enum Place {
 
 /// The initial members of a cluster.
 pub const MAX_NODES: usize = 9;
+/// The nodes of an experiment in virtual time.
+pub const MAX_SIMULATED_NODES: usize = 64;
+/// The nodes of a cluster that vote.
+const VOTERS: usize = 5;
 /// The longest delay between two places.
 pub const MAX_DELAY: Duration = Duration::from_secs(1);
 
 impl Network {
     /// Takes the delays from the shortest paths. A link without coordinates has `link_delay`.
     ///
-    /// Each node without a place goes where it shortens the delays from the switches to their nearest nodes most.
-    pub fn new(topology: Topology, mut nodes: Vec<Node>, link_delay: Duration) -> Self {
-        let paths = shortest_paths(&topology, link_delay);
-        for index in 0..nodes.len() {
-            let taken: Vec<usize> = nodes.iter().filter_map(|node| node.at).collect();
-            let cost = |at: &usize| {
-                let nearest = |to: usize| taken.iter().chain([at]).map(|it| paths[*it][to]).min();
-                (taken.contains(at), (0..paths.len()).filter_map(nearest).sum::<Duration>())
-            };
-            nodes[index].at = nodes[index].at.or_else(|| (0..paths.len()).min_by_key(cost));
+    /// The nodes without a place go where the mean delay from the switches to their nearest nodes is least.
+    pub fn new(topology: Topology, nodes: Vec<Node>, link_delay: Duration) -> Self {
+        Self::placed(topology, nodes, link_delay, Placement::default(), 0)
+    }
+
+    /// The first `lasting` nodes get their places first, because they may run alone.
+    pub(crate) fn placed(
+        topology: Topology,
+        mut nodes: Vec<Node>,
+        link_delay: Duration,
+        placement: Placement,
+        lasting: usize,
+    ) -> Self {
+        let Paths { delays: paths, guesses } = Paths::of(&topology, link_delay);
+        let mut is_exact = true;
+        for count in [lasting.min(nodes.len()), nodes.len()] {
+            let taken = Vec::from_iter(nodes[..count].iter().filter_map(|node| node.at));
+            let (sites, is_best) = placement.choose(&paths, &taken, count - taken.len());
+            nodes
+                .iter_mut()
+                .filter(|node| node.at.is_none())
+                .zip(sites)
+                .for_each(|(node, at)| node.at = Some(at));
+            is_exact &= is_best;
         }
-        let mut network = Self { topology, nodes, delays_log: true, delays: BTreeMap::new() };
+        let mut guesses = [topology.guesses.clone(), guesses].concat();
+        guesses.extend((!is_exact).then(|| {
+            format!(
+                "the places of {} nodes come from a local search, and may not be the best",
+                nodes.len()
+            )
+        }));
+        let mut network =
+            Self { topology, nodes, delays_log: true, delays: BTreeMap::new(), guesses };
         let delay = |pair @ (one, other)| (pair, paths[network.site(one)][network.site(other)]);
         network.delays = network.pairs().map(delay).collect();
         network
+    }
+
+    /// Returns what was guessed about the topology, the delays and the places.
+    pub fn guesses(&self) -> &[String] {
+        &self.guesses
+    }
+
+    /// Returns the mean and the longest delay from a switch to its nearest node.
+    pub fn delays_to_nearest(&self) -> [Duration; 2] {
+        let nearest = |at| {
+            (1..=self.nodes.len() as u64)
+                .map(|node| self.delay(Place::Node(node), Place::Switch(at)))
+                .min()
+        };
+        let delays = Vec::from_iter((0..self.topology.switches.len()).filter_map(nearest));
+        [
+            delays.iter().sum::<Duration>() / delays.len().max(1) as u32,
+            delays.into_iter().max().unwrap_or_default(),
+        ]
     }
 
     /// Returns each node with each later node, and with each switch.
@@ -88,7 +135,8 @@ impl Network {
     /// Returns the time from a node's proposal until it has the leader's answer, without disks.
     pub fn commit_time(&self, by: u64, leader: u64) -> Duration {
         let from_leader = |node| self.delay(Place::Node(leader), Place::Node(node));
-        let mut delays: Vec<_> = (1..=self.nodes.len() as u64).map(from_leader).collect();
+        let mut delays: Vec<_> =
+            (1..=self.nodes.len().min(VOTERS) as u64).map(from_leader).collect();
         delays.sort_unstable();
         if self.delays_log {
             2 * (from_leader(by) + delays[delays.len() / 2])
@@ -110,35 +158,53 @@ impl Network {
             Place::Switch(switch) => switch,
         }
     }
-}
 
-/// Returns the delays between all switches (Dijkstra). Switches that no path joins count as having a link.
-fn shortest_paths(topology: &Topology, link_delay: Duration) -> Vec<Vec<Duration>> {
-    let positions = topology.positions();
-    let direct = |one: usize, other: usize| {
-        positions[one].zip(positions[other]).map_or(link_delay, |(one, other)| one.delay_to(other))
-    };
-    let neighbours = topology.neighbours().into_iter().enumerate();
-    let links: Vec<Vec<_>> = neighbours
-        .map(|(at, all)| all.into_iter().map(|to| (to, direct(at, to))).collect())
-        .collect();
-    let from = |source: usize| {
-        let mut delays = vec![None; links.len()];
-        let mut queue = BinaryHeap::from([Reverse((Duration::ZERO, source))]);
-        while let Some(Reverse((delay, at))) = queue.pop() {
-            if delays[at].is_none() {
-                delays[at] = Some(delay);
-                let unreached = links[at].iter().filter(|(to, _)| delays[*to].is_none());
-                queue.extend(unreached.map(|&(to, more)| Reverse((delay + more, to))));
-            }
-        }
-        delays
-            .into_iter()
-            .enumerate()
-            .map(|(to, it)| it.unwrap_or_else(|| direct(source, to)))
-            .collect()
-    };
-    (0..links.len()).map(from).collect()
+    /// Returns the nodes, switches and links, with the one-way delay from each node in microseconds.
+    pub fn describe(&self) -> Value {
+        let nodes = 1..=self.nodes.len() as u64;
+        let delays = |place| {
+            nodes
+                .clone()
+                .map(|node| self.delay(Place::Node(node), place).as_micros() as u64)
+                .collect::<Vec<_>>()
+        };
+        let node = |(id, node): (u64, &Node)| {
+            let at = self.topology.name(self.site(Place::Node(id)));
+            json!({ "id": id, "at": at, "capacity_per_s": node.capacity, "delays_us": delays(Place::Node(id)) })
+        };
+        let switch = |(at, switch): (usize, &super::Switch)| {
+            let (name, has_coordinates) = (format!("s{}", at + 1), switch.position.is_some());
+            json!({ "name": name, "label": switch.label, "has_coordinates": has_coordinates, "delays_us": delays(Place::Switch(at)) })
+        };
+        json!({
+            "nodes": nodes.clone().zip(&self.nodes).map(node).collect::<Vec<_>>(),
+            "switches": self.topology.switches.iter().enumerate().map(switch).collect::<Vec<_>>(),
+            "links": self.topology.links.iter().map(|ends| ends.map(|at| format!("s{}", at + 1))).collect::<Vec<_>>(),
+            "delays_log": self.delays_log,
+            "mean_to_nearest_us": self.delays_to_nearest()[0].as_micros() as u64,
+            "longest_to_nearest_us": self.delays_to_nearest()[1].as_micros() as u64,
+            "guesses": self.guesses,
+            "map": self.map(),
+        })
+    }
+
+    /// Returns the section `apps.map`, by which the web page draws a map, if the switches have places.
+    pub fn map(&self) -> Option<Value> {
+        let switch = |(at, position): (usize, Option<super::Position>)| {
+            let ([longitude, latitude], label) =
+                (position?.degrees(), &self.topology.switches[at].label);
+            let nodes = Vec::from_iter(
+                (1..=self.nodes.len() as u64).filter(|it| self.site(Place::Node(*it)) == at),
+            );
+            Some((
+                format!("s{}", at + 1),
+                json!({ "label": label, "latitude": latitude, "longitude": longitude, "nodes": nodes }),
+            ))
+        };
+        let all =
+            Map::from_iter(self.topology.positions().into_iter().enumerate().filter_map(switch));
+        (!all.is_empty()).then(|| all.into())
+    }
 }
 
 #[cfg(test)]
@@ -174,8 +240,8 @@ mod tests {
     #[test]
     fn nodes_without_a_place_spread_out() {
         let network = network(generated("linear,9"), &[None, None, Some(7)]);
-        assert_eq!([1, 2, 3].map(|node| network.site(Place::Node(node))), [2, 4, 7]);
-        assert_eq!(network.delay(Place::Node(3), Place::Node(1)), 5 * MS);
-        assert_eq!((network.commit_time(1, 1), network.commit_time(3, 1)), (4 * MS, 14 * MS));
+        assert_eq!([1, 2, 3].map(|node| network.site(Place::Node(node))), [1, 4, 7]);
+        assert_eq!(network.delay(Place::Node(3), Place::Node(1)), 6 * MS);
+        assert_eq!((network.commit_time(1, 1), network.commit_time(3, 1)), (6 * MS, 18 * MS));
     }
 }

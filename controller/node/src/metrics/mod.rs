@@ -427,9 +427,9 @@ impl Migrations {
         }
         self.buffered.inc_by(report.buffered);
         self.shadowed.inc_by(report.shadowed);
-        // A skipped phase has no duration.
+        // As in `baton migration stats`: a skipped phase takes no time, and a migration that another node has finished has no times.
         let observe = |histogram: &Histogram, us: u64| {
-            if us > 0 {
+            if total_us > 0 {
                 histogram.observe_us(us);
             }
         };

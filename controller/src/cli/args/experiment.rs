@@ -1,6 +1,7 @@
 //! Subcommands of `baton experiment`.
 
 use baton_lab::experiment::EXAMPLES;
+use baton_lab::topology::MAX_SIMULATED_NODES;
 use clap::Subcommand;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use std::net::SocketAddr;
@@ -18,21 +19,22 @@ pub(in crate::cli) enum ExperimentVerb {
         #[arg(value_parser = PossibleValuesParser::new(EXAMPLES.map(|(name, about, _)| PossibleValue::new(name).help(about))))]
         name: String,
     },
-    /// Check a file or a topology, and show its nodes and delays; starts nothing
+    /// Check a file or a topology, and show its nodes, delays, load and every guess; starts nothing
     #[command(after_help = "Examples:
   baton experiment check erc.yaml
   baton experiment check Geant2012.graphml --nodes 5
   baton experiment check fat-tree,4 -o json")]
     Check {
-        /// An experiment's file, a file in GraphML or GML, or a generated topology
+        /// An experiment's file, the file of a topology, or a generated topology
         file: String,
         /// Number of nodes, if the file does not say [default: 3]
-        #[arg(long, value_parser = clap::value_parser!(u16).range(1..=9))]
+        #[arg(long, value_parser = clap::value_parser!(u16).range(1..=MAX_SIMULATED_NODES as i64))]
         nodes: Option<u16>,
     },
-    /// Run an experiment, and write CSV files and a report; exits with 7 if it ends early
+    /// Run an experiment, and write CSV files and a report; exits with 7 if it has only some results
     #[command(after_help = "Examples:
   baton experiment run erc.yaml
+  baton experiment run erc.yaml --virtual-time
   sudo baton experiment run erc.yaml --mininet --out real")]
     Run {
         /// The experiment, or - for standard input
@@ -43,6 +45,9 @@ pub(in crate::cli) enum ExperimentVerb {
         /// Use Open vSwitch in place of virtual switches; needs root
         #[arg(long)]
         mininet: bool,
+        /// Simulate the nodes and switches: quick, exactly repeatable, and for up to 64 nodes
+        #[arg(long, alias = "virtual", conflicts_with = "mininet")]
+        virtual_time: bool,
         /// Only check the file, as `baton experiment check` does
         #[arg(long)]
         dry_run: bool,

@@ -36,6 +36,7 @@ pub async fn run(options: &Options) -> Result<Vec<Killed>, Failure> {
     let mut all = Vec::new();
     for led in [false, true].into_iter().cycle().take(options.times as usize) {
         let lab = start(options.common.baton.clone(), 3, options.switches, "").await?;
+        lab.switches.iter().for_each(|switch| switch.redial_slowly());
         lab.set_rate(1);
         lab.answers(3).await?;
         let leader = lab.cluster.call(&["status"]).await?["leader"].as_u64().unwrap_or(1);

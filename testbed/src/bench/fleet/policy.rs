@@ -135,7 +135,7 @@ async fn begin(lab: &Lab, policy: &str) -> Result<Option<Program>, Failure> {
     match Policy::of(policy) {
         Policy::None | Policy::RoundRobin(..) => Ok(None),
         Policy::BuiltIn => lab.cluster.call(&["balance", "on"]).await.map(|_| None),
-        Policy::Program(command) => {
+        Policy::Program(command) | Policy::Function(command) => {
             let log = lab.cluster.log(1).with_file_name("policy.log");
             Program::start(&command, Path::new("."), &lab.cluster.admin(), log).map(Some)
         }

@@ -9,7 +9,7 @@ load: { kind: hot-spot, rate: 1200, share: 0.3, every: 10s }
 faults:
   - { at: 22s, kill: 2, for: 2s }
 compare:
-  # A policy can also be your program, like "python3 policy.py". It gets BATON_ADMIN.
+  # Others are nearest, threshold, elasticon, and a function of yours, like mine.py.
   policy: [none, built-in]
 duration: 30s
 repetitions: 1

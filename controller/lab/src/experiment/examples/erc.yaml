@@ -1,5 +1,5 @@
 # Run it with: baton experiment run FILE
-# Other examples: baton experiment example meta, backbone or balance
+# Other examples: baton experiment example --help
 name: ERC against ElastiCon
 topology: tree,2,2
 nodes: 3

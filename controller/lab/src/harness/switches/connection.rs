@@ -8,6 +8,7 @@ use rustls::pki_types::ServerName;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -38,7 +39,7 @@ pub(super) async fn keep(id: ConnectionId, dial: Dial, shared: Arc<Shared>) {
             };
             shared.lock().disconnect(id);
         }
-        sleep(pause).await;
+        sleep(if shared.redials_slowly.load(Ordering::Relaxed) { LAST_PAUSE } else { pause }).await;
         pause = (2 * pause).min(LAST_PAUSE);
     }
 }

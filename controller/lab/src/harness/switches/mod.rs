@@ -27,6 +27,7 @@ use connection::Dial;
 use openflow::{Dpid, FlowMod, PortNo, Role, Version};
 use rustls::ClientConfig;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -257,6 +258,11 @@ impl VirtualSwitch {
         self.shared.lock().mute(ConnectionId(controller), muted);
     }
 
+    /// Makes it wait a second before it dials a lost controller again, as Open vSwitch does.
+    pub fn redial_slowly(&self) {
+        self.shared.redials_slowly.store(true, Ordering::Relaxed);
+    }
+
     /// Cuts the connection with a controller and redials at once. Queued messages are lost.
     pub fn cut(&self, controller: u64) {
         self.shared.lock().cut(ConnectionId(controller));
@@ -348,11 +354,17 @@ struct Shared {
     started: Instant,
     core: Mutex<Core>,
     new_rate: Notify,
+    redials_slowly: AtomicBool,
 }
 
 impl Shared {
     fn new(core: Core) -> Self {
-        Self { started: Instant::now(), core: Mutex::new(core), new_rate: Notify::new() }
+        Self {
+            started: Instant::now(),
+            core: Mutex::new(core),
+            new_rate: Notify::new(),
+            redials_slowly: false.into(),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Core> {

@@ -1,22 +1,12 @@
 //! The switches of a run, virtual or real, each with a ledger of its packet-ins.
 
 use super::bridges::Bridges;
+use crate::experiment::Kind;
 use crate::harness::switches::Options;
 use crate::harness::{Failure, Ledger, VirtualSwitch};
 use openflow::Version;
-use serde::Serialize;
 use std::net::SocketAddr;
 use std::time::Duration;
-
-/// Which switches an experiment has.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Kind {
-    /// Baton's own, in this process.
-    Virtual,
-    /// Bridges of Open vSwitch; they need root.
-    OpenVswitch,
-}
 
 #[derive(Debug)]
 pub(super) enum Switches {

@@ -1,0 +1,257 @@
+//! One run on real nodes: a cluster of its own, its switches, and the measured time.
+
+mod bridges;
+mod moves;
+mod start;
+mod switches;
+
+use super::faults::{self, Change, Need, Schedule};
+use super::function::Function;
+use super::load::Arrivals;
+use super::observed::{Ending, Observed};
+use super::{Kind, Policy, Program, Run, Setting};
+use crate::harness::proxy::Mode;
+use crate::harness::{Cluster, Context, Distances, Failure, PortBlock, Process, Proxy};
+use baton_pki::utc::unix_ms;
+use baton_proto::admin::Migration;
+use moves::Admin;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use switches::Switches;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+
+/// All that runs, in the order in which it ends.
+struct Lab {
+    programs: Vec<Program>,
+    function: Option<Function>,
+    switches: Switches,
+    cluster: Cluster,
+    distances: Distances,
+    history: PathBuf,
+    /// The last migration before the policy began.
+    earlier: Option<u64>,
+    _proxies: Vec<Vec<Proxy>>,
+    _guest_ports: PortBlock,
+}
+
+/// What the parts of a run share.
+struct Shared<'a> {
+    setting: &'a Setting,
+    began: Instant,
+    observed: RefCell<Observed>,
+    need: Cell<Need>,
+}
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const FAULT_INTERVAL: Duration = Duration::from_millis(10);
+/// A packet-in is lost once no answer has come for this long after the end.
+const SILENCE: Duration = Duration::from_secs(2);
+/// A repeated answer, and the record of the last migration, may come this much later.
+const AFTERMATH: Duration = Duration::from_millis(300);
+
+/// Runs one case, and calls `progress` with the time so far. `stop` ends it early; it returns nothing if that was before it began.
+pub(super) async fn run(
+    setting: &Setting,
+    run: Run<'_>,
+    (kind, logs): (Kind, &Path),
+    mut stop: watch::Receiver<bool>,
+    progress: &dyn Fn(Duration),
+) -> Result<Option<Observed>, Failure> {
+    let mut lab = tokio::select! {
+        biased;
+        _ = stop.wait_for(|stops| *stops) => return Ok(None),
+        lab = Lab::start(setting, run, kind, logs) => lab?,
+    };
+    let observed = lab.measure(setting, run, stop, progress).await;
+    for node in lab.cluster.ids() {
+        fs::copy(lab.cluster.log(node), logs.join(format!("node{node}.log")))
+            .context(logs.display())?;
+    }
+    observed.map(Some)
+}
+
+impl Lab {
+    async fn measure(
+        &mut self,
+        setting: &Setting,
+        run: Run<'_>,
+        mut stop: watch::Receiver<bool>,
+        progress: &dyn Fn(Duration),
+    ) -> Result<Observed, Failure> {
+        let mut admin = self.admin(setting);
+        let (leaders, waits) = (vec![(Duration::ZERO, admin.leader().await?)], self.waits());
+        let Self { programs, function, switches, cluster, distances, .. } = self;
+        let (offsets, began, mut schedule) =
+            (switches.begin(), Instant::now(), Schedule::new(setting));
+        let observed =
+            RefCell::new(Observed { leaders, started_at_ms: unix_ms(), ..Observed::default() });
+        let shared = Shared { setting, began, observed, need: Cell::default() };
+        let moves = async {
+            if let Policy::RoundRobin(_, candidates) = run.case.policy {
+                moves::round_robin(&shared, run, candidates, admin.clone(), distances).await;
+            } else if let Some(function) = function {
+                moves::by_function(&shared, function, run.case.protocol, admin.clone()).await?;
+            }
+            std::future::pending().await
+        };
+        let faults = async {
+            loop {
+                let leader = shared.observed.borrow().leader_at(Duration::MAX);
+                while let Some((node, change)) =
+                    schedule.next(began.elapsed(), leader, Some(shared.need.get()))
+                {
+                    carry_out(cluster, &schedule, node, change).await?;
+                }
+                cluster.check_alive()?;
+                programs.iter_mut().try_for_each(Program::check)?;
+                progress(began.elapsed());
+                sleep(FAULT_INTERVAL).await;
+            }
+        };
+        let ending = tokio::select! {
+            biased;
+            _ = stop.wait_for(|stops| *stops) => Ending::Interrupted,
+            () = raise(setting.arrivals(run.repetition), setting.duration, switches, began, &shared.observed) => Ending::Complete,
+            () = follow(&shared, admin.clone(), switches) => Ending::Complete,
+            failed = moves => return failed,
+            failed = faults => return failed,
+        };
+        let length = began.elapsed().min(setting.duration);
+        let waited = |(thread, all): (PathBuf, Duration)| {
+            all.saturating_sub(waits.get(&thread).copied().unwrap_or_default())
+        };
+        let starved = self.waits().into_iter().map(waited).max().unwrap_or_default();
+        if ending == Ending::Complete {
+            self.await_answers().await;
+            sleep(AFTERMATH).await;
+        }
+        Ok(Observed {
+            ending,
+            length,
+            starved,
+            ledgers: self.switches.take_ledgers().into_iter().zip(offsets).collect(),
+            migrations: self.migrations()?,
+            events: schedule.events,
+            ..shared.observed.into_inner()
+        })
+    }
+
+    fn waits(&self) -> BTreeMap<PathBuf, Duration> {
+        self.cluster
+            .ids()
+            .flat_map(|node| self.cluster.process(node))
+            .flat_map(Process::waits)
+            .collect()
+    }
+
+    async fn await_answers(&self) {
+        let waiting = || self.switches.counts().iter().map(|(_, waiting)| waiting).sum::<u64>();
+        let mut last = (waiting(), Instant::now());
+        while last.0 > 0 && last.1.elapsed() < SILENCE {
+            sleep(POLL_INTERVAL).await;
+            last = if waiting() < last.0 { (waiting(), Instant::now()) } else { last };
+        }
+    }
+
+    /// Returns the finished migrations that any node has recorded.
+    fn migrations(&self) -> Result<Vec<Migration>, Failure> {
+        let mut all = BTreeMap::new();
+        for file in fs::read_dir(&self.history).context(self.history.display())?.flatten() {
+            let text = fs::read_to_string(file.path()).context(file.path().display())?;
+            // A killed node may leave half a line.
+            all.extend(
+                text.lines()
+                    .filter_map(|line| serde_json::from_str(line).ok())
+                    .map(|it: Migration| (it.id, it)),
+            );
+        }
+        Ok(all
+            .into_values()
+            .filter(|it| Some(it.id) > self.earlier && it.reason != moves::PREPARATION)
+            .collect())
+    }
+
+    fn admin(&self, setting: &Setting) -> Admin {
+        let network = &setting.network;
+        let longest =
+            network.pairs().map(|(one, other)| network.delay(one, other)).max().unwrap_or_default();
+        let slowest = longest.mul_f64(setting.slowdowns.map_or(1.0, |it| it.factor));
+        // A move has 13 hops at most, and three commits of four.
+        Admin::new(
+            &self.cluster.admin(),
+            (Duration::from_secs(3) + 25 * slowest).min(Duration::from_secs(600)),
+        )
+    }
+}
+
+async fn carry_out(
+    cluster: &mut Cluster,
+    schedule: &Schedule,
+    node: u64,
+    change: Change,
+) -> Result<(), Failure> {
+    use faults::Kind::{Freeze, Isolate, Kill};
+    match change {
+        Change::Struck(Kill) => cluster.kill(node).await,
+        Change::Struck(Freeze) => cluster.pause(node),
+        Change::Struck(Isolate) => cluster.isolate(node),
+        Change::Started | Change::Back(Kill) => cluster.run(node),
+        Change::Back(Freeze) => cluster.resume(node),
+        Change::Back(Isolate) => {
+            let mut others =
+                cluster.ids().filter(|other| schedule.fault_of(*other) != Some(Isolate));
+            others.try_for_each(|other| {
+                cluster.link(node, other, Mode::Forward).and(cluster.link(
+                    other,
+                    node,
+                    Mode::Forward,
+                ))
+            })
+        }
+        Change::Stopped => cluster.stop(node).await,
+    }
+}
+
+/// Raises the packet-ins of some time, and returns at its end.
+async fn raise(
+    arrivals: Arrivals,
+    length: Duration,
+    switches: &Switches,
+    began: Instant,
+    observed: &RefCell<Observed>,
+) {
+    for (at, switch) in arrivals.take_while(|(at, _)| *at < length) {
+        // The wait also lets the other parts of the run take their turns.
+        sleep_until(began + at).await;
+        let lag = &mut observed.borrow_mut().lag;
+        *lag = began.elapsed().saturating_sub(at).max(*lag);
+        switches.raise(switch);
+    }
+    sleep_until(began + length).await;
+}
+
+/// Follows the leader, the nodes needed and the owners, for ever. A node that does not answer is left for another one.
+async fn follow(
+    Shared { setting, began, observed, need }: &Shared<'_>,
+    mut admin: Admin,
+    switches: &Switches,
+) {
+    let mut owners = setting.first_owners.clone();
+    loop {
+        switches.set_owners(owners.clone());
+        sleep(POLL_INTERVAL).await;
+        let Ok((status, all)) = admin.overview(true).await else { continue };
+        let (now, mut observed) = (began.elapsed(), observed.borrow_mut());
+        need.set(Need { measured: status.nodes_needed.into(), ..need.get() });
+        let leader = status.leader.filter(|it| *it != observed.leader_at(now));
+        observed.leaders.extend(leader.map(|it| (now, it)));
+        for (switch, (known, seen)) in owners.iter_mut().zip(all).enumerate() {
+            let changed = seen.owner.filter(|it| std::mem::replace(known, *it) != *it);
+            observed.owners.extend(changed.map(|owner| (now, switch, owner)));
+        }
+    }
+}

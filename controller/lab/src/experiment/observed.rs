@@ -1,0 +1,43 @@
+//! What a run leaves, whether it was live or in virtual time.
+
+use super::faults::Event;
+use crate::harness::Ledger;
+use baton_proto::admin::Migration;
+use std::time::Duration;
+
+/// How a run, or an experiment, has ended.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum Ending {
+    /// It ran to its end.
+    #[default]
+    Complete,
+    /// It was asked to stop.
+    Interrupted,
+}
+
+/// Times count from the start of the run.
+#[derive(Debug, Default)]
+pub(super) struct Observed {
+    pub(super) ending: Ending,
+    pub(super) started_at_ms: u64,
+    pub(super) length: Duration,
+    /// The ledger of each switch, with the start of the run on its clock.
+    pub(super) ledgers: Vec<(Ledger, Duration)>,
+    pub(super) migrations: Vec<Migration>,
+    pub(super) refusals: Vec<String>,
+    pub(super) events: Vec<Event>,
+    /// Each leader, from the time at which it was seen first.
+    pub(super) leaders: Vec<(Duration, u64)>,
+    /// Each switch that has got another owner, and that owner.
+    pub(super) owners: Vec<(Duration, usize, u64)>,
+    /// The furthest that this machine fell behind the load.
+    pub(super) lag: Duration,
+    /// The longest that a thread of a node has waited for a processor, in all.
+    pub(super) starved: Duration,
+}
+
+impl Observed {
+    pub(super) fn leader_at(&self, at: Duration) -> u64 {
+        self.leaders.iter().rfind(|(since, _)| *since <= at).map_or(1, |(_, leader)| *leader)
+    }
+}

@@ -1,0 +1,168 @@
+//! The conditions of a case: all that its file says, but for the policy.
+
+use super::faults::Fault;
+use super::load::{Arrivals, Load, Rates};
+use super::values::Time;
+use crate::topology::Network;
+use migration::delivery::Delivery;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use std::time::Duration;
+use vswitch::seeded::Seeded;
+
+/// A network, a load and faults.
+#[derive(Clone, Debug)]
+pub struct Setting {
+    /// What sets it apart from the experiment's other settings; empty if there are none.
+    pub name: String,
+    /// The switches, the nodes and the delays.
+    pub network: Network,
+    /// The measured time of a run.
+    pub duration: Duration,
+    /// The owner of each switch at the start.
+    pub first_owners: Vec<u64>,
+    pub(super) seed: u64,
+    /// The nodes that always run. The others run while the load needs them.
+    pub(super) min_nodes: usize,
+    pub(super) load: Load,
+    pub(super) faults: Vec<Fault>,
+    /// What a crash does to packet-ins, unless it is the default.
+    pub(super) delivery: Option<Delivery>,
+    pub(super) warm_up: Duration,
+    pub(super) move_every: Duration,
+    pub(super) policy_every: Duration,
+    pub(super) slowdowns: Option<Slowdowns>,
+    pub(super) overheads: Overheads,
+    /// More configuration for every node.
+    pub(super) settings: toml::Table,
+    /// The folder in which its commands run.
+    pub(super) home: PathBuf,
+}
+
+/// Candidates that are slow for the length of a move.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Slowdowns {
+    /// The probability for each node and move.
+    pub(super) share: f64,
+    /// By how much the delays to a slow node grow.
+    pub(super) factor: f64,
+}
+
+/// What virtual time adds for the work of a real machine.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Overheads {
+    /// To each hop.
+    pub(super) message: Time,
+    /// To each commit of the log.
+    pub(super) commit: Time,
+    /// To each answer of a node with a capacity, which waits for a timer.
+    pub(super) answer: Time,
+}
+
+/// One move of the policy `round-robin`.
+pub(super) struct Turn {
+    pub(super) switch: usize,
+    /// Places among the possible targets, each with the factor of its delays. They are the same whoever owns the switch.
+    draws: Vec<(usize, f64)>,
+}
+
+/// The independent streams of chance.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    Order,
+    Load,
+    Moves,
+    Policy,
+}
+
+impl Setting {
+    /// Returns the rates of the first repetition.
+    pub fn rates(&self) -> Rates {
+        self.load.rates(&self.network.topology, self.duration, self.chance(Purpose::Load, 1))
+    }
+
+    /// Returns its network, its load and its start.
+    pub fn describe(&self) -> Value {
+        json!({
+            "name": self.name,
+            "duration_s": self.duration.as_secs_f64(),
+            "first_owners": self.first_owners,
+            "first_leader": self.first_leader(),
+            "load": self.rates(),
+            "network": self.network.describe(),
+        })
+    }
+
+    pub(super) fn guesses(&self) -> Vec<String> {
+        self.network.guesses().iter().cloned().chain(self.load.guess(self.duration)).collect()
+    }
+
+    pub(super) fn nodes(&self) -> std::ops::RangeInclusive<u64> {
+        1..=self.network.nodes.len() as u64
+    }
+
+    /// Returns that of the first three nodes under which commits are quickest. Those always run.
+    pub(super) fn first_leader(&self) -> u64 {
+        let cost = |leader: &u64| {
+            self.nodes().map(|by| self.network.commit_time(by, *leader)).sum::<Duration>()
+        };
+        self.nodes().take(3).min_by_key(cost).unwrap_or(1)
+    }
+
+    /// Returns how far the balancer looks back. Its default is a minute, which a short run does not have.
+    pub(super) fn balance_ms(&self) -> u64 {
+        let given = self.settings.get("timing").and_then(|it| it.get("balance_ms")?.as_integer());
+        given
+            .map_or((self.duration.as_millis() as u64 / 10).clamp(1_000, 60_000), i64::unsigned_abs)
+    }
+
+    pub(super) fn cooldown_ms(&self) -> u64 {
+        (self.duration.as_millis() as u64 / 5).clamp(1_000, 300_000)
+    }
+
+    pub(super) fn arrivals(&self, repetition: u32) -> Arrivals {
+        self.load.arrivals(
+            &self.network.topology,
+            self.duration,
+            self.chance(Purpose::Load, repetition),
+        )
+    }
+
+    /// Returns the moves of `round-robin`, without end.
+    pub(super) fn turns(&self, repetition: u32) -> impl Iterator<Item = Turn> {
+        let mut chance = self.chance(Purpose::Moves, repetition);
+        (0..self.first_owners.len()).cycle().map(move |switch| {
+            let mut order = Vec::from_iter(0..self.network.nodes.len() - 1);
+            chance.shuffle(&mut order);
+            let factor =
+                |draw| self.slowdowns.filter(|it| draw < it.share).map_or(1.0, |it| it.factor);
+            Turn {
+                switch,
+                draws: order.into_iter().map(|at| (at, factor(chance.unit()))).collect(),
+            }
+        })
+    }
+
+    pub(super) fn chance(&self, purpose: Purpose, repetition: u32) -> Seeded {
+        Seeded::of(self.seed, &[purpose as u64, repetition.into()])
+    }
+}
+
+impl Turn {
+    /// Returns these targets in the order in which they become candidates, each with the factor of its delays.
+    pub(super) fn among(&self, targets: &[u64]) -> Vec<(u64, f64)> {
+        self.draws.iter().filter_map(|(at, factor)| Some((*targets.get(*at)?, *factor))).collect()
+    }
+}
+
+impl Default for Overheads {
+    /// Returns those of an optimised build on two processors, as `testbed/studies/run.sh agreement` finds them.
+    fn default() -> Self {
+        let [message, commit, answer] =
+            [200, 2_000, 1_000].map(|us| Time(Duration::from_micros(us)));
+        Self { message, commit, answer }
+    }
+}

@@ -1,0 +1,299 @@
+//! One run in virtual time.
+//!
+//! The engines of the protocols and the balancer are those that nodes run. The rest is a model: queues, the time of a commit, and the
+//! time until a failure is noticed. Times are nanoseconds.
+
+mod moves;
+mod nodes;
+mod policies;
+mod queues;
+#[cfg(test)]
+mod tests;
+
+use super::faults::{Need, Schedule};
+use super::function::View;
+use super::load::Arrivals;
+use super::observed::{Ending, Observed};
+use super::setting::Turn;
+use super::{Case, Policy, Run, Setting};
+use crate::harness::Ledger;
+use crate::topology::Place;
+use balance::{Balancer, Demand};
+use moves::{Moves, Stage};
+use queues::{Node, State, Switch};
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+use std::iter::Peekable;
+use std::time::Duration;
+
+pub(super) struct Simulation<'a> {
+    setting: &'a Setting,
+    case: &'a Case,
+    now: u64,
+    /// By time, and then by the order in which they were planned.
+    events: BinaryHeap<Reverse<(u64, u64, Event)>>,
+    planned: u64,
+    arrivals: Peekable<Arrivals>,
+    switches: Vec<Switch>,
+    nodes: Vec<Node>,
+    /// Whether nodes have leases, without which they answer nothing.
+    has_majority: bool,
+    moves: Moves,
+    turns: Box<dyn Iterator<Item = Turn> + 'a>,
+    schedule: Schedule,
+    need: Need,
+    balancer: Balancer,
+    /// The nodes that have last reported an overload.
+    overloaded: Vec<balance::NodeId>,
+    /// The seconds that the switches' recent packet-ins cover, up to the last tick.
+    span_s: f64,
+    observed: Observed,
+}
+
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Event {
+    /// A switch's packet-in, by its number.
+    Arrived(usize, u64),
+    Served(u64),
+    /// A migration, by its id.
+    Reached(u64, Stage),
+    /// A node may be due to change.
+    Nodes,
+    Tick,
+    Turn,
+}
+
+const MS: u64 = 1_000_000;
+const TICK: u64 = Balancer::CHECK_EVERY_MS * MS;
+/// The packet-ins a second of a node that has no capacity.
+const USUAL_CAPACITY: u32 = 200_000;
+
+/// Refuses what has no model.
+pub(super) fn check(setting: &Setting, case: &Case) -> Result<(), String> {
+    let mut keys = setting.settings.iter().flat_map(|(section, keys)| {
+        keys.as_table()
+            .into_iter()
+            .flat_map(|it| it.keys())
+            .map(move |key| format!("{section}.{key}"))
+    });
+    let what = match keys.find(|key| !["timing.balance_ms", "apps.python"].contains(&key.as_str()))
+    {
+        Some(key) if key == "apps.chain" => {
+            "applications; give the nodes a capacity instead".to_owned()
+        }
+        Some(key) => format!("settings.{key}"),
+        None if case.guest.is_some() => "guests; give the nodes a capacity instead".to_owned(),
+        None if matches!(case.policy, Policy::Program(_)) => {
+            "a policy that is a command; write it as a function".to_owned()
+        }
+        None if !case.protocol.is_exact() => format!("the packet-ins that {} loses", case.protocol),
+        None => return Ok(()),
+    };
+    Err(format!("virtual time cannot simulate {what}"))
+}
+
+impl<'a> Simulation<'a> {
+    pub(super) fn new(setting: &'a Setting, Run { case, repetition }: Run<'a>) -> Self {
+        let hop = |at, node| {
+            ns(setting.network.delay(Place::Switch(at), Place::Node(node))
+                + setting.overheads.message.0)
+        };
+        let switch = |(at, &owner)| Switch {
+            owner,
+            moved: None,
+            hops: setting.nodes().map(|node| hop(at, node)).collect(),
+            ledger: Ledger::new(usize::MAX),
+            queue: VecDeque::new(),
+            held_by: None,
+            arrived: 0,
+            recent: 0.0,
+        };
+        let node = |(at, node): (usize, &crate::topology::Node)| Node {
+            state: if at < setting.min_nodes { State::Up } else { State::Stopped },
+            service: ns(Duration::from_secs(1) / node.capacity.unwrap_or(USUAL_CAPACITY)),
+            votes: at < nodes::voters(setting.min_nodes),
+            has_sessions: at < setting.min_nodes,
+            turns: VecDeque::new(),
+            busy_until: None,
+        };
+        let schedule = Schedule::new(setting);
+        let first = schedule
+            .times()
+            .map(|at| (ns(at), Event::Nodes))
+            .chain([(TICK, Event::Tick), (0, Event::Turn)]);
+        Self {
+            setting,
+            case,
+            now: 0,
+            events: first.map(|(at, event)| Reverse((at, 0, event))).collect(),
+            planned: 0,
+            arrivals: setting.arrivals(repetition).peekable(),
+            switches: setting.first_owners.iter().enumerate().map(switch).collect(),
+            nodes: setting.network.nodes.iter().enumerate().map(node).collect(),
+            has_majority: true,
+            moves: Moves::default(),
+            turns: Box::new(setting.turns(repetition)),
+            schedule,
+            need: Need::default(),
+            balancer: Balancer::new(setting.balance_ms()),
+            overloaded: Vec::new(),
+            span_s: 0.0,
+            observed: Observed {
+                leaders: vec![(Duration::ZERO, setting.first_leader())],
+                ..Observed::default()
+            },
+        }
+    }
+
+    pub(super) fn run_until(&mut self, end: Duration) {
+        loop {
+            let next = self.events.peek().map(|Reverse((at, ..))| *at).filter(|at| *at <= ns(end));
+            if let Some((at, switch)) =
+                self.arrivals.next_if(|(at, _)| ns(*at) < next.unwrap_or(ns(end)))
+            {
+                self.now = ns(at);
+                let it = &mut self.switches[switch];
+                let (number, hop) =
+                    (it.ledger.raise(self.now / 1_000), it.hop(it.held_by.unwrap_or(it.owner)));
+                self.plan(hop, Event::Arrived(switch, number));
+            } else if let Some(Reverse((at, _, event))) = next.and_then(|_| self.events.pop()) {
+                self.now = at;
+                self.handle(event);
+            } else {
+                self.now = ns(end);
+                return;
+            }
+        }
+    }
+
+    /// Returns what a function is told, unless moves still run.
+    pub(super) fn view(&self) -> Option<View> {
+        let state = |it: &Switch| (it.owner, self.demand(it).offered_per_s, it.queue.len() as u64);
+        (self.moves.is_idle() && self.has_leader()).then(|| View {
+            time_s: self.time().as_secs_f64(),
+            nodes: self.up().collect(),
+            switches: self.switches.iter().map(state).collect(),
+        })
+    }
+
+    /// Ends the run. In a complete one, the nodes first answer what still waits.
+    pub(super) fn finish(mut self, ending: Ending) -> Observed {
+        let length = if ending == Ending::Complete { self.setting.duration } else { self.time() };
+        if ending == Ending::Complete {
+            self.run_until(Duration::from_nanos(u64::MAX));
+        }
+        let ledgers = self.switches.into_iter().map(|it| (it.ledger, Duration::ZERO)).collect();
+        self.observed.migrations.sort_by_key(|it| it.id);
+        Observed { ending, length, ledgers, events: self.schedule.events, ..self.observed }
+    }
+
+    fn handle(&mut self, event: Event) {
+        match event {
+            Event::Arrived(..) if self.nodes.iter().all(|it| !it.has_sessions) => {}
+            Event::Arrived(switch, number) => {
+                let it = &mut self.switches[switch];
+                it.queue.push_back((number, self.now));
+                (it.arrived, it.recent) = (it.arrived + 1, it.recent + 1.0);
+                if it.queue.len() == 1 && it.held_by.is_none() {
+                    self.line_up(switch);
+                }
+            }
+            Event::Served(node) => self.answer(node),
+            Event::Reached(id, stage) => self.reach(id, stage),
+            Event::Nodes => self.change_nodes(),
+            Event::Tick | Event::Turn if self.is_over() => {}
+            Event::Turn => self.take_turn(),
+            Event::Tick => {
+                let (tick_s, window_s) = (TICK as f64 / 1e9, Demand::WINDOW_S);
+                let kept = (-tick_s / window_s).exp();
+                self.switches.iter_mut().for_each(|it| it.recent *= kept);
+                self.span_s = (self.span_s + tick_s) * kept;
+                self.report_loads();
+                self.change_nodes();
+                self.balance();
+                self.plan(TICK, Event::Tick);
+            }
+        }
+    }
+
+    /// Lets a switch wait for a turn at its owner, if it has packet-ins.
+    fn line_up(&mut self, switch: usize) {
+        let Switch { owner, ref queue, .. } = self.switches[switch];
+        self.nodes[owner as usize - 1].turns.extend((!queue.is_empty()).then_some(switch));
+        self.serve(owner);
+    }
+
+    fn serve(&mut self, id: u64) {
+        let node = &mut self.nodes[id as usize - 1];
+        if self.has_majority && node.serves() && node.busy_until.is_none() && !node.turns.is_empty()
+        {
+            node.busy_until = Some(self.now + node.service);
+            self.plan(self.node(id).service, Event::Served(id));
+        }
+    }
+
+    fn answer(&mut self, id: u64) {
+        let node = &mut self.nodes[id as usize - 1];
+        let is_due = node.busy_until.take_if(|it| *it == self.now).is_some() && node.serves();
+        let Some(switch) = node.turns.pop_front_if(|_| is_due) else { return };
+        let has_timer = self.setting.network.nodes[id as usize - 1].capacity.is_some();
+        let (it, late) = (
+            &mut self.switches[switch],
+            ns(self.setting.overheads.answer.0) * u64::from(has_timer),
+        );
+        if let Some((number, _)) = it.queue.pop_front() {
+            it.ledger.answered(number, (self.now + late + it.hop(id)) / 1_000, id);
+        }
+        self.line_up(switch);
+    }
+
+    /// Stops a switch's packet-ins from being answered, until it is [given](Self::give) to a node.
+    fn hold(&mut self, switch: usize, by: u64) {
+        let owner = self.switches[switch].owner;
+        self.switches[switch].held_by = Some(by);
+        self.nodes[owner as usize - 1].release(switch);
+        self.serve(owner);
+    }
+
+    fn give(&mut self, switch: usize, to: u64) {
+        self.hold(switch, to);
+        self.switches[switch].held_by = None;
+        if std::mem::replace(&mut self.switches[switch].owner, to) != to {
+            self.observed.owners.push((self.time(), switch, to));
+        }
+        self.line_up(switch);
+    }
+
+    fn plan(&mut self, after: u64, event: Event) {
+        self.planned += 1;
+        self.events.push(Reverse((self.now + after, self.planned, event)));
+    }
+
+    fn demand(&self, switch: &Switch) -> Demand {
+        switch.demand(
+            self.node(switch.owner),
+            self.span_s + (self.now % TICK) as f64 / 1e9,
+            self.now,
+        )
+    }
+
+    fn node(&self, id: u64) -> &Node {
+        &self.nodes[id as usize - 1]
+    }
+
+    fn up(&self) -> impl Iterator<Item = u64> {
+        self.setting.nodes().filter(|id| self.node(*id).state == State::Up)
+    }
+
+    fn time(&self) -> Duration {
+        Duration::from_nanos(self.now)
+    }
+
+    fn is_over(&self) -> bool {
+        self.time() >= self.setting.duration
+    }
+}
+
+fn ns(time: Duration) -> u64 {
+    time.as_nanos() as u64
+}

@@ -1,0 +1,92 @@
+//! The model against theory, and against its own promises.
+
+use super::*;
+use crate::experiment::Experiment;
+use crate::experiment::results::Results;
+use proptest::prelude::*;
+
+const IDEAL: &str = "overheads: {message: 0, commit: 0, answer: 0}";
+
+fn run(text: &str) -> Results {
+    let experiment = Experiment::read(text, ".".as_ref()).unwrap();
+    let (setting, run) = (&experiment.settings[0], experiment.runs()[0]);
+    Results::of(setting, run, &Simulation::new(setting, run).finish(Ending::Complete))
+}
+
+#[test]
+fn a_node_has_the_mean_response_time_of_an_m_d_1_queue() {
+    let load =
+        "capacity: 100\nload: {kind: poisson, rate: 50}\nduration: 10m\ncompare: {policy: none}";
+    let mean_ms =
+        run(&format!("topology: ring,5\nnodes: 1\ndelays: [{{delay: 3ms}}]\n{load}\n{IDEAL}"))
+            .run
+            .response_mean_ms;
+    // Two hops, the service, and half of it as the wait.
+    assert!((mean_ms.unwrap() - 21.0).abs() < 0.3, "{mean_ms:?}");
+}
+
+#[test]
+fn a_move_takes_its_hops_and_holds_packet_ins_back() {
+    let results = run(&format!(
+        "topology: ring,1\ndelays: [{{delay: 10ms}}]\ndelay_log: false\nload: {{kind: poisson}}\n{IDEAL}"
+    ));
+    assert_eq!(
+        (results.run.total_p50_ms, results.run.migrations, results.owners.len()),
+        (Some(80.0), 40, 41)
+    );
+    let longest_wait_ms = results.run.response_max_ms.unwrap() - 20.0;
+    assert!((longest_wait_ms - results.run.pause_p50_ms.unwrap()).abs() < 2.0, "{:?}", results.run);
+}
+
+#[test]
+fn packet_ins_are_lost_with_best_effort_or_without_a_majority() {
+    let lost = |more: &str| {
+        run(&format!(
+            "topology: ring,3\ncompare: {{policy: none}}\nfaults: [{{at: 5s, freeze: 2}}{more}"
+        ))
+        .run
+        .lost
+    };
+    assert_eq!(
+        [
+            lost("]"),
+            lost("]\ndelivery: best-effort") / 10,
+            lost(", {at: 5s, kill: 3}]").div_ceil(30)
+        ],
+        [0, 1, 17]
+    );
+}
+
+#[test]
+fn a_dead_cluster_keeps_nothing_and_a_pool_replaces_a_node_only_with_a_majority() {
+    let alone = run(
+        "topology: ring,3\nnodes: 1\nfaults: [{at: 1s, kill: 1, for: 1s}]\ncompare: {policy: none}",
+    );
+    assert_eq!((alone.run.lost.div_ceil(10), alone.doubts[0].word), (20, "losses"));
+    let pool = "topology: ring,9\nnodes: 6\nmin_nodes: 3\ncapacity: 55\ncompare: {policy: built-in}\nfaults: [{at: 1s, kill: 2}";
+    let [replaced, stuck] = ["]", ", {at: 1s, kill: 3}]"].map(|more| run(&format!("{pool}{more}")));
+    assert_eq!((replaced.run.lost, &*replaced.faults[1].event), (0, "node 4 is started"));
+    assert!(stuck.run.lost > 890 && stuck.faults.len() == 2, "{:?}", stuck.run);
+}
+
+#[test]
+fn a_backlog_that_grows_to_the_end_is_in_the_verdict() {
+    assert_eq!(
+        run("topology: ring,3\ncapacity: 10\ncompare: {policy: none}").doubts[0].word,
+        "unsettled"
+    );
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_run_repeats_exactly_and_answers_each_packet_in_once(seed: u32, at_ms in 0..9_000, fault in "(kill|freeze): (1|3|leader)",
+        policy in "policy: built-in, min_nodes: 3|candidates: 3|protocol: (direct|elasticon|erc-early|erc-precopy|erc-m2e-e2m)") {
+        let text = format!("topology: abilene\nnodes: 5\ncapacity: 30\nload: {{kind: day, rate: 60}}\nduration: 30s\nseed: {seed}\n\
+            faults: [{{at: {at_ms}ms, {fault}, for: 1s}}]\ncompare: {{{policy}}}");
+        let results = run(&text);
+        prop_assert!(results.run.lost + results.run.repeated == 0 && results.run.migrations > 0, "{:?}", results.run);
+        prop_assert_eq!(format!("{results:?}"), format!("{:?}", run(&text)));
+    }
+}

@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# The studies of docs/experiments.md, judged with pandas and scipy. check.py has the parts. Live ones need an optimised build.
+#
+# scenario(short, busy, host): simulated policies
+# scenario(long, alone, host): examples agreement idle large
+set -euo pipefail
+. "$(dirname "$0")/../common.sh"
+
+"$root/testbed/setup.sh" page
+"$root/target/page/bin/python" -B "$root/testbed/studies/check.py" "$@"
