@@ -159,7 +159,7 @@ impl Turn {
 }
 
 impl Default for Overheads {
-    /// Returns those of an optimised build on two processors, as `testbed/studies/run.sh agreement` finds them.
+    /// Returns estimates for an optimised build. `testbed/studies/run.sh agreement` compares them with live runs.
     fn default() -> Self {
         let [message, commit, answer] =
             [200, 2_000, 1_000].map(|us| Time(Duration::from_micros(us)));
