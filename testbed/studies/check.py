@@ -22,10 +22,10 @@ CLAIMS = {
     "erc": {"total_p50_ms": [(0.55, 0.72)]},
     "meta": {"total_p95_ms": [(1.6, 2.3)], "total_p50_ms": [(0.9, 1.1)]},
     "backbone": {},
-    "balance": {"response_p99_ms": [(4, 40)]},
+    "balance": {"response_p99_ms": [(5, 40)]},
     "nodes": {"mean_response_mean_ms": [(2.4, 4), (1.5, 2.1), (1.1, 1.5)]},
     "elastic": {"mean_nodes": [(0.6, 0.85), (0.6, 0.85), (1, 1)], "mean_response_mean_ms": [(0.9, 2)] * 2},
-    "bursts": {"response_p99_ms": [(1.3, 5)]},
+    "bursts": {"response_p99_ms": [(4 / 3, 5)]},
 }
 
 
@@ -54,6 +54,7 @@ def examples(names=None, *options):
         summary, _ = example(name, *options)
         print(summary[[*dict.fromkeys(["case", *CLAIMS[name], "total_p50_ms", "predicted_p50_ms", "verdict"])]].round(1).to_string(), flush=True)
         assert not summary.lost.any(), summary
+        assert "faults:" in text_of(name) or not summary.repeated.any(), summary
         assert name != "backbone" or 1 <= summary.total_p50_ms[0] / summary.predicted_p50_ms[0] <= 1.2
         for column, bounds in CLAIMS[name].items():
             ratios = summary[column] / summary[column].iloc[-1]

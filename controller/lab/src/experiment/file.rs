@@ -330,7 +330,7 @@ pub(super) fn within<T: PartialOrd + std::fmt::Debug>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::EXAMPLES;
+    use crate::experiment::{EXAMPLES, Kind};
     use proptest::prelude::*;
 
     fn read(more: &str) -> Result<Experiment, String> {
@@ -375,6 +375,13 @@ mod tests {
         let setting = experiment.setting_of(case);
         assert_eq!((count, &*case.name), (8, "nearest, elasticon, nodes 4, rate 10"));
         assert_eq!((setting.network.nodes.len(), setting.rates().mean_per_s), (4, 10.0));
+    }
+
+    #[test]
+    fn ten_nodes_run_only_in_virtual_time() {
+        let experiment = read("nodes: 10").unwrap();
+        assert!(experiment.check(Kind::Virtual).unwrap_err().contains("nodes must be from 1 to 9"));
+        assert_eq!(experiment.check(Kind::Simulated), Ok(()));
     }
 
     #[test]
