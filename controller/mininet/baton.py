@@ -244,14 +244,13 @@ def start_switch(switch: Any, controllers: Iterable[Any]) -> None:
     switch.cluster, switch.first_owner = None, None
     for controller in [node_behind(one) for one in controllers]:
         cluster = getattr(controller, "cluster", None)
-        is_node = getattr(controller, "is_node", False)
         if cluster and switch.cluster not in (None, cluster):
             raise Failure(f"{switch.name} has two clusters, and both would claim it. Next: add one controller, with nodes=N")
         if cluster and cluster is switch.cluster:
             switch.first_owner = None
             continue
         endpoints += getattr(controller, "endpoints", [controller])
-        switch.cluster, switch.first_owner = cluster or switch.cluster, controller.node if is_node else None
+        switch.cluster, switch.first_owner = cluster or switch.cluster, controller.node if cluster and controller.is_node else None
     if switch.cluster:
         switch.dpid = switch.cluster.admit(switch)
         endpoints = [switch.cluster.endpoint_for(switch.dpid, one) for one in endpoints]
@@ -426,7 +425,7 @@ class Cluster:
         for node in range(1, self.size + 1):
             self.start_node(node)
         wait_until("a healthy cluster", self.is_healthy)
-        if self.topology and (places := describe_topology(self.topology, self.size).get("map")):
+        if places := self.delayed.get("map"):
             (file := self.directory / "map.json").write_text(json.dumps({"apps": {"map": places}}))
             self.ask("apply", "-f", str(file))
 

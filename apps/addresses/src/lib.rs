@@ -34,7 +34,7 @@ impl Service for Addresses {
                 (address.address.ip(), address.address.port(), address.is_udp());
             if hosts.contains_key(&ip) {
                 plan.fails(format!("{name}: a host uses {ip}; choose a free address"));
-            } else if network.routing.gateways.iter().any(|it| it.address.addr() == ip) {
+            } else if is_gateway(ip, network) {
                 plan.fails(format!("{name}: the gateway uses {ip}; choose a free address"));
             }
             plan.notes.extend(mistake(address, network).map(|why| format!("{name}: {why}")));
@@ -73,13 +73,17 @@ impl Service for Addresses {
     }
 }
 
+fn is_gateway(ip: IpAddr, network: &Network) -> bool {
+    network.routing.gateways.iter().any(|it| it.address.addr() == ip)
+}
+
 /// Returns why an address that is valid cannot work.
-fn mistake(address: &Address, Network { routing, .. }: &Network) -> Option<String> {
-    let is_gateway =
-        |ip: &IpAddr| routing.gateway_of(*ip).is_some_and(|it| it.address.addr() == *ip);
-    if routing.is_broadcast(address.address.ip()) {
+fn mistake(address: &Address, network: &Network) -> Option<String> {
+    if network.routing.is_broadcast(address.address.ip()) {
         Some("its address is the broadcast address of its network".to_owned())
-    } else if let Some(ip) = address.backends().map(|(it, _)| it.address.ip()).find(is_gateway) {
+    } else if let Some(ip) =
+        address.backends().map(|(it, _)| it.address.ip()).find(|ip| is_gateway(*ip, network))
+    {
         Some(format!("backend {ip} is the gateway, which serves no port"))
     } else {
         let is_drained = address.backends().all(|(_, weight)| weight == 0);

@@ -21,9 +21,14 @@ impl Scaler {
         Self { sizes, trend: (Ordering::Equal, Duration::ZERO) }
     }
 
+    /// Returns the nearest size that the pool may have.
+    pub(crate) fn bounded(&self, size: u64) -> u64 {
+        size.min(*self.sizes.end()).max(*self.sizes.start())
+    }
+
     /// Returns the size that a pool of `size` nodes should have next.
     pub fn next_size(&mut self, size: u64, needed: u64, now: Duration) -> u64 {
-        let trend = needed.min(*self.sizes.end()).max(*self.sizes.start()).cmp(&size);
+        let trend = self.bounded(needed).cmp(&size);
         if trend != self.trend.0 {
             self.trend = (trend, now);
         }

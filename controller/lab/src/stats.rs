@@ -74,6 +74,11 @@ pub fn median_interval(sorted: &[u64]) -> Option<[u64; 2]> {
     (sorted.len() >= 6).then(|| [sorted[rank - 1], sorted[sorted.len() - rank]])
 }
 
+/// Returns a figure with the six decimals of the CSV files.
+pub(crate) fn rounded(value: f64) -> f64 {
+    (value * 1e6).round() / 1e6
+}
+
 /// Returns the mean; 0 if there are no values.
 pub fn mean(values: impl IntoIterator<Item = f64>) -> f64 {
     let (n, sum) = values.into_iter().fold((0, 0.0), |(n, sum), value| (n + 1, sum + value));
@@ -97,7 +102,7 @@ mod tests {
         let few = Summary::of([10, 20].repeat(50));
         let many = Summary::of([10, 20].repeat(5_000));
         assert!((few.ci95 - 0.997).abs() < 0.01, "{}", few.ci95);
-        assert!((few.ci95 / many.ci95 - 10.0).abs() < 0.2);
+        assert!((few.ci95 / many.ci95 - 10.17).abs() < 0.1);
         let two = Summary::of([10, 20]);
         assert_eq!((two.p50, two.ci95.round()), (15, 64.0), "t is 12.7 for two samples");
     }

@@ -354,8 +354,7 @@ async fn serve_proxies(
     let switches = distances.proxy_switches(openflow).await?;
     let ports =
         |proxies: &Vec<Proxy>| Vec::from_iter(proxies.iter().map(|proxy| proxy.address().port()));
-    let addresses =
-        json!({ "peer": ports(&nodes), "openflow": Vec::from_iter(switches.iter().map(ports)) });
+    let addresses = json!({ "peer": ports(&nodes), "openflow": Vec::from_iter(switches.iter().map(ports)), "map": network.map() });
     out::data(&format!("{addresses}\n")).map_err(|failure| failure.why)?;
     let read = move || {
         for line in io::stdin().lines().map_while(Result::ok) {

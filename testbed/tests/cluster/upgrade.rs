@@ -193,8 +193,8 @@ async fn a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had(rele
     let list = |answer: &Value, part: &str| answer[part].as_array().unwrap().clone();
     assert!(list(migrations, "migrations").len() >= 150);
 
+    lab.cluster.kill_all().await.unwrap();
     for node in lab.cluster.ids() {
-        lab.cluster.kill(node).await.unwrap();
         lab.cluster.install(node, &new).unwrap();
     }
     lab.cluster.run_all().unwrap();

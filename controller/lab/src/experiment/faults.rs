@@ -54,8 +54,6 @@ pub(super) struct Schedule {
     running: Vec<(Fault, u64)>,
     scaler: Scaler,
     size: u64,
-    most: u64,
-    least: u64,
     pub(super) events: Vec<Event>,
 }
 
@@ -116,8 +114,6 @@ impl Schedule {
             running: Vec::new(),
             scaler,
             size,
-            most: *setting.nodes().end(),
-            least: size,
             events: Vec::new(),
         }
     }
@@ -158,7 +154,7 @@ impl Schedule {
     fn next_size(&mut self, now: Duration, need: Need) -> Option<(u64, Change)> {
         let struck = self.running.len() as u64;
         let next = match need.wanted {
-            Some(wanted) => wanted.saturating_add(struck).clamp(self.least, self.most),
+            Some(wanted) => self.scaler.bounded(wanted.saturating_add(struck)),
             None => self.scaler.next_size(self.size, need.measured + struck, now),
         };
         if next > self.size {

@@ -3,6 +3,7 @@
 use super::file::{read, within};
 use super::trace;
 use super::values::{Keyword, Time, Word};
+use crate::stats::rounded;
 use crate::topology::Topology;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -287,7 +288,6 @@ impl Rates {
             }
             peak = peak.max(total);
         }
-        let rounded = |rate: f64| (rate * 1e6).round() / 1e6;
         Self {
             mean_per_s: rounded(means.iter().sum()),
             peak_per_s: rounded(peak),

@@ -4,7 +4,7 @@ use super::faults::Change;
 use super::observed::{Ending, Observed};
 use super::verdict::{self, Doubt};
 use super::{Run, Setting};
-use crate::stats::{interpolated, mean};
+use crate::stats::{interpolated, mean, rounded};
 use crate::topology::Network;
 use crate::virtual_time::{self, Medium};
 use baton_proto::admin::Migration;
@@ -412,11 +412,6 @@ pub(super) fn quantile_ms(sorted_us: &[u64], quantile: f64) -> Option<f64> {
 
 pub(super) fn mean_ms(times_us: &[u64]) -> Option<f64> {
     (!times_us.is_empty()).then(|| rounded(mean(times_us.iter().map(|us| *us as f64)) / 1e3))
-}
-
-/// Returns a figure with the six decimals of the CSV files.
-pub(super) fn rounded(value: f64) -> f64 {
-    (value * 1e6).round() / 1e6
 }
 
 fn seconds(time: Duration) -> f64 {

@@ -1,8 +1,8 @@
 //! All runs of a case together. The samples of one run depend on each other, so every interval counts runs.
 
-use super::results::{MigrationRow, Results, RunRow, mean_ms, quantile_ms, rounded, sorted};
+use super::results::{MigrationRow, Results, RunRow, mean_ms, quantile_ms, sorted};
 use super::{Case, verdict};
-use crate::stats::{half_width, interpolated, mean};
+use crate::stats::{half_width, interpolated, mean, rounded};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -69,11 +69,10 @@ impl Spec {
     /// Draws it.
     pub fn draw(self) -> Figure {
         let Self { name, title, caption, plot } = self;
+        let of_rows = |rows: usize| (180 + rows as u32 * panels::ROW).max(340);
         let height = match &plot {
-            Plot::Panels(panels) => 140 + panels.rows.len() as u32 * panels::ROW,
-            Plot::Intervals(intervals) => {
-                (180 + intervals.rows.len() as u32 * panels::ROW).max(340)
-            }
+            Plot::Panels(panels) => of_rows(panels.rows.len()),
+            Plot::Intervals(intervals) => of_rows(intervals.rows.len()),
             Plot::Lines(lines) => canvas::HEIGHT + lines.series.len() as u32 / 12 * 72,
             _ => canvas::HEIGHT,
         };

@@ -37,12 +37,7 @@ pub(super) fn read(text: &str) -> Result<Graph, String> {
 fn add(graph: &mut Graph, kind: &str, mut fields: Fields) -> Result<(), &'static str> {
     match kind {
         "node" => graph.nodes.push((fields.remove("id").ok_or("a node has no id")?, fields)),
-        "edge" => {
-            let ends = fields.remove("source").zip(fields.remove("target"));
-            graph
-                .edges
-                .push((ends.ok_or("an edge lacks its source or its target")?.into(), fields));
-        }
+        "edge" => graph.add_edge(fields)?,
         _ => {}
     }
     Ok(())

@@ -76,6 +76,13 @@ impl Graph {
         }
     }
 
+    /// Adds an edge whose fields name its source and its target.
+    pub(super) fn add_edge(&mut self, mut fields: Fields) -> Result<(), &'static str> {
+        let ends = fields.remove("source").zip(fields.remove("target"));
+        self.edges.push((ends.ok_or("an edge lacks its source or its target")?.into(), fields));
+        Ok(())
+    }
+
     pub(super) fn into_topology(self, hints: Hints) -> Result<Topology, String> {
         if self.edges.is_empty() && !self.demands.is_empty() {
             return Err("it is a traffic matrix without links; name it as load.file".to_owned());

@@ -176,13 +176,14 @@ impl Network {
             let (name, has_coordinates) = (format!("s{}", at + 1), switch.position.is_some());
             json!({ "name": name, "label": switch.label, "has_coordinates": has_coordinates, "delays_us": delays(Place::Switch(at)) })
         };
+        let [mean_us, longest_us] = self.delays_to_nearest().map(|it| it.as_micros() as u64);
         json!({
             "nodes": nodes.clone().zip(&self.nodes).map(node).collect::<Vec<_>>(),
             "switches": self.topology.switches.iter().enumerate().map(switch).collect::<Vec<_>>(),
             "links": self.topology.links.iter().map(|ends| ends.map(|at| format!("s{}", at + 1))).collect::<Vec<_>>(),
             "delays_log": self.delays_log,
-            "mean_to_nearest_us": self.delays_to_nearest()[0].as_micros() as u64,
-            "longest_to_nearest_us": self.delays_to_nearest()[1].as_micros() as u64,
+            "mean_to_nearest_us": mean_us,
+            "longest_to_nearest_us": longest_us,
             "guesses": self.guesses,
             "map": self.map(),
         })

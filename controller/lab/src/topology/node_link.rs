@@ -20,10 +20,7 @@ pub(super) fn read(text: &str) -> Result<Graph, String> {
     for (index, mut fields) in file.nodes.iter().map(fields_of).enumerate() {
         graph.nodes.push((fields.remove("id").unwrap_or_else(|| index.to_string()), fields));
     }
-    for mut fields in file.links.iter().map(fields_of) {
-        let ends = fields.remove("source").zip(fields.remove("target"));
-        graph.edges.push((ends.ok_or("an edge lacks its source or its target")?.into(), fields));
-    }
+    file.links.iter().try_for_each(|link| graph.add_edge(fields_of(link)))?;
     for (source, row) in file.graph["demands"].as_object().into_iter().flatten() {
         let volumes = row.as_object().into_iter().flat_map(Map::values);
         graph.demands.extend(volumes.map(|it| (source.clone(), text_of(it))));
