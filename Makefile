@@ -7,7 +7,7 @@ export CARGO_TERM_COLOR ?= always
 stages = testbed/stages.sh $(foreach target,$1,'make $(target)')
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help demo build image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
+.PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
 .PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
 .PHONY: package deb docker fuzz bench
@@ -22,6 +22,9 @@ build: ## Build both binaries: target/debug/baton and target/debug/testbed
 
 demo: build ## Three controllers, virtual switches, live migrations under traffic (no root needed)
 	target/debug/testbed demo
+
+book: build ## The manual with search, in target/book/html (installs mdBook and lychee; needs micromamba)
+	testbed/book/build.sh
 
 image: ## Container image `baton`, fully optimised (needs Docker)
 	$(CARGO) build --locked --profile dist -p baton
