@@ -37,4 +37,9 @@ code_blocks() {
         inside && (wanted == "" || wanted == chapter)' "$root/$2"
 }
 
+# Keeps the nodes that a test starts alive while other tests share the machine.
+use_long_leases() {
+    export BATON_TIMING__LEASE_MS=3000 BATON_TIMING__DETECT_MS=3600 BATON_TIMING__ELECTION_MIN_MS=700 BATON_TIMING__ELECTION_MAX_MS=1000
+}
+
 start_open_vswitch() { /usr/share/openvswitch/scripts/ovs-ctl start --system-id=random >/dev/null; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of the README and of the operator's pages as they are written, except for `make` targets.
+# Runs the commands of the README and of the operator's pages as they are written, except for those that build or test.
 #
 # scenario(short, waits)
 set -euo pipefail
@@ -8,6 +8,7 @@ set -euo pipefail
 cd "$root"
 export PATH="${BATON%/*}:/usr/bin:$PATH"
 
+expect 0 '0 lost / 0 twice' "IS_BUILT=1 $(grep '^make demo' README.md)"
 expect 0 'Results: 0% dropped' "$(grep '^mn ' README.md)"
 
 switch_has() { baton switch list -o json | jq -e ".switches[0] | $1" >/dev/null; }
@@ -18,7 +19,7 @@ run() {
     while read -r command; do
         while [[ $command == for\ * && $command != *done ]] && read -r line; do command+=$'\n'$line; done
         case $command in
-            '#'* | make\ * | 'export PATH'*) continue ;;
+            '#'*) continue ;;
             'baton run'*) command+=' &>>nodes.log &' nodes=$((nodes + 1)) ;;
             'baton migrate'*)
                 wait_until 30 switch_has "(.connected | length) == $nodes and .migration == null"
@@ -37,13 +38,12 @@ run() {
 ran=0 nodes=0
 HOME=$(mktemp -d)
 cd
-# No node fails here, and other tests share the machine.
-export BATON_TIMING__LEASE_MS=3000 BATON_TIMING__DETECT_MS=3600 BATON_TIMING__ELECTION_MIN_MS=700 BATON_TIMING__ELECTION_MAX_MS=1000
+use_long_leases
 start_open_vswitch
 code_blocks toml docs/cluster.md >node.toml
 run cluster.md
 [ "$(ovs-vsctl get-fail-mode s1)" = secure ]
-for page in migrations switches upgrades configuration; do run $page.md; done
+for page in migrations.md switches.md upgrades.md configuration.md; do run $page; done
 run durability.md 'Comparing replicas'
 run maintenance.md 'Drain a node'
 for chapter in 'Who votes' 'Remove a node'; do run membership.md "$chapter"; done

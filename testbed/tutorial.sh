@@ -10,7 +10,7 @@ cd "$work"
 export URL=file://localhost$root PATH=$work/venv/bin:$(dirname "${BATON:-$root/target/debug/baton}"):$PATH
 
 # Prints the block of code with this number.
-block() { awk -v n="$2" '/^```./ { if (++seen == n) { on = 1; next } } /^```/ { on = 0 } on' "$root/docs/$1.md"; }
+block() { awk -v n="$2" '/^```./ { if (++seen == n) { on = 1; next } } /^```/ { on = 0 } on' "$root/docs/$1"; }
 
 # Runs the first line in the background, and the others once the applications have had events.
 in_a_lab() {
@@ -22,17 +22,17 @@ in_a_lab() {
 if [ "$1" = rust ]; then
     cargo new --quiet mine && cd mine
     cp "$root/apps/examples/numbering.rs" src/main.rs
-    block applications 5 | head -3 | bash -e
+    block applications.md 5 | head -3 | bash -e
     cargo build --quiet
     timeout 120 "$root/testbed/sandbox.sh" bash -ec "
-        $(block applications 5 | tail -1 | sed 's|cargo run --|target/debug/mine|') &
+        $(block applications.md 5 | tail -1 | sed 's|cargo run --|target/debug/mine|') &
         baton wait --for healthy --for nodes=3 --for switches=4 --timeout 60s
         baton app list | grep 'numbering .* up'"
     exit
 fi
 
-block applications 2 >learn.py
-block applications 4 >test_learn.py
+block applications.md 2 >learn.py
+block applications.md 4 >test_learn.py
 cmp learn.py "$root/apps/examples/learn.py"
 # The plugin has the name of the library.
 baton mininet >baton.py
@@ -44,6 +44,6 @@ while read -r install; do
     pip uninstall --yes baton-client 2>/dev/null
     bash -ec "$install"
     pytest --quiet test_learn.py
-done < <(block applications 1)
-{ block applications 3; block application-reference 2; block application-reference 3; } | in_a_lab | tee said
+done < <(block applications.md 1)
+{ block applications.md 3; block application-reference.md 2; block application-reference.md 3; } | in_a_lab | tee said
 grep -q 'limit .* 50' said

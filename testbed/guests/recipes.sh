@@ -16,9 +16,11 @@ recipes=$(grep '^mn ' "$root/docs/guests.md")
 if [ $# -eq 2 ]; then
     PATH=$(realpath "$1"):$PATH
     ln -s "$(realpath "$2")/target/floodlight.jar" "$work"
+    for guest in pox 'floodlight floodlight.jar'; do
+        recipes+=$'\n'"mn --custom baton.py --switch baton --test pingall --controller 'baton,3,guest=$guest'"
+    done
 else
     echo "not run: POX and Floodlight, which no registry has. Next: $0 POX_FOLDER FLOODLIGHT_FOLDER"
-    recipes=$(grep -Ev 'guest=(pox|floodlight)' <<<"$recipes")
 fi
 cd "$work"
 start_open_vswitch
