@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""Fails if the book has a shell block that no test runs.
+
+To add a block, make a test run it, and then count it in `TESTS`.
+"""
+
+# scenario(short, waits, host)
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterator
+
+from stage import ROOT, from_root, pages
+
+# The blocks that each test reads and runs, as `PAGE` or `PAGE#CHAPTER`, and how many they are.
+TESTS: dict[str, dict[str, int]] = {
+    "controller/tests/cli/main.rs": {"docs/audit.md": 4},
+    "controller/tests/cli/several.rs": {
+        "docs/cli.md#Several clusters": 1,
+        "docs/maintenance.md#Move several switches": 1,
+        "docs/troubleshooting.md#Find out what is wrong": 1,
+        "docs/troubleshooting.md#Ask for help": 1,
+    },
+    "python/tests/test_readme.py": {"python/README.md": 1},
+    "testbed/book/figures.sh": {
+        "docs/benchmark.md": 2,
+        "docs/chaos.md": 1,
+        "docs/failures.md": 1,
+        "docs/scale.md": 2,
+        "docs/studies.md": 2,
+    },
+    "testbed/book/first_migration.sh": {"docs/first-migration.md": 4},
+    "testbed/book/operations.sh": {
+        "docs/backups.md#Save": 1,
+        "docs/backups.md#Restore": 1,
+        "docs/certificates.md#People": 2,
+        "docs/cli.md#See what happens": 1,
+        "docs/cli.md#In a browser": 1,
+        "docs/maintenance.md#Take a switch out of service": 1,
+        "docs/membership.md#Add a node": 1,
+        "docs/membership.md#Replace a dead node": 1,
+        "docs/membership.md#Move a node to another address": 1,
+    },
+    "testbed/docker.sh": {"docs/docker.md": 3},
+    "testbed/guests/recipes.sh": {"docs/guests.md": 2},
+    "testbed/mininet/demos/site.py": {
+        "apps/addresses/README.md": 1,
+        "apps/chains/README.md": 1,
+        "apps/moves/README.md": 1,
+        "apps/multicast/README.md": 1,
+        "apps/schedules/README.md": 1,
+    },
+    "testbed/mininet/habits.py": {"docs/mininet.md#In band": 2},
+    "testbed/mininet/managers.py": {"docs/ovsdb.md": 2},
+    "testbed/mininet/newcomer.sh": {"docs/mininet.md": 2},
+    "testbed/readme.sh": {
+        "README.md#Try it on Open vSwitch": 1,
+        "docs/certificates.md#Make them": 1,
+        "docs/certificates.md#Replace them": 2,
+        "docs/certificates.md#Revoke them": 1,
+        "docs/cluster.md": 6,
+        "docs/configuration.md": 1,
+        "docs/durability.md#Comparing replicas": 1,
+        "docs/install.md#Completion": 1,
+        "docs/maintenance.md#Drain a node": 1,
+        "docs/membership.md#Who votes": 1,
+        "docs/membership.md#Remove a node": 1,
+        "docs/migrations.md": 3,
+        "docs/switches.md": 2,
+        "docs/upgrades.md": 1,
+    },
+    "testbed/tests/cluster/balance.rs": {"docs/balancing.md#Balance the load": 1},
+    "testbed/tests/cluster/declared.rs": {"docs/flows.md": 8, "docs/rules.md": 1},
+    "testbed/tests/cluster/delivery.rs": {"docs/delivery.md": 2},
+    "testbed/tests/cluster/experiments.rs": {"docs/experiments.md#From a topology to a figure": 1},
+    "testbed/tests/cluster/lab.rs": {"docs/network.md": 2},
+    "testbed/tests/cluster/placement.rs": {"docs/balancing.md#Rules": 1, "docs/balancing.md#Move a group": 1},
+    "testbed/tests/cluster/rest.rs": {"docs/api.md": 3},
+    "testbed/tutorial.sh": {"docs/applications.md": 3, "docs/application-reference.md": 2},
+}
+# Blocks that no test reads, with the reason.
+EXCEPTIONS = {
+    "README.md#": (1, "CI runs `make test`, and testbed/readme.sh runs `make demo`"),
+    "docs/install.md#Debian package": (3, "packages/deb/steps.sh takes these steps, without sudo and an editor"),
+    "docs/install.md#Cargo": (2, "packages/cargo/test.sh installs a debug build, and the cluster tests start labs"),
+    "docs/install.md#From source": (1, "every suite begins with `make build`"),
+    "CONTRIBUTING.md": (1, "these commands are the tests"),
+}
+# A block in any other language counts as a shell block.
+NOT_SHELL = {"json", "promql", "python", "rust", "text", "toml", "yaml"}
+BLOCK_OR_CHAPTER = re.compile(r"^ *```(\S*)\n(.*?)^ *```|^## ([^\n]*)", re.MULTILINE | re.DOTALL)
+
+
+def main() -> None:
+    claimed = Counter({place: count for place, (count, _) in EXCEPTIONS.items()})
+    errors = []
+    for test, places in TESTS.items():
+        claimed.update(places)
+        source = (ROOT / test).read_text()
+        names = {place.partition("#")[0].rpartition("/")[2] for place in places}
+        errors += [f"{test} does not read {name}" for name in names if name not in source]
+    found = Counter(f"{page}#{chapter}" if f"{page}#{chapter}" in claimed else page for page, chapter in shell_blocks())
+    errors += [
+        f"{place} has {found[place]} shell blocks, and tests run {claimed[place]}" for place in found | claimed if found[place] != claimed[place]
+    ]
+    if errors:
+        sys.exit("\n".join([*errors, "Next: run each block in a test, and count it in testbed/book/blocks.py"]))
+    print(found.total(), "shell blocks;", sum(count for count, _ in EXCEPTIONS.values()), "are exceptions")
+
+
+def shell_blocks() -> Iterator[tuple[str, str]]:
+    """Yields the page and the chapter of each block of commands."""
+    for page in pages():
+        chapter = ""
+        for language, body, title in BLOCK_OR_CHAPTER.findall(page.read_text()):
+            if title:
+                chapter = title
+            elif language not in NOT_SHELL or re.search(r"(?m)^\$ ", body):
+                yield str(from_root(page)), chapter
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Builds the manual into target/book/html. Fails on a broken link or anchor, and on a page that the summary omits.
+#
+# scenario(short, waits, host)
+set -euo pipefail
+. "$(dirname "$0")/../common.sh"
+cd "$root"
+
+tools=$root/target/book/tools
+packages=(mdbook=0.5.2 lychee=0.23.0)
+if [ "$(cat "$tools/installed" 2>/dev/null)" != "${packages[*]}" ]; then
+    if ! command -v micromamba >/dev/null; then
+        echo "the book was not built: its tools come from conda-forge. Next: install micromamba"
+        exit 77
+    fi
+    rm -rf "$tools"
+    micromamba create --quiet --yes --root-prefix "$root/target/book/mamba" --prefix "$tools" \
+        --override-channels --channel conda-forge "${packages[@]}"
+    echo "${packages[*]}" >"$tools/installed"
+fi
+
+python3 -B testbed/book/stage.py "$BATON" target/book/src
+# mdBook only warns of text that it takes for an HTML tag, and then hides that text.
+warnings=$(MDBOOK_LOG=warn "$tools/bin/mdbook" build 2>&1) && [ -z "$warnings" ] || fail "$warnings"
+"$tools/bin/lychee" --offline --include-fragments --no-progress --root-dir "$root/target/book/html" 'target/book/html/**/*.html'
+echo "the book is in target/book/html/index.html"
