@@ -22,6 +22,7 @@ TESTS: dict[str, dict[str, int]] = {
         "docs/troubleshooting.md#Find out what is wrong": 1,
         "docs/troubleshooting.md#Ask for help": 1,
     },
+    "packages/wheel/test.sh": {"docs/install.md#pip": 2},
     "python/tests/test_readme.py": {"python/README.md": 1},
     "testbed/book/figures.sh": {
         "docs/benchmark.md": 2,
@@ -44,6 +45,7 @@ TESTS: dict[str, dict[str, int]] = {
     },
     "testbed/docker.sh": {"docs/docker.md": 3},
     "testbed/guests/recipes.sh": {"docs/guests.md": 2},
+    "testbed/kubernetes/lifecycle.py": {"docs/kubernetes.md": 9},
     "testbed/mininet/demos/site.py": {
         "apps/addresses/README.md": 1,
         "apps/chains/README.md": 1,
