@@ -5,8 +5,8 @@ use crate::store::{DataLevel, DirLock, Identity, IdentityError, file};
 use migration::NodeId;
 use migration::ownership::Naming;
 use serde::{Deserialize, Serialize};
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// A locked data directory, and what it says about its node.
 #[derive(Debug)]
@@ -38,6 +38,8 @@ impl NamedDir {
     pub fn open(dir: &Path, fresh: Naming) -> Result<Self, StartError> {
         DataLevel::open(dir)?;
         let _lock = DirLock::take(dir)?;
+        delete_if_given_up(dir)
+            .map_err(|source| IdentityError::Io { path: dir.to_owned(), source })?;
         let number = Identity::member_in(dir)?;
         let path = dir.join(FILE);
         let stored =
@@ -51,6 +53,11 @@ impl NamedDir {
             }
         };
         Ok(Self { dir: dir.to_owned(), record, number, _lock })
+    }
+
+    /// Makes the next [`Self::open`] delete the node's data. That is safe only after the cluster has retired its number.
+    pub fn give_up(dir: &Path) -> io::Result<()> {
+        file::replace(&dir.join(GIVEN_UP), &[])
     }
 
     /// Returns the name and the disk.
@@ -100,12 +107,42 @@ impl NameRecord {
     }
 }
 
+/// Deletes the mark last, so that the next start completes an interrupted deletion. Backups and other files stay.
+fn delete_if_given_up(dir: &Path) -> io::Result<()> {
+    if !dir.join(GIVEN_UP).try_exists()? {
+        return Ok(());
+    }
+    for name in ["log", "log.mark", "snapshot", "identity", FILE, GIVEN_UP] {
+        let path = dir.join(name);
+        match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => file::sync_dir(dir)?,
+        }
+    }
+    Ok(())
+}
+
 const FILE: &str = "name";
+const GIVEN_UP: &str = "removed";
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::store::tests::assert_damage_is_refused;
+
+    #[test]
+    fn a_directory_that_was_given_up_is_a_new_disk_once_and_keeps_other_files() {
+        let dir = tempfile::tempdir().unwrap();
+        let open =
+            |disk| NamedDir::open(dir.path(), Naming { name: "a".to_owned(), disk }).unwrap();
+        open(1).assign(NodeId(7), 9, vec![]).unwrap();
+        let folders = ["log", "backups"].map(|name| dir.path().join(name));
+        folders.iter().for_each(|folder| fs::create_dir(folder).unwrap());
+        NamedDir::give_up(dir.path()).unwrap();
+        assert_eq!(open(2).number(), None);
+        assert_eq!(open(3).naming().disk, 2);
+        assert_eq!(folders.map(|folder| folder.exists()), [false, true]);
+    }
 
     #[test]
     fn a_directory_keeps_its_disk_and_its_number_and_refuses_damage() {

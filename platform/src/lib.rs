@@ -20,6 +20,11 @@ pub fn user_name() -> Option<String> {
     uzers::get_current_username().map(|name| name.to_string_lossy().into_owned())
 }
 
+/// Returns the number of the user who owns the files that this process creates.
+pub fn user_id() -> u32 {
+    rustix::process::geteuid().as_raw()
+}
+
 /// Returns the bytes that a socket has received and nobody has read; 0 if the system does not tell.
 pub fn unread_bytes(socket: impl std::os::fd::AsFd) -> u64 {
     rustix::io::ioctl_fionread(socket).unwrap_or_default()

@@ -81,3 +81,11 @@ pub fn set_affinity(processors: &[usize]) -> io::Result<()> {
 pub fn thread_id() -> Option<Pid> {
     Some(gettid())
 }
+
+/// Returns whether a file is on a tmpfs that is mounted read-only.
+pub fn is_on_read_only_tmpfs(file: &std::fs::File) -> bool {
+    use rustix::fs::{FsWord, StatVfsMountFlags, fstatfs, fstatvfs};
+    const TMPFS_MAGIC: FsWord = 0x0102_1994;
+    fstatfs(file).is_ok_and(|system| system.f_type == TMPFS_MAGIC)
+        && fstatvfs(file).is_ok_and(|mount| mount.f_flag.contains(StatVfsMountFlags::RDONLY))
+}

@@ -62,3 +62,9 @@ pub fn set_affinity(processors: &[usize]) -> io::Result<()> {
 pub fn thread_id() -> Option<Pid> {
     None
 }
+
+/// Returns false: POSIX does not tell the type of a file system.
+#[cfg_attr(test, allow(dead_code))]
+pub fn is_on_read_only_tmpfs(_: &std::fs::File) -> bool {
+    false
+}

@@ -72,6 +72,7 @@ fn rotate(format: Format, args: &PkiRotate) -> Result<(), Failure> {
     let change = match (args.what.as_str(), args.authority) {
         ("ca", Some(authority)) if args.finish => pki.and_then(|pki| pki.finish(authority)),
         ("ca", Some(authority)) => pki.and_then(|pki| pki.roll_over(authority, validity)),
+        (folder, None) if args.keep_key => pki.and_then(|pki| pki.renew(folder, validity)),
         (folder, None) => pki.and_then(|pki| pki.rotate(folder, validity)),
         (folder, Some(authority)) => {
             let why = format!("name either {folder} or the {authority} CA, not both");
@@ -82,6 +83,7 @@ fn rotate(format: Format, args: &PkiRotate) -> Result<(), Failure> {
     };
     let next = change.as_ref().ok().filter(|_| args.authority.is_none()).map(|change| {
         match &change.still_counts {
+            None if args.keep_key => "copy cert.pem to where the folder is used".to_owned(),
             None => format!("the old certificate is revoked; {DISTRIBUTE}"),
             Some(authority) => format!(
                 "the old certificate counts until the roll-over ends: baton pki rotate ca {authority} --finish"
@@ -114,7 +116,8 @@ fn revoke(format: Format, args: PkiRevoke) -> Result<(), Failure> {
                 .hint(format!("revoke the certificate in the folder: baton pki revoke {folder}")));
         }
     };
-    let next = "copy crl.pem of each folder to where the folder is used, then: kill -HUP each node";
+    let next =
+        "copy crl.pem of each folder to where the folder is used; nodes load it within seconds";
     commit(format, "nothing was revoked", change, dry_run, Some(next.to_owned()))
 }
 
@@ -353,5 +356,4 @@ fn table(entries: &[Entry], format: Format) -> String {
     out::columns(format, entries, columns)
 }
 
-const DISTRIBUTE: &str = "first copy the folder to where it is used, then crl.pem of each other folder to where that is used, \
-                      and then: kill -HUP each node";
+const DISTRIBUTE: &str = "first copy the folder to where it is used, then crl.pem of each other folder to where that is used";

@@ -133,6 +133,28 @@ async fn the_only_seed_joins_again_after_it_was_removed_and_emptied() {
     until_voters(&cluster, |voters| voters == [2, 3, 4]).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_stopped_node_without_a_vote_is_removed_and_returns_with_its_old_disk() {
+    let mut cluster = prepare_cluster(Options { nodes: 4, ..long_leases() }).await;
+    for machine in cluster.ids() {
+        configure_by_name(&cluster, machine, 3);
+        edit(&cluster, machine, |text| text + "remove_after_ms = 1\n");
+    }
+    cluster.form().await.unwrap();
+    cluster.stop(1).await.unwrap();
+    until_names(&cluster, "2=n2 3=n3 4=n4").await;
+    // This one keeps its vote, and so its number.
+    cluster.stop(2).await.unwrap();
+    cluster.run(1).unwrap();
+    assert!(!cluster.ended(1).await.unwrap());
+    assert!(cluster.log_tail(1).contains("joins under a new number"), "{}", cluster.log_tail(1));
+    cluster.run(2).unwrap();
+    expect(&cluster, "wait --for nodes=3", DONE).await;
+    cluster.form().await.unwrap();
+    until_names(&cluster, "2=n2 3=n3 4=n4 5=n1").await;
+}
+
 /// Gives a machine the name `nN`, and the first `founders` machines as its seeds.
 fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
     let seeds: Vec<_> = (1..=founders).map(|seed| cluster.peer(seed).to_string()).collect();

@@ -52,7 +52,7 @@ async fn a_copy_of_a_key_opens_nothing_once_the_key_is_rotated() {
     let before = cluster.baton_as(Some(dir.path()), &cordon).await.unwrap();
     assert_eq!(before.code, DONE, "{before}");
     pki.call(&["rotate", "person-operator"]).await.unwrap();
-    cluster.reload(1).unwrap();
+    // The node gets no signal.
     until("the copy to be refused", async || {
         let call = cluster.baton_as(Some(dir.path()), &cordon).await?;
         if call.code == NOT_AUTHORISED { Ok(()) } else { Err(call.to_string()) }

@@ -70,6 +70,7 @@ impl File {
         let paths = [
             ("node.data_dir", Some(&mut self.node.data_dir)),
             ("tls.dir", self.tls.dir.as_mut()),
+            ("tls.key", self.tls.key.as_mut()),
             ("backup.dir", self.backup.dir.as_mut()),
             ("history.dir", self.history.dir.as_mut()),
         ];
@@ -130,6 +131,9 @@ pub struct TlsSection {
     /// This node's folder of certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
+    /// Its private key, if that is not in the folder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<PathBuf>,
     /// Ports that never use TLS.
     pub plain: Vec<Port>,
 }
@@ -146,6 +150,9 @@ pub struct ClusterSection {
     /// How many seeds, from the first on, found the cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub founders: usize,
+    /// How long a node without a vote may be stopped before it is removed; 0 is for ever.
+    #[serde(skip_serializing_if = "is_default")]
+    pub remove_after_ms: u64,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

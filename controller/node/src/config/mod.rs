@@ -20,6 +20,7 @@ mod tables;
 mod tests;
 pub mod text;
 mod timing;
+mod volume;
 
 pub use apps::{App, Apps};
 pub use backup::Backup;
@@ -111,6 +112,8 @@ pub struct Listen {
 pub struct Tls {
     /// This node's folder of certificates, as `baton pki issue node` makes it; without one, all ports speak plain text.
     pub dir: Option<PathBuf>,
+    /// Its private key, if that is not in the folder.
+    pub key: Option<PathBuf>,
     /// Ports that never use TLS.
     pub plain: Vec<Port>,
 }
@@ -200,7 +203,9 @@ impl Config {
             ConfigError::new("", problem).at(&origin)
         })?;
         let text = text::decode(&bytes).map_err(|why| ConfigError::new("", why).at(&origin))?;
-        Self::read(&origin, &text, variables(), check)
+        let (file, config) = Self::read(&origin, &text, variables(), check)?;
+        let data_dir = volume::data_dir(&config.data_dir, platform::user_id());
+        Ok((file, Self { data_dir, ..config }))
     }
 
     /// Returns the configuration for a start without a file: a single node on loopback, with its data in the user's state
@@ -351,11 +356,14 @@ impl TryFrom<&file::ListenSection> for Listen {
 
 impl Tls {
     fn of(section: file::TlsSection, listen: &Listen) -> Result<Self, ConfigError> {
-        let file::TlsSection { dir, plain } = section;
+        let file::TlsSection { dir, key, plain } = section;
         if dir.as_ref().is_some_and(|dir| dir.as_os_str().is_empty()) {
             return Err(ConfigError::new("tls.dir", "empty; name a folder, or leave it out"));
         }
-        let tls = Self { dir, plain };
+        if key.is_some() && dir.is_none() {
+            return Err(ConfigError::new("tls.key", "has no certificate; set tls.dir too"));
+        }
+        let tls = Self { dir, key, plain };
         let open = |&(port, address): &(Port, SocketAddr)| {
             !address.ip().is_loopback() && tls.is_plain(port) && !tls.plain.contains(&port)
         };

@@ -2,8 +2,9 @@
 
 use super::{ConfigError, File, MAX_MEMBERS, is_host_port, within};
 use baton_pki::certificate::node_name;
+use std::time::Duration;
 
-/// `node.name`, `cluster.seeds` and `cluster.founders`, checked.
+/// `node.name` and the keys of `[cluster]` that need it, checked.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct ByName {
     /// The node's lasting name.
@@ -12,13 +13,21 @@ pub struct ByName {
     pub seeds: Vec<String>,
     /// How many seeds, from the first on, found the cluster.
     pub founders: usize,
+    /// How long a node without a vote may be stopped before it is removed.
+    pub(crate) remove_after: Option<Duration>,
 }
 
 impl ByName {
     /// Returns `None` for a node that is configured by number.
     pub(super) fn of(file: &File) -> Result<Option<Self>, ConfigError> {
         let (seeds, founders) = (&file.cluster.seeds, file.cluster.founders);
+        let remove_after =
+            Some(file.cluster.remove_after_ms).filter(|&ms| ms > 0).map(Duration::from_millis);
         let Some(name) = &file.node.name else {
+            if remove_after.is_some() {
+                let problem = "is for nodes with a name; set node.name in place of node.id";
+                return Err(ConfigError::new("cluster.remove_after_ms", problem));
+            }
             if seeds.is_empty() && founders == 0 {
                 return Ok(None);
             }
@@ -48,13 +57,23 @@ impl ByName {
             }
         }
         let founders = within("cluster.founders", founders, 0, seeds.len())?;
-        Ok(Some(Self { name, seeds: seeds.clone(), founders }))
+        Ok(Some(Self { name, seeds: seeds.clone(), founders, remove_after }))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use crate::config::Config;
+
+    #[test]
+    fn the_first_pod_of_a_stateful_set_has_a_valid_name() {
+        let text = "[node]\ndata_dir = 'd'\n[cluster]\nseeds = ['baton-0:6654']";
+        let pod = [("BATON_NODE__NAME".to_owned(), "baton-0".to_owned())];
+        assert_eq!(
+            Config::parse("node.toml", text, pod).unwrap().1.by_name.unwrap().name,
+            "baton-0"
+        );
+    }
 
     #[test]
     fn each_mistake_names_its_key() {
@@ -71,6 +90,12 @@ mod tests {
             ("'a:1', 'b:1'", "", "cluster.seeds"),
             ("b:1", "b", "cluster.seeds"),
             ("b:1", "a:1", "cluster.seeds"),
+            (
+                "name = 'a'\ndata_dir = 'd'\n[cluster]",
+                "data_dir = 'd'\n[cluster]\nremove_after_ms = 1",
+                "cluster.remove_after_ms",
+            ),
+            ("= 2", "= 2\n[tls]\nkey = 'key.pem'", "tls.key"),
             ("= 2", "= 3", "cluster.founders"),
         ] {
             assert_eq!(parse(&good.replace(from, to)).unwrap_err().key, key, "{to}");

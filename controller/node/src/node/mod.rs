@@ -21,7 +21,7 @@ use crate::cluster::joining::{self, Join};
 use crate::cluster::keys::Discovery;
 use crate::cluster::log::Log;
 use crate::cluster::member::Member;
-use crate::cluster::named::{Enrolments, invite_seeds, update_roster};
+use crate::cluster::named::{Enrolments, invite_seeds, removal, update_roster};
 use crate::cluster::peers::Peers;
 use crate::cluster::releases::{self, Releases};
 use crate::config::{Config, Port};
@@ -152,6 +152,7 @@ async fn serve(
     let security = Security::load(&config)?;
     let tasks = Tasks::default();
     tasks.spawn("reloads", reload::on_hangup(security.clone(), source));
+    tasks.spawn("certificate changes", reload::on_change(security.clone()));
     if !disk_wait::wait_for_space(&config, &*api, signals.next()).await? {
         return Ok(());
     }
@@ -348,6 +349,10 @@ async fn serve(
         let (address, seeds) = (config.advertised.peer.clone(), own.seeds.clone());
         tasks.spawn("invitations", invite_seeds(log.clone(), security.clone(), address, seeds));
     }
+    let remove_after = config.by_name.as_ref().and_then(|own| own.remove_after);
+    if let Some(limit) = remove_after {
+        tasks.spawn("removals", removal::remove_stopped(log.clone(), limit));
+    }
     tasks.spawn("health", monitor.clone().run(consensus.clone()));
     tasks.spawn("audit", audit::run(audit.clone(), consensus.clone()));
     tasks.spawn(
@@ -390,8 +395,9 @@ async fn serve(
 
     let data_dir = config.data_dir.clone();
     let runs_low = tasks.spawn("disk space", async move { disk::runs_low(&data_dir).await });
-    let mut joining = Box::pin(enter_cluster(member, join, may_serve, releases, config.forwarding));
-    let end = tokio::select! {
+    let mut joining =
+        Box::pin(enter_cluster(member.clone(), join, may_serve, releases, config.forwarding));
+    let mut end = tokio::select! {
         () = signals.next() => {
             tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
             service::notify(State::Stopping);
@@ -422,6 +428,9 @@ async fn serve(
             Failed::Other(reason) => RunError::Fatal(reason),
         }),
     };
+    if remove_after.is_some() && matches!(end, Err(RunError::Unwanted(_))) {
+        end = removal::prepare_return(&member).await.map(RunError::Unwanted).map_or(end, Err);
+    }
     drop(stop);
     logging::mute_raft();
     consensus.shutdown().await;

@@ -1,12 +1,15 @@
-//! Reloads the certificates and the log level on SIGHUP.
+//! Reloads the certificates and the log level on SIGHUP, and the certificates also when they change.
 
 use super::service::{self, State};
+use crate::clock::next_round;
 use crate::config::{Config, File};
 use crate::log_target;
 use crate::logging;
 use crate::transport::security::Security;
 use std::path::PathBuf;
+use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::spawn_blocking;
 use toml::{Table, Value};
 
 /// The source of this process's configuration.
@@ -30,6 +33,23 @@ pub(super) async fn on_hangup(security: Security, source: Option<Source>) {
             reload(source);
         }
         service::notify(State::Ready);
+    }
+}
+
+/// Reloads the certificates whenever their files have changed.
+pub(super) async fn on_change(security: Security) {
+    let Some(mut watcher) = security.watcher() else { return };
+    loop {
+        next_round(POLL_INTERVAL).await;
+        let polled = spawn_blocking(move || {
+            watcher.poll();
+            watcher
+        });
+        watcher = match polled.await {
+            Ok(watcher) => watcher,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Err(_) => return,
+        };
     }
 }
 
@@ -75,6 +95,8 @@ fn compare(prefix: &str, before: &Table, now: &Table, keys: &mut Vec<String>) {
         }
     }
 }
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {

@@ -9,10 +9,11 @@ use consensus::Status;
 use migration::NodeId;
 use migration::ownership::{AlarmKind, Life, Subject};
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Raises and clears the alarms of this kind.
 pub(crate) async fn run(log: Log, alarms: Alarms) {
+    let mut stops = Stops::default();
     loop {
         next_round(CHECK_INTERVAL).await;
         let mut silent = unreached(&log.consensus.status(), leader_timeout(&log));
@@ -26,12 +27,32 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
         if log.consensus.pending_sync() >= leader_timeout(&log) {
             silent.insert(log.id, DISK_HANGS.to_owned());
         }
-        // A graceful stop raises no alarm.
-        log.consensus.read(|state| {
-            silent.retain(|id, _| state.nodes().get(id).is_none_or(|it| it.life != Life::Left));
+        let stopped: Vec<_> = log.consensus.read(|state| {
+            let nodes = state.nodes().iter();
+            nodes.filter(|(_, node)| node.life == Life::Left).map(|(&id, _)| id).collect()
         });
+        stops.observe(&stopped, Instant::now(), leader_timeout(&log));
+        silent.retain(|&id, _| !stops.explain(id));
         let alarm = |(id, text)| ((Subject::Node(id), AlarmKind::NoLog), text);
         alarms.replace(|_, kind| kind == AlarmKind::NoLog, silent.into_iter().map(alarm));
+    }
+}
+
+/// When each node was last seen to have stopped gracefully.
+///
+/// A restarted node may register before the leader has reached it again. Its silence until then is that of the stop.
+#[derive(Default)]
+struct Stops(BTreeMap<NodeId, Instant>);
+
+impl Stops {
+    /// Records the nodes that are `stopped` now, and forgets those that have been back for `timeout`.
+    fn observe(&mut self, stopped: &[NodeId], now: Instant, timeout: Duration) {
+        self.0.retain(|_, last| now - *last < timeout);
+        self.0.extend(stopped.iter().map(|&node| (node, now)));
+    }
+
+    fn explain(&self, silent: NodeId) -> bool {
+        self.0.contains_key(&silent)
     }
 }
 
@@ -66,3 +87,20 @@ const DISK_HANGS: &str =
     "stores no new entries of the log, because its disk hangs; look at the kernel's messages";
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const MIN_LEADER_TIMEOUT: Duration = Duration::from_secs(3);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_silence_of_a_restarted_node_counts_from_its_return() {
+        let (mut stops, start, node) = (Stops::default(), Instant::now(), NodeId(2));
+        let rounds: [(u64, &[NodeId]); 5] =
+            [(0, &[]), (1, &[node]), (60, &[node]), (62, &[]), (63, &[])];
+        let explained = rounds.map(|(second, stopped)| {
+            stops.observe(stopped, start + Duration::from_secs(second), MIN_LEADER_TIMEOUT);
+            stops.explain(node)
+        });
+        assert_eq!(explained, [false, true, true, true, false]);
+    }
+}

@@ -3,7 +3,9 @@
 use crate::config::{self, Config, Port};
 use crate::log_target;
 use baton_pki::certificate::CertificateInfo;
-use baton_pki::tls::{ClientSettings, MaterialError, Roster, ServerSettings, Tls};
+use baton_pki::tls::{
+    ClientSettings, Folder, Identity, MaterialError, Roster, ServerSettings, Tls, Watcher,
+};
 use migration::NodeId;
 
 /// The TLS settings of a node's ports; cheap to clone.
@@ -18,11 +20,15 @@ pub struct Security {
 impl Security {
     /// Reads the node's certificates, if it has any.
     pub fn load(config: &Config) -> Result<Self, MaterialError> {
-        let load = |dir| match &config.by_name {
-            Some(own) => Tls::load_named(dir, &own.name),
-            None => Tls::load(dir, config.node),
+        let node = match &config.by_name {
+            Some(own) => Identity::NamedNode(own.name.clone()),
+            None => Identity::Node(config.node),
         };
-        let tls = config.tls.dir.as_deref().map(load).transpose()?;
+        let folder = config.tls.dir.as_deref().map(|dir| match &config.tls.key {
+            Some(key) => Folder::with_key(dir, key),
+            None => Folder::new(dir),
+        });
+        let tls = folder.map(|folder| Tls::open(folder, node)).transpose()?;
         for (port, address) in config.listen.all() {
             if config.tls.is_plain(port) && !address.ip().is_loopback() {
                 tracing::warn!(target: log_target::SECURITY, %port, %address, "the port accepts plain text from the network, as set in tls.plain");
@@ -69,6 +75,11 @@ impl Security {
     /// Reloads the certificates, and closes connections whose certificate is no longer trusted. Invalid files change nothing.
     pub fn reload(&self) -> Result<(), MaterialError> {
         self.tls.as_ref().map_or(Ok(()), Tls::reload)
+    }
+
+    /// Returns a watcher of the node's certificates, if it has any.
+    pub(crate) fn watcher(&self) -> Option<Watcher> {
+        self.tls.clone().map(Watcher::new)
     }
 
     fn demand(&self, port: Port) -> Option<ServerSettings> {

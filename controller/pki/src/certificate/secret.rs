@@ -5,8 +5,9 @@
 //! | its owner | it is read |
 //! | a group too, as Debian's `ssl-cert` | it is read; with a warning if the owner is not root |
 //! | everybody | it is refused |
+//! | everybody, but it is root's and on a read-only tmpfs | it is read: Kubernetes mounts a Secret like this, for one container |
 //!
-//! OpenSSH and PostgreSQL refuse the last too. They also refuse a group if the owner is not root: here that is a warning,
+//! OpenSSH and PostgreSQL refuse a world-readable key too. They also refuse a group if the owner is not root: here that is a warning,
 //! since a node that is upgraded has to start.
 
 use crate::log_target;
@@ -31,7 +32,7 @@ pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, SecretError> {
     let mut file = File::open(path)?;
     let status = file.metadata()?;
     let mode = status.mode() & 0o7777;
-    if mode & OTHERS != 0 {
+    if is_exposed(mode, status.uid(), platform::is_on_read_only_tmpfs(&file)) {
         return Err(SecretError::Exposed(mode));
     }
     if mode & GROUP != 0 && status.uid() != 0 {
@@ -41,6 +42,10 @@ pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, SecretError> {
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+fn is_exposed(mode: u32, owner: u32, is_on_read_only_tmpfs: bool) -> bool {
+    mode & OTHERS != 0 && !(owner == 0 && is_on_read_only_tmpfs)
 }
 
 /// What to do about a key that is exposed.
@@ -54,6 +59,13 @@ mod tests {
     use super::*;
     use std::fs::{self, Permissions};
     use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn only_a_mounted_secret_may_be_readable_by_everybody() {
+        let files = [(0, true), (0, false), (1_000, true)];
+        let exposed = files.map(|(owner, is_mounted)| is_exposed(0o644, owner, is_mounted));
+        assert_eq!(exposed, [false, true, true]);
+    }
 
     #[test]
     fn a_key_is_for_its_owner_or_a_group_and_never_for_everybody() {

@@ -163,13 +163,17 @@ impl Bundle {
         stay.map(|(_, pem)| pem.as_str()).collect()
     }
 
-    /// Makes a key, and a certificate of it for `subject`.
-    pub(super) fn sign(&self, subject: &Subject, validity: Validity) -> Result<Pair, PkiError> {
+    /// Makes a certificate of `key` for `subject`. Its serial number is a hash of the public key.
+    pub(super) fn sign(
+        &self,
+        subject: &Subject,
+        key: &KeyPair,
+        validity: Validity,
+    ) -> Result<Pair, PkiError> {
         let not_after_ms = self.signer().not_after_ms;
         if validity.not_after_ms > not_after_ms {
             return Err(PkiError::Outlives { authority: self.authority, not_after_ms });
         }
-        let key = KeyPair::generate()?;
         let mut params = params(&subject.common_name(), validity);
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = true;
@@ -179,7 +183,7 @@ impl Bundle {
         for uri in subject.identity().uris() {
             params.subject_alt_names.push(SanType::URI(uri.try_into()?));
         }
-        Pair::of(&params.signed_by(&key, &self.issuer)?, &key)
+        Pair::of(&params.signed_by(key, &self.issuer)?, key)
     }
 }
 

@@ -43,6 +43,7 @@ use crate::certificate::{CertificateInfo, Serial};
 use crate::utc::{DAY_MS, unix_ms};
 use authority::{Bundle, Pair};
 use change::Content;
+use rcgen::{KeyPair, PublicKeyData};
 use revocation::{List, Revocation};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -148,6 +149,30 @@ impl Pki {
         self.put_list(authority, &lists, &mut change);
         change.exchange(folder, files);
         self.distribute_list(authority, &lists, &mut change)?;
+        Ok(change)
+    }
+
+    /// Issues a new certificate for the same key and names, and revokes nothing.
+    ///
+    /// It keeps the serial number, so that a later revocation covers every certificate of this key.
+    pub fn renew(&self, folder: &str, validity: Validity) -> Result<Change, PkiError> {
+        let folder = self.dir.join(folder);
+        let (old, subject) = (first(&folder.join(CERTIFICATE))?, subject_of(&folder)?);
+        if self
+            .lists(subject.authority())?
+            .iter()
+            .any(|list| list.revoked.contains_key(&old.serial))
+        {
+            return Err(PkiError::Revoked(old.serial));
+        }
+        let path = folder.join(KEY);
+        let key = KeyPair::from_pem(&read_key(&path)?).ok();
+        let key = key.filter(|key| key.subject_public_key_info() == old.public_key);
+        let key = key.ok_or_else(|| PkiError::damaged(&path, "it is not the key of cert.pem"))?;
+        let pair = self.bundle(subject.authority())?.sign(&subject, &key, validity)?;
+        let mut change = Change::default();
+        change.certificates.push((folder.join(CERTIFICATE), pair.info));
+        change.replace(&folder, Content::public(CERTIFICATE, pair.certificate));
         Ok(change)
     }
 
@@ -335,7 +360,8 @@ impl Pki {
         validity: Validity,
         change: &mut Change,
     ) -> Result<Vec<Content>, PkiError> {
-        let pair = self.bundle(subject.authority())?.sign(subject, validity)?;
+        let pair =
+            self.bundle(subject.authority())?.sign(subject, &KeyPair::generate()?, validity)?;
         change.certificates.push((folder.join(CERTIFICATE), pair.info));
         let own = [Content::public(CERTIFICATE, pair.certificate), Content::secret(KEY, pair.key)];
         let trusted = subject.trusts().iter();
@@ -353,11 +379,7 @@ impl Pki {
         let (crt_name, key_name) = names(authority);
         let ca = self.dir.join(CA_DIR);
         let (certificates, key) = (ca.join(crt_name), ca.join(key_name));
-        let secret = read_secret(&key).map_err(|error| match error {
-            SecretError::Unreadable(error) => PkiError::read(&key, error),
-            SecretError::Exposed(_) => PkiError::Exposed(key.clone(), error.to_string()),
-        })?;
-        let secret = String::from_utf8(secret).map_err(|error| PkiError::damaged(&key, error))?;
+        let secret = read_key(&key)?;
         Bundle::read(authority, (&certificates, &read_text(&certificates)?), (&key, &secret))
     }
 
@@ -418,6 +440,14 @@ fn list(folder: &Path) -> Result<Vec<String>, PkiError> {
 
 fn read(path: &Path) -> Result<Vec<u8>, PkiError> {
     fs::read(path).map_err(|error| PkiError::read(path, error))
+}
+
+fn read_key(path: &Path) -> Result<String, PkiError> {
+    let secret = read_secret(path).map_err(|error| match error {
+        SecretError::Unreadable(error) => PkiError::read(path, error),
+        SecretError::Exposed(_) => PkiError::Exposed(path.to_owned(), error.to_string()),
+    })?;
+    String::from_utf8(secret).map_err(|error| PkiError::damaged(path, error))
 }
 
 fn read_text(path: &Path) -> Result<String, PkiError> {

@@ -448,3 +448,17 @@ fn a_finished_roll_over_removes_the_old_revocation_list() {
     assert_eq!((issuers("ca/admin.crl"), issuers("node-1/crl.pem")), (1, 1));
     crate::tls::Material::load(&dir.path().join("node-1")).unwrap();
 }
+
+#[test]
+fn a_revocation_covers_the_certificate_before_a_renewal_and_ends_renewals() {
+    let (dir, pki) = pki();
+    issue(&pki, &node(1));
+    let folder = dir.path().join("node-1");
+    let earlier = fs::read(folder.join(CERTIFICATE)).unwrap();
+    pki.renew("node-1", Validity::days(730)).unwrap().write().unwrap();
+    pki.revoke("node-1").unwrap().write().unwrap();
+    assert!(matches!(pki.renew("node-1", Validity::days(730)), Err(PkiError::Revoked(_))));
+    fs::write(folder.join(CERTIFICATE), earlier).unwrap();
+    let error = crate::tls::Material::load(&folder).unwrap_err().to_string();
+    assert!(error.contains("revoked"), "{error}");
+}

@@ -2,6 +2,7 @@
 
 use super::config::client;
 use super::error::{MaterialError, Problem};
+use super::folder::Folder;
 use super::material::{Credentials, retry_read};
 use super::revocation::Revoked;
 use super::trusted::Trusted;
@@ -28,7 +29,7 @@ impl ClientMaterial {
     }
 
     fn read(dir: &Path) -> Result<Self, MaterialError> {
-        let Credentials { identity: person, key, .. } = Credentials::read(dir)?;
+        let Credentials { identity: person, key, .. } = Credentials::read(&Folder::new(dir))?;
         if !matches!(person, Identity::Person { .. }) {
             let expected = "a person".to_owned();
             return Err(Problem::Another { found: person, expected }.at(&dir.join(CERTIFICATE)));

@@ -2,11 +2,12 @@
 
 use super::error::{MaterialError, Problem};
 use super::explain::meaning;
+use super::folder::Folder;
 use super::provider;
 use super::revocation::Revoked;
 use super::trusted::{Trusted, certificates, damaged};
 use super::verifier::NodeVerifier;
-use crate::certificate::files::{ADMIN_CA, CERTIFICATE, KEY, NODE_CA, SWITCH_CA};
+use crate::certificate::files::{ADMIN_CA, CERTIFICATE, NODE_CA, SWITCH_CA};
 use crate::certificate::secret::{SecretError, read_secret};
 use crate::certificate::{CertificateInfo, Identity};
 use crate::utc::unix_ms;
@@ -41,11 +42,15 @@ pub struct Material {
 impl Material {
     /// Reads a node's folder, and checks that other nodes would accept its certificate.
     pub fn load(dir: &Path) -> Result<Self, MaterialError> {
-        retry_read(|| Self::read(dir))
+        Self::load_from(&Folder::new(dir))
     }
 
-    fn read(dir: &Path) -> Result<Self, MaterialError> {
-        let own = Credentials::read(dir)?;
+    pub(super) fn load_from(folder: &Folder) -> Result<Self, MaterialError> {
+        retry_read(|| Self::read(folder))
+    }
+
+    fn read(folder: &Folder) -> Result<Self, MaterialError> {
+        let (own, dir) = (Credentials::read(folder)?, &folder.dir);
         let node = match own.identity {
             Identity::Node(node) => node,
             Identity::NamedNode(_) => NodeId(0),
@@ -103,18 +108,18 @@ pub(super) struct Credentials {
 }
 
 impl Credentials {
-    pub(super) fn read(dir: &Path) -> Result<Self, MaterialError> {
-        let (path, key_path) = (dir.join(CERTIFICATE), dir.join(KEY));
+    pub(super) fn read(folder: &Folder) -> Result<Self, MaterialError> {
+        let (path, key_path) = (folder.dir.join(CERTIFICATE), &folder.key);
         let chain = certificates(&path)?;
-        let key = read_secret(&key_path).map_err(|error| unread(&error).at(&key_path))?;
+        let key = read_secret(key_path).map_err(|error| unread(&error).at(key_path))?;
         let key = PrivateKeyDer::from_pem_slice(&key)
-            .map_err(|error| damaged("private key", &error).at(&key_path))?;
+            .map_err(|error| damaged("private key", &error).at(key_path))?;
         let key = provider().key_provider.load_private_key(key);
-        let key = key.map_err(|error| damaged("private key", &error).at(&key_path))?;
+        let key = key.map_err(|error| damaged("private key", &error).at(key_path))?;
         let info =
             CertificateInfo::of(&chain[0]).map_err(|error| Problem::Nobody(error).at(&path))?;
         let key = CertifiedKey::new(chain, key);
-        key.keys_match().map_err(|_| Problem::Mismatch.at(&key_path))?;
+        key.keys_match().map_err(|_| Problem::Mismatch.at(key_path))?;
         let CertificateInfo { not_before_ms, not_after_ms, .. } = info;
         let identity = info.identity().map_err(|error| Problem::Nobody(error).at(&path))?;
         match unix_ms() {

@@ -15,6 +15,7 @@ mod client;
 mod config;
 mod error;
 mod explain;
+mod folder;
 mod material;
 mod revocation;
 mod revoked_client;
@@ -24,6 +25,7 @@ mod stream;
 mod tests;
 mod trusted;
 mod verifier;
+mod watcher;
 
 pub use crate::certificate::{Identity, IdentityError, Role, identity_of};
 pub use crate::compat::tls::*;
@@ -32,10 +34,12 @@ pub use client::ClientMaterial;
 pub use config::H2;
 pub use error::{MaterialError, Problem};
 pub use explain::{explain, handshake};
+pub use folder::Folder;
 pub use material::Material;
 pub use roster::Roster;
 pub use stream::{ClientSettings, Secured, ServerSettings};
 pub use verifier::WrongServer;
+pub use watcher::Watcher;
 
 use crate::certificate::CertificateInfo;
 use crate::certificate::files::CERTIFICATE;
@@ -47,7 +51,7 @@ use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{ClientConfig, ServerConfig};
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::watch;
 use verifier::NodeVerifier;
@@ -59,7 +63,7 @@ use verifier::NodeVerifier;
 pub struct Tls(Arc<Shared>);
 
 struct Shared {
-    dir: PathBuf,
+    folder: Folder,
     /// Whose certificate the folder may hold.
     owners: Vec<Identity>,
     roster: Roster,
@@ -68,6 +72,8 @@ struct Shared {
 
 /// Configurations made of one reading of the folder.
 struct InUse {
+    /// Read before the material, so that a change in between is noticed.
+    contents: folder::Contents,
     material: Material,
     switches: Arc<ServerConfig>,
     peers: Arc<ServerConfig>,
@@ -77,22 +83,19 @@ struct InUse {
 impl Tls {
     /// Reads the folder of `node`.
     pub fn load(dir: &Path, node: NodeId) -> Result<Self, MaterialError> {
-        Self::load_for(dir, vec![Identity::Node(node)])
+        Self::open(Folder::new(dir), Identity::Node(node))
     }
 
-    /// Reads the folder of a node with a name. A certificate with a number is left to [`Self::check_number`].
-    pub fn load_named(dir: &Path, name: &str) -> Result<Self, MaterialError> {
-        let mut owners = vec![Identity::NamedNode(name.to_owned())];
-        if let numbered @ Identity::Node(_) = Material::load(dir)?.identity {
+    /// Reads the folder of `node`. If that is a name, a certificate with a number is left to [`Self::check_number`].
+    pub fn open(folder: Folder, node: Identity) -> Result<Self, MaterialError> {
+        let mut owners = vec![node];
+        if let Identity::NamedNode(_) = owners[0]
+            && let numbered @ Identity::Node(_) = Material::load_from(&folder)?.identity
+        {
             owners.push(numbered);
         }
-        Self::load_for(dir, owners)
-    }
-
-    fn load_for(dir: &Path, owners: Vec<Identity>) -> Result<Self, MaterialError> {
-        let in_use = watch::Sender::new(Arc::new(InUse::load(dir, &owners)?));
-        let (dir, roster) = (dir.to_owned(), Roster::default());
-        Ok(Self(Arc::new(Shared { dir, owners, roster, in_use })))
+        let in_use = watch::Sender::new(Arc::new(InUse::load(&folder, &owners)?));
+        Ok(Self(Arc::new(Shared { folder, owners, roster: Roster::default(), in_use })))
     }
 
     /// Refuses a certificate with another number than the node's, which has none while its disk is empty.
@@ -100,7 +103,7 @@ impl Tls {
         match self.in_use().material.identity.clone() {
             found @ Identity::Node(node) if Some(node) != number => {
                 let expected = self.0.owners[0].to_string();
-                Err(Problem::Another { found, expected }.at(&self.0.dir.join(CERTIFICATE)))
+                Err(Problem::Another { found, expected }.at(&self.0.folder.dir.join(CERTIFICATE)))
             }
             _ => Ok(()),
         }
@@ -114,14 +117,20 @@ impl Tls {
     /// Reloads the folder for new handshakes. Live connections continue unless their certificate is [no longer
     /// trusted](Secured). An invalid folder changes nothing.
     pub fn reload(&self) -> Result<(), MaterialError> {
-        let Shared { dir, owners, in_use, .. } = &*self.0;
-        let read = InUse::load(dir, owners).inspect_err(|error| {
-            let until = moment(self.not_after_ms());
-            tracing::warn!(target: log_target::TLS, %error, %until, "the certificates were not changed: the old ones stay in use");
-        })?;
+        self.replace().inspect_err(|error| self.warn_unchanged(error))
+    }
+
+    fn warn_unchanged(&self, error: &MaterialError) {
+        let until = moment(self.not_after_ms());
+        tracing::warn!(target: log_target::TLS, %error, %until, "the certificates were not changed: the old ones stay in use");
+    }
+
+    fn replace(&self) -> Result<(), MaterialError> {
+        let Shared { folder, owners, in_use, .. } = &*self.0;
+        let read = InUse::load(folder, owners)?;
         let until = moment(read.material.not_after_ms);
         in_use.send_replace(Arc::new(read));
-        tracing::info!(target: log_target::TLS, dir = %dir.display(), %until, "new certificates are in use for new connections");
+        tracing::info!(target: log_target::TLS, dir = %folder.dir.display(), %until, "new certificates are in use for new connections");
         Ok(())
     }
 
@@ -185,22 +194,26 @@ impl Tls {
 /// Omits the private key.
 impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Shared { dir, owners, .. } = &*self.0;
-        f.debug_struct("Tls").field("dir", dir).field("owners", owners).finish_non_exhaustive()
+        let Shared { folder, owners, .. } = &*self.0;
+        f.debug_struct("Tls")
+            .field("dir", &folder.dir)
+            .field("owners", owners)
+            .finish_non_exhaustive()
     }
 }
 
 impl InUse {
-    fn load(dir: &Path, owners: &[Identity]) -> Result<Self, MaterialError> {
-        let material = Material::load(dir)?;
+    fn load(folder: &Folder, owners: &[Identity]) -> Result<Self, MaterialError> {
+        let (contents, material) = (folder.contents(), Material::load_from(folder)?);
         if !owners.contains(&material.identity) {
             let (found, expected) = (material.identity, owners[0].to_string());
-            return Err(Problem::Another { found, expected }.at(&dir.join(CERTIFICATE)));
+            return Err(Problem::Another { found, expected }.at(&folder.dir.join(CERTIFICATE)));
         }
         Ok(Self {
             switches: Arc::new(config::switches(material.own.clone(), material.switches.clone())),
             peers: Arc::new(config::peers(material.own.clone(), material.peers.clone())),
             admin: Arc::new(config::admin(material.own.clone(), material.people.clone())),
+            contents,
             material,
         })
     }

@@ -155,6 +155,9 @@ pub(in crate::cli) struct PkiRotate {
     /// Authority to replace
     #[arg(value_enum, required_if_eq("what", "ca"))]
     pub(in crate::cli) authority: Option<Authority>,
+    /// Renew only the certificate: the key stays, and nothing is revoked
+    #[arg(long, conflicts_with = "authority")]
+    pub(in crate::cli) keep_key: bool,
     /// Finish the replacement of an authority: the old one is no longer trusted
     #[arg(long, requires = "authority", conflicts_with = "days")]
     pub(in crate::cli) finish: bool,

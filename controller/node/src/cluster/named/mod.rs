@@ -11,6 +11,7 @@
 
 mod founding;
 mod invitation;
+pub(crate) mod removal;
 mod search;
 mod seed;
 

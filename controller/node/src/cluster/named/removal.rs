@@ -1,0 +1,68 @@
+//! Shrinks a pool without an operator (`cluster.remove_after_ms`).
+//!
+//! A node that is asked to stop cannot know whether it will be started again. So the leader removes it after some time. If it
+//! returns later, it gives up its data and joins under a new number.
+
+use crate::cluster::joining;
+use crate::cluster::log::Log;
+use crate::cluster::member::Member;
+use crate::cluster::membership;
+use crate::cluster::proposal::Requester;
+use crate::log_target;
+use consensus::NamedDir;
+use migration::NodeId;
+use migration::ownership::Life;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+/// Removes the nodes that have been removable for `limit`, whenever this node leads.
+pub(crate) async fn remove_stopped(log: Log, limit: Duration) {
+    let mut since = BTreeMap::new();
+    loop {
+        log.consensus.rest(CHECK_INTERVAL).await;
+        let runs = removable(&log);
+        since.retain(|run, _| runs.contains(run));
+        for run @ (node, _) in runs {
+            let is_due = since.entry(run).or_insert_with(Instant::now).elapsed() >= limit;
+            // A node may have returned during the removal of another.
+            if is_due && log.consensus.status().leader.is_me && removable(&log).contains(&run) {
+                remove(&log, node).await;
+            }
+        }
+    }
+}
+
+/// Returns the named nodes that have stopped gracefully and have no vote, each with its boot id. Three members always keep a vote.
+fn removable(log: &Log) -> Vec<(NodeId, u64)> {
+    let members = log.consensus.status().members;
+    let votes = |id| members.get(&id).is_some_and(|member| member.voter);
+    log.consensus.read(|state| {
+        let stopped = state.nodes().iter().filter(|(_, node)| node.life == Life::Left);
+        let runs = stopped.map(|(&id, node)| (id, node.boot));
+        runs.filter(|&(id, _)| state.name_of(id).is_some() && !votes(id)).collect()
+    })
+}
+
+async fn remove(log: &Log, node: NodeId) {
+    let reason = "it has been stopped for longer than cluster.remove_after_ms".to_owned();
+    let requester = Requester { actor: format!("node {}", log.id), reason, ..Requester::default() };
+    let (dead, dry_run) = (false, false);
+    match membership::remove(&log.consensus, node, dead, dry_run, requester).await {
+        Ok(()) => tracing::info!(target: log_target::JOINING, %node, "a stopped node is removed"),
+        Err(status) => {
+            tracing::debug!(target: log_target::JOINING, %node, why = status.message(), "a stopped node cannot be removed yet");
+        }
+    }
+}
+
+/// Gives up this node's data if the cluster has removed it, and then returns the text for its operator.
+pub(crate) async fn prepare_return(member: &Member) -> Option<String> {
+    let (id, dir) = (member.log.id, &member.data_dir);
+    let is_retired = member.log.consensus.read(|state| state.retired().contains_key(&id));
+    (is_retired || joining::was_removed(member).await).then(|| match NamedDir::give_up(dir) {
+        Ok(()) => format!("node {id} was removed; start it again, and it deletes its data and joins under a new number"),
+        Err(error) => format!("node {id} was removed, and cannot record that: {error}; empty {}, and start it again", dir.display()),
+    })
+}
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
