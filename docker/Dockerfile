@@ -1,4 +1,4 @@
-# The image holds nothing but `baton` and the system libraries that it needs: docker/build.sh collects them in `root/`.
+# The image holds nothing but `baton` and the system libraries that it needs: docker/root.sh collects them in `root/`.
 FROM scratch
 COPY root/ /
 # Any user may run it: a new volume takes over the permissions of this folder.

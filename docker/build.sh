@@ -14,14 +14,7 @@ fi
 
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
-mkdir -p "$context/data" "$context/root/usr/bin" "$context/root/etc"
-chmod 1777 "$context/data"
-strip -o "$context/root/usr/bin/baton" "$binary"
-# The libraries, and the loader under the path that the program names.
-ldd "$binary" | grep -o '/[^ ]*' | while read -r library; do
-    install -D "$library" "$context/root$library"
-done
-# Names of other containers come from DNS.
-echo 'hosts: files dns' >"$context/root/etc/nsswitch.conf"
+mkdir -m 1777 "$context/data"
+docker/root.sh "$binary" baton "$context/root"
 
 docker build --quiet --tag "$tag" --file docker/Dockerfile "$context"

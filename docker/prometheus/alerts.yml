@@ -136,7 +136,7 @@ groups:
           summary: "The certificate {{ $labels.certificate }} ends in {{ $value | humanizeDuration }}"
           description: >-
             After that, new connections fail. `baton status` prints the command that replaces it. Then copy the new folder to
-            the node and send the node a SIGHUP.
+            the node.
 
       - alert: BatonDiskFull
         expr: baton_disk_full == 1 or baton_disk_free_bytes < 1e9

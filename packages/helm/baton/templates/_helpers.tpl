@@ -1,0 +1,69 @@
+{{- define "baton.selector" -}}
+app.kubernetes.io/name: baton
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- define "baton.labels" -}}
+{{ include "baton.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* With an autoscaler, an upgrade keeps the present number. Leaving the field out would set it to 1. */}}
+{{- define "baton.replicas" -}}
+{{- $replicas := int .Values.replicas }}
+{{- if gt $replicas (int .Values.maxReplicas) }}
+{{- fail "replicas is above maxReplicas; nothing has changed. Create the Secrets of the further nodes, and raise maxReplicas" }}
+{{- end }}
+{{- if .Values.autoscaling.enabled }}
+{{- $replicas = lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" $replicas }}
+{{- end }}
+{{- $replicas }}
+{{- end }}
+
+{{/* The keys that the other templates rely on. */}}
+{{- define "baton.fixedConfig" -}}
+node:
+  data_dir: /var/lib/baton
+listen:
+  openflow: 0.0.0.0:6653
+  peer: 0.0.0.0:6654
+  admin: 0.0.0.0:6655
+  http: 0.0.0.0:6656
+tls:
+  key: /etc/baton/key.pem
+cluster:
+  seeds:
+    {{- range until 3 }}
+    - {{ $.Release.Name }}-{{ . }}.{{ $.Release.Namespace }}.svc:6654
+    {{- end }}
+{{- end }}
+
+{{/* node.toml, the same for every node and every number of nodes. */}}
+{{- define "baton.config" -}}
+{{- $fixed := include "baton.fixedConfig" . | fromYaml }}
+{{- range $section, $keys := .Values.config }}
+{{- range $key, $_ := $keys }}
+{{- if or (dig $section $key false $fixed) (has (print $section "." $key) (list "node.id" "node.name" "listen.advertise" "tls.dir")) }}
+{{- fail (printf "config.%s.%s is set by the chart; nothing has changed. Leave it out" $section $key) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $config := mergeOverwrite (dict "cluster" (dict "founders" 3)) (deepCopy .Values.config) $fixed }}
+{{- $_ := set $config.tls "plain" (append ($config.tls.plain | default list) "http" | uniq) }}
+{{- range $section, $keys := $config }}
+[{{ $section }}]
+{{- include "baton.keys" (list "" $keys) }}
+{{- end }}
+{{- end }}
+
+{{/* Writes a table's keys after a prefix. toToml would write the integers of a values file as floats. */}}
+{{- define "baton.keys" -}}
+{{- range $key, $value := last . }}
+{{- if kindIs "map" $value }}
+{{- include "baton.keys" (list (print (first $) (quote $key) ".") $value) }}
+{{- else }}
+{{ first $ }}{{ quote $key }} = {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}

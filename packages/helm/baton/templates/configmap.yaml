@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "baton.labels" . | nindent 4 }}
+data:
+  node.toml: | {{- include "baton.config" . | trim | nindent 4 }}

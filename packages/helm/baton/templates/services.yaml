@@ -1,0 +1,46 @@
+# The API of any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "baton.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "baton.selector" . | nindent 4 }}
+  ports:
+    - {name: admin, port: 6655}
+    - {name: http, port: 6656}
+{{- range until (int .Values.maxReplicas) }}
+{{- $pod := printf "%s-%d" $.Release.Name . }}
+---
+# For other nodes. A pod's own address changes at a restart, and DNS would keep the old one for up to 30 s.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}
+  labels: {{- include "baton.labels" $ | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: openflow, port: 6653}
+    - {name: peer, port: 6654}
+    - {name: admin, port: 6655}
+    - {name: http, port: 6656}
+---
+# For switches. A restarted node is ready only after they have connected again.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-openflow
+  labels: {{- include "baton.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: openflow
+  annotations: {{ toJson $.Values.openflow.annotations }}
+spec:
+  type: {{ $.Values.openflow.type }}
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: openflow, port: 6653}
+{{- end }}

@@ -1,0 +1,121 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "baton.labels" . | nindent 4 }}
+spec:
+  replicas: {{ include "baton.replicas" . }}
+  serviceName: {{ .Release.Name }}
+  # No node is ready without a majority. Upgrades still replace one pod at a time.
+  podManagementPolicy: Parallel
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  selector:
+    matchLabels: {{- include "baton.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "baton.labels" . | nindent 8 }}
+      annotations: {{ merge (dict "checksum/config" (include "baton.config" . | sha256sum)) .Values.podAnnotations | toJson }}
+    spec:
+      # On SIGTERM a node hands its switches over, and then its leadership and its vote.
+      terminationGracePeriodSeconds: {{ div .Values.config.timing.drain_ms 1000 | add 10 }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext: {{ toJson .Values.podSecurityContext }}
+      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      {{- if .Values.affinity }}
+      affinity: {{ toJson .Values.affinity }}
+      {{- else }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "baton.selector" . | nindent 20 }}
+      {{- end }}
+      containers:
+        - name: baton
+          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [run, --config, /etc/baton/config/node.toml]
+          env:
+            - name: BATON_NODE__NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: BATON_LISTEN__ADVERTISE
+              value: $(BATON_NODE__NAME).{{ .Release.Namespace }}.svc
+            - name: BATON_TLS__DIR
+              value: /etc/baton/certificates/$(BATON_NODE__NAME)
+          ports:
+            - {name: openflow, containerPort: 6653}
+            - {name: peer, containerPort: 6654}
+            - {name: admin, containerPort: 6655}
+            - {name: http, containerPort: 6656}
+          # The HTTP port opens once the node has its number, for which it may have to wait for other pods.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            failureThreshold: 1800
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources: {{ toJson .Values.resources }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/baton}
+            - {name: config, mountPath: /etc/baton/config, readOnly: true}
+            - {name: certificates, mountPath: /etc/baton/certificates, readOnly: true}
+            # A template cannot choose a Secret by the pod's name, but it can choose one file. Kubernetes never updates such a
+            # file, so the certificates, which are public, have a volume of their own.
+            - {name: keys, mountPath: /etc/baton/key.pem, subPathExpr: $(BATON_NODE__NAME), readOnly: true}
+      volumes:
+        - name: config
+          configMap:
+            name: {{ .Release.Name }}
+        - name: certificates
+          projected:
+            sources:
+              {{- range until (int .Values.maxReplicas) }}
+              {{- $pod := printf "%s-%d" $.Release.Name . }}
+              - secret:
+                  name: {{ $pod }}
+                  # crl.pem exists only after a revocation.
+                  optional: true
+                  items:
+                    {{- range list "cert.pem" "node-ca.pem" "switch-ca.pem" "admin-ca.pem" "crl.pem" }}
+                    - {key: {{ . }}, path: {{ $pod }}/{{ . }}}
+                    {{- end }}
+              {{- end }}
+        - name: keys
+          projected:
+            sources:
+              {{- range until (int .Values.maxReplicas) }}
+              {{- $pod := printf "%s-%d" $.Release.Name . }}
+              - secret:
+                  name: {{ $pod }}
+                  items:
+                    - {key: key.pem, path: {{ $pod }}}
+              {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}

@@ -1,0 +1,63 @@
+# Nodes. The first three found the cluster.
+replicas: 3
+# The most nodes that the pool may have. Each needs its Secret, and has its Services, even while it does not run.
+# A change restarts all pods, one at a time.
+maxReplicas: 6
+
+image:
+  # `make image` builds it. Push it to a registry of your own, and name it here.
+  repository: baton
+  # Empty means the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Sections and keys of node.toml. The chart sets the name, the addresses, the folders and the seeds.
+config:
+  cluster:
+    # A node that was scaled away is removed after this time. Until then the cluster is degraded.
+    remove_after_ms: 60000
+  timing:
+    # A pod has this long to hand its switches over, and 10 s more to end.
+    drain_ms: 20000
+
+# The Service RELEASE-N-openflow, which switches dial to reach node N.
+openflow:
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  annotations: {}
+
+storage:
+  size: 2Gi
+  # Empty means the default class.
+  className: ""
+
+# Follows the load between `replicas` and `maxReplicas`.
+autoscaling:
+  enabled: false
+  # An external metric with one value: max(baton_nodes_needed) of this release's pods.
+  metric:
+    name: baton_nodes_needed
+  behavior:
+    scaleDown:
+      policies:
+        - {type: Pods, value: 1, periodSeconds: 60}
+
+# A limit on processor time can pause a node for longer than its lease.
+resources:
+  requests: {cpu: 250m, memory: 128Mi}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+podAnnotations:
+  prometheus.io/scrape: "true"
+  prometheus.io/port: "6656"
+nodeSelector: {}
+tolerations: []
+# Empty means that pods prefer different machines.
+affinity: {}

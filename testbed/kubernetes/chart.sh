@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Lints and renders the Helm chart, and checks the configuration of its first pod with the program.
+# scenario(short, waits, host)
+set -euo pipefail
+. "$(dirname "$0")/../common.sh"
+
+"$root/testbed/kubernetes/setup.sh"
+export PATH=$root/target/kubernetes/helm/bin:$PATH KUBECONFIG=/dev/null
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+cd "$work"
+cp -r "$root/packages/helm/baton" chart
+
+render() { helm template pool chart --namespace net --show-only "templates/$1.yaml" "${@:2}"; }
+
+# Writes all keys that the first pod gets from its file and its environment into the file `effective`.
+check_configuration() {
+    helm lint --strict --quiet chart "$@"
+    render configmap "$@" | sed '1,/node.toml: |/d' >node.toml
+    mapfile -t variables < <(render statefulset "$@" | sed 's/$(BATON_NODE__NAME)/pool-0/; s/valueFrom:.*metadata.name.*/value: pool-0/' |
+        awk '/- name: BATON_/ { name = $3; getline; print name "=" $2 }')
+    env "${variables[@]}" "$BATON" config check node.toml >effective
+}
+
+has() { grep -F -- "$1" || fail "the chart has not rendered: $1"; }
+
+check_configuration
+has 'advertise = "pool-0.net.svc"' <effective
+has 'seeds = ["pool-0.net.svc:6654", "pool-1.net.svc:6654", "pool-2.net.svc:6654"]' <effective
+has 'founders = 3' <effective
+render statefulset | has "image: baton:$("$BATON" --version | cut -d' ' -f2)"
+
+cat >other.yaml <<END
+autoscaling: {enabled: true}
+openflow: {type: LoadBalancer}
+config:
+  cluster: {founders: 0}
+  limits: {held_bytes: 1000000000}
+  openflow: {tables: {s1: 100}, answer_arp: false}
+  timing: {drain_ms: 50000}
+  tls: {plain: [openflow]}
+END
+check_configuration --values other.yaml
+for line in 'held_bytes = 1000000000' 's1 = 100' 'answer_arp = false' 'plain = ["openflow", "http"]'; do has "$line" <effective; done
+has '"founders" = 0' <node.toml
+render statefulset --values other.yaml | has 'terminationGracePeriodSeconds: 60'
+render autoscaler --values other.yaml | has 'maxReplicas: 6'
+
+[ "$(render statefulset | grep -v ' replicas:')" = "$(render statefulset --set replicas=6 | grep -v ' replicas:')" ] ||
+    fail "scaling would restart the pods"
+expect 1 'raise maxReplicas' 'helm template chart --set replicas=7'
+expect 1 'minimum' 'helm template chart --set replicas=2'
+expect 1 'not allowed' 'helm template chart --set replica=4'
+expect 1 'config.listen.peer is set by the chart' 'helm template chart --set config.listen.peer=0.0.0.0:1'
