@@ -10,6 +10,7 @@ use crate::clock::millis;
 use crate::cluster::log::Log;
 use crate::health::Monitor;
 use crate::log_target;
+use consensus::ProposeError;
 use migration::ownership::{DrainOrder, Op, Ownership};
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -29,7 +30,7 @@ pub(crate) async fn run(log: &Log, monitor: &Monitor, within: Duration) {
         return;
     }
     let limit = LEAVE_TIMEOUT + 2 * log.consensus.worst_delays().commit();
-    match timeout(limit, log.propose(Op::Leave { node: log.id, boot })).await {
+    match timeout(limit, until_known(|| log.propose(Op::Leave { node: log.id, boot }))).await {
         Ok(Ok(_)) => {
             tracing::info!(target: log_target::DEPARTURE, "the cluster knows that this node leaves");
             let _ = timeout(limit, log.consensus.vote_moved()).await;
@@ -83,7 +84,7 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
     let boot = log.boot();
     let drain = Op::Drain { node: log.id, order, leaves: Some(boot) };
     tracing::info!(target: log_target::DEPARTURE, serves, ?limit, "handing switches over");
-    match timeout_at(deadline, log.propose(drain)).await {
+    match timeout_at(deadline, until_known(|| log.propose(drain.clone()))).await {
         Ok(Ok(reply)) if reply.result.is_ok() => {}
         refused => {
             tracing::warn!(target: log_target::DEPARTURE, ?refused, "switches cannot be handed over");
@@ -100,6 +101,19 @@ async fn hand_switches_over(log: &Log, limit: Duration) {
             tracing::warn!(target: log_target::DEPARTURE, left, "switches are left behind")
         }
     }
+}
+
+/// Repeats an idempotent proposal whose reply was lost, as when the leader stops at the same time.
+async fn until_known<T, F: Future<Output = Result<T, ProposeError>>>(
+    propose: impl Fn() -> F,
+) -> Result<T, ProposeError> {
+    for _ in 1..MAX_ATTEMPTS {
+        match propose().await {
+            Err(error) if error.outcome_unknown() => {}
+            known => return known,
+        }
+    }
+    propose().await
 }
 
 /// Returns how many switches this node serves, and whether any of them moves or could move.
@@ -133,3 +147,21 @@ const PARALLEL: u32 = 8;
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(4);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+const MAX_ATTEMPTS: usize = 3;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+    use std::future::ready;
+
+    #[tokio::test]
+    async fn only_a_proposal_without_a_reply_is_repeated() {
+        let succeeds_after = async |error| {
+            let next = Cell::new(Err(error));
+            until_known(|| ready(next.replace(Ok(())))).await.is_ok()
+        };
+        assert!(succeeds_after(ProposeError::Unknown("transport error".to_owned())).await);
+        assert!(!succeeds_after(ProposeError::NoLeader(Duration::ZERO)).await);
+    }
+}
