@@ -16,7 +16,11 @@ headlines() { sed -n 's/.*| `\(testbed.*\)` |$/\1/p' README.md; }
 commands() {
     case $1 in
         times) headlines | grep -v acceptance; for page in benchmark.md studies.md scale.md; do code_blocks sh docs/$page; done ;;
-        counts) headlines | grep acceptance; for page in failures.md chaos.md; do code_blocks sh docs/$page; done ;;
+        counts)
+            headlines | grep acceptance
+            grep -o 'baton schedule simulate --hosts 1024[^`]*' apps/schedules/README.md
+            for page in failures.md chaos.md; do code_blocks sh docs/$page; done
+            ;;
         *) fail "unknown kind $1. Next: name times or counts" ;;
     esac
 }
