@@ -175,7 +175,7 @@ def renew():
 def autoscale():
     before, extra = containers(), 0
     # This traffic needs one node. The adapter adds to that, since a real overload would drop packet-ins.
-    adapter.serve("baton_nodes_needed", lambda: metric("baton", "baton_nodes_needed") + extra, Path("pki/node-baton-0"))
+    adapter.serve("baton_nodes_needed", lambda: metric("baton-0", "baton_nodes_needed") + extra, Path("pki/node-baton-0"))
     sh(f"kubectl create -f - <<<'{adapter.MANIFEST}'; kubectl wait --for condition=Available apiservice/v1beta1.{adapter.GROUP}")
     manual("Scale", 1)
     settle(len(before))
