@@ -198,7 +198,7 @@ def crash_without_data():
     before = numbers()
     give_switches("baton-1")
     process = pid("baton-1")
-    data = Path(f"/proc/{process}/root/var/lib/baton/baton-data")
+    data = Path(f"/proc/{process}/root", "var/lib/baton/baton-data")
     os.kill(process, signal.SIGSTOP)
     data.rename(data.with_name("lost"))
     os.kill(process, signal.SIGKILL)
