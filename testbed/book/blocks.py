@@ -6,6 +6,8 @@ To add a block, make a test run it, and then count it in `TESTS`.
 
 # scenario(short, waits, host)
 
+from __future__ import annotations
+
 import re
 import sys
 from collections import Counter

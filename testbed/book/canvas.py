@@ -1,5 +1,7 @@
 """Boxes, arrows and sequence charts as SVG. Each picture has its own background, so it is legible on any page."""
 
+from __future__ import annotations
+
 import math
 from html import escape
 from itertools import pairwise
@@ -23,7 +25,7 @@ class Box(NamedTuple):
     width: float = 0
     height: float = 0
 
-    def edge(self, towards: "Box") -> tuple[float, float]:
+    def edge(self, towards: Box) -> tuple[float, float]:
         dx, dy = towards.x - self.x, towards.y - self.y
         share = min(size / 2 / abs(delta) for size, delta in ((self.width, dx), (self.height, dy)) if delta)
         return round(self.x + dx * share), round(self.y + dy * share)

@@ -3,6 +3,8 @@
 
 # scenario(short, waits, host): --check
 
+from __future__ import annotations
+
 import sys
 from pathlib import Path
 

@@ -3,6 +3,8 @@
 The pages keep their places in the repository, so the same links work in the book and in plain files.
 """
 
+from __future__ import annotations
+
 import re
 import shutil
 import subprocess
