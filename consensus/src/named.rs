@@ -153,8 +153,8 @@ mod tests {
         let found = open(3).map(|dir| (dir.naming().disk, dir.number())).unwrap();
         assert_eq!(found, (1, Some(NodeId(7))));
         let path = dir.path().join(FILE);
-        assert_damage_is_refused(&std::fs::read(&path).unwrap(), |bytes: &[u8]| {
-            std::fs::write(&path, bytes).unwrap();
+        assert_damage_is_refused(&fs::read(&path).unwrap(), |bytes: &[u8]| {
+            fs::write(&path, bytes).unwrap();
             open(4).is_err()
         });
     }
