@@ -65,6 +65,6 @@ pub fn thread_id() -> Option<Pid> {
 
 /// Returns false: POSIX does not tell the type of a file system.
 #[cfg_attr(test, allow(dead_code))]
-pub fn is_on_read_only_tmpfs(_: &std::fs::File) -> bool {
+pub fn is_on_read_only_tmpfs(_: &fs::File) -> bool {
     false
 }

@@ -147,7 +147,11 @@ fn an_unknown_key_suggests_the_nearest() {
     for (section, line, expected) in [
         ("node", "ids = 1", "node.ids: no such key; did you mean \"id\"?"),
         ("listen", "open_flow = 1", "listen.open_flow: no such key; did you mean \"openflow\"?"),
-        ("cluster", "join = 1", "cluster.join: no such key; known here: members, seeds, founders"),
+        (
+            "cluster",
+            "join = 1",
+            "cluster.join: no such key; known here: members, seeds, founders, remove_after_ms",
+        ),
         ("timing", "lease = 1", "timing.lease: no such key; did you mean \"lease_ms\"?"),
         ("limits", "session = 1", "limits.session: no such key; did you mean \"sessions\"?"),
         ("openflow", "version = 1", "openflow.version: no such key; did you mean \"versions\"?"),
