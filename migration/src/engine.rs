@@ -259,6 +259,11 @@ impl Engine {
         self.facts.has(fact as usize)
     }
 
+    /// Returns whether this party has taken its last step, and waits for the log.
+    pub(crate) fn is_finishing(&self) -> bool {
+        self.proposed == Some(Proposal::Finish)
+    }
+
     /// Returns whether nothing more will happen.
     pub fn is_over(&self) -> bool {
         self.over

@@ -21,6 +21,8 @@ pub(super) enum Request {
     Role,
     /// A hand-over asks for this role. At a switch without roles the request is a barrier.
     PartyRole(Role),
+    /// A winner waits until the switch has its answers.
+    Finish,
     /// A hand-over waits for a barrier.
     Barrier(Barrier),
     /// A hand-over has the switch send a marker.
@@ -59,7 +61,12 @@ impl Request {
         match self {
             // One marker may take two messages: a flow is added, and then deleted.
             Self::Marker => 2,
-            Self::Role | Self::PartyRole(_) | Self::Barrier(_) | Self::Cursor | Self::Feed => 1,
+            Self::Role
+            | Self::PartyRole(_)
+            | Self::Barrier(_)
+            | Self::Finish
+            | Self::Cursor
+            | Self::Feed => 1,
         }
     }
 }

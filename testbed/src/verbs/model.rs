@@ -28,8 +28,8 @@ pub struct Options {
     /// What sorts of faults, separated by commas; all of them if not given.
     #[arg(long, value_enum, value_delimiter = ',')]
     pub sorts: Vec<FaultKind>,
-    /// Asks that even a winner whose power is cut as it finishes loses nothing.
-    #[arg(long)]
+    /// Has no effect: every search is strict.
+    #[arg(long, hide = true)]
     pub strict: bool,
     /// Threads that search.
     #[arg(long, default_value_t = 2)]

@@ -42,9 +42,9 @@ const STATES: [(Protocol, usize, usize); 9] = [
     (Protocol::Direct, EXACT[7], ONE[7]),
     (Protocol::ErcPrecopy, EXACT[8], ONE[8]),
 ];
-const EXACT: [usize; 9] = [2_851, 2_951, 3_974, 5_135, 6_715, 7_525, 2_054, 1_244, 1_990];
+const EXACT: [usize; 9] = [2_907, 3_007, 3_922, 5_700, 6_830, 7_424, 2_110, 1_400, 2_102];
 const ONE: [usize; 9] =
-    [543_615, 544_768, 684_556, 852_795, 834_241, 961_302, 378_441, 378_291, 445_740];
+    [613_418, 614_036, 769_727, 956_518, 921_527, 1_059_907, 426_513, 417_170, 504_106];
 
 #[test]
 #[ignore = "test-all: slow"]
@@ -58,7 +58,7 @@ fn without_a_fault_each_packet_in_takes_effect_once_and_in_order() {
 fn erc_and_a_small_race_are_exact_and_a_planted_flaw_is_found() {
     assert_good(&Scenario::new(Protocol::Erc, 1, 2), EXACT[0]);
     let race = Scenario::new(Protocol::Erc, 2, 0);
-    assert_good(&race, 3_869);
+    assert_good(&race, 4_129);
     assert!(broken(&check(&Scenario { flaw: Some(Flaw::LoserStays), ..race }, 1)).is_some());
 }
 
@@ -71,6 +71,14 @@ fn a_kill_a_lost_message_or_a_cancel_loses_nothing_under_any_protocol() {
     for (protocol, exact, _) in STATES {
         let states = assert_holds(&Scenario::new(protocol, 1, 1).with(1, &kinds));
         assert!(states > exact, "{protocol}: {states} states");
+    }
+}
+
+#[test]
+fn a_winner_whose_power_is_cut_as_it_finishes_loses_nothing() {
+    for protocol in [Protocol::Erc, Protocol::ErcE2sS2e] {
+        let mishaps = vec![Fault::PowerCut(1)];
+        assert_holds(&Scenario { mishaps, faults: 1, ..Scenario::new(protocol, 1, 1) });
     }
 }
 
@@ -155,21 +163,21 @@ fn one_fault_of_any_kind_loses_nothing_with_pre_copy() {
 #[test]
 #[ignore = "long: many states"]
 fn a_race_of_two_with_pre_copy_survives_the_death_of_anybody() {
-    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 579_949);
+    assert_good(&Scenario::new(Protocol::ErcPrecopy, 2, 1).with(1, &[FaultKind::Killed]), 611_377);
 }
 
 #[test]
 #[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_under_every_protocol_that_races() {
     let races = [
-        (Protocol::Erc, 43_156),
-        (Protocol::ErcEarly, 44_144),
-        (Protocol::ErcM2eS2m, 98_626),
-        (Protocol::ErcE2sS2e, 47_828),
-        (Protocol::ErcM2sE2m, 68_948),
-        (Protocol::ErcM2eE2m, 83_546),
-        (Protocol::Elasticon, 24_319),
-        (Protocol::ErcPrecopy, 18_570),
+        (Protocol::Erc, 44_714),
+        (Protocol::ErcEarly, 45_702),
+        (Protocol::ErcM2eS2m, 98_174),
+        (Protocol::ErcE2sS2e, 53_130),
+        (Protocol::ErcM2sE2m, 70_965),
+        (Protocol::ErcM2eE2m, 82_923),
+        (Protocol::Elasticon, 25_179),
+        (Protocol::ErcPrecopy, 19_510),
     ];
     for (protocol, states) in races {
         assert_good(&Scenario::new(protocol, 2, 1), states);
@@ -179,7 +187,7 @@ fn a_race_of_two_is_exact_under_every_protocol_that_races() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_race_of_two_is_exact_whatever_decides() {
-    for (rule, states) in [(Choice::ReadyFirst, 48_613), (Choice::Score, 57_946)] {
+    for (rule, states) in [(Choice::ReadyFirst, 51_043), (Choice::Score, 60_902)] {
         assert_good(&Scenario { rule, ..Scenario::new(Protocol::Erc, 2, 1) }, states);
     }
 }
@@ -187,7 +195,7 @@ fn a_race_of_two_is_exact_whatever_decides() {
 #[test]
 #[ignore = "test-all: slow"]
 fn every_loser_of_a_race_of_three_ends_a_slave() {
-    assert_good(&Scenario::new(Protocol::Erc, 3, 0), 177_464);
+    assert_good(&Scenario::new(Protocol::Erc, 3, 0), 191_000);
 }
 
 /// The short form of the races with a packet-in and a fault.
@@ -204,11 +212,11 @@ fn a_race_of_two_without_packet_ins_survives_a_death_and_a_broken_stream() {
 #[ignore = "long: many states"]
 fn a_race_of_two_survives_the_death_of_anybody_and_a_broken_stream() {
     let killed = |protocol| Scenario::new(protocol, 2, 1).with(1, &[FaultKind::Killed]);
-    assert_good(&killed(Protocol::Erc), 1_237_519);
-    assert_good(&killed(Protocol::Elasticon), 842_394);
+    assert_good(&killed(Protocol::Erc), 1_341_081);
+    assert_good(&killed(Protocol::Elasticon), 875_868);
     let lost =
         Scenario::new(Protocol::Erc, 2, 1).with(1, &[FaultKind::WordsLost, FaultKind::Cancelled]);
-    assert_good(&lost, 536_202);
+    assert_good(&lost, 539_484);
 }
 
 #[test]
@@ -223,10 +231,10 @@ fn a_race_that_loses_its_source_needs_the_packet_ins_of_both_candidates() {
 }
 
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many states"]
 fn a_race_of_two_survives_a_lost_session() {
     let lost = Scenario::new(Protocol::Erc, 2, 0).with(1, &[FaultKind::SessionLost]);
-    assert_good(&lost, 704_635);
+    assert_good(&lost, 732_799);
 }
 
 #[test]
@@ -234,7 +242,7 @@ fn a_race_of_two_survives_a_lost_session() {
 fn two_faults_leave_one_owner_and_no_residue() {
     let kinds =
         [FaultKind::Killed, FaultKind::WordsLost, FaultKind::ProposalsLost, FaultKind::Cancelled];
-    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 16_296);
+    assert_good(&Scenario::new(Protocol::Erc, 1, 1).with(2, &kinds), 17_747);
 }
 
 // What is known not to hold.
@@ -259,32 +267,6 @@ fn the_published_elasticon_and_the_naive_take_over_are_not_exact() {
         let property = broken(&found).map(|(property, _)| property);
         assert_eq!(property, Some("P2 each packet-in takes effect"), "{protocol}");
     }
-}
-
-/// The price of the published sequence: the target says that it has finished once it has written the effects,
-/// not once the switch has them. One more barrier, off the critical path of the release, closes the gap.
-#[test]
-#[ignore = "test-all: slow"]
-fn a_winner_whose_power_is_cut_as_it_finishes_loses_what_it_had_not_sent() {
-    let cut = |draft| {
-        let scenario = Scenario::new(Protocol::Erc, 1, 1).with(1, &[FaultKind::PowerCut]);
-        check(&Scenario { strict: true, draft, ..scenario }, 1)
-    };
-    let found = cut(None);
-    assert_eq!(
-        broken(&found).map(|(property, _)| property),
-        Some("P2 each packet-in takes effect")
-    );
-
-    let erc = Protocol::Erc.table();
-    let mut target = erc.target.to_vec();
-    let last = target.last_mut().expect("the last rule is the release");
-    let barrier = Step::SendBarrier(migration::engine::Barrier::Drain);
-    *last = Rule { steps: vec![Step::Gate(Order::Release), barrier].leak(), ..*last };
-    target.push(Rule { needs: &[Fact::Drained], steps: &[Step::Finish] });
-    let confirmed = Box::leak(Box::new(Table { target: target.leak(), ..*erc }));
-    let found = cut(Some(confirmed));
-    assert!(found.broken.is_empty(), "{:?}", broken(&found));
 }
 
 // What is broken on purpose.

@@ -2,6 +2,7 @@
 //!
 //! At a switch without roles, a request for a role counts as granted once all that was sent before it has taken effect.
 
+mod finish;
 mod joining;
 mod markers;
 mod party;
@@ -193,13 +194,14 @@ impl HandOvers {
         self.party.iter_mut().flat_map(|party| party.refused.drain(..))
     }
 
-    /// Records for the report how many packet-ins the gate has released.
+    /// Records how many packet-ins the gate has released. No earlier barrier confirms their answers.
     pub(super) fn note_release(&mut self, released: &VecDeque<Held>) {
         if let Some(party) = self.party.as_mut().filter(|party| party.engine.side() != Side::Source)
         {
             party.moved =
                 released.iter().filter(|it| matches!(it, Held::Handed(..))).count() as u64;
             party.report.buffered = released.len() as u64 - party.moved;
+            party.barriers = finish::Barriers::default();
         }
     }
 
@@ -310,23 +312,16 @@ impl HandOvers {
         }
     }
 
-    fn propose(&self, cx: &mut Cx<'_, impl Io>, proposal: Proposal) {
+    fn propose(&mut self, cx: &mut Cx<'_, impl Io>, proposal: Proposal) {
         let Some(party) = &self.party else { return };
         let (id, me) = (party.id(), cx.out.me());
-        cx.out.propose(match proposal {
+        let op = match proposal {
             Proposal::Commit { winner } => Op::Commit { id, token: party.engine.token(), winner },
-            // A lapsed lease or a replay has stopped the release: nothing is done yet.
-            Proposal::Finish if cx.gate.is_suspended() => return,
-            Proposal::Finish if party.moved > 0 => Op::FinishWithBacklog {
-                id,
-                winner: me,
-                report: party.report.clone(),
-                moved: party.moved,
-            },
             Proposal::GiveBack => Op::GiveBack { id, winner: me },
-            Proposal::Finish => Op::Finish { id, winner: me, report: party.report.clone() },
+            Proposal::Finish => return self.finish(cx),
             Proposal::Abort(reason) => Op::Abort { id, reason },
-        });
+        };
+        cx.out.propose(op);
     }
 
     /// A hand-over is over for this node: back to what the log says.
@@ -334,7 +329,7 @@ impl HandOvers {
         let was_source = self.is(Side::Source) || self.is(Side::Keeper);
         let Some(party) = self.party.take() else { return vec![] };
         (self.put_off, self.unsent_marker) = (Vec::new(), None);
-        cx.exit.requests.forget(|request| matches!(request, Request::Barrier(_)));
+        cx.exit.requests.forget(|request| matches!(request, Request::Barrier(_) | Request::Finish));
         let (record, owner) = (cx.view.log.ours.as_ref(), cx.view.log.owner);
         cx.out.report(SeatEvent::Left { party: &party, outcome, record, owner });
         cx.out.give_place_back();

@@ -2,6 +2,7 @@
 //! know: the nonce, what another party has kept, and what was seen
 //! when.
 
+use super::finish::Barriers;
 use crate::engine::{Action, Engine, Event};
 use crate::report::{self, Mark, Message as Kind, Report, What};
 use crate::seat::packets::Held;
@@ -47,6 +48,7 @@ pub struct Party {
     has_rest: bool,
     /// Whether this party answers them anew from its copies, once it has decided that.
     pub(super) replays_rest: Option<bool>,
+    pub(super) barriers: Barriers,
     me: NodeId,
     /// The application's state, as far as it has come.
     state: Vec<u8>,
@@ -54,7 +56,7 @@ pub struct Party {
 
 /// What a party's further decisions depend on.
 pub(super) type PartyKey<'a> =
-    (&'a Engine, bool, &'a [Message], &'a (Vec<PacketIn>, Vec<Message>), bool);
+    (&'a Engine, bool, &'a [Message], &'a (Vec<PacketIn>, Vec<Message>), bool, Barriers);
 
 /// Bytes of application state that a target takes; a source that sends more is not believed.
 const MAX_STATE: usize = 16 << 20;
@@ -80,6 +82,7 @@ impl Party {
             copy: None,
             has_rest: false,
             replays_rest: None,
+            barriers: Barriers::default(),
             me,
             state: Vec::new(),
         }
@@ -91,7 +94,14 @@ impl Party {
     }
 
     pub(super) fn state_key(&self) -> PartyKey<'_> {
-        (&self.engine, self.has_asked_role, &self.refused, &self.kept, self.state_told)
+        (
+            &self.engine,
+            self.has_asked_role,
+            &self.refused,
+            &self.kept,
+            self.state_told,
+            self.barriers,
+        )
     }
 
     /// Returns the engine that decides about it.

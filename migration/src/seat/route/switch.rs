@@ -47,6 +47,9 @@ impl<A: App> Seat<A> {
             (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
+            (Message::BarrierReply, Some(Request::Finish)) => {
+                self.hand_over.confirm_answers(cx!(self, out))
+            }
             (Message::BarrierReply, Some(Request::Feed)) => self.open_feed(out),
             (Message::BarrierReply, _) => _ = self.handle_tables(out, xid, message),
             (Message::MultipartReply(reply), request) => match (&reply.body, request) {
@@ -168,6 +171,7 @@ impl<A: App> Seat<A> {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
+            Some(Request::Finish) => self.hand_over.confirm_answers(cx!(self, out)),
             Some(Request::Feed) => self.open_feed(out),
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
             None => self.handle_refused_command(out, xid, code),

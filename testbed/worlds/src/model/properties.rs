@@ -45,9 +45,8 @@ fn nothing_lost(scenario: &Scenario, world: &World) -> bool {
     }
     // Two failures together are more than is promised. What a switch that restarts or leaves had raised went with it,
     // and another master than ours has what it was sent.
-    let excused = world.hasty_finish && !scenario.strict;
     let foreign = world.restarted || world.gone || world.usurped;
-    if !world.ended || scenario.faults > 1 || foreign || excused {
+    if !world.ended || scenario.faults > 1 || foreign {
         return true;
     }
     // Whoever followed an owner that died outside of any hand-over cannot have what that one held.

@@ -24,8 +24,7 @@ pub struct Scenario {
     pub draft: Option<&'static Table>,
     /// The cluster's level.
     pub level: Level,
-    /// Whether even what a winner had written when it told that it has finished must survive a cut of its
-    /// power or its session.
+    /// Has no effect: every search holds a winner to its answers, also as it finishes.
     pub strict: bool,
     /// What is broken on purpose.
     pub flaw: Option<Flaw>,

@@ -39,9 +39,6 @@ pub struct World {
     faults: u8,
     /// Whether nothing has failed yet, so that all must be exact.
     pub(crate) exact: bool,
-    /// Whether a winner lost what it had written, after it had told that it has finished: the price of a
-    /// finish that does not wait for the switch.
-    pub(crate) hasty_finish: bool,
     /// How many packet-ins the switch had raised when the source had a session again.
     pub(crate) lost_with_source: usize,
     /// Whether the switch has restarted.
@@ -115,7 +112,6 @@ impl World {
             unnoticed: BTreeSet::new(),
             faults: scenario.faults,
             exact: true,
-            hasty_finish: false,
             lost_with_source: 0,
             restarted: false,
             gone: false,
@@ -506,7 +502,6 @@ impl World {
     fn suffer(&mut self, fault: Fault, scenario: &Scenario) {
         self.faults -= 1;
         self.exact &= !fault.is_failure();
-        self.hasty_finish |= self.loses_what_is_finished(fault, scenario);
         match fault {
             Fault::Killed(n) => self.die(n),
             Fault::PowerCut(n) => {
@@ -555,16 +550,6 @@ impl World {
                 self.gone = true;
                 self.lose_every_session();
             }
-        }
-    }
-
-    /// In a group without a master, the winner may not even have heard all that the source has.
-    fn loses_what_is_finished(&self, fault: Fault, scenario: &Scenario) -> bool {
-        let finished = |n: usize| self.proposals.contains(&(n, Proposal::Finish));
-        match fault {
-            Fault::PowerCut(n) | Fault::SessionLost(n) => finished(n),
-            Fault::Killed(n) => finished(n) && scenario.table().exchange.target_is_equal,
-            _ => false,
         }
     }
 

@@ -1,0 +1,50 @@
+//! The winner tells the log that it has finished only once the switch has its answers: the source then drops its copies.
+//!
+//! The barrier follows the last step of every protocol, so it delays no packet-in, and is in no table and no report.
+
+use super::HandOvers;
+use crate::ownership::Op;
+use crate::seat::Io;
+use crate::seat::cx::Cx;
+use crate::seat::requests::Request;
+use openflow::{Message, Role};
+
+/// The barriers since the winner's release.
+#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+pub(in crate::seat) struct Barriers {
+    answered: u8,
+    is_waiting: bool,
+}
+
+impl HandOvers {
+    /// Proposes the end, or sends the barrier that must come first.
+    pub(super) fn finish(&mut self, cx: &mut Cx<'_, impl Io>) {
+        // A lapsed lease or a replay has stopped the release: nothing is done yet.
+        let Some(party) = self.party.as_mut().filter(|_| !cx.gate.is_suspended()) else { return };
+        // A master has heard all that the source has. Another winner has once its first barrier is answered.
+        let needed = if party.engine.role() == Role::Master { 1 } else { 2 };
+        if party.barriers.answered < needed {
+            if !std::mem::replace(&mut party.barriers.is_waiting, true) {
+                cx.request(Request::Finish, &Message::BarrierRequest);
+            }
+            return;
+        }
+        let (id, winner, report) = (party.id(), cx.out.me(), party.report.clone());
+        cx.out.propose(match party.moved {
+            0 => Op::Finish { id, winner, report },
+            moved => Op::FinishWithBacklog { id, winner, report, moved },
+        });
+    }
+
+    /// Takes in the answer to that barrier. An error counts too: a switch handles messages in order.
+    pub(in crate::seat) fn confirm_answers(&mut self, cx: &mut Cx<'_, impl Io>) {
+        cx.exit.requests.forget(|request| request == Request::Finish);
+        if let Some(party) = &mut self.party
+            && std::mem::take(&mut party.barriers.is_waiting)
+            && party.engine.is_finishing()
+        {
+            party.barriers.answered += 1;
+            self.finish(cx);
+        }
+    }
+}
