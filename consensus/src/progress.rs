@@ -72,7 +72,9 @@ async fn until_stuck(core: &Core) -> &'static str {
             .collect();
         let limit = MIN_STALL.max(core.timing().election_max) + 2 * core.worst_delays().commit();
         let mut stalled = Vec::new();
-        for (wait, _) in waits.iter().filter(|(_, age)| **age >= limit) {
+        // The wait for renewals begins when the leases have ended, so no switch is served during it.
+        let limit_of = |wait: &Wait| if *wait == Wait::Renewals { limit / 2 } else { limit };
+        for (wait, _) in waits.iter().filter(|(wait, age)| **age >= limit_of(wait)) {
             match wait {
                 Wait::Renewals => return "they do not reach its peer port",
                 Wait::Probes => return "its link loses full-size packets",

@@ -70,6 +70,11 @@ impl Switch {
         Some(Unconfirmed { usual_wait: copies.usual_wait.max(echoes), ..copies })
     }
 
+    /// Returns the longest usual time between checkpoints.
+    pub(crate) fn checkpoint_pause(&self) -> Duration {
+        self.seat.checkpoint_pause()
+    }
+
     /// Returns the shortest round trip to the switch.
     pub(crate) fn round_trip(&self) -> Duration {
         Duration::from_millis(self.state.shared.round_trip_ms.load(Ordering::Relaxed).into())

@@ -336,8 +336,9 @@ impl Session {
                 Wakeup::Guest(event) => self.handle_guest(event),
                 Wakeup::Mail(Mail::Command(Command::HandOver(HandOver {
                     body: Body::Unconfirmed,
+                    from,
                     ..
-                }))) => self.check_silence(&mut stream),
+                }))) => self.check_silence(from, &mut stream),
                 Wakeup::Mail(Mail::Command(command)) => self.handle_command(command),
                 Wakeup::Mail(Mail::Nudge) => self.follow_log(),
                 Wakeup::Read(Ok(0)) => Err(End::Closed),

@@ -6,7 +6,8 @@
 //! contact it. For the same reason, a decision is void once its leader is deposed, and a node about to be declared dead gets no
 //! lease.
 //!
-//! Nodes that fail together are declared dead together, so that switches are not assigned to a suspect node.
+//! Nodes that fail together are declared dead together, so that switches are not assigned to a suspect node. A leader that has just
+//! been wrong waits: its own link may lose packets, and a second verdict could leave a switch without a node that has its copies.
 
 use crate::clock::Clock;
 use crate::cluster::log::Log;
@@ -31,6 +32,8 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(160);
 const STALL_THRESHOLD: Duration = Duration::from_millis(50);
 /// How long pauses are remembered: longer than any relevant silence.
 const PAUSE_HISTORY: Duration = Duration::from_secs(20);
+/// Time after a wrong verdict in which its node stands by again, and the timing follows the link.
+const DOUBT_FOR: Duration = Duration::from_secs(2);
 /// Decisions that one round carries out.
 const MAX_DECISIONS: usize = 16;
 /// Switches that one decision assigns. Their owners then fill their tables, all at once.
@@ -55,6 +58,17 @@ struct Detector {
     deadlines: BTreeMap<MigrationId, Instant>,
 }
 
+/// The nodes that this process has last declared dead, and when.
+struct Verdict(Vec<NodeId>, Instant);
+
+impl Verdict {
+    /// Returns whether it is recent, and one of its nodes has made contact since.
+    fn is_refuted(&self, contact: &BTreeMap<NodeId, Duration>, now: Instant) -> bool {
+        let age = now - self.1;
+        age < DOUBT_FOR && self.0.iter().any(|id| contact.get(id).is_some_and(|ago| *ago < age))
+    }
+}
+
 /// The failure detector's dependencies.
 pub(crate) struct Leader {
     pub(crate) log: Log,
@@ -69,6 +83,7 @@ pub(crate) async fn run(leader: Leader) {
     let log = &leader.log;
     let mut leadership = log.consensus.leader();
     let (mut detector, mut feed) = (Detector::default(), log.feed.clone());
+    let mut verdict = Verdict(Vec::new(), Instant::now());
     while leadership.wait_for(|leader| leader.is_me).await.is_ok() {
         match detector.rest {
             Some(rest) => log.consensus.rest(rest).await,
@@ -82,7 +97,9 @@ pub(crate) async fn run(leader: Leader) {
             continue;
         }
         let dead = log.consensus.read(|state| detector.dead(&leader, state, &status));
-        declare_dead(&leader, dead, &status).await;
+        if !dead.is_empty() && !verdict.is_refuted(&status.contact, Instant::now()) {
+            verdict = Verdict(declare_dead(&leader, dead, &status).await, Instant::now());
+        }
         let change = feed.take();
         if change.is_none() && !detector.is_waiting() {
             // After this sleep, no node can have been silent for a whole lease.
@@ -102,11 +119,8 @@ pub(crate) async fn run(leader: Leader) {
     }
 }
 
-/// Declares these incarnations dead, except those that have just made contact.
-async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status) {
-    if dead.is_empty() {
-        return;
-    }
+/// Declares these incarnations dead, except those that have just made contact; returns the nodes that are dead now.
+async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status) -> Vec<NodeId> {
     let (log, started) = (&leader.log, Instant::now());
     let silent = log.consensus.deny_leases(&dead.iter().map(|(id, _)| *id).collect::<Vec<_>>());
     let nodes: Vec<_> = dead.into_iter().filter(|(id, _)| silent.contains(id)).collect();
@@ -115,13 +129,14 @@ async fn declare_dead(leader: &Leader, dead: Vec<(NodeId, u64)>, status: &Status
         && decide(log, log.consensus.read(|state| nodes_down(leader, state, nodes))).await.is_none()
     {
         // The entry may still commit: keep denying their leases, and retry in the next round.
-        return;
+        return Vec::new();
     }
     log.consensus.resume_leases();
-    for id in silent {
-        let silence = status.silence.get(&id).copied().unwrap_or_default() + started.elapsed();
+    for id in &silent {
+        let silence = status.silence.get(id).copied().unwrap_or_default() + started.elapsed();
         leader.metrics.detected(silence.as_secs_f64());
     }
+    silent
 }
 
 fn nodes_down(leader: &Leader, state: &Ownership, nodes: Vec<(NodeId, u64)>) -> Op {
@@ -379,5 +394,15 @@ mod tests {
         assert!(is_dead(200, 200, 200, 700));
         assert!(!is_dead(200, 200, 200, 399), "a predecessor may have granted it a lease");
         assert!(!is_dead(200, 100, 200, 700), "the leader had no lease until a moment ago");
+    }
+
+    #[test]
+    fn a_leader_waits_for_a_while_only_if_a_dead_node_has_made_contact() {
+        let (node, at, ms) = (NodeId(2), Instant::now(), Duration::from_millis);
+        let waits = |(age, unheard_for)| {
+            let contact = [(node, ms(unheard_for)), (NodeId(3), ms(0))].into();
+            Verdict(vec![node], at).is_refuted(&contact, at + ms(age))
+        };
+        assert_eq!([(400, 10), (400, 800), (2_000, 10)].map(waits), [true, false, false]);
     }
 }

@@ -94,7 +94,7 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_se
 const MAX_TRIALS: u8 = 3;
 
 /// Returns the time between the checkpoints of ticks in a cluster of so many switches.
-fn pause(switches: usize) -> Duration {
+pub(super) fn pause(switches: usize) -> Duration {
     (PAUSE.0 * switches as u32).clamp(TICK_EVERY, PAUSE.1)
 }
 

@@ -35,6 +35,11 @@ impl<A: App> Seat<A> {
         self.delivery.unconfirmed(owner, log.switches)
     }
 
+    /// Returns the longest usual time between checkpoints, which grows with the cluster's switches.
+    pub fn checkpoint_pause(&self) -> std::time::Duration {
+        crate::seat::delivery::pause(self.view.log.switches)
+    }
+
     /// Takes in that the guest was sent an echo request, behind all of its packet-ins.
     pub fn guest_was_asked(&mut self) {
         self.delivery.guest_was_asked();

@@ -9,15 +9,17 @@
 //!      |                         |       x──── echo ───────|   after several rounds, it ends its session
 //! ```
 //!
-//! The owner decides, because only it can tell a silent connection from its own backlog.
+//! The owner decides, because only it can tell a silent connection from its own backlog. It counts the rounds of each standby
+//! apart, and waits longer in a large cluster: there a busy machine can delay its echo, and ended sessions would add to the load.
 
 use super::{End, Session};
 use crate::session::socket::Socket;
 use crate::session::timers::Timer;
 use bytes::Bytes;
-use migration::MigrationId;
 use migration::seat::{Body, HandOver, Unconfirmed};
+use migration::{MigrationId, NodeId};
 use openflow::{Frame, Message, Xid};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// What a standby has seen of its owner.
@@ -33,9 +35,9 @@ pub(super) struct Watch {
 /// The reports that an owner has had since it last read from the switch.
 #[derive(Debug, Default)]
 pub(super) struct Silence {
-    reports: u32,
-    first_at: Duration,
-    last_at: Duration,
+    /// How many each standby has sent, and when the last came.
+    reports: BTreeMap<NodeId, (u32, Duration)>,
+    first_at: Option<Duration>,
 }
 
 /// Rounds in the time of a lease. An owner gives up after so many reports.
@@ -46,16 +48,16 @@ const SERIES: (u32, Duration) = (ROUNDS + 2, Duration::from_secs(1));
 const TOLERANCE: Duration = Duration::from_millis(30);
 
 impl Silence {
-    /// Takes in a report; returns whether the switch has been silent for too long.
-    fn is_over(&mut self, now: Duration, lease: Duration, round_trip: Duration) -> bool {
-        if self.reports == 0 {
-            self.first_at = now;
-        } else if now - self.last_at < lease / ROUNDS * 2 / 3 {
-            // It is another standby's, or has waited for this node.
+    /// Takes in a report; returns whether the switch has been silent for enough rounds, and for `limit`.
+    fn is_over(&mut self, from: NodeId, now: Duration, lease: Duration, limit: Duration) -> bool {
+        let first_at = *self.first_at.get_or_insert(now);
+        let (count, last_at) = self.reports.entry(from).or_insert((1, now));
+        // One that follows more closely has waited for this node.
+        if now - *last_at < lease / ROUNDS * 2 / 3 {
             return false;
         }
-        (self.reports, self.last_at) = (self.reports + 1, now);
-        self.reports >= ROUNDS && now - self.first_at >= lease * 3 / 4 + 2 * round_trip
+        (*count, *last_at) = (*count + 1, now);
+        *count >= ROUNDS && now - first_at >= limit
     }
 }
 
@@ -113,18 +115,23 @@ impl Session {
     }
 
     /// As the owner, takes in a standby's report.
-    pub(super) fn check_silence(&mut self, stream: &mut impl Socket) -> Result<(), End> {
+    pub(super) fn check_silence(
+        &mut self,
+        from: NodeId,
+        stream: &mut impl Socket,
+    ) -> Result<(), End> {
         let is_reading = self.queue.is_empty() && stream.unread_bytes() == 0;
         let Some(switch) = self.switch.as_ref().filter(|it| is_reading && !it.is_congested())
         else {
             return Ok(());
         };
         self.io.look_at_clock();
-        if self.silence.reports == 0 {
+        if self.silence.reports.is_empty() {
             self.io.send(&Message::EchoRequest(Bytes::new()));
         }
         let lease = self.io.node.log.consensus.timing().lease;
-        if !self.silence.is_over(self.io.uptime, lease, switch.round_trip()) {
+        let limit = (lease * 3 / 4).max(switch.checkpoint_pause()) + 2 * switch.round_trip();
+        if !self.silence.is_over(from, self.io.uptime, lease, limit) {
             return Ok(());
         }
         stream.discard_on_close();
@@ -138,9 +145,12 @@ impl Session {
 mod tests {
     use super::*;
 
+    /// Reports at odd times are those of a second standby.
     fn gives_up_at(reports_ms: impl IntoIterator<Item = u64>, round_trip_ms: u64) -> Option<u64> {
         let (mut silence, ms) = (Silence::default(), Duration::from_millis);
-        reports_ms.into_iter().find(|at| silence.is_over(ms(*at), ms(320), ms(round_trip_ms)))
+        reports_ms.into_iter().find(|at| {
+            silence.is_over(NodeId(at % 2), ms(*at), ms(320), ms(240 + 2 * round_trip_ms))
+        })
     }
 
     #[test]
@@ -148,5 +158,6 @@ mod tests {
         assert_eq!(gives_up_at((0..2_000).step_by(64), 0), Some(256));
         assert_eq!(gives_up_at((0..2_000).step_by(64), 300), Some(896), "a distant switch");
         assert_eq!(gives_up_at([0, 900, 900, 901, 901, 902, 903], 0), None, "it stood still");
+        assert_eq!(gives_up_at([0, 101, 200, 301, 400, 501], 0), None, "a slow switch");
     }
 }
