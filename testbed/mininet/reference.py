@@ -110,7 +110,9 @@ class Site:
                 return left
             at, left = box[0], left | {(box, None)}
         if receiver and frame.length > self.mtu(receiver.vlan) and ":" in frame.target:
-            return left | {(frame.place, self.port(frame.place).tag_of(vlan))}
+            # The gateway of a segment is a switch beside its bridge, and judges the packet first.
+            gateways = [far for far, (near, _) in self.cables if near == at and at not in self.file["switches"]]
+            return left | {(frame.place, self.port(frame.place).tag_of(vlan))} if passes(frame, gateways[:1]) else left
         last = receiver.vlan if receiver else vlan
         places = [receiver.place] if receiver else [it for it in self.listeners(frame, vlan) if it != frame.place]
         return left | {(it, self.port(it).tag_of(last)) for it in places if passes(frame, self.arrivals(at, it[0])) and self.port(it).carries(last)}
