@@ -130,7 +130,7 @@ impl Core {
             && is_there()
         {
             return Err(Refusal::Never(format!(
-                "node {node} is a member already, in contact at {at}: choose a new number"
+                "node {node} is a member already, in contact at {at}: choose a new number, or try again if it has just moved"
             )));
         }
         let others = status.members.iter().filter(|(id, _)| *id != node && Some(**id) != *replaces);

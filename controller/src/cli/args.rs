@@ -122,6 +122,7 @@ fn with_usage(command: Command) -> Command {
 
 /// Options of every command.
 #[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "Global options", next_display_order = 100)]
 pub(super) struct Common {
     /// Admin addresses of nodes, tried in order until one answers
     #[arg(long, global = true, env = "BATON_ADMIN", value_name = "HOST:PORT[,…]")]

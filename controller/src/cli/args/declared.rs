@@ -23,7 +23,9 @@ pub(in crate::cli) enum FlowVerb {
   baton flow adopt s1 priority=5,tcp
   baton flow adopt s1 --all --dry-run")]
     Adopt(ForeignFlows),
-    /// Delete flows of other programs from a switch
+    /// Remove flows of other programs from a switch; `delete` is for declared ones
+    ///
+    /// It acts once, at the switch, and changes no declaration. A declared flow goes only with `baton flow delete`.
     #[command(after_help = "Examples:
   baton flow remove s1 priority=5,tcp
   baton flow remove s1 --all --dry-run")]
@@ -58,6 +60,8 @@ pub(in crate::cli) enum ObjectVerb {
   baton port add s1 port=24,trunks=10,20")]
     Add(ObjectAdd),
     /// Delete declarations: the owner of the switch removes the installed objects
+    ///
+    /// A flow that another program has installed has no declaration: `baton flow remove` takes it off the switch.
     #[command(visible_alias = "del")]
     #[command(after_help = "Examples:
   baton flow delete s1 left

@@ -51,7 +51,7 @@ pub(in crate::cli) enum PkiVerb {
     /// Revoke a certificate before it expires
     ///
     /// This adds the certificate to the revocation list of its authority in DIR/ca, and copies the list into the folders
-    /// of nodes and people. Copy these folders to their destinations, and send SIGHUP to each node. The nodes then refuse
+    /// of nodes and people. Copy these folders to their destinations. The nodes then refuse
     /// the certificate and close the connections that use it.
     #[command(after_help = "Examples:
   baton pki revoke person-ann

@@ -153,7 +153,7 @@ fn unreached(node: u64, address: &str, failure: &Failure) -> Finding {
     let why = &failure.why;
     if failure.exit == Exit::NotAuthorised {
         let next = format!(
-            "compare its certificates with those of the others: baton pki show, and on its machine: kill -HUP after baton pki rotate node-{node}"
+            "compare its certificates with those of the others: baton pki show, and renew them: baton pki rotate node-{node}"
         );
         return Finding::new(format!("node {node} does not accept your certificate: {why}"), next);
     }
