@@ -10,7 +10,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: help demo build book image test test-all test-rest side-by-side waiting waits-and-kernel linting computing waits busy alone
 .PHONY: long long-tests long-models long-scenarios long-kernel tools releases slow slow-tests doc-tests pure-tests shared-tests timed-tests models instructions
 .PHONY: lint lint-rust lint-python deny setup check tests interop dashboards openapi page python mininet kernel guests apps services
-.PHONY: package deb docker fuzz bench
+.PHONY: package wheel deb docker fuzz bench
 
 help: ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -137,7 +137,8 @@ guests: setup build ## Ryu, os-ken and Faucet behind Baton, on real Open vSwitch
 
 apps: setup build ## Users' applications: the tutorial outside of the checkout, and moves and kills on real Open vSwitch
 	testbed/setup.sh python
-	testbed/scenarios.sh short all tutorial.sh mininet/apps.py mininet/app_examples.py mininet/app_histories.py
+	testbed/scenarios.sh short all tutorial.sh mininet/apps.py mininet/app_histories.py
+	PATH=/usr/bin:$$PATH testbed/mininet/app_examples.py
 
 services: setup build ## The five services on real Open vSwitch, at full length
 	PATH=/usr/bin:$$PATH testbed/mininet/services.py
@@ -163,10 +164,14 @@ python: build ## The Python client and its examples, on real clusters
 docker: setup build ## The image and docs/docker.md, in a Docker of its own (downloads it from Debian; needs root)
 	testbed/docker.sh
 
-package: build ## Install, upgrade and remove the Debian package in a container (needs root), and install with cargo
+package: build ## Install, upgrade and remove the Debian package in a container (needs root), and install with cargo and pip
 	packages/cargo/test.sh
+	packages/wheel/test.sh
 	testbed/tutorial.sh rust
 	packages/deb/test.sh
+
+wheel: ## Build the wheel with the program, the Python library and the Mininet plugin: target/wheels
+	packages/wheel/build.sh
 
 deb: ## Build the Debian package, fully optimised: target/deb/baton_VERSION_ARCH.deb
 	$(CARGO) build --locked --profile dist -p baton --bin baton

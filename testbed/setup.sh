@@ -51,7 +51,7 @@ for suite in "${suites[@]}"; do
             ;;
         page) need /usr/bin/chromium chromium; need /usr/bin/chromedriver chromium-driver ;;
         openapi) need curl ;;
-        pytest | lint | python | os-ken) ;;
+        pytest | lint | python | wheel | os-ken) ;;
         *) echo "error: unknown suite $suite; nothing was installed. Next: name --all, or one of ${ALL[*]}" >&2; exit 2 ;;
     esac
     [ "$suite" = mininet ] || python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
@@ -70,6 +70,7 @@ for suite in "${suites[@]}"; do
         openapi) venv openapi --no-compile <<<$'openapi-python-client==0.29.1\nschemathesis==4.32.5' ;;
         pytest) venv pytest <<<$'pytest==9.2.0\npytest-xdist==3.8.0' ;;
         lint) venv lint --no-compile <<<$'mypy==2.4.1\nruff==0.17.7' ;;
+        wheel) venv wheel --no-compile <<<$'maturin==1.17.1\nziglang==0.15.2' ;;
         python) venv python <python/requirements.txt ;;
     esac
 done

@@ -110,7 +110,7 @@ class BatonCluster(Controller):
         tls: object = None,
         *,
         app: str | None = None,
-        python: str = "python3",
+        python: str | None = None,
         guest: str | None = None,
         guest_timeout_ms: int | None = None,
         guest_warm_up_ms: int | None = None,
@@ -141,7 +141,7 @@ class BatonCluster(Controller):
             self.cluster.guest_warm_up_ms = guest_warm_up_ms
             self.cluster.guest_packet_ins = guest_packet_ins
             self.cluster.topology = topology
-            self.cluster.apps = {"chain": find_apps(app), "python": python} if app else {}
+            self.cluster.apps = {"chain": find_apps(app), **({"python": python} if python else {})} if app else {}
         self.node = self.cluster.assign(int(port)) if port is not None else None
         self.is_node = is_node
         if is_node or IS_RUN_BY_MN:

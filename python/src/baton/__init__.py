@@ -8,6 +8,11 @@ with Client("10.0.0.1:6655,10.0.0.2:6655", tls="~/.baton/ann") as client:
 ```
 """
 
+import sys
+
+if sys.version_info < (3, 9):  # noqa: UP036
+    raise ImportError("Baton's library needs Python 3.9, and applications 3.10. Next: install it for a newer Python")
+
 from . import answers
 from .answers import Declaration
 from .client import Client

@@ -31,7 +31,7 @@ impl Default for AppsSection {
         Self {
             chain: Vec::new(),
             timeout_ms: 1_000,
-            python: "python3".to_owned(),
+            python: Apps::default_python(),
             watch: false,
             tls: None,
         }
@@ -71,6 +71,16 @@ const MIN_TIMEOUT_MS: u64 = 300;
 impl Apps {
     /// The application that `lab.capacity` puts first in the chain.
     pub(crate) const CAPACITY: &str = "lab-capacity";
+
+    /// Returns the interpreter of the environment that pip has installed this program into, which has the library, or else `python3`.
+    pub fn default_python() -> String {
+        let beside = |name| {
+            Some(std::env::current_exe().ok()?.with_file_name(name)).filter(|it| it.exists())
+        };
+        beside("baton-app")
+            .and(beside("python3"))
+            .map_or("python3".to_owned(), |it| it.display().to_string())
+    }
 
     pub(super) fn of(section: AppsSection, capacity: u32) -> Result<Self, ConfigError> {
         if section.timeout_ms < MIN_TIMEOUT_MS {

@@ -15,6 +15,11 @@ A handler is a transaction: its commands and its changes of state take effect to
 needs the extra `baton-client[apps]`. `baton.app.testing` runs an application without a cluster.
 """
 
+import sys
+
+if sys.version_info < (3, 10):
+    raise ImportError("Baton's applications need Python 3.10. Next: install the library for a newer Python")
+
 from .app import PASS, App, Verdict
 from .endpoint import Request, Response
 from .main import main, serve

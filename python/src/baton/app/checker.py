@@ -6,6 +6,7 @@ import atexit
 import os
 import shutil
 import subprocess
+import sysconfig
 import warnings
 from functools import cache
 from typing import TYPE_CHECKING
@@ -29,7 +30,8 @@ def refusal(event: pb.Input, reply: pb.Reply) -> str:
 
 @cache
 def _start() -> subprocess.Popen[bytes] | None:
-    program = shutil.which(os.environ.get("BATON", "baton"))
+    folders = os.pathsep.join([*os.get_exec_path(), sysconfig.get_path("scripts")])
+    program = shutil.which(os.environ.get("BATON", "baton"), path=folders)
     if program is None or subprocess.run([program, "app", "check"], input=b"", capture_output=True).returncode:
         warnings.warn("commands are not checked: put baton 0.4 or newer into PATH, or name it in BATON", stacklevel=1)
         return None

@@ -32,7 +32,7 @@ WORKERS = 8
 
 def main() -> NoReturn:
     """Runs the file on the command line beside the node of `BATON_ADMIN`, until its connection ends."""
-    if len(sys.argv) != 2:
+    if len(sys.argv) != 2 or sys.argv[1] in ("-h", "--help"):
         sys.exit("usage: BATON_ADMIN=HOST:PORT baton-app FILE")
     file = Path(sys.argv[1])
     if "BATON_APP" in os.environ and stat.S_ISFIFO(os.fstat(0).st_mode):
