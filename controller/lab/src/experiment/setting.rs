@@ -159,10 +159,11 @@ impl Turn {
 }
 
 impl Default for Overheads {
-    /// Returns estimates for an optimised build. `testbed/studies/run.sh agreement` compares them with live runs.
+    /// Returns values that fit the example `backbone` with an optimised build.
+    /// `testbed/studies/run.sh agreement` compares them with live runs.
     fn default() -> Self {
         let [message, commit, answer] =
-            [200, 2_000, 1_000].map(|us| Time(Duration::from_micros(us)));
+            [200, 4_000, 1_000].map(|us| Time(Duration::from_micros(us)));
         Self { message, commit, answer }
     }
 }
