@@ -73,6 +73,6 @@ pub struct Outcome {
 impl Outcome {
     /// Returns whether every controller had its turns.
     pub fn is_good(&self) -> bool {
-        self.failures.is_empty() && !self.samples.is_empty()
+        self.failures.is_empty() && !self.rows.is_empty()
     }
 }
