@@ -6,7 +6,7 @@
 Ends with one JSON object, which says how often each was used; exits 0 only if all is well.
 """
 
-# scenario(short, alone): monitor paths balancer nat dhcp qos fast_failover detector firewall
+# scenario(short, alone): paths dhcp firewall
 # scenario(long, alone): --rounds 5
 
 import argparse

@@ -109,7 +109,7 @@ fn a_barrier_that_is_late_or_refused_doubles_nothing(scale: u64) {
 
 /// The first release did, and so does a cluster with a member that runs it.
 #[test]
-#[ignore = "test-all: slow"]
+#[ignore = "long: many runs; the model checker has the short form"]
 fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on() {
     for fault in [Fault::Usurper, Fault::SwitchAway, Fault::ChannelLost] {
         assert_faultless(&run(only(fault)));
