@@ -277,6 +277,7 @@ def absent(_):
             if line["text"].isdigit():
                 os.kill(int(line["text"]), signal.SIGKILL)
         wait_until("its absence", lambda: "waits for a node whose applications run" in net.problems())
+        wait_until("a warning before restarts", lambda: "no working application" in str(cluster.call("upgrade", "check")))
         net["s1"].dpctl("del-flows")
         net["s1"].cmd("ovs-appctl bridge/reconnect s1")
         wait_until("its flow", has_flow)
