@@ -81,6 +81,8 @@ pub enum AppEvent {
     Switching(bool),
     /// The stage of a flow of the pipeline that the switch refuses, and its error; `None` once it takes all.
     Refused(Option<(Stage, ErrorCode)>),
+    /// The switch has confirmed that it floods nothing by these links. This is repeated until the topology shows it.
+    Spares(std::collections::BTreeSet<PortNo>),
 }
 
 /// An IP address that two hosts answer for.

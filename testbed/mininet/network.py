@@ -6,11 +6,12 @@
 Each scenario has a network of its own, with three nodes of Baton. Ends with one JSON object; exits 0 only if all is well.
 """
 
+import signal
 import time
 
 import sandbox
 from baton import wait_until
-from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, sh
+from harness import LONG_LEASES, Clos, Line, Net, Ping, lost, ofctl, set_link, sh
 
 BRIDGE = "plain"
 
@@ -80,7 +81,7 @@ def try_silent_move():
         return {"unreachable_ms": gone * 10}
 
 
-# scenario(short, alone, tls)
+# scenario(long, alone, tls)
 def try_mends():
     """Links on the path are cut and mended in a Clos of 8 switches: a mend costs no more pings than a cut."""
     with Net(Clos(), LONG_LEASES) as net:
@@ -93,6 +94,32 @@ def try_mends():
             mends.append(net.cost(pairs, link, "up"))
         assert max(mends) <= max(cuts), f"cuts {cuts}, mends {mends}"
         return {"cuts": cuts, "mends": mends}
+
+
+# scenario(short, waits, tls)
+def try_late_owner():
+    """A link returns to a ring while the owner of the link that must close is frozen: no broadcast comes twice."""
+    with Net(Line(switches=5, ring=True), LONG_LEASES) as net:
+        cluster, link, everybody = net.cluster, net.linksBetween(*net.get("s1", "s2"))[0], "10.255.255.255"
+        leader = cluster.call("status")[1]["leader"]
+        late = leader % 3 + 1
+        for switch in net.switches:
+            cluster.ask("migrate", switch.name, "--to", str(late if switch.name in ("s3", "s4") else leader))
+        net.get("h2").cmd("sysctl net.ipv4.icmp_echo_ignore_broadcasts=0")
+        is_flooded = lambda: not lost(net.get("h1"), f"-b {everybody}", 5)
+        set_link(link, "down")
+        wait_until("broadcasts by the spare link", is_flooded)
+        ping = Ping(net.get("h1"), everybody)
+        cluster.processes[late].send_signal(signal.SIGSTOP)
+        set_link(link, "up")
+        spare = net.linksBetween(*net.get("s3", "s4"))[0].intf1
+        closed = f"in_port={spare.node.ports[spare]} actions=drop"
+        wait_until("another owner to close the spare link", lambda: closed in ofctl("dump-flows", spare.node.name))
+        cluster.processes[late].send_signal(signal.SIGCONT)
+        wait_until("broadcasts by the mended link", is_flooded)
+        gone = ping.stop()
+        assert not ping.twice, f"{ping.twice} of {ping.sent} broadcasts were answered twice"
+        return {"sent": ping.sent, "lost": gone}
 
 
 def plug_into_vlan(switch, host, vlan):

@@ -188,6 +188,7 @@ impl Entry<'_> {
             Op::Protect(changes) => self.protect(changes),
             Op::Stage(piece) => self.stage(piece),
             Op::SetPolicy { last, expects, .. } => self.set_policy(&last, expects),
+            Op::Spares(dpid, ports) => self.note_spares(dpid, ports),
             Op::Switching { dpid, is_switching } => self.note_switching(dpid, is_switching),
             Op::Declare { dpid, expects, changes, reason: _ } => {
                 self.declare(dpid, expects, changes, Vec::new())

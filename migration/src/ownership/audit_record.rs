@@ -166,7 +166,9 @@ impl Op {
             ),
             // Nodes ask these by themselves.
             Self::Stage(_) => ("stage", String::new(), ""),
-            Self::Switching { dpid, .. } => ("switching", format!("switch {dpid}"), ""),
+            Self::Switching { dpid, .. } | Self::Spares(dpid, _) => {
+                ("switching", format!("switch {dpid}"), "")
+            }
             Self::OpenEach(requests) => ("open", format!("{} switches", requests.len()), ""),
             Self::AdvanceGroup { id, .. } => ("advance", format!("group {id}"), ""),
             Self::Expire { dpid, .. } => ("expire", format!("switch {dpid}"), ""),

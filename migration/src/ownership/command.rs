@@ -365,6 +365,8 @@ pub enum Op {
     HostApp(String, Option<NodeId>, Option<NodeId>),
     /// The last piece of an [`EntriesChange`](super::EntriesChange).
     SetEntries(super::Piece),
+    /// A switch has confirmed that it floods nothing by these links.
+    Spares(Dpid, std::collections::BTreeSet<openflow::PortNo>),
 }
 
 /// A request to move a switch.

@@ -38,6 +38,7 @@ pub(super) struct Later {
     pub(super) policy: Arc<network::Policy>,
     pub(super) uploads: Vec<super::policy::Upload>,
     pub(super) switching: BTreeSet<Dpid>,
+    pub(super) spares: BTreeMap<Dpid, BTreeSet<openflow::PortNo>>,
     pub(super) protections: BTreeMap<String, super::Protection>,
     pub(super) standbys: super::standbys::Standbys,
     pub(super) settings: super::ClusterSettings,
@@ -93,6 +94,7 @@ const LEDGERS: u32 = 19;
 const NAMES: u32 = 20;
 const ENTRIES: u32 = 21;
 const INTERFACES: u32 = 22;
+const SPARES: u32 = 23;
 const RELIEFS: u32 = 30;
 
 impl Later {
@@ -113,6 +115,7 @@ impl Later {
         put(&mut sections, POLICY, &self.policy)?;
         put(&mut sections, UPLOADS, &self.uploads)?;
         put(&mut sections, SWITCHING, &self.switching)?;
+        put(&mut sections, SPARES, &self.spares)?;
         put(&mut sections, PROTECTIONS, &self.protections)?;
         put(&mut sections, STANDBYS, &self.standbys)?;
         put(&mut sections, WITHDRAWN, &self.withdrawn)?;
@@ -148,6 +151,7 @@ impl Later {
             entries: take(&mut sections, ENTRIES)?,
             uploads: take(&mut sections, UPLOADS)?,
             switching: take(&mut sections, SWITCHING)?,
+            spares: take(&mut sections, SPARES)?,
             protections: take(&mut sections, PROTECTIONS)?,
             standbys: take(&mut sections, STANDBYS)?,
             withdrawn: take(&mut sections, WITHDRAWN)?,

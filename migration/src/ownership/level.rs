@@ -103,7 +103,7 @@ impl Op {
             Self::WriteEvent(_) | Self::MarkApp(..) | Self::HostApp(..) | Self::SetEntries(_) => {
                 Level::FOURTH
             }
-            Self::Name(_) | Self::Enrol { .. } => Level::FOURTH,
+            Self::Name(_) | Self::Enrol { .. } | Self::Spares(..) => Level::FOURTH,
             Self::OpenFinishing(_)
             | Self::FinishWithBacklog { .. }
             | Self::GiveBack { .. }

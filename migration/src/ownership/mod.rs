@@ -43,6 +43,7 @@ mod sighting;
 mod standbys;
 mod suspicion;
 mod switch;
+mod switching;
 mod tenancy;
 #[cfg(test)]
 mod tests;

@@ -6,9 +6,7 @@
 use super::apply::{Entry, Outcome};
 use super::{Done, Level, Op, Ownership, Refusal};
 use network::{MAX_POLICY_BYTES, Policy, PolicyChange};
-use openflow::Dpid;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The pieces of a change that have come so far.
@@ -74,18 +72,6 @@ impl Ownership {
     pub fn policy(&self) -> &Arc<Policy> {
         &self.later.policy
     }
-
-    /// Returns the switches that forward by themselves, as their last owners have said.
-    pub fn switching(&self) -> &BTreeSet<Dpid> {
-        &self.later.switching
-    }
-
-    /// Returns those of them that no node has a session with. Their links stay until a neighbour finds them dead.
-    pub fn unattended(&self) -> BTreeSet<Dpid> {
-        let is_alone =
-            |dpid: &&Dpid| self.switches.get(dpid).is_some_and(|it| it.connected.is_empty());
-        self.later.switching.iter().filter(is_alone).copied().collect()
-    }
 }
 
 impl Entry<'_> {
@@ -136,17 +122,5 @@ impl Entry<'_> {
         let before = known.map_or(&[][..], |it| &it.bytes).get(..piece.offset as usize);
         let before = before.filter(|it| it.len() + piece.bytes.len() <= 2 * MAX_POLICY_BYTES);
         Ok([before.ok_or(Refusal::UploadLost)?, &piece.bytes].concat())
-    }
-
-    pub(super) fn note_switching(&mut self, dpid: Dpid, is_switching: bool) -> Outcome {
-        let switch = self.state.switches.get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
-        if switch.connected.is_empty() {
-            return Err(Refusal::NoOwner(dpid));
-        }
-        let all = &mut self.state.later.switching;
-        if if is_switching { all.insert(dpid) } else { all.remove(&dpid) } {
-            self.changes.switches.insert(dpid);
-        }
-        Ok(Done::Applied)
     }
 }

@@ -69,6 +69,7 @@ mod recent;
 mod sections;
 mod sent;
 mod snooping;
+mod spares;
 mod switched;
 mod tags;
 pub mod trace;

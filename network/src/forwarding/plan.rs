@@ -7,6 +7,7 @@ use super::Forwarding;
 use super::flows::delete_flows;
 use super::probes::HOLD_DOWN;
 use super::sections::Sections;
+use super::spares::Spares;
 use super::view::View;
 use crate::declared::Setup;
 use crate::hosts::table::{Host, RENEW_EVERY_S};
@@ -60,16 +61,14 @@ pub(super) struct Pipeline {
     /// Until when each new host is new, each sender counts as moved, and each port waits.
     new_hosts: BTreeMap<Station, Duration>,
     moved: BTreeMap<Station, Duration>,
-    joining_tree: BTreeMap<PortNo, Duration>,
     unprobed: BTreeMap<PortNo, Duration>,
+    spares: Spares,
 }
 
 /// How long other switches may take to learn a host.
 const NEW_FOR: Duration = Duration::from_millis(400);
 /// How long the controller floods after a sender has moved.
 const GUARD_FOR: Duration = Duration::from_secs(1);
-/// A link floods this long after it joins the tree, by when the link that it replaces has stopped.
-const JOIN_AFTER: Duration = Duration::from_millis(150);
 /// How long the owners of other switches may take to report their hosts.
 const KEEP_FOR: Duration = Duration::from_secs(10);
 /// A packet-in may be this much older than the barrier that it follows.
@@ -127,7 +126,7 @@ impl Pipeline {
     }
 
     pub(super) fn is_calm(&self) -> bool {
-        let waits = [&self.joining_tree, &self.unprobed].iter().any(|ports| !ports.is_empty());
+        let waits = !self.spares.is_calm() || !self.unprobed.is_empty();
         !self.is_due && !waits && self.new_hosts.is_empty() && self.moved.is_empty()
     }
 
@@ -149,9 +148,8 @@ impl Pipeline {
 
     /// Delays the links that have joined the tree.
     pub(super) fn follow_tree(&mut self, cx: &Context<'_>, before: &View, view: &View) {
-        if self.is_switched && cx.topology.has_spares() {
-            let joined = &(&view.links - &view.silent) - &(&before.links - &before.silent);
-            self.joining_tree.extend(joined.into_iter().map(|port| (port, cx.now + JOIN_AFTER)));
+        if self.is_switched {
+            self.spares.follow_tree(cx, before, view);
         }
     }
 
@@ -211,7 +209,7 @@ impl Forwarding {
                 self.adopt(cx, found, out);
             }
         }
-        self.confirm_plan(installed, out);
+        self.confirm_plan(cx, installed, out);
         let mut all = std::mem::take(&mut self.pipeline.sections);
         self.add_sections(cx, &mut all, installed);
         let ((sections, compiled), pipeline) = (all.finish(), &mut self.pipeline);
@@ -219,7 +217,7 @@ impl Forwarding {
         pipeline.not_before = self.now + PAUSE_PER_FLOW * compiled.saturating_sub(FEW_FLOWS) as u32;
         pipeline.planned = Some(cx.setup.revision);
         installed.install(sections, &METERS);
-        self.confirm_plan(installed, out);
+        self.confirm_plan(cx, installed, out);
     }
 
     /// Reports whether the switch forwards by itself, once that is certain.
@@ -230,7 +228,7 @@ impl Forwarding {
     }
 
     /// Does what follows once the switch has taken the last plan.
-    fn confirm_plan(&mut self, installed: &tables::Pipeline, out: &mut dyn Out) {
+    fn confirm_plan(&mut self, cx: &Context<'_>, installed: &tables::Pipeline, out: &mut dyn Out) {
         let pipeline = &mut self.pipeline;
         pipeline.is_done = installed.is_done();
         let Some(revision) =
@@ -242,6 +240,7 @@ impl Forwarding {
             pipeline.confirmed =
                 Some((revision, pipeline.confirmed.map_or(self.now, |(_, since)| since)));
         }
+        pipeline.spares.report(cx, out);
         let refusal = installed.refusal();
         if std::mem::replace(&mut pipeline.reported, refusal) != refusal {
             out.tell(AppEvent::Refused(refusal));
@@ -300,9 +299,8 @@ impl Forwarding {
         for times in [&mut self.pipeline.new_hosts, &mut self.pipeline.moved] {
             times.retain(|_, until| now < *until);
         }
-        for times in [&mut self.pipeline.joining_tree, &mut self.pipeline.unprobed] {
-            times.retain(|_, until| now < *until);
-        }
+        self.pipeline.unprobed.retain(|_, until| now < *until);
+        self.pipeline.spares.plan(cx, &self.view);
         let mut roles =
             Vec::from_iter(cx.ports.up().map(|(entry, up_since)| self.role(cx, entry, up_since)));
         let absent =
@@ -406,9 +404,8 @@ impl Forwarding {
             self.logical.awaiting.contains(&port) && self.accepts_from(cx, entry),
         );
         let is_pending = !view.is_link(port) && self.probes.has_neighbour(port);
-        let is_spare = is_pending
-            || view.silent.contains(&port)
-            || self.pipeline.joining_tree.contains_key(&port);
+        let is_spare =
+            is_pending || view.silent.contains(&port) || self.pipeline.spares.is_joining(port);
         let (is_edge, is_blocked) = (self.is_edge(port), self.guard.blocks(port));
         Role {
             port,

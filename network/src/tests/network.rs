@@ -298,6 +298,7 @@ impl Network {
                 }
                 Command::Tell(
                     event @ (AppEvent::AddressGone(..)
+                    | AppEvent::Spares(_)
                     | AppEvent::Duplicates(_)
                     | AppEvent::Switching(_)
                     | AppEvent::Refused(_)),

@@ -278,6 +278,7 @@ impl Io for Driver<'_> {
             }
             AppEvent::Duplicates(duplicates) => self.report_duplicates(&duplicates),
             AppEvent::Switching(is_switching) => self.report_switching(is_switching),
+            AppEvent::Spares(ports) => self.propose(Op::Spares(self.state.dpid, ports)),
             AppEvent::Refused(refusal) => self.report_refusal(refusal),
         }
     }

@@ -19,17 +19,17 @@ pub(crate) async fn run(
         if matches!(&change, StateChange::Applied(changes) if !changes.links) {
             continue;
         }
-        let (links, paths, level, unattended) = consensus.read(|state| {
+        let (links, paths, level, unattended, spares) = consensus.read(|state| {
             let links = Vec::from_iter(state.links().iter().copied());
             let paths = Vec::from_iter(state.paths().iter().copied());
-            (links, paths, state.level(), state.unattended())
+            (links, paths, state.level(), state.unattended(), state.spares())
         });
         // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match level >= Level::SECOND {
             true => Topology::with_segments(links, paths),
             false => Topology::new(links),
         };
-        let next = next.with_unattended(unattended).after(&topology.borrow());
+        let next = next.with_unattended(unattended).with_spares(spares).after(&topology.borrow());
         topology.send_replace(Arc::new(next));
         registry.nudge_all();
     }

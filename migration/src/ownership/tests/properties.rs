@@ -218,6 +218,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Stage(_)
         | Op::SetPolicy { .. }
         | Op::Switching { .. }
+        | Op::Spares(..)
         | Op::Raise(_)) => op,
     }
 }

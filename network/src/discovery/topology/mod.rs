@@ -42,6 +42,9 @@ pub struct Topology {
     fabric: Fabric,
     /// Switches that forward by themselves and have no controller.
     unattended: BTreeSet<Dpid>,
+    /// For each switch that forwards by itself, the links by which it is known to flood nothing.
+    spares: BTreeMap<Dpid, BTreeSet<PortNo>>,
+    has_open_spares: bool,
 }
 
 type End = (Dpid, PortNo);
@@ -103,6 +106,31 @@ impl Topology {
     #[must_use]
     pub fn with_unattended(self, unattended: BTreeSet<Dpid>) -> Self {
         Self { unattended, ..self }
+    }
+
+    /// Returns the same graph, with the links by which switches are known to flood nothing. It waits only for these switches, and not
+    /// for those that are unattended by now.
+    #[must_use]
+    pub fn with_spares(self, spares: BTreeMap<Dpid, BTreeSet<PortNo>>) -> Self {
+        let may_flood = |(dpid, port): &End| spares.get(dpid).is_some_and(|it| !it.contains(port));
+        // One closed end stops a cable in both directions.
+        let has_open_spares = self.ends.iter().any(|(end, wire)| {
+            !self.floods(end.0, end.1)
+                && !self.unattended.contains(&end.0)
+                && may_flood(end)
+                && (wire.segment.is_some() || may_flood(&wire.peer))
+        });
+        Self { spares, has_open_spares, ..self }
+    }
+
+    /// Returns the links by which a switch is known to flood nothing, if it is to confirm them.
+    pub(crate) fn spares(&self, dpid: Dpid) -> Option<&BTreeSet<PortNo>> {
+        self.spares.get(&dpid)
+    }
+
+    /// Returns whether floods may still cross a link outside the tree.
+    pub(crate) fn has_open_spares(&self) -> bool {
+        self.has_open_spares
     }
 
     /// Returns the switches that go on forwarding without a controller.

@@ -18,6 +18,20 @@ fn a_ring_has_one_link_too_many() {
 }
 
 #[test]
+fn a_spare_cable_is_open_until_one_end_is_confirmed_or_nobody_can_confirm_it() {
+    let is_open = |closed_at_3: u32, unattended: &[u64]| {
+        let ring =
+            Topology::with_segments([link(1, 1, 2, 2), link(2, 1, 3, 2), link(3, 1, 1, 2)], []);
+        let spares = [(Dpid(2), [].into()), (Dpid(3), [PortNo(closed_at_3)].into())];
+        ring.with_unattended(unattended.iter().copied().map(Dpid).collect())
+            .with_spares(spares.into())
+            .has_open_spares()
+    };
+    assert!(is_open(1, &[]) && is_open(1, &[2]));
+    assert!(!is_open(2, &[]) && !is_open(1, &[2, 3]));
+}
+
+#[test]
 fn of_two_links_between_the_same_switches_one_floods() {
     let topology = Topology::new([link(1, 2, 2, 1), link(1, 1, 2, 2)]);
     assert_eq!(flooding(&topology, 1), [1, 3, 4]);
