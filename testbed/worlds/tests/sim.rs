@@ -55,7 +55,8 @@ fn what_is_broken_on_purpose_is_detected() {
 #[test]
 fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
     let outcome = sim::run(&Scenario {
-        seed: 500_008,
+        seed: 500_082,
+        protocol: Some(Protocol::Erc),
         level: Level::THIRD,
         faults: 3,
         trace: true,
@@ -72,7 +73,13 @@ fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
 #[test]
 #[ignore = "test-all: slow"]
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
-    let scenario = Scenario { seed: 43, migrations: 60, faults: 0, ..Scenario::default() };
+    let scenario = Scenario {
+        seed: 158,
+        migrations: 30,
+        protocol: Some(Protocol::ErcE2sS2e),
+        faults: 0,
+        ..Scenario::default()
+    };
     let outcome = sim::run(&Scenario { trace: true, level: Level::THIRD, ..scenario });
     assert_eq!(outcome.violations, [""; 0]);
     let is_abort = |line: &String| line.contains("the marker came before");

@@ -37,6 +37,8 @@ pub(super) struct DriverState {
     pub(super) apps: Vec<Presence>,
     /// Whether no other guest has shown that it serves the switch, since this node's guest connected.
     pub(super) is_direct: bool,
+    /// Whether its last question named a configuration in force. Without one, the owner's guest may be in the middle of its own.
+    pub(super) knows_configuration: bool,
     target: Builder,
     last_xid: u32,
     /// Commands that the switch may yet refuse, the oldest first.
@@ -80,6 +82,7 @@ impl DriverState {
             config,
             apps: Vec::new(),
             is_direct: false,
+            knows_configuration: false,
             target: Builder::default(),
             last_xid: 0,
             written: VecDeque::new(),

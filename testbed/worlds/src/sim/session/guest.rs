@@ -109,10 +109,11 @@ impl GuestSession {
         driver: &mut Driver<'_, '_>,
         message: HandOver,
     ) {
-        driver.kept.is_direct &= !matches!(
-            message.body,
-            Body::Guest(GuestNote::Configuration(_) | GuestNote::Confirm { .. })
-        );
+        driver.kept.is_direct &= match message.body {
+            Body::Guest(GuestNote::Configuration(_)) => false,
+            Body::Guest(GuestNote::Confirm { .. }) => !driver.kept.knows_configuration,
+            _ => true,
+        };
         self.with_relay(seat, driver, |relay, host| match message.body {
             Body::Late(bytes) => {
                 for frame in Frames::of(bytes.into()).flatten() {
@@ -300,6 +301,9 @@ impl Host for GuestDriver<'_, '_, '_> {
     }
 
     fn send_note(&mut self, to: NodeId, note: GuestNote) {
+        if let GuestNote::Ask { configuration, .. } = &note {
+            self.driver.kept.knows_configuration = configuration.is_some();
+        }
         self.tell(to, Level::THIRD, Body::Guest(note));
     }
 
