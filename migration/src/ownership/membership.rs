@@ -24,12 +24,20 @@ impl Ownership {
     }
 }
 
+/// Boot ids this close are of one process: the first is a time in microseconds, and each incarnation adds one.
+const INCARNATIONS: u64 = 64;
+
 impl Entry<'_> {
     pub(super) fn register(&mut self, node: NodeId, boot: u64, addresses: Addresses) -> Outcome {
         if self.state.retired.contains_key(&node) {
             return Err(Refusal::Retired(node));
         }
         let known = self.state.nodes.get(&node);
+        // A proposal that its process has given up may still arrive, after that of the next incarnation.
+        let is_late = |known: &Node| (1..=INCARNATIONS).contains(&known.boot.wrapping_sub(boot));
+        if self.state.level() >= super::Level::FOURTH && known.is_some_and(is_late) {
+            return Ok(Done::Applied);
+        }
         let restarted = known.is_none_or(|known| known.boot != boot);
         let cordon = known.and_then(|known| known.cordon.clone());
         // What a process wanted for its end is over with it.
