@@ -13,6 +13,7 @@ mod peers;
 mod placement;
 mod ports;
 mod properties;
+mod registration;
 mod restore;
 mod standbys;
 mod tenancy;
@@ -795,15 +796,4 @@ fn refusals_tell_what_is_missing_from_what_is_forbidden() {
     ] {
         assert_eq!(forbidden.kind(), Kind::Guard, "{forbidden}");
     }
-}
-
-#[test]
-fn a_late_registration_replaces_no_later_one_but_a_clock_may_go_back() {
-    let mut replica = Replica::default();
-    replica.apply(Op::Raise(Level::FOURTH)).unwrap();
-    let boots = [9_001, 9_000, 5_000].map(|boot| {
-        replica.register(S, boot);
-        replica.0.nodes[&S].boot
-    });
-    assert_eq!(boots, [9_001, 9_001, 5_000]);
 }

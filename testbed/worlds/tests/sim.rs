@@ -26,26 +26,33 @@ fn what_is_broken_on_purpose_is_detected() {
         // This one does harm only to a winner that an earlier move has left EQUAL.
         let is_rare = mutant == Mutant::CommitMakesAnHeir;
         let migrations = if is_rare { 60 } else { Scenario::default().migrations };
-        let found =
-            [(0, false), (2, false), (2, true)].into_iter().find_map(|(faults, everyday)| {
-                let mutant = Some(mutant);
-                let scenario = |seed| Scenario {
-                    seed,
-                    migrations,
-                    faults,
-                    everyday,
-                    mutant,
-                    ..Scenario::default()
-                };
-                (1..=1_000).find_map(|seed| {
-                    let violation = sim::run(&scenario(seed)).violations.into_iter().next()?;
-                    let without = sim::run(&Scenario { mutant: None, ..scenario(seed) });
-                    without
-                        .violations
-                        .is_empty()
-                        .then(|| format!("seed {seed}, at most {faults} faults: {violation}"))
-                })
-            });
+        let only = match mutant {
+            Mutant::SlowSourceGivenUp => Some(Fault::BarrierLate),
+            Mutant::RefusedBarrierIgnored => Some(Fault::BarrierRefused),
+            _ => None,
+        };
+        let mixes =
+            if only.is_some() { &[(1, false)][..] } else { &[(0, false), (2, false), (2, true)] };
+        let found = mixes.iter().copied().find_map(|(faults, everyday)| {
+            let mutant = Some(mutant);
+            let scenario = |seed| Scenario {
+                seed,
+                migrations,
+                faults,
+                everyday,
+                only,
+                mutant,
+                ..Scenario::default()
+            };
+            (1..=1_000).find_map(|seed| {
+                let violation = sim::run(&scenario(seed)).violations.into_iter().next()?;
+                let without = sim::run(&Scenario { mutant: None, ..scenario(seed) });
+                without
+                    .violations
+                    .is_empty()
+                    .then(|| format!("seed {seed}, at most {faults} faults: {violation}"))
+            })
+        });
         let found = found.unwrap_or_else(|| panic!("{mutant:?} goes unnoticed"));
         println!("{mutant:?}: {found}");
     }
