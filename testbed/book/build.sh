@@ -7,17 +7,7 @@ set -euo pipefail
 cd "$root"
 
 tools=$root/target/book/tools
-packages=(mdbook=0.5.2 lychee=0.23.0)
-if [ "$(cat "$tools/installed" 2>/dev/null)" != "${packages[*]}" ]; then
-    if ! command -v micromamba >/dev/null; then
-        echo "the book was not built: its tools come from conda-forge. Next: install micromamba"
-        exit 77
-    fi
-    rm -rf "$tools"
-    micromamba create --quiet --yes --root-prefix "$root/target/book/mamba" --prefix "$tools" \
-        --override-channels --channel conda-forge "${packages[@]}"
-    echo "${packages[*]}" >"$tools/installed"
-fi
+testbed/conda.sh "$tools" mdbook=0.5.2 lychee=0.23.0
 
 python3 -B testbed/book/stage.py "$BATON" target/book/src
 # mdBook only warns of text that it takes for an HTML tag, and then hides that text.
