@@ -22,7 +22,7 @@ CLAIMS = {
     "erc": {"total_p50_ms": [(0.55, 0.72)]},
     "meta": {"total_p95_ms": [(1.6, 2.3)], "total_p50_ms": [(0.9, 1.1)]},
     "backbone": {},
-    "balance": {"response_p99_ms": [(5, 40)]},
+    "balance": {"response_p99_ms": [(2, 40)], "mean_response_mean_ms": [(2, 40)]},
     "nodes": {"mean_response_mean_ms": [(2.4, 4), (1.5, 2.1), (1.1, 1.5)]},
     "elastic": {"mean_nodes": [(0.6, 0.85), (0.6, 0.85), (1, 1)], "mean_response_mean_ms": [(0.9, 2)] * 2},
     "bursts": {"response_p99_ms": [(4 / 3, 5)]},
