@@ -26,7 +26,7 @@ from urllib.parse import urlencode
 import frames
 import sandbox
 from baton import Failure, wait_until
-from harness import LONG_LEASES, running_cluster, vsctl
+from harness import LONG_LEASES, running_cluster, say, vsctl
 from reference import GATEWAY_MAC, SERVICE_MAC, Frame, Host, Site, port_name
 
 ROUNDS, FRAMES = 4, 50
@@ -66,6 +66,7 @@ def main():
                 site = json.dumps({"cables": trial.cables, "bonds": trial.bonds, **trial.file})
                 raise SystemExit(f"{error}\n{site}\nreplay: testbed/mininet/sites.py --first {seed} --sites 1") from error
             trial.take_down()
+        say(f"site {seed} agrees with the model")
     kinds = ("delivered", "denied", "flooded", "tagged", "fragmented", "ipv6")
     kinds += ("translated", "chained", "to a group", "errors", "above the MTU", "cuts", "from a bond", "from a segment", *REFUSALS) * (options.sites >= 50)
     assert options.sites == 1 or all(counts[kind] for kind in kinds), f"some kinds of frames were never tried: {counts}"
