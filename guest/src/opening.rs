@@ -195,6 +195,11 @@ impl Opening {
         Some(difference.with_puts_of(puts))
     }
 
+    /// Returns whether the switch lacks some of it.
+    pub(crate) fn is_missing_from(&self, inventory: &Inventory) -> bool {
+        self.difference(inventory).changes(self.version).any(|change| change.is_put())
+    }
+
     fn difference(&self, inventory: &Inventory) -> Difference {
         let mut wanted = Wanted::new(self.version);
         for (write, at) in &self.writes {

@@ -108,6 +108,9 @@ impl Relay {
             (Say::Theirs(_), Duty::On(_)) => Duty::Relieved(now),
             (_, duty) => duty,
         };
+        if !self.behind().is_zero() {
+            self.separators.iter_mut().for_each(|separator| separator.since = now);
+        }
         // A guest that keeps up has answered by then, though perhaps under another transaction id.
         let timeout = self.timeouts.timeout + DRAIN_WITHIN;
         let keeps_up = self.liveness.as_ref().is_none_or(Liveness::is_answered);

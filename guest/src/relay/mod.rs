@@ -75,6 +75,8 @@ pub struct Relay {
     is_judged: bool,
     /// Whether this take-over has replaced all flows, so that the former owner's late changes no longer fit.
     has_reconfigured: bool,
+    /// When another node's guest deleted all flows, until its node confirms that it has gone on.
+    swept_at: Option<Duration>,
     tenure: Tenure,
     tables: Tables,
     peers: Peers,
@@ -149,6 +151,7 @@ impl Relay {
             has_restarted: memory.has_served,
             is_judged: false,
             has_reconfigured: false,
+            swept_at: None,
             tenure: Tenure::Nobody,
             tables: Tables::Unknown,
             peers: Peers::default(),
@@ -179,9 +182,9 @@ impl Relay {
         self.stopwatch.is_running(now)
     }
 
-    /// Returns how many further packet-ins the guest should get to answer now.
+    /// Returns how many further packet-ins the guest should get to answer now: none before it knows the switch.
     pub fn room(&self, now: Duration) -> usize {
-        self.window.room_beside(self.stopwatch.work(now))
+        self.liveness.as_ref().map_or(0, |_| self.window.room_beside(self.stopwatch.work(now)))
     }
 
     /// Takes in one whole message of the guest.

@@ -13,6 +13,7 @@
 
 use super::{Relay, Tenure};
 use crate::Host;
+use crate::change::Change;
 use crate::opening::{Configuration, OPEN_FOR};
 use migration::NodeId;
 use migration::seat::{GuestNote, Say};
@@ -71,7 +72,9 @@ impl Relay {
                 }
             }
             GuestNote::Confirm { stamp_us, writes } if is_owners => {
-                self.missed.confirm(Duration::from_micros(stamp_us).min(now));
+                let asked_at = Duration::from_micros(stamp_us).min(now);
+                self.missed.confirm(asked_at);
+                self.swept_at.take_if(|at| *at <= asked_at);
                 if self.peers.owners_writes.replace(writes) != Some(writes) {
                     self.comparison.note_change(now);
                 }
@@ -81,6 +84,10 @@ impl Relay {
             }
             GuestNote::Changed(bytes) if host.say() != Say::Ours => {
                 for frame in Frames::of(bytes.into()).flatten() {
+                    let change = Change::of(&frame.message, self.version);
+                    if change.is_some_and(|it| it.deletes_all_flows()) {
+                        (self.swept_at, self.peers.ask_at) = (Some(now), now);
+                    }
                     self.missed.owner_changed(frame.message, now);
                 }
             }

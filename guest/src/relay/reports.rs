@@ -1,7 +1,8 @@
 //! The way from the switch to the guest.
 
-use super::{Relay, Tables};
+use super::{InForce, Relay, Tables};
 use crate::liveness::Liveness;
+use crate::opening::OPEN_FOR;
 use crate::{Answered, Count, Host, reserved};
 use migration::seat::Say;
 use openflow::{ErrorCode, FlowRemoved, Frame, Message, NiciraMessage, PacketIn, PortReason, Xid};
@@ -33,7 +34,11 @@ impl Relay {
             },
             // The switch has changed hands under a write. The seat has the new owner send it again.
             Message::Error(error) if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE => {
-                self.tables = Tables::Unknown
+                self.tables = Tables::Unknown;
+                // It may have been the configuration, which no node repeats after a failover.
+                if matches!(self.in_force, InForce::Own) && host.now() < self.opened_at + OPEN_FOR {
+                    (self.in_force, self.is_judged) = (InForce::Unknown, false);
+                }
             }
             _ => return self.handle_answer(host, frame),
         }

@@ -144,7 +144,7 @@ impl Relay {
             self.in_force = InForce::Own;
         }
         self.has_reconfigured |= has_reconfigured;
-        (self.unsent, self.is_judged) = (Wanted::new(self.version), true);
+        (self.unsent, self.is_judged, self.swept_at) = (Wanted::new(self.version), true, None);
         self.missed.forget_writes();
         true
     }
@@ -156,8 +156,14 @@ impl Relay {
         if self.tenure == Tenure::Owner(Arrival::First) {
             return None;
         }
-        // Built-in forwarding has replaced the table-miss flow, or the switch has restarted under the former owner.
-        if inventory.flows().any(is_leftover) || (is_bare && has_failed_over && !self.is_judged) {
+        // Built-in forwarding has replaced the table-miss flow, the switch has restarted under the former owner, or that has
+        // lost the switch in the middle of a fresh start.
+        if inventory.flows().any(is_leftover)
+            || (is_bare && has_failed_over && !self.is_judged)
+            || (self.swept_at.is_some()
+                && self.opening.claims()
+                && self.opening.is_missing_from(inventory))
+        {
             return Some(Configuration::default());
         }
         let margin = if self.has_restarted { Duration::ZERO } else { TOGETHER };

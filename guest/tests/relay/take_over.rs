@@ -179,6 +179,29 @@ fn a_failover_takes_no_packets_from_a_flow_that_the_owner_has_just_added() {
 }
 
 #[test]
+fn a_failover_finishes_a_fresh_start_that_the_owner_has_only_begun() {
+    for (has_gone_on, flows) in [(false, vec![1]), (true, vec![])] {
+        let mut rig = Rig::former_owner([FlowMod::delete(), flow(1)]);
+        rig.other_writes(FlowMod::delete());
+        let sweep = encoded(Xid(0), &Message::FlowMod(FlowMod::delete()));
+        rig.relay.handle_note(&mut rig.node, NodeId(2), GuestNote::Changed(sweep.into()));
+        if has_gone_on {
+            rig.confirm();
+        }
+        rig.fail_over();
+        assert_eq!(rig.flows(), flows);
+    }
+}
+
+#[test]
+fn a_guest_has_no_room_for_packet_ins_during_its_handshake() {
+    let mut node = Node::new(Say::Ours);
+    let rig = Rig { relay: Relay::open(&mut node, VERSION, TIMEOUTS), node };
+    assert_eq!(rig.relay.room(Duration::ZERO), 0);
+    assert_ne!(rig.greeted().relay.room(Duration::ZERO), 0);
+}
+
+#[test]
 fn a_missed_deletion_spares_later_flows() {
     let mut rig = Rig::former_owner([flow(1)]);
     rig.write(FlowMod::delete());

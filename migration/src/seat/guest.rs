@@ -17,7 +17,9 @@ pub(super) struct Guest {
     packets: Vec<GuestPacket>,
     /// Whether further answers of the guest are on their way.
     pub(super) is_answering: bool,
-    /// Whether this node waits for them before it joins a migration.
+    /// Whether it hangs or is overwhelmed, so that this node leaves the switch.
+    pub(super) is_behind: bool,
+    /// Whether this node waits for its answers before it joins a migration.
     pub(super) delays_move: bool,
     /// The last migration for which the guest got no further packet-ins, and until when.
     pause: Option<(MigrationId, Duration)>,

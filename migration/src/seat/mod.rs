@@ -237,7 +237,14 @@ impl<A: App> Seat<A> {
 
     /// Returns whose guest may change the switch, as of the last look at the clock.
     pub fn say(&self, out: &impl Io) -> Writer {
-        Writer::of(out, self.gate.mode(), &self.view.log)
+        // The switch does not fence an `EQUAL` node, so its writes must end well before the log hears that it leaves.
+        let is_leaving = self.guest.is_behind
+            && self.view.status.role == openflow::Role::Equal
+            && self.view.log.is_served;
+        match Writer::of(out, self.gate.mode(), &self.view.log) {
+            Writer::Ours if is_leaving => Writer::Undecided,
+            writer => writer,
+        }
     }
 
     /// Returns whether the fence lets a message of a guest through at this moment, and counts it if not.

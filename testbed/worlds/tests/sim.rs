@@ -213,6 +213,17 @@ fn failures_of_nodes_and_guests_leave_the_flows_in_use(scale: u64) {
     assert!(tally.faults > 2 * scale, "{tally:?}");
 }
 
+/// In these an `EQUAL` owner loses its guest, a fresh start is cut short or refused, or a guest that hung answers old copies.
+#[test]
+fn rare_failures_of_guests_do_no_harm() {
+    let lost = Some(Fault::ChannelLost);
+    for (seed, only) in [(15, lost), (193, lost), (999, None), (3_895, lost)] {
+        let (workload, delivery) = (Workload::Guest, Delivery::AtLeastOnce);
+        let scenario = Scenario { seed, only, workload, delivery, ..Scenario::default() };
+        assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
+    }
+}
+
 fn two_standbys_among_many_nodes_lose_nothing(scale: u64) {
     for (workload, delivery) in [
         (Workload::Answers, Delivery::ExactlyOnce),
@@ -253,22 +264,12 @@ fn a_backlog_moves_with_its_switch(scale: u64) {
     assert_exercised(&all, &[(Activity::BacklogFinished, scale)]);
 }
 
-/// A run with a fault that is not mended. A source that writes as `EQUAL` loses its guest, and tells the log before the switch has its
-/// last writes. They then arrive after those of the next owner.
-const KNOWN_FAULT: &str =
-    "testbed sim --seed 15 --migrations 6 --faults 2 --trace --workload guest --only channel-lost";
-
-/// Runs a scenario with the first seeds, of which only [`KNOWN_FAULT`] may go wrong; returns what all have counted.
+/// Runs a scenario with the first seeds, of which none may go wrong; returns what all have counted.
 fn campaign(scenario: &Scenario, runs: u64) -> Tally {
     let mut tally = Tally::default();
     for seed in 1..=runs {
         let scenario = Scenario { seed, ..scenario.clone() };
         let outcome = sim::run(&scenario);
-        if scenario.command() == KNOWN_FAULT {
-            assert!(!outcome.violations.is_empty(), "this run passes now: remove KNOWN_FAULT");
-            eprintln!("skipped, a known fault: {KNOWN_FAULT}");
-            continue;
-        }
         assert_eq!(outcome.violations, [""; 0], "replay: {}", scenario.command());
         tally.add(&outcome.tally);
     }

@@ -5,7 +5,7 @@ use crate::clock::millis;
 use baton_proto::admin::Guest;
 use guest::{Count, Disagreement, State};
 use migration::NodeId;
-use openflow::Dpid;
+use openflow::{Dpid, Role};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -40,13 +40,15 @@ impl Registry {
         self.sessions.lock().values().filter_map(|session| session.shared.guest()).collect()
     }
 
-    /// Returns whether the session with a switch lives, but its guest or an application has failed.
-    pub(crate) fn has_lost_guest(&self, dpid: Dpid) -> bool {
-        let has_lost = |shared: &SharedState| {
-            shared.app_obstacle.lock().is_some()
-                || shared.guest().is_some_and(|view| view.state >= State::Behind)
+    /// Returns whether the log should hear at once that the guest or an application has failed at a switch. An `EQUAL` node waits
+    /// as after a lost connection: its last writes could otherwise arrive after those of the next owner.
+    pub(crate) fn leaves_at_once(&self, dpid: Dpid) -> bool {
+        let leaves = |shared: &SharedState| {
+            let has_failed = shared.app_obstacle.lock().is_some()
+                || shared.guest().is_some_and(|view| view.state >= State::Behind);
+            has_failed && shared.status.lock().role != Role::Equal
         };
-        self.sessions.lock().get(&dpid).is_some_and(|session| has_lost(&session.shared))
+        self.sessions.lock().get(&dpid).is_some_and(|session| leaves(&session.shared))
     }
 
     /// Returns the guest of `node`, which is this one, summed up over all switches.

@@ -76,7 +76,12 @@ impl GuestSession {
         let (relay, now) = (self.relay.as_ref(), ctx.driver.now());
         let (room, is_answering) =
             relay.map_or((0, false), |it| (it.room(now), it.is_answering(now)));
-        ctx.seat.follow_guest(&mut ctx.driver, room, is_answering);
+        ctx.seat.follow_guest(
+            &mut ctx.driver,
+            room,
+            is_answering,
+            self.view.state == State::Behind,
+        );
         let heard = ctx.seat.take_heard();
         self.with_relay(ctx, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
@@ -138,6 +143,7 @@ impl GuestSession {
                     State::Behind,
                     format!("it took more than {timeout_ms} ms to answer"),
                 );
+                self.follow_seat(ctx);
             }
             // An open connection proves nothing: the kernel accepts them for a hung process too.
             Some(Ok(State::Down)) => {}

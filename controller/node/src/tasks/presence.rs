@@ -257,7 +257,7 @@ impl DirtySwitches {
                     let is_late = now - *absent_since.get_or_insert(now) >= grace;
                     let is_cut_off = registry.cut_off.lock().contains(&dpid);
                     down.extend(
-                        (is_late || is_cut_off || registry.has_lost_guest(dpid)).then_some(dpid),
+                        (is_late || is_cut_off || registry.leaves_at_once(dpid)).then_some(dpid),
                     );
                 }
                 Some(_) | None => {}

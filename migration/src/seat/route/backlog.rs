@@ -38,8 +38,14 @@ impl<A: App> Seat<A> {
 
     /// As [`Self::allow_answers`], for a guest that has so much `room`. Before a backlog moves, the guest finishes what it has: its
     /// answers after the cut would follow those of the winner's guest.
-    pub fn follow_guest(&mut self, out: &mut impl Io, room: usize, is_answering: bool) {
-        self.guest.is_answering = is_answering;
+    pub fn follow_guest(
+        &mut self,
+        out: &mut impl Io,
+        room: usize,
+        is_answering: bool,
+        is_behind: bool,
+    ) {
+        (self.guest.is_answering, self.guest.is_behind) = (is_answering, is_behind);
         if std::mem::take(&mut self.guest.delays_move) && self.party().is_none() {
             self.join_running(out);
         }

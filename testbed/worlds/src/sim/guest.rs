@@ -85,6 +85,11 @@ impl Guest {
         self.reads.len() > 1
     }
 
+    /// Returns whether it has had too few echo requests to prove that its configuration is over.
+    pub(super) fn is_young(&self) -> bool {
+        self.echoes <= 3
+    }
+
     fn answer(&mut self, packet: &PacketIn) -> Result<Vec<Message>, String> {
         let Some(Numbered { number, .. }) = Numbered::decode(&packet.data) else {
             return Err("gets a packet-in that no host has caused".to_owned());

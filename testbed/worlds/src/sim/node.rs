@@ -86,6 +86,7 @@ pub(super) const DETECT: Micros = 800_000;
 /// Number of the first boot of a node's first process; each later process begins with a multiple of it.
 pub(super) const FIRST_BOOT: u64 = 1_000;
 const SETTLE: Micros = 1_000_000;
+pub(super) const PRESENCE_EVERY: Micros = 500_000;
 const GRACE: Micros = 300_000;
 const COLD_START: Micros = 10_000_000;
 
@@ -187,7 +188,10 @@ impl Node {
             |wanted| self.sessions.values().filter(move |session| session.readiness() == wanted);
         let present: BTreeMap<Dpid, GenerationId> =
             sessions(Readiness::Ready).filter_map(told).collect();
-        let failed: Vec<Dpid> = sessions(Readiness::Failed).filter_map(Session::dpid).collect();
+        let failed: Vec<Dpid> = sessions(Readiness::Failed)
+            .filter(|it| !it.is_equal())
+            .filter_map(Session::dpid)
+            .collect();
         let (up, gone) = self.compare(&present);
         let absent_since = &mut self.presence.absent_since;
         absent_since.retain(|dpid, _| gone.contains(dpid));
@@ -197,6 +201,14 @@ impl Node {
         let down: Vec<Dpid> = gone.into_iter().filter(is_long).collect();
         let event = !up.is_empty() || !down.is_empty();
         event.then_some(Op::Connected { node: self.id, boot: self.boot, up, down })
+    }
+
+    /// Returns whether it has only just missed its session with a switch: it tells the log in the round after the grace period.
+    pub(super) fn is_in_grace(&self, dpid: Dpid, now: Micros) -> bool {
+        self.presence
+            .absent_since
+            .get(&dpid)
+            .is_some_and(|since| now < since + GRACE + PRESENCE_EVERY)
     }
 
     fn register(&self) -> Op {

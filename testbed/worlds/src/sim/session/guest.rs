@@ -79,12 +79,17 @@ impl GuestSession {
         self.connection.as_ref().is_some_and(|(_, process)| process.guest.lacks_reply())
     }
 
+    /// Returns whether packet-ins may still wait for the end of the guest's configuration.
+    pub(super) fn is_young(&self) -> bool {
+        self.connection.as_ref().is_some_and(|(_, process)| process.guest.is_young())
+    }
+
     /// Passes on what the seat has decided; it follows every call of the seat.
     pub(super) fn follow_seat(&mut self, seat: &mut Seat<Forwarding>, driver: &mut Driver<'_, '_>) {
         let (relay, now) = (self.connection.as_ref(), driver.now());
         let (room, is_answering) =
             relay.map_or((0, false), |(it, _)| (it.room(now), it.is_answering(now)));
-        seat.follow_guest(driver, room, is_answering);
+        seat.follow_guest(driver, room, is_answering, self.state == State::Behind);
         let heard = seat.take_heard();
         self.with_relay(seat, driver, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));

@@ -111,6 +111,18 @@ impl Session {
         Some(on_seat!(self.seat.as_ref()?, seat => seat.status().generation))
     }
 
+    /// Returns whether the switch takes its writes even after another node has become master.
+    pub(super) fn is_equal(&self) -> bool {
+        self.seat
+            .iter()
+            .any(|any| on_seat!(any, seat => seat.status().role) == openflow::Role::Equal)
+    }
+
+    /// Returns whether its guest may write as if it were connected directly.
+    pub(super) fn is_direct(&self) -> bool {
+        self.kept.is_direct
+    }
+
     pub(super) fn readiness(&self) -> Readiness {
         self.readiness
     }
@@ -129,6 +141,7 @@ impl Session {
         let (mode, held, is_suspended, awaited) = on_seat!(self.seat.as_ref()?, seat => {
             (seat.mode(), seat.held(), seat.is_suspended(), seat.app_obstacle())
         });
+        let backlog = on_seat!(self.seat.as_ref()?, seat => seat.backlog(Default::default()));
         let idle = matches!(mode, Mode::Process | Mode::Discard);
         let what = if let Some(party) = self.party() {
             format!("a party of migration {} as {:?}", party.id(), party.engine().side())
@@ -140,6 +153,8 @@ impl Session {
             format!("application {} {obstacle}", apps::NAMES[app])
         } else if self.readiness != Readiness::Ready {
             "its guest is not ready".to_owned()
+        } else if self.guest.as_ref().is_some_and(|guest| guest.is_young() || backlog.packets > 0) {
+            "packet-ins may wait for its guest".to_owned()
         } else if self.guest.as_ref().is_some_and(|guest| guest.lacks_reply()) {
             "its guest's request for flows has no reply".to_owned()
         } else {

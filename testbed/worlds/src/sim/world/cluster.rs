@@ -4,13 +4,12 @@ use super::{Event, HEARTBEAT_EVERY, World};
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
 use crate::sim::log::{Proposer, Tenure};
-use crate::sim::node::{FIRST_BOOT, LEASE, Watch};
+use crate::sim::node::{FIRST_BOOT, LEASE, PRESENCE_EVERY, Watch};
 use migration::NodeId;
 use migration::ownership::{Command, Op};
 use openflow::Dpid;
 
 const RENEW_EVERY: Micros = LEASE / 4;
-const PRESENCE_EVERY: Micros = 500_000;
 const GATHER: Micros = 5_000;
 const PLACEMENT_EVERY: Micros = 50_000;
 const ASK_AGAIN: Micros = 20_000;

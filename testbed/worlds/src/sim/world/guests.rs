@@ -57,10 +57,15 @@ impl World {
         }
     }
 
-    /// Checks that the log gives no switch to a node whose guest has been away for long.
+    /// Checks that the log gives no switch to a node whose guest has been away for long. One that is `EQUAL`, or has lost its
+    /// connection too, first waits for its last writes.
     pub(super) fn check_guestless(&mut self, node: NodeId) {
         for switch in 0..self.switches.len() {
-            if self.log.truth.can_serve(node, self.switches[switch].dpid()) {
+            let dpid = self.switches[switch].dpid();
+            if self.node(node).is_in_grace(dpid, self.now()) {
+                continue;
+            }
+            if self.log.truth.can_serve(node, dpid) {
                 self.violate(format!(
                     "G5: node {node} may serve switch {} without a guest",
                     switch + 1
@@ -101,7 +106,15 @@ impl World {
 
     /// Looks at a switch that has just carried out a flow-mod. A guest that `is_direct` may start anew.
     pub(super) fn watch_guests(&mut self, switch: usize, change: &FlowMod, is_direct: bool) {
-        let is_faultless = self.is_faultless();
+        let (is_faultless, dpid) = (self.is_faultless(), self.switches[switch].dpid());
+        // The winner of a move repeats the source's refused writes.
+        let is_direct = is_direct
+            || guest::origin(change.cookie).is_some_and(|(node, _)| {
+                self.node(node)
+                    .sessions
+                    .values()
+                    .any(|it| it.dpid() == Some(dpid) && it.is_direct())
+            });
         let Switch { inner, guests, .. } = &mut self.switches[switch];
         let in_use = inner
             .flows()
