@@ -273,6 +273,7 @@ mod tests {
             .with::<super::super::LeaseTiming>("timing")
             .with::<super::super::Naming>("naming")
             .with::<super::super::relief::Reliefs>("reliefs")
+            .with::<BTreeMap<Dpid, BTreeSet<openflow::PortNo>>>("spares")
             .with::<network::Policy>("policy")
             .with::<network::PolicyChange>("policy-change")
             .with::<super::super::policy::Upload>("upload")

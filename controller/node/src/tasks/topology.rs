@@ -15,15 +15,26 @@ pub(crate) async fn run(
     mut feed: Feed,
     topology: watch::Sender<Arc<Topology>>,
 ) {
+    let mut known = None;
     while let Some(change) = feed.next().await {
         if matches!(&change, StateChange::Applied(changes) if !changes.links) {
             continue;
         }
-        let (links, paths, level, unattended, spares) = consensus.read(|state| {
+        let (graph, spares) = consensus.read(|state| {
             let links = Vec::from_iter(state.links().iter().copied());
             let paths = Vec::from_iter(state.paths().iter().copied());
-            (links, paths, state.level(), state.unattended(), state.spares())
+            ((links, paths, state.level(), state.unattended()), state.spares())
         });
+        // Each switch reports its spares, and few reports concern another switch.
+        if known.as_ref() == Some(&graph) {
+            let next = Arc::new(Topology::clone(&topology.borrow()).with_spares(spares));
+            match next.concerned_by_spares(&topology.send_replace(Arc::clone(&next))) {
+                Some(switches) => switches.into_iter().for_each(|dpid| registry.nudge(dpid)),
+                None => registry.nudge_all(),
+            }
+            continue;
+        }
+        let (links, paths, level, unattended) = known.insert(graph).clone();
         // Releases without segments compute another tree, so all nodes use that one until the level rises.
         let next = match level >= Level::SECOND {
             true => Topology::with_segments(links, paths),

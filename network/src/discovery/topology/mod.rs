@@ -123,6 +123,13 @@ impl Topology {
         Self { spares, has_open_spares, ..self }
     }
 
+    /// Returns the switches that must hear of these spares, which follow those of `before` in the same graph; nothing if all must.
+    pub fn concerned_by_spares(&self, before: &Self) -> Option<BTreeSet<Dpid>> {
+        let all = self.spares.keys().chain(before.spares.keys()).copied();
+        let changed = all.filter(|dpid| self.spares(*dpid) != before.spares(*dpid));
+        (self.has_open_spares == before.has_open_spares).then(|| changed.collect())
+    }
+
     /// Returns the links by which a switch is known to flood nothing, if it is to confirm them.
     pub(crate) fn spares(&self, dpid: Dpid) -> Option<&BTreeSet<PortNo>> {
         self.spares.get(&dpid)

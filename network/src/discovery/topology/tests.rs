@@ -32,6 +32,16 @@ fn a_spare_cable_is_open_until_one_end_is_confirmed_or_nobody_can_confirm_it() {
 }
 
 #[test]
+fn a_report_of_spares_concerns_other_switches_only_when_it_closes_the_last() {
+    let ring = Topology::with_segments([link(1, 1, 2, 2), link(2, 1, 3, 2), link(3, 1, 1, 2)], []);
+    let [before, open, closed] = [7, 1, 2].map(|port| {
+        ring.clone().with_spares([(Dpid(2), [].into()), (Dpid(3), [PortNo(port)].into())].into())
+    });
+    assert_eq!(open.concerned_by_spares(&before), Some([Dpid(3)].into()));
+    assert_eq!(closed.concerned_by_spares(&open), None);
+}
+
+#[test]
 fn of_two_links_between_the_same_switches_one_floods() {
     let topology = Topology::new([link(1, 2, 2, 1), link(1, 1, 2, 2)]);
     assert_eq!(flooding(&topology, 1), [1, 3, 4]);
