@@ -40,6 +40,14 @@ pub(super) struct Silence {
     first_at: Option<Duration>,
 }
 
+/// The times that decide how long an owner waits.
+#[derive(Clone, Copy, Debug)]
+struct Times {
+    lease: Duration,
+    checkpoint_pause: Duration,
+    round_trip: Duration,
+}
+
 /// Rounds in the time of a lease. An owner gives up after so many reports.
 const ROUNDS: u32 = 5;
 /// Rounds of one series, and the pause before the next. An owner that is only behind has enough to do.
@@ -48,8 +56,9 @@ const SERIES: (u32, Duration) = (ROUNDS + 2, Duration::from_secs(1));
 const TOLERANCE: Duration = Duration::from_millis(30);
 
 impl Silence {
-    /// Takes in a report; returns whether the switch has been silent for enough rounds, and for `limit`.
-    fn is_over(&mut self, from: NodeId, now: Duration, lease: Duration, limit: Duration) -> bool {
+    /// Takes in a report; returns whether the switch has been silent for enough rounds, and for long enough.
+    fn is_over(&mut self, from: NodeId, now: Duration, times: Times) -> bool {
+        let Times { lease, checkpoint_pause, round_trip } = times;
         let first_at = *self.first_at.get_or_insert(now);
         let (count, last_at) = self.reports.entry(from).or_insert((1, now));
         // One that follows more closely has waited for this node.
@@ -57,7 +66,7 @@ impl Silence {
             return false;
         }
         (*count, *last_at) = (*count + 1, now);
-        *count >= ROUNDS && now - first_at >= limit
+        *count >= ROUNDS && now - first_at >= (lease * 3 / 4).max(checkpoint_pause) + 2 * round_trip
     }
 }
 
@@ -130,8 +139,12 @@ impl Session {
             self.io.send(&Message::EchoRequest(Bytes::new()));
         }
         let lease = self.io.node.log.consensus.timing().lease;
-        let limit = (lease * 3 / 4).max(switch.checkpoint_pause()) + 2 * switch.round_trip();
-        if !self.silence.is_over(from, self.io.uptime, lease, limit) {
+        let times = Times {
+            lease,
+            checkpoint_pause: switch.checkpoint_pause(),
+            round_trip: switch.round_trip(),
+        };
+        if !self.silence.is_over(from, self.io.uptime, times) {
             return Ok(());
         }
         stream.discard_on_close();
@@ -145,19 +158,25 @@ impl Session {
 mod tests {
     use super::*;
 
+    const fn ms(count: u64) -> Duration {
+        Duration::from_millis(count)
+    }
+
+    const NEAR: Times = Times { lease: ms(320), checkpoint_pause: ms(100), round_trip: ms(0) };
+
     /// Reports at odd times are those of a second standby.
-    fn gives_up_at(reports_ms: impl IntoIterator<Item = u64>, round_trip_ms: u64) -> Option<u64> {
-        let (mut silence, ms) = (Silence::default(), Duration::from_millis);
-        reports_ms.into_iter().find(|at| {
-            silence.is_over(NodeId(at % 2), ms(*at), ms(320), ms(240 + 2 * round_trip_ms))
-        })
+    fn gives_up_at(reports_ms: impl IntoIterator<Item = u64>, times: Times) -> Option<u64> {
+        let mut silence = Silence::default();
+        reports_ms.into_iter().find(|at| silence.is_over(NodeId(at % 2), ms(*at), times))
     }
 
     #[test]
     fn an_owner_gives_up_only_after_reports_throughout_its_silence() {
-        assert_eq!(gives_up_at((0..2_000).step_by(64), 0), Some(256));
-        assert_eq!(gives_up_at((0..2_000).step_by(64), 300), Some(896), "a distant switch");
-        assert_eq!(gives_up_at([0, 900, 900, 901, 901, 902, 903], 0), None, "it stood still");
-        assert_eq!(gives_up_at([0, 101, 200, 301, 400, 501], 0), None, "a slow switch");
+        let steadily = |times| gives_up_at((0..2_000).step_by(64), times);
+        assert_eq!(steadily(NEAR), Some(256));
+        assert_eq!(steadily(Times { round_trip: ms(300), ..NEAR }), Some(896));
+        assert_eq!(steadily(Times { checkpoint_pause: ms(1_000), ..NEAR }), Some(1_024));
+        assert_eq!(gives_up_at([0, 900, 900, 901, 901, 902, 903], NEAR), None, "it stood still");
+        assert_eq!(gives_up_at([0, 101, 200, 301, 400, 501], NEAR), None, "a slow switch");
     }
 }
