@@ -46,9 +46,17 @@ has '"founders" = 0' <node.toml
 render statefulset --values other.yaml | has 'terminationGracePeriodSeconds: 60'
 render autoscaler --values other.yaml | has 'maxReplicas: 6'
 
+for key in config.cluster.founders config.log.level config.timing config podAnnotations; do check_configuration --set $key=null; done
+render statefulset --set config=null | has "terminationGracePeriodSeconds: $(($(sed -n 's/^drain_ms = //p' effective) / 1000 + 10))"
+render statefulset --set 'image.pullSecrets={own}' | has '- {"name":"own"}'
+render services --set openflow.nodes.pool-1.nodePort=30651 | has 'port: 6653, nodePort: 30651}'
+
 [ "$(render statefulset | grep -v ' replicas:')" = "$(render statefulset --set replicas=6 | grep -v ' replicas:')" ] ||
     fail "scaling would restart the pods"
 expect 1 'raise maxReplicas' 'helm template chart --set replicas=7'
 expect 1 'minimum' 'helm template chart --set replicas=2'
 expect 1 'not allowed' 'helm template chart --set replica=4'
 expect 1 'config.listen.peer is set by the chart' 'helm template chart --set config.listen.peer=0.0.0.0:1'
+expect 1 'want string' 'helm template chart --set image.tag=20261228'
+expect 1 'want boolean' 'helm template chart --set-string autoscaling.enabled=false'
+expect 1 'begin with a letter' 'helm template 5g chart'

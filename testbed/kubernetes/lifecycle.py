@@ -56,6 +56,7 @@ def main():
     print(json.dumps({"planned": planned, "crash": crash}), flush=True)
     # The default delivery may repeat a packet-in after a crash.
     assert (planned["lost"], planned["twice"], crash["lost"]) == (0, 0, 0)
+    stop_and_restore()
     assert sys.argv[1:] or not not_run, not_run
 
 
@@ -89,6 +90,9 @@ def install():
     manual("Connect switches")
     settle(3)
     until("both links", lambda: len(baton("link list")["links"]) >= 2)
+    Path("hosts").write_text(manual("Install", 2))
+    verify = f"baton --tls pki/person-ann --admin {address('baton')}:6655 audit verify"
+    assert sh(f"unshare --mount sh -c 'mount --bind hosts /etc/hosts && {verify}'").count("agrees") == 3
     for pod in pods():
         root = Path(f"/proc/{pid(pod)}/root")
         files = (path for folder in ("etc", "run", "var") for path in (root / folder).rglob("*") if path.is_file())
@@ -100,6 +104,9 @@ def install():
 
 
 def upgrade():
+    sh("! helm upgrade baton packages/helm/baton --reuse-values --set config.log.levle=debug")
+    assert "log.levle" in sh("kubectl logs baton-check; kubectl delete pod baton-check")
+    assert "levle" not in sh("kubectl get configmap baton -o yaml")
     for change in (partial(manual, "Upgrade"), partial(helm_set, "image.tag=next")):
         give_switches("baton-0", "baton-1", "baton-2")
         before, known = containers(), numbers()
@@ -207,6 +214,27 @@ def crash_without_data():
     assert numbers()["baton-1"] > max(before.values())
 
 
+def stop_and_restore():
+    """The state outlasts a stop of all pods. A restore takes it back to the snapshot."""
+
+    def flows():
+        return set(re.findall(r"10\.9\.0\.\d", json.dumps(baton("flow list"))))
+
+    size = len(pods())
+    baton("flow add s1 ip,nw_dst=10.9.0.1,actions=drop")
+    sh("kubectl scale statefulset baton --replicas 0")
+    until("no pod", lambda: not pods())
+    helm_set(f"autoscaling.enabled=false,replicas={size}", "--force-conflicts")
+    settle(size)
+    os.environ["address"] = address("baton")
+    manual("Back up and restore")
+    baton("flow add s1 ip,nw_dst=10.9.0.2,actions=drop")
+    assert flows() == {"10.9.0.1", "10.9.0.2"}
+    manual("Back up and restore", 1)
+    settle(size)
+    assert flows() == {"10.9.0.1"}
+
+
 def settle(size):
     """Waits until exactly `size` pods are ready, are the members of a healthy cluster, and have every switch connected."""
 
@@ -275,12 +303,12 @@ def logged(text):
 
 
 def manual(chapter, block=0):
-    sh(BLOCKS[chapter][block])
     not_run.discard(BLOCKS[chapter][block])
+    return sh(BLOCKS[chapter][block])
 
 
-def helm_set(values):
-    sh(f"helm upgrade baton packages/helm/baton --reuse-values --set '{values}' --wait")
+def helm_set(values, options=""):
+    sh(f"helm upgrade baton packages/helm/baton --reuse-values --set '{values}' --wait {options}")
 
 
 def baton(arguments):

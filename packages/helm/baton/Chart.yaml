@@ -4,5 +4,4 @@ description: A cluster of OpenFlow controllers that hands switches over while th
 type: application
 version: 0.4.0
 appVersion: 0.4.0
-# StatefulSets delete the claims of removed pods from this release on.
 kubeVersion: ">=1.27.0-0"

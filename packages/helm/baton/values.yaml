@@ -3,18 +3,23 @@ replicas: 3
 # The most nodes that the pool may have. Each needs its Secret, and has its Services, even while it does not run.
 # A change restarts all pods, one at a time.
 maxReplicas: 6
+# Pods run no node, so that `kubectl exec` can save or restore their data.
+paused: false
 
 image:
   # `make image` builds it. Push it to a registry of your own, and name it here.
   repository: baton
-  # Empty means the chart's appVersion.
+  # Empty means the chart's appVersion. Quote a number, or use --set-string.
   tag: ""
   pullPolicy: IfNotPresent
+  # Names of Secrets.
   pullSecrets: []
 
 # Sections and keys of node.toml. The chart sets the name, the addresses, the folders and the seeds.
 config:
   cluster:
+    # Set 0 once the cluster runs, and empty volumes never found a second one.
+    founders: 3
     # A node that was scaled away is removed after this time. Until then the cluster is degraded.
     remove_after_ms: 60000
   timing:
@@ -26,10 +31,13 @@ openflow:
   # ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
   annotations: {}
+  # Addresses that outlast an uninstall, by pod: {baton-0: {clusterIP: 10.96.0.50, nodePort: 30650, annotations: {}}}.
+  nodes: {}
 
+# Kubernetes refuses to change these after the install. Edit each claim to enlarge it.
 storage:
   size: 2Gi
-  # Empty means the default class.
+  # Empty means the default class, and "-" none.
   className: ""
 
 # Follows the load between `replicas` and `maxReplicas`.

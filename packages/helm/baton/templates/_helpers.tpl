@@ -9,6 +9,38 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{/* What the pods of nodes share with the pod that checks their configuration. */}}
+{{- define "baton.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+imagePullSecrets:
+  {{- range .Values.image.pullSecrets }}
+  - {{ ternary (dict "name" .) . (kindIs "string" .) | toJson }}
+  {{- end }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- end }}
+
+{{- define "baton.container" -}}
+name: baton
+image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+env:
+  - name: BATON_NODE__NAME
+    valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  - name: BATON_LISTEN__ADVERTISE
+    value: $(BATON_NODE__NAME).{{ .Release.Namespace }}.svc
+  - name: BATON_TLS__DIR
+    value: /etc/baton/certificates/$(BATON_NODE__NAME)
+resources: {{ toJson .Values.resources }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
 {{/* With an autoscaler, an upgrade keeps the present number. Leaving the field out would set it to 1. */}}
 {{- define "baton.replicas" -}}
 {{- $replicas := int .Values.replicas }}
@@ -49,7 +81,7 @@ cluster:
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $config := mergeOverwrite (dict "cluster" (dict "founders" 3)) (deepCopy .Values.config) $fixed }}
+{{- $config := mergeOverwrite (deepCopy (.Values.config | default dict)) $fixed }}
 {{- $_ := set $config.tls "plain" (append ($config.tls.plain | default list) "http" | uniq) }}
 {{- range $section, $keys := $config }}
 [{{ $section }}]
@@ -62,7 +94,7 @@ cluster:
 {{- range $key, $value := last . }}
 {{- if kindIs "map" $value }}
 {{- include "baton.keys" (list (print (first $) (quote $key) ".") $value) }}
-{{- else }}
+{{- else if not (kindIs "invalid" $value) }}
 {{ first $ }}{{ quote $key }} = {{ toJson $value }}
 {{- end }}
 {{- end }}

@@ -11,6 +11,7 @@ spec:
     - {name: http, port: 6656}
 {{- range until (int .Values.maxReplicas) }}
 {{- $pod := printf "%s-%d" $.Release.Name . }}
+{{- $own := get ($.Values.openflow.nodes | default dict) $pod | default dict }}
 ---
 # For other nodes. A pod's own address changes at a restart, and DNS would keep the old one for up to 30 s.
 apiVersion: v1
@@ -18,6 +19,7 @@ kind: Service
 metadata:
   name: {{ $pod }}
   labels: {{- include "baton.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: node
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -35,12 +37,15 @@ metadata:
   name: {{ $pod }}-openflow
   labels: {{- include "baton.labels" $ | nindent 4 }}
     app.kubernetes.io/component: openflow
-  annotations: {{ toJson $.Values.openflow.annotations }}
+  annotations: {{ merge dict ($own.annotations | default dict) ($.Values.openflow.annotations | default dict) | toJson }}
 spec:
   type: {{ $.Values.openflow.type }}
+  {{- with $own.clusterIP }}
+  clusterIP: {{ quote . }}
+  {{- end }}
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ $pod }}
   ports:
-    - {name: openflow, port: 6653}
+    - {name: openflow, port: 6653 {{- with $own.nodePort }}, nodePort: {{ . }}{{ end }}}
 {{- end }}

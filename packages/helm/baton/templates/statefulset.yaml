@@ -8,22 +8,16 @@ spec:
   serviceName: {{ .Release.Name }}
   # No node is ready without a majority. Upgrades still replace one pod at a time.
   podManagementPolicy: Parallel
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
   selector:
     matchLabels: {{- include "baton.selector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "baton.labels" . | nindent 8 }}
-      annotations: {{ merge (dict "checksum/config" (include "baton.config" . | sha256sum)) .Values.podAnnotations | toJson }}
+      annotations: {{ merge (dict "checksum/config" (include "baton.config" . | sha256sum)) (.Values.podAnnotations | default dict) | toJson }}
     spec:
       # On SIGTERM a node hands its switches over, and then its leadership and its vote.
-      terminationGracePeriodSeconds: {{ div .Values.config.timing.drain_ms 1000 | add 10 }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext: {{ toJson .Values.podSecurityContext }}
-      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      terminationGracePeriodSeconds: {{ ternary 1 (div (((.Values.config).timing).drain_ms | default 20000) 1000 | add 10) .Values.paused }}
+      {{- include "baton.pod" . | nindent 6 }}
       {{- if .Values.affinity }}
       affinity: {{ toJson .Values.affinity }}
       {{- else }}
@@ -37,17 +31,13 @@ spec:
                   matchLabels: {{- include "baton.selector" . | nindent 20 }}
       {{- end }}
       containers:
-        - name: baton
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+        - {{- include "baton.container" . | nindent 10 }}
+          {{- if .Values.paused }}
+          # The image has no other program than baton. This command waits for an input that never comes.
+          args: [snapshot, verify, "-"]
+          stdin: true
+          {{- else }}
           args: [run, --config, /etc/baton/config/node.toml]
-          env:
-            - name: BATON_NODE__NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: BATON_LISTEN__ADVERTISE
-              value: $(BATON_NODE__NAME).{{ .Release.Namespace }}.svc
-            - name: BATON_TLS__DIR
-              value: /etc/baton/certificates/$(BATON_NODE__NAME)
           ports:
             - {name: openflow, containerPort: 6653}
             - {name: peer, containerPort: 6654}
@@ -65,12 +55,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
-          resources: {{ toJson .Values.resources }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/baton}
             - {name: config, mountPath: /etc/baton/config, readOnly: true}
@@ -114,7 +99,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ ternary "" . (eq . "-") | quote }}
         {{- end }}
         resources:
           requests:
