@@ -8,7 +8,7 @@ use super::wait::wait;
 use super::{actor, connect, experiment, out, request};
 use crate::lab::{ArpStats, Lab, LabError, MAX_NODES, Plan};
 use baton_pki::utc::unix_ms;
-use baton_proto::admin::SetAppStateRequest;
+use baton_proto::admin::{ListAppsRequest, SetAppStateRequest, ShowAppLogsRequest};
 use pool::Pool;
 use std::pin::pin;
 use std::time::Duration;
@@ -54,6 +54,7 @@ pub(super) async fn run(common: &Common, args: &args::Lab) -> Result<(), Failure
     let common = Common { admin, tls: None, context: None, ..common.clone() };
     tokio::select! {
         ready = ready(&common, &lab, plan) => ready?,
+        () = show_failed_app(&common), if !args.app.is_empty() => {}
         () = &mut interrupted => return Ok(()),
     }
     if let Some(map) = network.and_then(|it| it.map()) {
@@ -122,6 +123,30 @@ async fn ready(common: &Common, lab: &Lab, plan: Plan) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Shows the output of an application that keeps the lab from coming up; never returns. Nodes go on starting it, so it can be mended meanwhile.
+async fn show_failed_app(common: &Common) {
+    loop {
+        sleep(APP_CHECK_INTERVAL).await;
+        if let Some(text) = failed_app(common).await {
+            out::notice(text);
+            return std::future::pending().await;
+        }
+    }
+}
+
+async fn failed_app(common: &Common) -> Option<String> {
+    let mut client = connect(common).await.ok()?;
+    let apps = client.list_apps(request(common, ListAppsRequest {})).await.ok()?.into_inner().apps;
+    let app = apps.into_iter().find(|it| it.state != "up")?;
+    let asked = request(common, ShowAppLogsRequest { app: app.name.clone() });
+    let lines = client.show_app_logs(asked).await.ok()?.into_inner().lines;
+    let last = lines.into_iter().rfind(|it| it.node == app.node)?.text;
+    Some(format!(
+        "the lab waits for the application {}: {}\n  its last output: {last}",
+        app.name, app.why
+    ))
+}
+
 fn welcome(common: &Common, lab: &Lab, plan: Plan) -> String {
     let Plan { nodes, switches, .. } = plan;
     let processes: Vec<_> = lab.processes().map(|id| id.to_string()).collect();
@@ -174,6 +199,7 @@ pub(super) async fn interruption() {
 }
 
 const START_LIMIT: Duration = Duration::from_secs(60);
+const APP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time from the end of a node to its next start: long enough to see what the others do.
 const RESTART_DELAY: Duration = Duration::from_secs(5);

@@ -136,3 +136,23 @@ async fn a_lab_grows_with_its_load_and_shrinks_after_it() {
 fn rate(of: &Value) -> f64 {
     of["packet_ins_per_s"].as_f64().unwrap()
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_lab_shows_why_its_application_does_not_start() {
+    admit(1).await;
+    let (mut ports, temp) = (PortBlock::reserve().unwrap(), tempfile::tempdir().unwrap());
+    let app = temp.path().join("broken");
+    fs::write(&app, "#!/bin/sh\necho a library is missing\nexit 1\n").unwrap();
+    fs::set_permissions(&app, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    let mut lab = Command::new(beside_this_executable("baton").unwrap())
+        .args(["lab", "--nodes", "1", "--port", &ports.take().unwrap().to_string(), "--app"])
+        .arg(app)
+        .env("TMPDIR", temp.path())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(lab.stderr.take().unwrap()).lines();
+    assert!(line_with(&mut lines, "its last output").await.ends_with("a library is missing"));
+}
