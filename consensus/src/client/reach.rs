@@ -70,7 +70,12 @@ impl Reachability {
 
 /// Returns the root cause of a connection error, or else the peer's message.
 pub(crate) fn why(status: &Status) -> String {
-    causes(status).last().map_or_else(|| status.message().to_owned(), ToString::to_string)
+    let texts = [status.code().to_string(), status.message().to_owned()].into_iter();
+    texts
+        .chain(causes(status).map(ToString::to_string))
+        .filter(|it| !it.is_empty())
+        .last()
+        .unwrap_or_default()
 }
 
 pub(crate) fn causes(status: &Status) -> impl Iterator<Item = &(dyn Error + 'static)> {
