@@ -17,6 +17,9 @@ if [ "${1-}" = --use ]; then
     venv/bin/python -c 'from baton import Client; Client().migrate("s2", to=1)'
     expect 1 usage venv/bin/baton-app
     kill $! && wait
+    # After `pip install --user`, no interpreter lies beside the program.
+    install -D -t user venv/bin/baton{,-app}
+    expect 0 "python = \"$PWD/venv/bin/python" 'user/baton config example | grep -v ^python >node.toml && user/baton config check node.toml'
     venv/bin/baton mininet >baton.py
     expect 0 ' 0% dropped' 'mn --custom baton.py --controller baton,3,app=learn.py --switch baton --topo tree,2 --test pingall'
     exit

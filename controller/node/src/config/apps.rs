@@ -77,8 +77,14 @@ impl Apps {
         let beside = |name| {
             Some(std::env::current_exe().ok()?.with_file_name(name)).filter(|it| it.exists())
         };
+        // With `--user` the interpreter is elsewhere, and pip names it in the script's first line, unless its path is unfit for that.
+        let named_in = |script| {
+            let text = std::fs::read_to_string(script).ok()?;
+            Some(text.lines().next()?.strip_prefix("#!")?.into())
+                .filter(|it: &PathBuf| it.exists() && !it.ends_with("sh"))
+        };
         beside("baton-app")
-            .and(beside("python3"))
+            .and_then(|script| named_in(script).or_else(|| beside("python3")))
             .map_or("python3".to_owned(), |it| it.display().to_string())
     }
 
