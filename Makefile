@@ -173,9 +173,11 @@ package: build ## Install, upgrade and remove the Debian package in a container 
 wheel: ## Build the wheel with the program, the Python library and the Mininet plugin: target/wheels
 	packages/wheel/build.sh
 
+# With DEB_PROGRAM, it packs a program that is built already.
+deb: program = $(or $(DEB_PROGRAM),target/dist/baton)
 deb: ## Build the Debian package, fully optimised: target/deb/baton_VERSION_ARCH.deb
-	$(CARGO) build --locked --profile dist -p baton --bin baton
-	packages/deb/build.sh target/dist/baton "$$(target/dist/baton --version | cut -d ' ' -f 2)"
+	$(if $(DEB_PROGRAM),,$(CARGO) build --locked --profile dist -p baton --bin baton)
+	packages/deb/build.sh $(program) "$$($(program) --version | cut -d ' ' -f 2)"
 
 # FUZZ_RUNS is a number of executions of each target, in place of a time.
 FUZZ_SECONDS ?= 60

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Checks that a clean clone has all that `cargo install --locked --git URL baton` asks for, installs it, and runs a node.
+# Checks that a clean clone has all that `cargo install --locked --git URL baton` asks for, and follows the chapters "Cargo" and
+# "From source" of docs/install.md.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+. "$(dirname "$0")/../../testbed/common.sh"
+cd "$root"
 
-root=$PWD
+expect 0 'baton 0.' "$(code_blocks sh docs/install.md 'From source')"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git clone --quiet --depth 1 "file://$PWD" "$work/baton"
@@ -33,7 +35,10 @@ assert not strange, f"outside of the repository: {strange}"
 END
 
 cd "$work"
+mapfile -t lines < <(code_blocks sh docs/install.md Cargo)
 # The profile only saves time.
-cargo install --quiet --locked --git "file://$root" baton --debug --root "$work"
-XDG_STATE_HOME=$work/state "$root/testbed/sandbox.sh" sh -c 'bin/baton run & bin/baton wait --for healthy'
+CARGO_INSTALL_ROOT=$work bash -ec "${lines[0]/URL/file://$root --quiet --debug}"
+for line in "${lines[@]:1}"; do
+    XDG_STATE_HOME=$work/state "$root/testbed/sandbox.sh" env PATH="$work/bin:$PATH" sh -c "$line & baton wait --for healthy"
+done
 echo "cargo installs a baton that runs"

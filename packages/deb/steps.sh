@@ -63,24 +63,29 @@ main() {
     done
     is "$(getent passwd baton | cut -d: -f6,7)" /var/lib/baton:/usr/sbin/nologin
 
-    step "install anew"
-    install_package /test/baton.deb
-    is "$(property ActiveState)" active
-    wait_until is_healthy
-
-    step "join another cluster"
-    sed -e 's/:66/:76/' -e 's#/var/lib/baton#/tmp/first#' /etc/baton/node.toml >/tmp/first.toml
-    baton run --config /tmp/first.toml 2>/tmp/first.log &
-    systemctl stop baton
-    rm -r /var/lib/baton
-    sed -i -e 's/^id = 1/id = 2/' -e '/^\[cluster\]/,$d' /etc/baton/node.toml
-    echo 'DAEMON_OPTS="--join 127.0.0.1:7654"' >/etc/default/baton
-    systemctl start baton
+    step "follow the manual: install anew, restart, and join another cluster"
+    dpkg-deb --extract /test/baton.deb /tmp/other
+    sed -e 's/:66/:76/' -e 's#/var/lib/baton#/tmp/first#' /tmp/other/etc/baton/node.toml >/tmp/first.toml
+    /tmp/other/usr/bin/baton run --config /tmp/first.toml 2>/tmp/first.log &
+    cd /test
+    # shellcheck source=/dev/null
+    . ./page.sh >page.log </dev/null
+    grep -qx healthy page.log
     wait_until is_healthy
     wait_until has_two_nodes
     baton status
     systemctl stop baton
     is "$(property Result)" success
+}
+
+sudo() { "$@"; }
+
+# Makes the changes that the manual's comments describe.
+sudoedit() {
+    case $1 in
+        *.toml) sed -i -e 's/^id = 1/id = 2/' -e '/^\[cluster\]/,$d' "$1" ;;
+        *) echo 'DAEMON_OPTS="--join 127.0.0.1:7654"' >"$1" ;;
+    esac
 }
 
 step() {

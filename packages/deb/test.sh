@@ -5,9 +5,11 @@
 #
 # The container's Debian is kept below target/, and no run changes it.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+. "$(dirname "$0")/../../testbed/common.sh"
+cd "$root"
 
-binary=${1:-${BATON:-target/debug/baton}}
+binary=${1:-$BATON}
+page=$(code_blocks sh docs/install.md 'Debian package')
 
 skip() {
     echo "skipped: the Debian package was not tested: $*" >&2
@@ -26,14 +28,14 @@ command -v systemd-nspawn >/dev/null || missing+=(systemd-container)
 testbed/install.sh "${missing[@]}"
 
 folder=$PWD/target/deb
-root=$folder/$VERSION_CODENAME
+system=$folder/$VERSION_CODENAME
 mkdir -p "$folder"
-if [ ! -d "$root" ]; then
-    echo "making a Debian $VERSION_CODENAME in $root, once" >&2
-    rm -rf "$root.part"
-    debootstrap --variant=minbase --include=systemd-sysv "$VERSION_CODENAME" "$root.part" >"$folder/debootstrap.log" ||
+if [ ! -d "$system" ]; then
+    echo "making a Debian $VERSION_CODENAME in $system, once" >&2
+    rm -rf "$system.part"
+    debootstrap --variant=minbase --include=systemd-sysv "$VERSION_CODENAME" "$system.part" >"$folder/debootstrap.log" ||
         { tail "$folder/debootstrap.log" >&2; exit 1; }
-    mv "$root.part" "$root"
+    mv "$system.part" "$system"
 fi
 
 test=$(mktemp -d "$folder/test.XXXXXX")
@@ -43,7 +45,11 @@ cp packages/deb/steps.sh "$test"
 cp "$(dirname "$binary")/testbed" "$test"
 "$binary" --version | cut -d ' ' -f 2 >"$test/version"
 export DPKG_DEB_COMPRESSOR_TYPE=gzip DPKG_DEB_COMPRESSOR_LEVEL=1
-mv "$(packages/deb/build.sh "$binary" "$(cat "$test/version")" "$test")" "$test/baton.deb"
+# The page's first command makes the package, and the others run in the container.
+package=$(DEB_PROGRAM=$binary bash -ec "${page%%$'\n'*}" | grep '\.deb$' | tail -1)
+install -D "$package" -t "$test/target/deb"
+mv "$package" "$test/baton.deb"
+echo "${page#*$'\n'}" >"$test/page.sh"
 
 # The previous release in the same package. It does not tell systemd that it is ready.
 dpkg-deb --raw-extract "$test/baton.deb" "$test/previous"
@@ -57,7 +63,7 @@ dpkg-deb --root-owner-group --build "$test/previous" "$test/previous.deb" >/dev/
 options=()
 [ -d /run/systemd/system ] || options=(--register=no --keep-unit)
 status=0
-timeout 600 systemd-nspawn --boot --directory "$root" --volatile=overlay --private-network "${options[@]}" \
+timeout 600 systemd-nspawn --boot --directory "$system" --volatile=overlay --private-network "${options[@]}" \
     --bind "$test:/test" --console=read-only systemd.run=/test/steps.sh </dev/null >"$test/console" 2>&1 || status=$?
 if [ ! -s "$test/log" ]; then cat "$test/console"; else cat "$test/log"; fi
 exit "$status"

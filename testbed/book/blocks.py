@@ -24,6 +24,8 @@ TESTS: dict[str, dict[str, int]] = {
         "docs/troubleshooting.md#Find out what is wrong": 1,
         "docs/troubleshooting.md#Ask for help": 1,
     },
+    "packages/cargo/test.sh": {"docs/install.md#Cargo": 2, "docs/install.md#From source": 1},
+    "packages/deb/test.sh": {"docs/install.md#Debian package": 3},
     "packages/wheel/test.sh": {"docs/install.md#pip": 2},
     "python/tests/test_readme.py": {"python/README.md": 1},
     "testbed/book/figures.sh": {
@@ -47,7 +49,7 @@ TESTS: dict[str, dict[str, int]] = {
     },
     "testbed/docker.sh": {"docs/docker.md": 3},
     "testbed/guests/recipes.sh": {"docs/guests.md": 2},
-    "testbed/kubernetes/lifecycle.py": {"docs/kubernetes.md": 9},
+    "testbed/kubernetes/lifecycle.py": {"docs/kubernetes.md": 12},
     "testbed/mininet/demos/site.py": {
         "apps/addresses/README.md": 1,
         "apps/chains/README.md": 1,
@@ -86,9 +88,6 @@ TESTS: dict[str, dict[str, int]] = {
 # Blocks that no test reads, with the reason.
 EXCEPTIONS = {
     "README.md#": (1, "CI runs `make test`, and testbed/readme.sh runs `make demo`"),
-    "docs/install.md#Debian package": (3, "packages/deb/steps.sh takes these steps, without sudo and an editor"),
-    "docs/install.md#Cargo": (2, "packages/cargo/test.sh installs a debug build, and the cluster tests start labs"),
-    "docs/install.md#From source": (1, "every suite begins with `make build`"),
     "CONTRIBUTING.md": (1, "these commands are the tests"),
 }
 # A block in any other language counts as a shell block.
