@@ -1,7 +1,7 @@
 //! Holds frames in the state of their switch, so they follow it to another node.
 
 use crate::window::Window;
-use crate::{Mover, key_of};
+use crate::{Mover, ODD, key_of};
 use baton_app::service::{RELEASE, frames};
 use baton_app::{Application, Manifest, Outcome, Packet, Switch, Verdict};
 use serde::{Deserialize, Serialize};
@@ -26,11 +26,14 @@ struct Held {
 }
 
 /// The numbers of the frames for one host.
-#[derive(Debug, Deserialize, Serialize)]
+#[derive(Debug, Default, Deserialize, Serialize)]
 struct Queue {
     first: u64,
     end: u64,
+    /// When the first frame of the latest move came, and which move that is.
     since_ms: u64,
+    #[serde(default)]
+    is_odd: bool,
 }
 
 /// What marks a frame to hold. The low half has its host's number.
@@ -66,8 +69,8 @@ impl Application for Holder {
         if packet.metadata >> 32 != METADATA >> 32 {
             return Ok(Verdict::Pass);
         }
-        let (id, mut held): (_, Held) =
-            (packet.metadata as u32, switch.get(HELD)?.unwrap_or_default());
+        let (id, is_odd) = (packet.metadata as u32 & !ODD, packet.metadata as u32 & ODD != 0);
+        let mut held: Held = switch.get(HELD)?.unwrap_or_default();
         if held.window.take_receipt(packet) {
             return release(switch, held).map(|()| Verdict::Consume);
         }
@@ -77,11 +80,10 @@ impl Application for Holder {
                 held.dropped += 1;
                 continue;
             }
-            let queue = held.queues.entry(id).or_insert(Queue {
-                first: 0,
-                end: 0,
-                since_ms: switch.unix_ms,
-            });
+            let queue = held.queues.entry(id).or_default();
+            if queue.end == 0 || queue.is_odd != is_odd {
+                (queue.since_ms, queue.is_odd) = (switch.unix_ms, is_odd);
+            }
             switch.set_bytes(&format!("{id}/{}", queue.end), &frame);
             (queue.end, held.bytes) = (queue.end + 1, held.bytes + frame.len() + KEY_BYTES);
         }
@@ -106,6 +108,7 @@ fn release(switch: &mut Switch<'_>, mut held: Held) -> Outcome {
     held.room = BURST.min(held.room + earned as usize);
     for (id, queue) in &mut held.queues {
         let mover: Option<Mover> = switch.cluster_get(&key_of(*id))?;
+        let mover = mover.filter(|it| it.is_held() || it.is_odd == queue.is_odd);
         if mover.map_or(switch.unix_ms < queue.since_ms + UNKNOWN_MS, |it| it.is_held()) {
             continue;
         }

@@ -56,6 +56,9 @@ struct Mover {
     /// The new place as the file has it, until its switch has a port of that name, and the settings that this port is to get.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     port_name: Option<(String, Option<String>)>,
+    /// Alternates between the moves of a host. Held frames carry it, because they can reach a node before this record does.
+    #[serde(default)]
+    is_odd: bool,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -71,6 +74,8 @@ enum Phase {
 /// Hosts on their way, by a number that their held frames carry.
 type Movers = BTreeMap<u32, Mover>;
 
+/// The bit for [`Mover::is_odd`] beside that number.
+const ODD: u32 = 1 << 31;
 /// Time for which a move outlasts its entry, so that its last frames are released.
 const RELEASE_MS: u64 = 5_000;
 /// Time for which new frames still queue behind the released ones, and so keep their order.
@@ -231,7 +236,7 @@ fn add_entries(
         plan.entry(
             format!("{}/{}", station.address, station.vlan),
             Entry::Move(Move {
-                id,
+                id: if mover.is_odd { id | ODD } else { id },
                 station,
                 addresses: mover.addresses.clone(),
                 at,
@@ -305,6 +310,31 @@ mod tests {
             after(5_000, &mut network, &mut plan, Some(&next));
             assert_eq!(held(&plan), first, "{next}");
         }
+    }
+
+    #[test]
+    fn a_node_that_knows_only_the_last_move_holds_the_frames_of_the_next() -> Outcome {
+        use baton_app::protocol::{Event, OwnedPacket};
+        let (mut network, mut plan) = (network(), Plan::default());
+        let mut node = baton_app::kit::Network::new(|| hold::Holder)?;
+        for ms in [1, 5_000] {
+            after(ms, &mut network, &mut plan, Some(BOTH));
+        }
+        plan.state.iter().try_for_each(|(key, value)| node.set(key, Some(value)))?;
+        for (section, released) in [(BOTH.to_owned(), 1), (BOTH.replace("s2:9", "s2:8"), 0)] {
+            after(1, &mut network, &mut plan, Some(&section));
+            let Some(Entry::Move(entry)) = plan.entries.values().next().map(|it| &*it.1) else {
+                panic!()
+            };
+            let metadata = hold::METADATA | u64::from(entry.id);
+            let packet = OwnedPacket { metadata, ..OwnedPacket::new(PortNo(1), vec![0; 60]) };
+            let at_once = node.event(Event::Packet(packet))?.sent.len();
+            assert_eq!(
+                at_once + node.pass(std::time::Duration::from_millis(200))?.sent.len(),
+                released
+            );
+        }
+        Ok(())
     }
 
     #[test]

@@ -28,6 +28,7 @@ pub(crate) fn start(
             "its hosts are still on their way; wait for them, or take the move back first".into()
         );
     }
+    let former = movers.clone();
     movers.retain(|_, it| it.of.0 != of.0);
     for (name, place) in &request.hosts {
         let (dpid, port) = network.future_place(place)?;
@@ -61,19 +62,22 @@ pub(crate) fn start(
                     .is_none()
                     .then(|| (place.clone(), old.vlans.of(host.at.1).map(ToString::to_string))),
                 deadline_ms: network.unix_ms + u64::from(deadline_s) * 1_000,
+                is_odd: false,
             };
-            add(mover, movers);
+            add(mover, movers, &former);
         }
     }
     Ok(())
 }
 
 /// Gives a host the number of its last move, so that frames which are not released yet wait again.
-fn add(mover: Mover, movers: &mut Movers) {
+fn add(mover: Mover, movers: &mut Movers, former: &Movers) {
     let station = |it: &Mover| (it.mac, it.vlan);
     let first = digest(&format!("{:?}", station(&mover))) as u32 >> 1;
     let own = (first..).find(|id| movers.get(id).is_none_or(|it| station(it) == station(&mover)));
-    if let Some(finished) = movers.insert(own.unwrap_or(first), mover) {
+    let id = own.unwrap_or(first);
+    let is_odd = former.get(&id).is_some_and(|it| !it.is_odd);
+    if let Some(finished) = movers.insert(id, Mover { is_odd, ..mover }) {
         movers.extend((first..).find(|id| !movers.contains_key(id)).map(|id| (id, finished)));
     }
 }
