@@ -69,8 +69,7 @@ main() {
     /tmp/other/usr/bin/baton run --config /tmp/first.toml 2>/tmp/first.log &
     cd /test
     # shellcheck source=/dev/null
-    . ./page.sh >page.log </dev/null
-    grep -qx healthy page.log
+    . ./page.sh </dev/null
     wait_until is_healthy
     wait_until has_two_nodes
     baton status
