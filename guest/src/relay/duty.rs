@@ -74,6 +74,8 @@ const LINGER: Duration = Duration::from_millis(300);
 const SEQUENCE_GAP: Duration = Duration::from_millis(100);
 /// Packet-ins that may wait for the end of a pause.
 const MAX_DELAYED: usize = 16_384;
+/// Copies that an owner's guest gets between two pauses. Its answers show whether it is still fast enough for the rest.
+const COPIES_AT_ONCE: usize = 64;
 
 impl Relay {
     /// Takes in a packet-in that the seat has decided about.
@@ -208,15 +210,20 @@ impl Relay {
     /// Gives the guest the packet-ins that need not wait, and begins the pause that the next one calls for.
     fn release(&mut self, host: &mut impl Host) {
         let is_starting = self.liveness.is_some() && self.opening.is_writing();
+        let mut room = if self.is_needed(host) { COPIES_AT_ONCE } else { usize::MAX };
         while let Some(heard) = self.delayed.pop_front() {
             let may_give = !is_starting || self.delayed.len() + 1 >= MAX_DELAYED;
             match (heard, self.duty) {
                 (Heard::Own(packet), Duty::On(_)) if may_give => self.give_own(host, packet),
-                (Heard::Copy(packet), Duty::Off) if may_give => self.give_copy(host, packet),
+                (Heard::Copy(packet), Duty::Off) if may_give && room > 0 => {
+                    room -= usize::from(self.liveness.is_some());
+                    self.give_copy(host, packet);
+                }
                 (heard, duty) => {
                     let is_own = matches!(heard, Heard::Own(_));
                     self.delayed.push_front(heard);
                     match duty {
+                        Duty::Off if room == 0 => self.go_on_duty(host),
                         Duty::Off | Duty::Relieved(_) if is_own => self.go_on_duty(host),
                         Duty::On(_) | Duty::Relieved(_) if !is_own && self.is_needed(host) => {
                             if self.skip_copies(host) {

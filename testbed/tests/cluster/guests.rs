@@ -75,9 +75,14 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
     }
     let report = lab.report(LONG).await;
     assert!(report.is_exactly_once() && report.by.len() == 3, "{report:?}");
-    for hub in hubs.values() {
-        until_true("every guest to see every packet", || hub.stats().packet_ins >= report.raised)
-            .await;
+    for (&node, hub) in &hubs {
+        // On a busy machine a hub is slow, and skips copies when the switch returns at once.
+        until_status(&lab.cluster, "every packet to be seen, or counted as dropped", |status| {
+            let dropped = guest(status, node)["dropped"].as_u64();
+            dropped.is_some_and(|dropped| hub.stats().packet_ins + dropped >= report.raised)
+        })
+        .await;
+        assert!(hub.stats().packet_ins > report.raised / 2, "{:?}, {report:?}", hub.stats());
         let stats = hub.stats();
         assert!(stats.buffered > 0 && stats.unexpected == 0, "{stats:?}");
         assert!(stats.dumps.iter().all(|flows| *flows == FLOWS), "{stats:?}");
