@@ -40,15 +40,16 @@ test-all: ## What CI runs: also lints, slow tests and the short form of each sce
 test-rest: ## What `test-all` adds to `test`
 	$(call stages,tools releases side-by-side timed-tests alone)
 
+# With a number of jobs, make would never end while a process that a test has left behind holds the pipe of its job server.
 side-by-side: build
-	IS_BUILT=1 $(MAKE) --jobs=3 --keep-going --output-sync=target waiting linting computing
+	IS_BUILT=1 $(MAKE) --jobs --keep-going --output-sync=target waiting linting computing
 
 # With the `+`, make shows this output at once. The cluster tests come first, before clippy takes cargo's lock.
 waiting:
 	+$(call stages,shared-tests waits-and-kernel busy)
 
 waits-and-kernel: build
-	IS_BUILT=1 $(MAKE) --jobs=2 --keep-going --output-sync=target stage-waits stage-kernel
+	IS_BUILT=1 $(MAKE) --jobs --keep-going --output-sync=target stage-waits stage-kernel
 
 stage-%:
 	$(call stages,$*)

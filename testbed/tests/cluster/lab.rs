@@ -154,5 +154,8 @@ async fn a_lab_shows_why_its_application_does_not_start() {
         .spawn()
         .unwrap();
     let mut lines = BufReader::new(lab.stderr.take().unwrap()).lines();
-    assert!(line_with(&mut lines, "its last output").await.ends_with("a library is missing"));
+    let line = line_with(&mut lines, "its last output").await;
+    Command::new("kill").args(["-INT", &lab.id().unwrap().to_string()]).status().await.unwrap();
+    assert!(lab.wait().await.unwrap().success());
+    assert!(line.ends_with("a library is missing"), "{line}");
 }
