@@ -53,5 +53,5 @@ def test_the_package_installs(tmp_path: Path) -> None:
 
 
 def test_every_link_leads_somewhere() -> None:
-    for target in re.findall(r"\]\((?!https:)([^)]+)\)", README):
+    for target in re.findall(r"\]\((?!https:)([^)#]+)", README):
         assert (ROOT / target).exists(), target
