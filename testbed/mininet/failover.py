@@ -20,6 +20,7 @@ import subprocess
 import time
 from collections import Counter
 from contextlib import ExitStack, contextmanager
+from statistics import median
 
 import sandbox
 from baton import wait_until
@@ -90,6 +91,8 @@ def measure(cluster, bridges, name, times, rate):
         counts.update(traffic.counts)
         counts["on_suspicion"] += is_on_suspicion(cluster, victim)
     assert counts["on_suspicion"] or name not in ("killed", "cut-off") or cluster.ask("status")["level"] < 4, "each waited for a timeout"
+    if name == "frozen" and times >= 10:
+        assert median(waits["follower_ms"]) < median(waits["leader_ms"]), "a follower needs no election, but takes longer"
     return {**counts, **{role: percentiles(them) for role, them in waits.items() if them}}
 
 

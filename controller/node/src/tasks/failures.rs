@@ -7,7 +7,7 @@
 //! lease.
 //!
 //! Nodes that fail together are declared dead together, so that switches are not assigned to a suspect node. A leader that has just
-//! been wrong waits: its own link may lose packets, and a second verdict could leave a switch without a node that has its copies.
+//! been wrong may lose packets on its own link. So it delays a verdict that would leave it alone with the copies of a switch.
 
 use crate::clock::Clock;
 use crate::cluster::log::Log;
@@ -97,7 +97,11 @@ pub(crate) async fn run(leader: Leader) {
             continue;
         }
         let dead = log.consensus.read(|state| detector.dead(&leader, state, &status));
-        if !dead.is_empty() && !verdict.is_refuted(&status.contact, Instant::now()) {
+        let must_wait = || {
+            verdict.is_refuted(&status.contact, Instant::now())
+                && !log.consensus.read(|state| keeps_copies(state, &dead, log.id))
+        };
+        if !dead.is_empty() && !must_wait() {
             verdict = Verdict(declare_dead(&leader, dead, &status).await, Instant::now());
         }
         let change = feed.take();
@@ -117,6 +121,15 @@ pub(crate) async fn run(leader: Leader) {
             decide(log, op).await;
         }
     }
+}
+
+/// Returns whether each switch that the `dead` follow keeps an owner or a standby other than the leader.
+fn keeps_copies(state: &Ownership, dead: &[(NodeId, u64)], leader: NodeId) -> bool {
+    let is_dead = |node| dead.iter().any(|(id, _)| *id == node);
+    state.switches().iter().all(|(&dpid, switch)| {
+        let holders = || state.standbys_of(dpid).iter().copied().chain(switch.owner);
+        !holders().any(is_dead) || holders().any(|it| it != leader && !is_dead(it))
+    })
 }
 
 /// Declares these incarnations dead, except those that have just made contact; returns the nodes that are dead now.
