@@ -20,7 +20,6 @@ import subprocess
 import time
 from collections import Counter
 from contextlib import ExitStack, contextmanager
-from statistics import median
 
 import sandbox
 from baton import wait_until
@@ -91,9 +90,10 @@ def measure(cluster, bridges, name, times, rate):
         counts.update(traffic.counts)
         counts["on_suspicion"] += is_on_suspicion(cluster, victim)
     assert counts["on_suspicion"] or name not in ("killed", "cut-off") or cluster.ask("status")["level"] < 4, "each waited for a timeout"
+    waited = {role: percentiles(them) for role, them in waits.items() if them}
     if name == "frozen" and times >= 10:
-        assert median(waits["follower_ms"]) < median(waits["leader_ms"]), "a follower needs no election, but takes longer"
-    return {**counts, **{role: percentiles(them) for role, them in waits.items() if them}}
+        assert waited["follower_ms"]["p50"] < waited["leader_ms"]["p50"], "a follower needs no election, but takes longer"
+    return {**counts, **waited}
 
 
 def is_on_suspicion(cluster, victim):

@@ -1,6 +1,7 @@
 """What the tests on Open vSwitch share: networks, pings, and calls of its tools."""
 
 import json
+import math
 import re
 import subprocess
 import sys
@@ -255,7 +256,7 @@ def sh(*commands):
 def percentiles(values):
     ordered = sorted(values)
     at = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1}
-    return {name: ordered[max(0, round(q * len(ordered)) - 1)] for name, q in at.items()}
+    return {name: ordered[math.ceil(q * len(ordered)) - 1] for name, q in at.items()}
 
 
 def say(line):
