@@ -27,8 +27,10 @@ impl Level {
     pub const THIRD: Self = Self(3);
     /// Release 0.4.
     pub const FOURTH: Self = Self(4);
+    /// Release 0.5.
+    pub const FIFTH: Self = Self(5);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self::FOURTH;
+    pub const NEWEST: Self = Self::FIFTH;
 }
 
 impl Default for Level {
