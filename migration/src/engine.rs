@@ -12,7 +12,7 @@
 //!   reserved one, and a winner whose source has fallen silent. Only a winner that has cut at another place than its
 //!   source gives the switch back, before it answers anything.
 //! - **A proposal is repeated** until the log shows its effect: commands of the log are idempotent.
-//! - **With several candidates, the source chooses.** It invites all, and each candidate's first answer is a
+//! - **With several candidates, the source chooses.** It invites each as soon as it is in step, and each one's first answer is a
 //!   probe; the rule says which answer decides. The others learn from the log that they have lost.
 //!
 //! This file passes each event on. What follows is decided by role: in `candidates` and `keeper` for the source, in
@@ -214,7 +214,7 @@ impl Engine {
         self.told && self.side == Side::Target && self.table.marks_by_role()
     }
 
-    /// Returns whom the source has invited.
+    /// Returns the source's candidates.
     pub fn candidates(&self) -> impl Iterator<Item = NodeId> {
         self.candidates.iter().map(|candidate| candidate.node)
     }
@@ -280,6 +280,7 @@ impl Engine {
             Event::Switch(event) => self.handle_switch(event, actions),
             Event::Timeout(timer) => self.handle_timeout(timer, actions),
             Event::Overflow => self.give_up(AbortReason::Overflow(self.me), actions),
+            Event::InStep(node) => self.invite(node, actions),
             Event::Diverged => self.give_back(actions),
         }
     }

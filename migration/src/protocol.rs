@@ -148,7 +148,7 @@ pub enum Fact {
 /// What a party does.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Step {
-    /// Invites every candidate.
+    /// Invites every candidate that is in step.
     TellStart,
     /// Tells the source that this party takes part.
     TellReady,

@@ -44,7 +44,7 @@ pub(super) fn on_rule(rule: Rule) -> &'static str {
         Rule::ReadyFirst => {
             "the candidate that first reports its own marker, which proves that it receives packet-ins"
         }
-        Rule::Score => "the best by answer time and load, among answers within 20 ms of the first",
+        Rule::Score => "the best by answer time and load, among answers soon after the first",
     }
 }
 

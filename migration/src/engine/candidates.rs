@@ -1,6 +1,6 @@
 //! The source decides which candidate gets the switch, by what each has answered first.
 
-use super::{Action, Engine, Side, Timer};
+use super::{Action, Engine, PeerMessage, Side, Timer};
 use crate::gate::Order;
 use crate::ownership::{AbortReason, NodeId, Rule as Choice};
 use crate::protocol::{Fact, Probe};
@@ -9,6 +9,8 @@ use crate::protocol::{Fact, Probe};
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(super) struct Candidate {
     pub(super) node: NodeId,
+    /// Whether it is invited at the start, or has been since.
+    pub(super) is_invited: bool,
     marked: bool,
     ready: bool,
     /// Its driver's reckoning of how well it would serve; less is better.
@@ -20,11 +22,37 @@ pub(super) struct Candidate {
 impl Candidate {
     /// Returns a candidate that has not answered yet.
     pub(super) fn new(node: NodeId) -> Self {
-        Self { node, marked: false, ready: false, score: 0, out: false }
+        Self { node, is_invited: true, marked: false, ready: false, score: 0, out: false }
     }
 }
 
 impl Engine {
+    /// Returns a source that begins with the candidates that are in step. [`Event::InStep`](super::Event::InStep) invites the others.
+    pub fn inviting(mut self, is_in_step: impl Fn(NodeId) -> bool) -> Self {
+        for candidate in &mut self.candidates {
+            candidate.is_invited = is_in_step(candidate.node);
+        }
+        self
+    }
+
+    /// Returns the candidates that are yet to be invited; none once the race is decided.
+    pub(crate) fn uninvited(&self) -> impl Iterator<Item = NodeId> {
+        let is_open =
+            self.side == Side::Source && !self.knows(Fact::Chosen) && self.proposed.is_none();
+        self.candidates.iter().filter(move |c| is_open && !c.is_invited).map(|c| c.node)
+    }
+
+    pub(super) fn invite(&mut self, node: NodeId, actions: &mut Vec<Action>) {
+        if !self.uninvited().any(|late| late == node) {
+            return;
+        }
+        self.candidates.iter_mut().for_each(|c| c.is_invited |= c.node == node);
+        if self.knows(Fact::Opened) {
+            actions.push(Action::SetTimer(Timer::Answer));
+            actions.push(Action::Tell { to: node, message: PeerMessage::Start });
+        }
+    }
+
     pub(super) fn hear_marker(&mut self, of: NodeId, actions: &mut Vec<Action>) {
         let Some(candidate) = self.candidates.iter_mut().find(|c| c.node == of) else {
             return;

@@ -26,6 +26,8 @@ pub enum Event {
     Overflow,
     /// The source has cut at another place among the packet-ins than this party.
     Diverged,
+    /// The log shows that this candidate has got in step.
+    InStep(NodeId),
 }
 
 /// How far the log says that the migration has come.
@@ -225,6 +227,7 @@ impl Event {
             | Self::Switch(SwitchEvent::RoleRefused)
             | Self::Timeout(_)
             | Self::Overflow
+            | Self::InStep(_)
             | Self::Diverged => return None,
         };
         Some((what, None))

@@ -36,8 +36,9 @@ impl Engine {
         let ask = |role| Action::AskRole { role, token };
         let action = match step {
             Step::TellStart => {
-                let invite = |candidate| tell(candidate, PeerMessage::Start);
-                return actions.extend(self.candidates().map(invite));
+                let invited = self.candidates.iter().filter(|candidate| candidate.is_invited);
+                return actions
+                    .extend(invited.map(|candidate| tell(candidate.node, PeerMessage::Start)));
             }
             Step::TellReady => tell(source, PeerMessage::Ready { score: 0 }),
             Step::TellState => tell(self.target, PeerMessage::LocalState),

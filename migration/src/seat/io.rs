@@ -27,8 +27,13 @@ pub trait Io {
     /// Looks at the clock.
     fn look_at_clock(&mut self);
 
-    /// Returns the time of day in microseconds: reports of migrations have it.
+    /// Returns the time of day in microseconds.
     fn unix_us(&self) -> u64;
+
+    /// Returns the same by the clock of the log's leader, as well as this node knows it: reports of migrations have it.
+    fn leader_us(&self) -> u64 {
+        self.unix_us()
+    }
 
     /// Returns whether this node has a lease at this very moment.
     ///

@@ -1,8 +1,7 @@
 //! What a seat knows of its switch and of the cluster. Every part may read it, and only the seat changes it.
 
-use super::{Guarantees, Io, SwitchStatus, Timer};
+use super::{Guarantees, Io, SwitchStatus};
 use crate::delivery::Delivery;
-use crate::engine::Side;
 use crate::gate::Mode;
 use crate::ownership::{Level, Migration, Ownership};
 use crate::{MigrationId, NodeId, Token};
@@ -23,8 +22,8 @@ pub(super) struct View {
     /// Whether this node was not the owner at some time since this session began. An owner whose session begins anew
     /// may face a switch that has restarted.
     pub(super) stood_by: bool,
-    /// When this node learnt of the running migration.
-    running_since: Duration,
+    /// When this node learnt of the running migration, by [`Io::leader_us`].
+    pub(super) running_since_us: u64,
     pub(super) ports: PortTable,
     pub(super) topology: Arc<Topology>,
     /// Where hosts are, if nodes tell each other.
@@ -56,7 +55,7 @@ pub(super) struct LogView {
     /// Whether the log waits for this node to get in step.
     pub(super) is_catching_up: bool,
     /// The candidates of the running migration that are not in step yet.
-    late: Vec<NodeId>,
+    pub(super) late: Vec<NodeId>,
     /// Whether no other node can serve the switch.
     pub(super) is_alone: bool,
     /// Whether an owner has probed the ports.
@@ -72,8 +71,6 @@ pub(super) struct LogView {
 /// Switches of the cluster for each of which routine questions are asked once less often, and the most that they are slowed.
 const SLOWER_EVERY: usize = 500;
 const MAX_SLOWNESS: usize = 10;
-/// The least time that a race waits for candidates that are not in step.
-const MIN_WAIT: Duration = Duration::from_millis(500);
 
 impl View {
     pub(super) fn new(out: &impl Io, info: SwitchInfo) -> Self {
@@ -82,7 +79,7 @@ impl View {
             status: SwitchStatus::of(&info),
             log: LogView::default(),
             stood_by: false,
-            running_since: Duration::ZERO,
+            running_since_us: 0,
             ports: PortTable::new(info.ports, out.now()),
             topology: out.topology(),
             directory: None,
@@ -96,29 +93,10 @@ impl View {
         let running = |log: &LogView| log.running.as_ref().map(|(id, _)| *id);
         let before = running(&self.log);
         self.log = out.read(|state| LogView::of(state, self.dpid, out.me(), ours));
-        if running(&self.log) != before && !self.log.late.is_empty() {
-            out.look_at_clock();
-            self.running_since = out.now();
+        if running(&self.log) != before {
+            self.running_since_us = out.leader_us();
         }
         self.stood_by |= self.log.owner != Some(out.me());
-    }
-
-    /// Returns the candidates that a source invites, or nothing while it waits for them to get in step. A race waits for
-    /// the time of a lease at most, which is several round trips, and then begins without the late ones.
-    pub(super) fn invitees(&self, out: &mut impl Io, migration: &Migration) -> Option<Vec<NodeId>> {
-        let mut candidates = migration.candidates.clone();
-        // Where candidates begin, each waits for itself.
-        if self.log.late.is_empty() || migration.protocol.table().starts == Side::Target {
-            return Some(candidates);
-        }
-        out.look_at_clock();
-        let until = self.running_since + out.read(|state| state.timing().lease(MIN_WAIT));
-        if out.now() < until {
-            out.set_timer(Timer::Look, until - out.now());
-            return None;
-        }
-        candidates.retain(|node| self.log.standbys.contains(node));
-        (!candidates.is_empty()).then_some(candidates)
     }
 
     #[inline]
@@ -174,6 +152,11 @@ impl LogView {
         let record = |id: MigrationId| state.migrations().get(&id).cloned();
         let up = state.nodes().iter().filter(|(_, node)| node.is_up());
         let candidates = state.migration_of(dpid).into_iter().flat_map(|moving| &moving.candidates);
+        // A loser stops following at the end. A report under the winner's token could arrive later, and count for the next race.
+        let has_lost = state
+            .migration_of(dpid)
+            .is_some_and(|moving| moving.winner.is_some() && moving.source != me)
+            && !state.next_standbys_of(dpid).contains(&me);
         Self {
             level: state.level(),
             owner,
@@ -186,7 +169,7 @@ impl LogView {
             followers: up.map(|(id, _)| *id).filter(|node| state.follows(*node, dpid)).collect(),
             standbys: switch.map(|switch| switch.standbys.clone()).unwrap_or_default(),
             follows: state.follows(me, dpid),
-            is_catching_up: state.is_catching_up(me, dpid),
+            is_catching_up: state.is_catching_up(me, dpid) && !has_lost,
             late: candidates.copied().filter(|node| state.is_catching_up(*node, dpid)).collect(),
             is_alone: switch.is_none_or(|switch| switch.connected.keys().all(|node| *node == me)),
             probed: switch.is_some_and(|switch| switch.probed),

@@ -1,33 +1,33 @@
 //! Decides whether this node becomes a party of a migration: because the log wants that, or because the source invites it.
 
-use super::{Action, HandOvers, Party};
-use crate::engine::{Engine, Event, PeerMessage, Side, Terms};
+use super::{Action, HandOvers, Party, restart};
+use crate::engine::{Engine, Event, PeerMessage, Side, Terms, Timer};
 use crate::gate::Mode;
 use crate::ownership::{AbortReason, Level, Migration, Op, State};
 use crate::protocol::Probe;
+use crate::report::What;
 use crate::seat::cx::Cx;
 use crate::seat::packets::check_lease;
 use crate::seat::view::LogView;
-use crate::seat::{Body, HandOver, Io, Right, SeatEvent, Timer};
+use crate::seat::{Body, HandOver, Io, Right, SeatEvent};
 use crate::{MigrationId, NodeId};
 use openflow::{Message, Role};
-use std::time::Duration;
 
 /// Messages about migrations that this node is no party of yet, at most.
 const MAX_EARLY: usize = 32;
-/// Packet-ins that wait less than this do not delay a candidate.
-const SHORT_WAIT: Duration = Duration::from_millis(20);
-/// The longest delay of a candidate, well within the time that a source waits for an answer.
-const MAX_HESITATION: Duration = Duration::from_millis(500);
 
 impl HandOvers {
     /// Becomes a party of the running migration, if the log wants that of this node. Returns no action if it does not join.
     pub(crate) fn join_running(&mut self, cx: &mut Cx<'_, impl Io>) -> Vec<Action> {
+        self.rivals.announce(cx);
         if let Some((id, migration)) = &cx.view.log.running
             && check_lease(cx.out)
             && let Some(engine) = self.engine_for(cx, *id, migration)
         {
-            let party = Party::new(engine, cx.out.me(), migration.nonce);
+            let mut party = Party::new(engine, cx.out.me(), migration.nonce);
+            if migration.state == State::Open && migration.source == cx.out.me() {
+                party.note(What::Opened, None, cx.view.running_since_us);
+            }
             return vec![self.join(cx.out, party), Action::Drive(self.follow(cx, migration))];
         }
         vec![]
@@ -50,21 +50,24 @@ impl HandOvers {
                 }
                 // A source that is not settled as the one that answers has nothing to hand over: it joins once it is.
                 if gate == Mode::Process || (gate == Mode::Shadow && cx.gate.marker_waits()) {
-                    return Some(Engine::source(terms, &cx.view.invitees(cx.out, migration)?));
+                    // Where candidates begin, each waits for itself.
+                    let is_ready = |node| may_start || cx.view.log.standbys.contains(&node);
+                    let engine = Engine::source(terms, &migration.candidates).inviting(is_ready);
+                    return migration.candidates.iter().copied().any(is_ready).then_some(engine);
                 }
             }
             // A second marker would be a second cut.
             State::Open if may_start && self.began_in == Some(id) => {
-                decline(cx, &terms, "its session with the switch began anew".to_owned());
+                self.decline(cx, &terms, "its session with the switch began anew".to_owned());
             }
             State::Open if cx.view.log.is_catching_up => {}
             State::Open if may_start && migration.candidates.contains(&me) => {
-                if self.hesitates(cx, id) {
+                if self.rivals.hesitates(cx, id) {
                     return None;
                 }
                 match cx.out.take_place() {
                     Ok(()) => return Some(Engine::target(terms, me)),
-                    Err(reason) => decline(cx, &terms, reason),
+                    Err(reason) => self.decline(cx, &terms, reason),
                 }
             }
             State::Committed if migration.winner == Some(me) => {
@@ -81,6 +84,22 @@ impl HandOvers {
             State::Open | State::Committed | State::Done | State::Aborted(_) => {}
         }
         None
+    }
+
+    /// Returns the events that let a source invite the candidates that have got in step since it began.
+    pub(crate) fn newly_in_step(&self, log: &LogView) -> Vec<Event> {
+        let uninvited = self.party.iter().flat_map(|party| party.engine.uninvited());
+        uninvited.filter(|node| log.standbys.contains(node)).map(Event::InStep).collect()
+    }
+
+    /// Gives a race without an answer more time while a candidate gets in step, as a move to it alone has; returns whether it does.
+    pub(crate) fn extend_race(&self, cx: &mut Cx<'_, impl Io>) -> bool {
+        let mut uninvited = self.party.iter().flat_map(|party| party.engine.uninvited());
+        let extends = cx.gate.is_open() && uninvited.any(|node| cx.view.log.late.contains(&node));
+        if extends {
+            restart(cx.out, Timer::Answer);
+        }
+        extends
     }
 
     /// Returns why this node cannot be the source of an open migration.
@@ -138,40 +157,27 @@ impl HandOvers {
             // The last migration is over, or this one could not have opened: only the log is late here.
             Some(ours) if ours < id => self.keep_early(cx, message),
             Some(ours) => {
-                decline(cx, &terms, format!("migration {ours} of the switch is not over here"));
+                self.decline(
+                    cx,
+                    &terms,
+                    format!("migration {ours} of the switch is not over here"),
+                );
             }
-            None if self.hesitates(cx, id) => self.keep_early(cx, message),
+            None if self.rivals.hesitates(cx, id) => self.keep_early(cx, message),
             None => match take_place(cx.out, &terms, objection) {
                 Ok(()) => {
                     return vec![self.join_invited(cx, terms, nonce), start, Action::FollowLog];
                 }
-                Err(reason) => decline(cx, &terms, reason),
+                Err(reason) => self.decline(cx, &terms, reason),
             },
         }
         vec![]
     }
 
-    /// Returns whether this node lets the other candidates of a race go first, because packet-ins wait here. Its marker does not
-    /// wait for them, and would win the switch for a node that answers late.
-    fn hesitates(&mut self, cx: &mut Cx<'_, impl Io>, id: MigrationId) -> bool {
-        let delay = hesitation(cx.out.waiting());
-        let is_race = match &cx.view.log.running {
-            Some((running, it)) if *running == id => {
-                it.candidates.len() > 1 && it.state == State::Open
-            }
-            _ => cx.view.log.may_yet_join(id),
-        };
-        if !is_race || delay.is_zero() {
-            return false;
-        }
-        cx.out.look_at_clock();
-        let now = cx.out.now();
-        self.late_start.take_if(|(race, _)| *race != id);
-        let (_, at) = *self.late_start.get_or_insert((id, now + delay));
-        if now < at {
-            cx.out.set_timer(Timer::Lease, at - now);
-        }
-        now < at
+    fn decline(&mut self, cx: &mut Cx<'_, impl Io>, terms: &Terms, reason: String) {
+        cx.out.report(SeatEvent::Declined(terms.id, &reason));
+        cx.tell(terms.source, terms.id, Body::Refuse(reason));
+        self.rivals.withdraw(cx, terms.id);
     }
 
     /// Takes part as a candidate that was invited; names itself, if the switch is to tell the others of it.
@@ -218,14 +224,6 @@ impl HandOvers {
     }
 }
 
-/// Returns the delay of a candidate in a race: about the waiting time of its packet-ins while that is short, and always more for a longer one.
-pub fn hesitation(waiting: Duration) -> Duration {
-    if waiting < SHORT_WAIT {
-        return Duration::ZERO;
-    }
-    MAX_HESITATION.mul_f64(waiting.div_duration_f64(waiting + MAX_HESITATION))
-}
-
 /// Takes a place for a migration, if one is needed, or says why this node cannot take part.
 fn take_place(out: &mut impl Io, terms: &Terms, objection: Option<String>) -> Result<(), String> {
     let id = terms.id;
@@ -252,11 +250,6 @@ fn take_place(out: &mut impl Io, terms: &Terms, objection: Option<String>) -> Re
         return Err("it has no lease".to_owned());
     }
     out.take_place()
-}
-
-fn decline(cx: &mut Cx<'_, impl Io>, terms: &Terms, reason: String) {
-    cx.out.report(SeatEvent::Declined(terms.id, &reason));
-    cx.tell(terms.source, terms.id, Body::Refuse(reason));
 }
 
 /// Tells the winner not to wait: a source whose session has ended holds nothing, and nothing of what it sent by

@@ -6,10 +6,11 @@ mod finish;
 mod joining;
 mod markers;
 mod party;
+mod rivals;
 mod transfer;
 
-pub use joining::hesitation;
 pub use party::Party;
+pub use rivals::hesitation;
 pub(super) use transfer::{earlier_packets, encode};
 
 use super::cx::Cx;
@@ -40,8 +41,7 @@ pub(super) struct HandOvers {
     put_off: Vec<engine::Action>,
     /// The step that sends the marker, while it waits for the lease.
     unsent_marker: Option<engine::Action>,
-    /// The race that this node enters late, and when.
-    late_start: Option<(MigrationId, Duration)>,
+    rivals: rivals::Rivals,
     /// Whether the switch tells controllers of each other: it has done so.
     tells_controllers: bool,
 }
@@ -293,6 +293,10 @@ impl HandOvers {
                 if self.party().is_some_and(|it| it.engine.lacks_marker()) =>
             {
                 cx.out.set_timer(Timer::Engine(timer), MARKER_WITHIN);
+            }
+            engine::Action::SetTimer(timer @ engine::Timer::Poll) => {
+                let poll = self.party().map_or(Duration::MAX, |party| party.poll);
+                cx.out.set_timer(Timer::Engine(timer), poll.min(timeout(timer)));
             }
             engine::Action::SetTimer(timer) => restart(cx.out, timer),
             engine::Action::ClearTimer(timer) => cx.out.clear_timer(Timer::Engine(timer)),

@@ -49,6 +49,8 @@ pub struct Party {
     /// Whether this party answers them anew from its copies, once it has decided that.
     pub(super) replays_rest: Option<bool>,
     pub(super) barriers: Barriers,
+    /// How long a source that chooses by score waits for a better answer than those it has.
+    pub(super) poll: Duration,
     me: NodeId,
     /// The application's state, as far as it has come.
     state: Vec<u8>,
@@ -83,6 +85,7 @@ impl Party {
             has_rest: false,
             replays_rest: None,
             barriers: Barriers::default(),
+            poll: Duration::MAX,
             me,
             state: Vec::new(),
         }
@@ -204,7 +207,7 @@ impl Party {
 
     /// Feeds the engine, and records what it saw and does.
     pub(super) fn handle(&mut self, out: &mut impl Io, event: Event) -> Vec<Action> {
-        let now_us = out.unix_us();
+        let now_us = out.leader_us();
         if let Some((what, peer)) = event.what() {
             self.note(what, peer, now_us);
         }
@@ -216,7 +219,7 @@ impl Party {
         actions
     }
 
-    fn note(&mut self, what: What, peer: Option<NodeId>, at_us: u64) {
+    pub(super) fn note(&mut self, what: What, peer: Option<NodeId>, at_us: u64) {
         // The log says the same thing many times; the first time is the one that counts.
         let from_log = matches!(what, What::Opened | What::Committed);
         if from_log && self.report.at(self.me, what).is_some() {

@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// Bytes of application state, or of what was kept, in one message between nodes.
 const CHUNK: usize = 256 << 10;
+/// By so much the answers of equally near candidates may differ.
+const JITTER_US: u64 = 3_000;
 
 impl HandOvers {
     /// Takes in what another party says, apart from an invitation. State that has come in goes to `app`.
@@ -24,6 +26,10 @@ impl HandOvers {
         app: &mut impl App,
     ) -> Vec<Action> {
         let (id, from) = (message.migration, message.from);
+        if let Body::Waiting { wait_ms } = message.body {
+            let may_start = self.rivals.handle_wait(cx, id, from, wait_ms);
+            return Vec::from_iter(may_start.then_some(Action::FollowLog));
+        }
         let Some(party) = self.party.as_mut().filter(|party| party.id() == id) else {
             self.keep_early(cx, message);
             return vec![];
@@ -39,10 +45,12 @@ impl HandOvers {
             | Body::Unconfirmed
             | Body::Copies(_)
             | Body::App(_)
+            | Body::Waiting { .. }
             | Body::Earlier(_) => None,
             Body::Refuse(reason) => Some(PeerMessage::Refuse(reason)),
             Body::Ready { load } => {
-                let probe_us = party.probe_us(from, cx.out.unix_us());
+                let probe_us = party.probe_us(from, cx.out.leader_us());
+                party.poll = party.poll.min(poll(probe_us, load));
                 Some(PeerMessage::Ready { score: score(probe_us, load) })
             }
             Body::LocalState { piece, last } => {
@@ -287,6 +295,13 @@ fn decode(
 fn score(probe_us: u64, load: u32) -> u64 {
     let idle = 1_001 - u64::from(load.min(1_000));
     probe_us.saturating_mul(1_000) / idle
+}
+
+/// Returns how long a better answer than this one is waited for. No score is below its probe, so nobody can beat an idle node that
+/// answers first. A probe is less than half of a move, so the limit is a small part of the move.
+fn poll(probe_us: u64, load: u32) -> Duration {
+    let beatable_us = score(probe_us, load).saturating_sub(probe_us);
+    Duration::from_micros(beatable_us.min(probe_us / 3 + JITTER_US))
 }
 
 #[cfg(test)]

@@ -22,6 +22,9 @@ impl<A: App> Seat<A> {
         if let Some(migration) = &self.view.log.ours {
             let standing = self.hand_over.follow(cx!(self, out), migration);
             self.drive(out, standing);
+            for event in self.hand_over.newly_in_step(&self.view.log) {
+                self.drive(out, event);
+            }
         }
         if self.party().is_none() {
             self.join_running(out);

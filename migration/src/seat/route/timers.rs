@@ -11,6 +11,7 @@ impl<A: App> Seat<A> {
     /// Takes in that a timer has run out.
     pub fn handle_timer(&mut self, out: &mut impl Io, timer: Timer) {
         match timer {
+            Timer::Engine(engine::Timer::Answer) if self.hand_over.extend_race(cx!(self, out)) => {}
             Timer::Engine(timer) => self.drive(out, engine::Event::Timeout(timer)),
             Timer::Lease => self.resume(out),
             Timer::Early => {

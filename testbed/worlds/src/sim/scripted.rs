@@ -1,4 +1,4 @@
-//! A cluster that a test drives step by step: two nodes and one switch, without delays and without chance.
+//! A cluster that a test drives step by step: some nodes and one switch, without chance.
 
 use super::event_queue::Micros;
 use super::node::Node;
@@ -7,18 +7,18 @@ use super::workload::Workload;
 use bytes::Bytes;
 use migration::NodeId;
 use migration::gate::Limit;
-use migration::ownership::{Command, Level, MoveRequest, Op, Ownership};
+use migration::ownership::{Command, Level, Migration, MoveRequest, Op, Ownership, Protocol, Rule};
 use migration::seat::HandOver;
 use network::declared::{Status, Target};
 use network::{AppEvent, PolicyChange};
 use openflow::framing::Frames;
 use openflow::{ErrorCode, ErrorMessage, FlowMod, Frame, Hello, Message, Version, Xid};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use vswitch::{ConnectionId, Flow, Output, Switch};
 
-/// Two nodes with the built-in forwarding, and their switch. Each call returns once no message is on its way.
+/// Nodes with the built-in forwarding, and their switch. Each call returns once only delayed messages are on their way.
 #[derive(Debug)]
 pub struct Scripted {
     /// The switch.
@@ -29,9 +29,16 @@ pub struct Scripted {
     pub is_overloaded: bool,
     /// Whether each [`Write`] has the switch's flows. That takes long for thousands.
     pub records_flows: bool,
+    /// The one-way delay from a node to the switch and to the log. Between two nodes, the greater one counts. A node with a
+    /// delay tells the log of no change of its session.
+    pub delays: BTreeMap<NodeId, Duration>,
+    /// Until when packet-ins wait at a node. A session reads it when it begins.
+    pub busy_until: BTreeMap<NodeId, Duration>,
     version: Version,
     now: Micros,
-    nodes: [Node; 2],
+    nodes: Vec<Node>,
+    log: Ownership,
+    delayed: BTreeMap<Micros, Vec<Task>>,
     queue: VecDeque<Task>,
     wakes: BTreeSet<Micros>,
     /// Replies to barriers, while they are held back.
@@ -57,26 +64,38 @@ enum Task {
     ToNode(NodeId, Box<Frame>),
     ToPeer(NodeId, Box<HandOver>),
     FollowLog(NodeId),
+    Apply(NodeId, Box<Command>),
     Propose(Box<Op>),
 }
 
 /// The connection of another program. Each node's connection has the node's number.
 const OUTSIDER: ConnectionId = ConnectionId(0);
-const NODES: [NodeId; 2] = [NodeId(1), NodeId(2)];
+/// The time that a move has.
+const DEADLINE_MS: u64 = 10_000;
 /// Packet-ins a second that a node answers for an overloaded switch.
 const CEILING: u32 = 5_000;
 
 impl Scripted {
-    /// Returns a cluster for which nothing is declared. The switch must speak `version`, and is not connected yet.
+    /// Returns a cluster of two for which nothing is declared. The switch must speak `version`, and is not connected yet.
     pub fn new(switch: Switch, version: Version) -> Self {
+        Self::with_nodes(switch, version, 2)
+    }
+
+    /// Returns the same with so many nodes.
+    pub fn with_nodes(switch: Switch, version: Version, nodes: u64) -> Self {
+        let node = |id| Node { declared: Arc::default(), ..Node::new(NodeId(id), 0, 1, 0) };
         let mut cluster = Self {
             switch,
             refuses: |_| false,
             is_overloaded: false,
             records_flows: true,
+            delays: BTreeMap::new(),
+            busy_until: BTreeMap::new(),
             version,
             now: 0,
-            nodes: NODES.map(|id| Node { declared: Arc::default(), ..Node::new(id, 0, 1, 0) }),
+            nodes: (1..=nodes).map(node).collect(),
+            log: Ownership::default(),
+            delayed: BTreeMap::new(),
             queue: VecDeque::new(),
             wakes: BTreeSet::new(),
             held: None,
@@ -88,9 +107,9 @@ impl Scripted {
         cluster
     }
 
-    /// Connects the switch to both nodes.
+    /// Connects the switch to all nodes.
     pub fn connect(&mut self) {
-        NODES.into_iter().for_each(|node| self.open(node));
+        self.ids().for_each(|node| self.open(node));
         self.settle();
     }
 
@@ -100,7 +119,8 @@ impl Scripted {
         while let Some(at) = self.wakes.first().copied().filter(|at| *at <= end) {
             self.wakes.remove(&at);
             self.advance_clock(at);
-            for node in NODES {
+            self.queue.extend(self.delayed.remove(&at).into_iter().flatten());
+            for node in self.ids() {
                 self.with_session(node, Session::wake);
             }
             self.settle();
@@ -110,7 +130,7 @@ impl Scripted {
 
     /// Changes the policy in the log.
     pub fn change_policy(&mut self, change: PolicyChange) {
-        let expects = self.log().policy().revision;
+        let expects = self.log.policy().revision;
         for op in Op::set_policy(&change, 0, expects, String::new(), String::new()) {
             self.append(op);
         }
@@ -121,28 +141,41 @@ impl Scripted {
     pub fn declare(&mut self, target: Target) {
         let target = Arc::new(target);
         self.nodes.iter_mut().for_each(|node| node.declared = Arc::clone(&target));
-        self.queue.extend(NODES.map(Task::FollowLog));
+        self.queue.extend(self.ids().map(Task::FollowLog));
         self.settle();
     }
 
     /// Returns the switch's owner.
     pub fn owner(&self) -> Option<NodeId> {
-        self.log().switches().get(&self.switch.dpid())?.owner
+        self.log.switches().get(&self.switch.dpid())?.owner
     }
 
-    /// Moves the switch to the other node.
+    /// Returns the switch's standbys.
+    pub fn standbys(&self) -> &[NodeId] {
+        self.log.standbys_of(self.switch.dpid())
+    }
+
+    /// Moves the switch to another node.
     pub fn migrate(&mut self) {
-        let request = MoveRequest {
-            dpid: self.switch.dpid(),
-            candidates: NODES.into_iter().filter(|node| Some(*node) != self.owner()).collect(),
-            protocol: Default::default(),
-            rule: Default::default(),
-            reason: String::new(),
-            deadline_ms: 5_000,
-            nonce: self.now,
-        };
-        self.append(Op::Open(request));
-        self.settle();
+        let others = self.ids().filter(|node| Some(*node) != self.owner()).collect();
+        self.open_move(others, Protocol::default(), Rule::default());
+    }
+
+    /// Runs a move until the log has its end; returns that time and its record, unless it misses its deadline.
+    pub fn race(
+        &mut self,
+        candidates: &[NodeId],
+        protocol: Protocol,
+        rule: Rule,
+    ) -> Option<(Duration, Migration)> {
+        let began = self.now;
+        self.open_move(candidates.to_vec(), protocol, rule);
+        while self.log.migration_of(self.switch.dpid()).is_some() {
+            let next = self.wakes.first().filter(|at| **at < began + 1_000 * DEADLINE_MS)?;
+            self.run_for(Duration::from_micros(next - self.now));
+        }
+        let record = self.log.migrations().values().next_back()?.clone();
+        Some((Duration::from_micros(self.now - began), record))
     }
 
     /// Kills the owner. The other node takes over, and the dead one comes back as a standby.
@@ -210,8 +243,32 @@ impl Scripted {
         owner.flat_map(|node| node.sessions.values()).flat_map(Session::declared_states).collect()
     }
 
-    fn log(&self) -> &Ownership {
-        &self.nodes[0].view
+    fn open_move(&mut self, candidates: Vec<NodeId>, protocol: Protocol, rule: Rule) {
+        let (dpid, reason, nonce) = (self.switch.dpid(), String::new(), self.now);
+        self.append(Op::Open(MoveRequest {
+            dpid,
+            candidates,
+            protocol,
+            rule,
+            reason,
+            deadline_ms: DEADLINE_MS,
+            nonce,
+        }));
+        self.settle();
+    }
+
+    fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (1..=self.nodes.len() as u64).map(NodeId)
+    }
+
+    /// Queues a task behind the delay of the nodes that it travels from or to.
+    fn send(&mut self, ends: &[NodeId], task: Task) {
+        let Some(delay) = ends.iter().filter_map(|node| self.delays.get(node)).max() else {
+            return self.queue.push_back(task);
+        };
+        let at = self.now + delay.as_micros() as Micros;
+        self.delayed.entry(at).or_default().push(task);
+        self.wakes.insert(at);
     }
 
     fn node(&mut self, id: NodeId) -> &mut Node {
@@ -231,7 +288,7 @@ impl Scripted {
         let config = Config {
             version: self.version,
             limit: Limit::default(),
-            slow_until: 0,
+            slow_until: self.busy_until.get(&node).map_or(0, |until| until.as_micros() as Micros),
             workload: Workload::Pipeline,
             may_meter: true,
             seed: 0,
@@ -253,12 +310,15 @@ impl Scripted {
                 self.carry_out(task);
             }
             let now = self.now;
-            let news =
-                self.nodes.iter_mut().filter(|node| node.up).find_map(|node| node.announce(now));
+            let news = self
+                .nodes
+                .iter_mut()
+                .filter(|node| node.up && !self.delays.contains_key(&node.id))
+                .find_map(|node| node.announce(now));
             let is_served = |dpid| {
-                self.log().switches().get(dpid).is_some_and(|switch| !switch.connected.is_empty())
+                self.log.switches().get(dpid).is_some_and(|switch| !switch.connected.is_empty())
             };
-            let orphans: Vec<_> = self.log().orphans().collect();
+            let orphans: Vec<_> = self.log.orphans().collect();
             let orphan = orphans.iter().find(|(dpid, _)| is_served(dpid));
             match news.or(orphan.map(|&(dpid, token)| Op::Assign { dpid, token })) {
                 Some(op) => self.append(op),
@@ -277,20 +337,26 @@ impl Scripted {
                 self.with_session(node, |session, io| session.hear(io, *message));
             }
             Task::FollowLog(node) => self.with_session(node, Session::follow_log),
+            Task::Apply(node, command) => self.apply(node, *command),
             Task::Propose(op) => self.append(*op),
         }
     }
 
     fn append(&mut self, op: Op) {
-        for node in &mut self.nodes {
-            node.view.apply(Command {
-                actor: String::new(),
-                at_ms: 0,
-                origin: None,
-                op: op.clone(),
-            });
+        let command = Command { actor: String::new(), at_ms: self.now / 1_000, origin: None, op };
+        self.log.apply(command.clone());
+        for node in self.ids() {
+            if self.delays.contains_key(&node) {
+                self.send(&[node], Task::Apply(node, Box::new(command.clone())));
+            } else {
+                self.apply(node, command.clone());
+            }
         }
-        self.queue.extend(NODES.map(Task::FollowLog));
+    }
+
+    fn apply(&mut self, node: NodeId, command: Command) {
+        self.node(node).view.apply(command);
+        self.queue.push_back(Task::FollowLog(node));
     }
 
     fn arrive_at_switch(&mut self, node: NodeId, bytes: &Bytes) {
@@ -321,7 +387,7 @@ impl Scripted {
             match &mut self.held {
                 _ if to == OUTSIDER => {}
                 Some(held) if is_barrier => held.push(task),
-                _ => self.queue.push_back(task),
+                _ => self.send(&[NodeId(to.0)], task),
             }
         }
     }
@@ -338,11 +404,11 @@ impl Scripted {
     fn perform(&mut self, node: NodeId, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
-                Effect::Write { bytes, .. } => self.queue.push_back(Task::ToSwitch(node, bytes)),
+                Effect::Write { bytes, .. } => self.send(&[node], Task::ToSwitch(node, bytes)),
                 Effect::Tell { to, message } => {
-                    self.queue.push_back(Task::ToPeer(to, Box::new(message)))
+                    self.send(&[node, to], Task::ToPeer(to, Box::new(message)))
                 }
-                Effect::Propose(op) => self.queue.push_back(Task::Propose(Box::new(op))),
+                Effect::Propose(op) => self.send(&[node], Task::Propose(Box::new(op))),
                 Effect::Nudge => self.queue.push_back(Task::FollowLog(node)),
                 Effect::Wake(at) => drop(self.wakes.insert(at)),
                 Effect::Reported(event) => self.events.push(event),

@@ -193,6 +193,10 @@ impl seat::Io for Driver<'_, '_> {
         self.io.now as u32 % 900
     }
 
+    fn waiting(&self) -> Duration {
+        Duration::from_micros(self.kept.config.slow_until.saturating_sub(self.io.now))
+    }
+
     fn excess(&self) -> Excess {
         self.io.excess
     }

@@ -1,0 +1,123 @@
+//! No candidate of a race waits for another. The seats are the shipped ones, and time is virtual.
+
+#![allow(clippy::unwrap_used)]
+
+use migration::NodeId;
+use migration::ownership::{Migration, Protocol, Rule, State};
+use openflow::{Dpid, Version};
+use std::time::Duration;
+use vswitch::Switch;
+use worlds::sim::Scripted;
+
+/// What slows a node down: the delay of its messages, and the wait of its packet-ins, in milliseconds.
+#[derive(Clone, Copy, Debug)]
+struct Handicap(u64, u64);
+
+const NEAR: Handicap = Handicap(2, 0);
+const FAR: Handicap = Handicap(80, 0);
+const FROZEN: Handicap = Handicap(3_600_000, 0);
+const BUSY: Handicap = Handicap(2, 300);
+const OVERLOADED: Handicap = Handicap(2, 2_000);
+/// The time from a cluster's start to its move.
+const START: Duration = Duration::from_millis(300);
+
+fn cluster(nodes: u64, handicaps: &[(NodeId, Handicap)]) -> Scripted {
+    let switch = Switch::new(Dpid(1), 2).with_versions(&[Version::V1_3]).with_extensions();
+    let mut cluster = Scripted::with_nodes(switch, Version::V1_3, nodes);
+    let until = |&(node, Handicap(_, wait_ms)): &_| (node, START + Duration::from_millis(wait_ms));
+    cluster.busy_until = handicaps.iter().map(until).collect();
+    cluster.connect();
+    cluster.run_for(START);
+    let all = (1..=nodes).map(|node| (NodeId(node), NEAR)).chain(handicaps.iter().copied());
+    cluster.delays = all.map(|(node, Handicap(ms, _))| (node, Duration::from_millis(ms))).collect();
+    cluster
+}
+
+/// Returns pairs of candidates: each is a standby or none, in every combination that the cluster has.
+fn pairs(nodes: u64) -> Vec<(NodeId, NodeId)> {
+    let cluster = cluster(nodes, &[]);
+    let &[first, second] = cluster.standbys() else { panic!("{:?}", cluster.standbys()) };
+    let taken = [first, second, cluster.owner().unwrap()];
+    let others: Vec<_> = (1..=nodes).map(NodeId).filter(|node| !taken.contains(node)).collect();
+    match others[..] {
+        [third, fourth, ..] => {
+            vec![(first, second), (first, third), (third, first), (third, second), (third, fourth)]
+        }
+        _ => vec![(first, second)],
+    }
+}
+
+/// Returns the time of a move to the first node alone, and that of its race against the second, which it must win.
+fn alone_and_raced(
+    nodes: u64,
+    both: [(NodeId, Handicap); 2],
+    protocol: Protocol,
+    rule: Rule,
+) -> [Duration; 2] {
+    let [(winner, _), (loser, _)] = both;
+    [&[winner][..], &[loser, winner]].map(|candidates| {
+        let (took, Migration { state, winner: won, .. }) =
+            cluster(nodes, &both).race(candidates, protocol, rule).unwrap();
+        assert_eq!(
+            (state, won),
+            (State::Done, Some(winner)),
+            "{nodes} nodes, {both:?}, {protocol}, {rule}"
+        );
+        took
+    })
+}
+
+fn assert_loser_costs_nothing(nodes: u64, protocol: Protocol, rule: Rule) {
+    for (winner, loser) in pairs(nodes) {
+        for (won, lost) in [(NEAR, FAR), (NEAR, FROZEN), (NEAR, OVERLOADED), (BUSY, OVERLOADED)] {
+            let both = [(winner, won), (loser, lost)];
+            let [alone, raced] = alone_and_raced(nodes, both, protocol, rule);
+            assert!(
+                raced <= alone.mul_f64(1.2) + Duration::from_millis(5),
+                "{raced:?} against {alone:?}: {nodes} nodes, {both:?}, {protocol}, {rule}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_loser_delays_no_race_in_a_cluster_of_any_size() {
+    for nodes in [3, 5, 9] {
+        assert_loser_costs_nothing(nodes, Protocol::Erc, Rule::First);
+    }
+}
+
+#[test]
+fn a_loser_delays_no_race_by_any_kind_of_protocol_or_rule() {
+    for protocol in [Protocol::Erc, Protocol::ErcPrecopy, Protocol::ErcE2sS2e, Protocol::Elasticon]
+    {
+        for rule in Rule::ALL {
+            assert_loser_costs_nothing(5, protocol, rule);
+        }
+    }
+}
+
+#[test]
+fn a_busy_candidate_gives_a_silent_rival_a_tenth_of_its_wait_at_most() {
+    for (winner, loser) in pairs(5) {
+        let [alone, raced] =
+            alone_and_raced(5, [(winner, BUSY), (loser, FROZEN)], Protocol::Erc, Rule::First);
+        assert!(raced <= alone + Duration::from_millis(BUSY.1 / 10), "{raced:?} against {alone:?}");
+    }
+}
+
+#[test]
+fn a_standby_beats_an_equally_near_node_that_must_get_in_step() {
+    let (standby, other) = pairs(5)[1];
+    let [alone, raced] =
+        alone_and_raced(5, [(standby, NEAR), (other, NEAR)], Protocol::Erc, Rule::First);
+    assert_eq!(raced, alone);
+}
+
+#[test]
+fn a_frozen_standby_does_not_end_the_race_of_a_node_that_needs_seconds_to_get_in_step() {
+    let (standby, other) = pairs(5)[1];
+    let both = [(other, Handicap(450, 0)), (standby, FROZEN)];
+    let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
+    assert_eq!(raced, alone);
+}
