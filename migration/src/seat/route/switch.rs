@@ -1,7 +1,7 @@
 //! Routes the messages of the switch. A reply or an error goes to the part that sent the request.
 
 use crate::delivery::Gap;
-use crate::engine::SwitchEvent;
+use crate::engine::{Side, SwitchEvent};
 use crate::reconcile::Event;
 use crate::seat::cx::cx;
 use crate::seat::requests::Request;
@@ -64,7 +64,10 @@ impl<A: App> Seat<A> {
                 self.roles.learn_role_status();
                 self.show_guarantees(out);
                 if self.party().is_some() {
-                    self.mark_by_role(out);
+                    // At a target it may be late news of an earlier hand-over.
+                    if !self.hand_over.is(Side::Target) {
+                        self.mark_by_role(out);
+                    }
                     self.drive_by_switch(out, SwitchEvent::RoleStatus);
                 } else {
                     self.reconcile(out, Event::Changed);
