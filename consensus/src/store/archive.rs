@@ -6,13 +6,15 @@
 //!
 //! The clients of 0.1 and 0.2 check a file before they keep it, and refuse newer forms. They get a description in the first form,
 //! and a state of level 2 at most. The rest of the state follows the description inside its record, where they ignore it.
-//! The client of 0.3 reads that rest and refuses later levels, so from level 4 on an empty one comes first.
+//! Later clients read that rest, and refuse a level above their own. Each level from 3 on therefore has its own place for the rest,
+//! and the other places are empty: a client reads only the places of the levels that it knows.
 //!
 //! It holds no vote, membership or log entry, so it can only start a new cluster ([`restore`](super::restore)).
 
 use super::record::{self, Flaw};
 use crate::digest::crc64;
 use migration::ownership::{Level, Ownership};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// A state, and where it comes from.
@@ -60,7 +62,8 @@ impl Archive {
     /// Returns the archive as a file that the clients of all releases accept. This release restores all of it.
     pub fn to_compatible_bytes(&self) -> Result<Vec<u8>, String> {
         let [state, rest] = self.state.to_parts().map_err(|error| error.to_string())?;
-        let rests = if self.state.level() > Level::THIRD { [vec![], rest] } else { [rest, vec![]] };
+        let mut rests: [Vec<u8>; PLACES] = Default::default();
+        rests[self.state.level().0.saturating_sub(Level::THIRD.0) as usize] = rest;
         file(Level::FIRST, &(self.header(&state), rests), &state)
     }
 
@@ -100,12 +103,10 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     let header_len = u32::from_be_bytes(*header_len) as usize;
     let (header, state) =
         rest.split_at_checked(header_len).ok_or_else(|| description(Flaw::Truncated))?;
-    let without_rest = |_| record::unseal(MAGIC, header).map(|header| (header, vec![]));
-    let with_two = record::unseal::<(Header, [Vec<u8>; 2])>(MAGIC, header);
-    let (Header { origin, state_digest, state_len }, rest): (_, Vec<u8>) = with_two
-        .map(|(header, rests)| (header, rests.concat()))
-        .or_else(|_| record::unseal(MAGIC, header))
-        .or_else(without_rest)
+    let (Header { origin, state_digest, state_len }, rest) = with_rest::<PLACES>(header)
+        .or_else(|_| with_rest::<2>(header))
+        .or_else(|_| with_rest::<1>(header))
+        .or_else(|_| with_rest::<0>(header))
         .map_err(description)?;
     if state.len() as u64 != state_len {
         let what = format!("it has {} bytes, not {state_len}", state.len());
@@ -119,7 +120,18 @@ fn parse(bytes: &[u8]) -> Result<Archive, (&'static str, Flaw)> {
     Ok(Archive { origin, state })
 }
 
+/// Reads a description that `N` places for the rest of the state follow.
+fn with_rest<const N: usize>(record: &[u8]) -> Result<(Header, Vec<u8>), Flaw>
+where
+    [Vec<u8>; N]: DeserializeOwned,
+{
+    let (header, rests): (_, [Vec<u8>; N]) = record::unseal(MAGIC, record)?;
+    Ok((header, rests.concat()))
+}
+
 const MAGIC: &[u8] = b"BATONARC";
+/// Places for the rest of the state: one for each level from 3 on.
+const PLACES: usize = (Level::NEWEST.0 - Level::SECOND.0) as usize;
 
 #[cfg(test)]
 pub(super) mod tests {
@@ -168,6 +180,23 @@ pub(super) mod tests {
             assert_eq!(archive.state.alarms().is_empty(), level == Level::FIRST);
             let bytes = archive.to_compatible_bytes().unwrap();
             assert_eq!(Archive::from_bytes(&bytes).unwrap(), archive);
+        }
+    }
+
+    #[test]
+    fn the_compatible_forms_of_earlier_releases_come_back() {
+        let mut archive = archive();
+        for level in Level::THIRD.0..Level::NEWEST.0 {
+            let op = Op::Raise(Level(level));
+            archive.state.apply(Command { actor: String::new(), at_ms: 0, origin: None, op });
+            let [state, rest] = archive.state.to_parts().unwrap();
+            let header = archive.header(&state);
+            let bytes = match Level(level) {
+                Level::THIRD => file(Level::FIRST, &(header, rest), &state),
+                Level::FOURTH => file(Level::FIRST, &(header, [vec![], rest]), &state),
+                _ => panic!("add the form of level {level}"),
+            };
+            assert_eq!(Archive::from_bytes(&bytes.unwrap()).unwrap(), archive);
         }
     }
 
