@@ -36,6 +36,7 @@ mod node;
 mod placement;
 mod policy;
 mod ranking;
+mod regions;
 mod relief;
 mod restore;
 mod settings;

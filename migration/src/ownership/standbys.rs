@@ -6,8 +6,12 @@
 //!
 //! A standby is replaced only after its successor is in step. In a cluster that has no more nodes than an owner and its standbys,
 //! there is nothing to choose: a node is a standby as soon as it connects.
+//!
+//! One standby is outside the owner's region, if a node there is connected. That comes before the rules of placement and the load:
+//! a switch at the wrong node is moved back, but nothing restores the packet-ins that a whole region has lost.
 
 use super::apply::{Entry, Outcome};
+use super::regions::Regions;
 use super::{Done, Level, Node, NodeId, Op, Ownership, Refusal, Switch, Token};
 use crate::protocol::{UnknownName, find};
 use balance::Placement;
@@ -56,6 +60,7 @@ struct Chooser {
     /// The nodes that take switches.
     willing: BTreeSet<NodeId>,
     placement: Option<Placement<'static>>,
+    regions: Regions,
 }
 
 /// A standby is replaced if it has more switches than another node by over this fraction. Each replacement copies state.
@@ -243,12 +248,12 @@ impl Entry<'_> {
         if scope == Scope::All || switches.any(has_choice) {
             chooser.count_switches(state);
         }
-        let crowded = if scope == Scope::Uneven { chooser.crowded() } else { BTreeSet::new() };
-        let is_due = |(_, switch): &(&Dpid, &Switch)| {
-            scope == Scope::All || switch.standbys.iter().any(|node| crowded.contains(node))
+        let others = match scope {
+            Scope::Changed => Vec::new(),
+            Scope::Uneven => chooser.uneven(state),
+            Scope::All => state.switches.keys().copied().collect(),
         };
-        let others = state.switches.iter().filter(is_due).map(|(dpid, _)| dpid);
-        for dpid in Vec::from_iter(changed.iter().chain(others).copied()) {
+        for dpid in Vec::from_iter(changed.iter().copied().chain(others)) {
             if chooser.review(state, dpid) {
                 changed.insert(dpid);
             }
@@ -260,14 +265,26 @@ impl Chooser {
     fn new(state: &Ownership) -> Self {
         let takes = |(id, node): (&NodeId, &Node)| node.takes_switches().then_some(*id);
         let (counts, willing) = (BTreeMap::new(), state.nodes.iter().filter_map(takes).collect());
-        Self { limit: state.standby_limit().count(), counts, willing, placement: state.placement() }
+        Self {
+            limit: state.standby_limit().count(),
+            counts,
+            willing,
+            placement: state.placement(),
+            regions: Regions::of(state),
+        }
     }
 
     fn count_switches(&mut self, state: &Ownership) {
+        let mut add = |node| *self.counts.entry(node).or_default() += 1;
         for (&dpid, switch) in &state.switches {
-            let owner = switch.owner.filter(|owner| switch.connected.contains_key(owner));
-            for node in state.planned(dpid, switch).chain(owner) {
-                *self.counts.entry(node).or_default() += 1;
+            if let Some(owner) = switch.owner.filter(|owner| switch.connected.contains_key(owner)) {
+                add(owner);
+            }
+            // Most switches have no next standbys, and this runs for most entries.
+            if switch.standbys.len() <= self.limit && state.next_standbys_of(dpid).is_empty() {
+                switch.standbys.iter().for_each(|node| add(*node));
+            } else {
+                state.planned(dpid, switch).for_each(&mut add);
             }
         }
     }
@@ -281,6 +298,11 @@ impl Chooser {
         }
         let mut standbys = switch.standbys.clone();
         standbys.sort_by_key(|node| !chosen.contains(node));
+        if standbys.len() > self.limit && !self.regions.is_empty() {
+            // Until all successors are in step, keep a standby where the rules want the switch, and one outside the region.
+            standbys.sort_by_key(|node| (!chosen.contains(node)).then(|| self.breaks(dpid, *node)));
+            self.spread(switch, &mut standbys, |_| true);
+        }
         // The parties of a move stay in step until it is over.
         if switch.migration.is_none() {
             standbys.truncate(self.limit);
@@ -311,21 +333,74 @@ impl Chooser {
             (
                 is_new && switch.migration.is_some(),
                 !self.willing.contains(&node),
-                self.placement.as_ref().map_or(0, |placement| placement.breaks(dpid, node).len()),
+                self.breaks(dpid, node),
                 if is_new { count } else { with_tolerance(count) },
                 is_new,
                 !switch.standbys.contains(&node),
                 shuffle(dpid, node),
             )
         });
+        // The source of a move out of its region is in step already.
+        self.spread(switch, &mut nodes, |node| {
+            switch.migration.is_none() || planned.contains(node) || switch.standbys.contains(node)
+        });
         nodes.truncate(self.limit);
         nodes.iter().for_each(|node| *self.counts.entry(*node).or_default() += 1);
         nodes
     }
 
-    /// Returns the nodes that would give up a switch to the node with the fewest.
-    fn crowded(&self) -> BTreeSet<NodeId> {
-        let least = self.willing.iter().map(|node| self.count(*node)).min().unwrap_or(usize::MAX);
+    /// Gives the last place within the limit to a node outside the owner's region, unless such a node has a place.
+    fn spread(
+        &self,
+        switch: &Switch,
+        nodes: &mut [NodeId],
+        is_preferred: impl Fn(&NodeId) -> bool,
+    ) {
+        let Some(owner) = switch.owner else { return };
+        let outside =
+            nodes.iter().enumerate().filter(|(_, node)| self.regions.differ(owner, **node));
+        let best = outside.min_by_key(|(place, node)| (*place >= self.limit, !is_preferred(node)));
+        if let Some((place, _)) = best.filter(|(place, _)| *place >= self.limit) {
+            nodes[self.limit - 1..=place].rotate_right(1);
+        }
+    }
+
+    fn breaks(&self, dpid: Dpid, node: NodeId) -> usize {
+        self.placement.as_ref().map_or(0, |placement| placement.breaks(dpid, node).len())
+    }
+
+    /// Returns the switches with a standby that a node with fewer switches could replace.
+    ///
+    /// The nodes of a small region stay crowded, and their switches must not be chosen again after every entry.
+    fn uneven(&self, state: &Ownership) -> Vec<Dpid> {
+        let crowded = self.crowded(|_| true);
+        if crowded.is_empty() {
+            return Vec::new();
+        }
+        // For each owner: the nodes outside its region, and those that are crowded among them.
+        let around = |&owner: &NodeId| {
+            let is_outside = |node: &NodeId| self.regions.differ(owner, *node);
+            let outside = Vec::from_iter(state.nodes.keys().copied().filter(is_outside));
+            (owner, (outside, self.crowded(is_outside)))
+        };
+        let by_owner: BTreeMap<_, _> = state.nodes.keys().map(around).collect();
+        let is_uneven = |(_, Switch { owner, standbys, .. }): &(&Dpid, &Switch)| {
+            standbys.iter().filter(|node| crowded.contains(node)).any(|node| {
+                owner.and_then(|owner| by_owner.get(&owner)).is_none_or(|(outside, crowded)| {
+                    // Only another node outside the region can replace the only standby there.
+                    let is_only =
+                        standbys.iter().filter(|other| outside.contains(other)).eq([node]);
+                    !is_only || crowded.contains(node)
+                })
+            })
+        };
+        state.switches.iter().filter(is_uneven).map(|(dpid, _)| *dpid).collect()
+    }
+
+    /// Returns the nodes that would give up a switch to the eligible node with the fewest.
+    fn crowded(&self, is_eligible: impl Fn(&NodeId) -> bool) -> Vec<NodeId> {
+        let eligible = self.willing.iter().copied().filter(is_eligible);
+        let least = eligible.map(|node| self.count(node)).min().unwrap_or(usize::MAX);
         let is_crowded =
             |node: &NodeId| with_tolerance(self.count(*node).saturating_sub(1)) > least;
         self.counts.keys().copied().filter(is_crowded).collect()

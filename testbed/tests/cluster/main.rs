@@ -44,6 +44,7 @@ mod private;
 mod protocols;
 mod published;
 mod records;
+mod regions;
 mod rest;
 mod restart;
 mod services;

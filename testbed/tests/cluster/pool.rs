@@ -194,7 +194,7 @@ async fn until_names(cluster: &Cluster, wanted: &str) {
     .await;
 }
 
-async fn until_voters(cluster: &Cluster, wanted: impl Fn(&[u64]) -> bool) -> Vec<u64> {
+pub(super) async fn until_voters(cluster: &Cluster, wanted: impl Fn(&[u64]) -> bool) -> Vec<u64> {
     let voters = |list: &Value| -> Vec<u64> {
         let voters = items(&list["nodes"]).filter(|node| node["voter"] == true);
         voters.filter_map(|node| node["id"].as_u64()).collect()

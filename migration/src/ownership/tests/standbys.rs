@@ -1,5 +1,7 @@
 //! The choice of standbys in clusters of more than three nodes.
 
+mod regions;
+
 use super::*;
 
 impl Replica {
