@@ -54,7 +54,9 @@ async fn loaded(switches: &[(u64, u64)]) -> Lab {
 async fn until_waiting(lab: &Lab) {
     until_status(&lab.cluster, "a backlog at node 1", |status| {
         let first = &status["demands"][0];
-        first["node"] == 1 && first["wait_ms"].as_u64() > Some(500) && first["dpid"] != ""
+        first["node"] == 1
+            && first["wait_ms"].as_u64() > Some(500)
+            && first["dpid"].as_str() > Some("")
     })
     .await;
 }
@@ -69,7 +71,7 @@ async fn a_backlog_shows_everywhere_until_the_balancer_spreads_it() {
             && top["nodes_needed"] == 3
             && top["nodes"][1]["demand"] == 0.0
             && items(&top["switches"])
-                .all(|switch| switch["backlog"] != 0 && switch["wait_ms"] != 0)
+                .all(|switch| is_positive(&switch["backlog"]) && is_positive(&switch["wait_ms"]))
     })
     .await;
     until_metric(&lab.cluster, 1, "baton_load_backlog", 50).await;

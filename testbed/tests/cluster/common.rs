@@ -1,6 +1,6 @@
 //! What the tests share: admission to the processors, clusters, waits and checks. All of it panics on failure.
 
-use migration::ownership::Protocol;
+use migration::ownership::{Level, Protocol};
 use serde_json::Value;
 use std::cell::RefCell;
 use std::fs;
@@ -68,7 +68,10 @@ pub(super) async fn admit_alone() {
     admit(*CAPACITY).await;
 }
 
-/// Returns three nodes with [`LONG_LEASES`].
+/// Returns three nodes with [`LONG_LEASES`], for tests that share the processors with many others.
+///
+/// docs/failover.md: "On machines that pause for hundreds of milliseconds, raise all values together". Tests of what a crash does to
+/// packet-ins take `Options::default()` instead, and get twice the room.
 pub(super) fn long_leases() -> Options {
     configured("")
 }
@@ -151,6 +154,10 @@ pub(super) async fn until_status(cluster: &Cluster, what: &str, wanted: impl Fn(
     until_json(cluster, "status", what, wanted).await;
 }
 
+pub(super) fn has_newest_level(status: &Value) -> bool {
+    status["level"] == Level::NEWEST.0
+}
+
 pub(super) async fn until_metric(cluster: &Cluster, node: u64, name: &str, least: u32) -> f64 {
     until(name, async || {
         let value = cluster.metric(node, name).await?;
@@ -166,6 +173,11 @@ pub(super) async fn until_logged(cluster: &Cluster, node: u64, text: &str) {
 /// Counts the lines with `text` in the log of `node`.
 pub(super) fn log_lines(cluster: &Cluster, node: u64, text: &str) -> usize {
     fs::read_to_string(cluster.log(node)).unwrap().lines().filter(|it| it.contains(text)).count()
+}
+
+/// Returns whether `value` is a number above 0. `value != 0` would also hold for a missing key.
+pub(super) fn is_positive(value: &Value) -> bool {
+    value.as_f64() > Some(0.0)
 }
 
 /// Iterates over a JSON array. Any other value counts as empty.

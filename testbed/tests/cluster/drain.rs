@@ -41,7 +41,10 @@ async fn a_drain_under_a_thousand_packets_a_second_loses_none_and_leaves_the_nod
         spread[lab.owner(switch).await.unwrap() as usize - 2] += 1;
     }
     // A candidate that declined was followed by the other.
-    assert!(spread == [4, 4] || call.json["failed"] != 0, "spread evenly: {spread:?}, {call}");
+    assert!(
+        spread == [4, 4] || is_positive(&call.json["failed"]),
+        "spread evenly: {spread:?}, {call}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

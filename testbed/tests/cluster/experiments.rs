@@ -58,7 +58,10 @@ async fn protocols_meet_the_same_load_and_take_at_least_their_hops() {
         "{cases}"
     );
     for case in cases.as_array().unwrap() {
-        assert!(case["lost"] == 0 && case["repeated"] == 0 && case["migrations"] != 0, "{case}");
+        assert!(
+            case["lost"] == 0 && case["repeated"] == 0 && is_positive(&case["migrations"]),
+            "{case}"
+        );
     }
     for row in rows(home.path(), "migrations.csv") {
         assert_eq!((&row["protocol"], &*row["label"]), (&row["case"], "'=1+1"));
@@ -97,7 +100,10 @@ async fn an_interrupted_experiment_keeps_its_finished_runs() {
     .await;
     Process::new(child.id().unwrap()).unwrap().signal(Signal::INT).unwrap();
     let (cases, said) = end(child, PARTLY).await;
-    assert!(cases[0]["migrations"] != 0 && said.contains("of 100 runs are complete"), "{said}");
+    assert!(
+        is_positive(&cases[0]["migrations"]) && said.contains("of 100 runs are complete"),
+        "{said}"
+    );
     assert_eq!(rows(home.path(), "runs.csv")[0]["complete"], "true");
     assert!(
         fs::read_to_string(home.path().join("e-results/report.html")).unwrap().contains("<svg")

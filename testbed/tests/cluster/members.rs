@@ -52,7 +52,7 @@ async fn members_are(cluster: &Cluster, node: u64, expected: &[u64]) {
     until("the members", async || {
         let list = cluster.baton_at(node, &["node", "list"]).await?;
         let nodes = list.json["nodes"].as_array().cloned().unwrap_or_default();
-        let votes = |node: &&Value| node["raft"] != "none" && node["raft"] != "learner";
+        let votes = |node: &&Value| !matches!(node["raft"].as_str().unwrap(), "none" | "learner");
         let up = |node: &&Value| node["state"] == "up";
         let members = nodes.iter().filter(votes).filter(up).filter_map(|node| node["id"].as_u64());
         let members: Vec<u64> = members.collect();

@@ -175,7 +175,7 @@ async fn until_state(cluster: &Cluster, node: u64, state: &str) {
 /// Returns the members, voters or not.
 async fn members(cluster: &Cluster) -> Vec<u64> {
     let nodes = nodes(cluster).await;
-    let members = nodes.iter().filter(|node| node["raft"] != "none");
+    let members = nodes.iter().filter(|node| node["raft"].as_str().unwrap() != "none");
     members.filter_map(|node| node["id"].as_u64()).collect()
 }
 
