@@ -22,7 +22,7 @@ async fn kill_the_owner(lab: &mut Lab) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
-    let mut lab = start(1).await;
+    let mut lab = start_with(1, Options::default()).await;
     expect(&lab.cluster, "switch set s1 --delivery Exactly-Once", DONE).await;
     until_in_force(&lab, "exactly-once").await;
     kill_the_owner(&mut lab).await;
@@ -34,7 +34,7 @@ async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
-    let mut lab = start(1).await;
+    let mut lab = start_with(1, Options::default()).await;
     lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });
     expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
     let shown = until_in_force(&lab, "at-least-once").await;

@@ -8,18 +8,7 @@ use testbed::harness::proxy::Mode;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_node_answers_after_the_owner_is_killed_and_the_owner_comes_back_as_standby() {
-    fail_over(long_leases()).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: slow"]
-async fn a_failover_with_the_default_timing_takes_less_than_five_seconds() {
-    let report = fail_over(Options::default()).await;
-    assert!(report.longest_gap_us < 5_000_000, "{report:?}");
-}
-
-async fn fail_over(options: Options) -> Report {
-    let mut lab = start_with(2, options).await;
+    let mut lab = start_with(2, Options::default()).await;
     let [switch, other] = &lab.switches[..] else { unreachable!("two switches were started") };
     let owner = lab.owner(switch).await.unwrap();
     lab.set_rate(500);
@@ -31,25 +20,22 @@ async fn fail_over(options: Options) -> Report {
         ensure(switch.counters(successor).answers > 0, "none")
     })
     .await;
-    let raised_by_then = VirtualSwitch::verdict([switch]).raised;
     switch.answers(500).await.unwrap();
     other.answers(500).await.unwrap();
     lab.agrees().await.unwrap();
     assert_eq!(lab.owner(switch).await.unwrap(), successor);
 
-    // Lost is what was on its way to the dead node; nothing that came later.
-    let settled = switch.settle(LONG / 10).await;
-    let missing = switch.ledger().missing(100_000);
-    assert!(missing.iter().all(|number| *number < raised_by_then), "{settled:?}");
+    // docs/delivery.md: the default "loses none, and answers at most 32 twice".
+    switch.settle(LONG).await.unwrap();
     let report = VirtualSwitch::verdict([switch]);
-    assert_eq!(report.stray, 0);
+    assert!(report.lost == 0 && report.twice <= 32 && report.stray == 0, "{report:?}");
+    assert!(report.longest_gap_us < 5_000_000, "{report:?}");
 
     lab.cluster.run(owner).unwrap();
     lab.cluster.healthy().await.unwrap();
     lab.settled().await.unwrap();
     assert_eq!(lab.owner(switch).await.unwrap(), successor, "a node that comes back takes nothing");
     assert_eq!(switch.role(owner), Some(Role::Slave));
-    report
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -126,7 +112,7 @@ async fn owners(lab: &Lab) -> BTreeMap<Dpid, (u64, usize)> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_node_that_is_asked_to_stop_leaves_its_switches_to_others() {
-    let mut lab = start(1).await;
+    let mut lab = start_with(1, Options::default()).await;
     let owner = lab.owner(&lab.switches[0]).await.unwrap();
     lab.switches[0].set_rate(500);
     lab.switches[0].answers(250).await.unwrap();
@@ -139,7 +125,7 @@ async fn a_node_that_is_asked_to_stop_leaves_its_switches_to_others() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_switch_that_restarts_is_claimed_and_programmed_again() {
-    let lab = start(1).await;
+    let lab = start_with(1, Options::default()).await;
     let switch = &lab.switches[0];
     switch.set_rate(500);
     switch.answers(250).await.unwrap();
@@ -166,7 +152,7 @@ async fn an_owner_probes_the_ports_of_a_switch_that_restarts_anew() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
 async fn a_switch_that_its_owner_cannot_reach_any_more_moves_to_a_node_that_can() {
-    let lab = Lab::start_proxied(start_cluster(long_leases()).await, 1).await.unwrap();
+    let lab = Lab::start_proxied(start_cluster(Options::default()).await, 1).await.unwrap();
     let switch = &lab.switches[0];
     let owner = lab.owner(switch).await.unwrap();
     switch.set_rate(500);

@@ -90,7 +90,7 @@ async fn moves_lose_no_packet_no_buffer_and_no_part_of_a_reply() {
     until_status(&lab.cluster, "writes suppressed, and none replayed", |status| {
         (1..=3)
             .map(|node| guest(status, node))
-            .all(|it| it["suppressed"] != 0 && it["replayed"] == 0)
+            .all(|it| is_positive(&it["suppressed"]) && it["replayed"] == 0)
     })
     .await;
 }
@@ -265,7 +265,7 @@ async fn a_guests_time_is_its_switchs_load_and_a_move_can_relieve_it() {
 #[ignore = "test-all: slow"]
 async fn what_a_dead_node_s_guest_has_not_answered_is_given_to_the_next() {
     let hubs = hubs(3, Version::V1_3, Behaviour::Prompt).await;
-    let mut lab = start_hosting(&hubs, long_leases(), LONG_TIMEOUT_MS).await;
+    let mut lab = start_hosting(&hubs, Options::default(), LONG_TIMEOUT_MS).await;
     lab.settled().await.unwrap();
     expect(&lab.cluster, "cluster set --delivery exactly-once", DONE).await;
     let is_in_force = |it: &Value| it["delivery"]["in_force"] == "at-least-once";
