@@ -192,6 +192,12 @@ def add_bridge(name, dpid, version="OpenFlow13", cluster=None):
         vsctl("set-controller", name, *(f"{scheme}:127.0.0.1:{port}" for _, port in cluster.openflow_ports()))
 
 
+def await_newest_level(cluster: Cluster) -> None:
+    """Waits until the cluster has the highest level that one of its nodes supports."""
+    newest = max(node["supports"] for node in cluster.ask("node", "list")["nodes"])
+    wait_until(f"level {newest}", lambda: cluster.ask("status")["level"] == newest)
+
+
 def reconnect_quickly():
     """Makes Open vSwitch try a lost controller every second; its default pause grows to 8 s."""
     for controller in vsctl("--bare", "--columns=_uuid", "list", "controller").split():

@@ -21,6 +21,7 @@ from harness import (
     Net,
     Ping,
     add_bridge,
+    await_newest_level,
     kill,
     lost,
     ofctl,
@@ -250,7 +251,7 @@ def try_upgrade():
             wait_until("a healthy cluster", lambda: cluster.call("wait", "--for", "healthy")[0] == 0)
             if node == 1:
                 declare(cluster, file)
-        wait_until("level 4", lambda: cluster.ask("status")["level"] == 4)
+        await_newest_level(cluster)
         assert cluster.ask("forwarding") == {"forwarding": "reactive"}
         gone, ping = {"restarts": ping.stop()}, Ping(sender, receiver.IP())
         apply(cluster, {**file, "rules": LISTS[1]})

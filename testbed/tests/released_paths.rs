@@ -309,3 +309,64 @@ exist! {
     use testbed::harness::output::{Form, save, save_json, aligned};
     use testbed::harness::released::{FIRST, SECOND, baton};
 }
+
+// What release 0.4 has added.
+exist! {
+    use names::{NodeId, MAX_TENANT, is_tenant};
+    use ovsdb::{Finding, check, Client, Event, Address, Cluster, Sessions, Bridge, Database, Error, Plan, Settings};
+    use tables::{Claim, Declarations, Declared, Expiry, Kind, State, Status, Target, numbers_used_by_flow,
+        numbers_used_by_group, Sender, MeterChange, MeterStatus, miss, Owner, Pipeline, PipelineUse, Section, Needs,
+        Reconciler, Report, removal, Stage};
+    use tables::cookie::{is_declared, is_batons, is_apps, of_app, FLOW, PIPELINE, CURSOR, MASK, find, of_names};
+    use tables::layout::{Span, Mark, RULE_FLOWS};
+    use tables::layout::cookies::{FORWARDING, METER, LEARNT, DECLARED, PIPELINE, CURSOR, APPLICATIONS};
+    use tables::layout::tables::{APPLICATIONS, ADDRESSES, CHAINS, MULTICAST, STEPS, PIPELINE};
+    use tables::layout::priorities::{MISS, METER, FORWARDING, CONNECTIONS, SCHEDULES, MULTICAST, CHAINS, MOVES,
+        ADDRESSES, IN_CHAINS, SERVICES, RULES, FIRST};
+    use tables::layout::registers::{NEXT_HOP, VLAN, CLASSES, ADDRESSES, CHAINS, MOVES, MULTICAST, FLAGS, ARGUMENT, LIST,
+        STATE};
+    use tables::layout::metadata::{ADDRESSES, MOVES, CHAINS};
+    use tables::layout::groups::{ADDRESSES, CONNECTIONS};
+    use tables::layout::meters::{OVERLOAD, COPIES, FLOODS, RATES};
+    use tables::layout::zones::{ADDRESSES, VLANS, ROUTED, UNTAGGED};
+    use tables::standard::{rewrite, halves, standard_id};
+    use network::{frames, Interface, Interfaces, EVERY_SWITCH, entries};
+    use network::pipeline::{RELEASE, name_of};
+    use network::pipeline::flat::{ENTRIES_STATE};
+    use migration::apps::{digest};
+    use migration::apps::agenda::{Agenda, Additions, Source, Outgoing};
+    use migration::apps::effects::{Effects, Arrival};
+    use migration::apps::errand::{Errand, Done};
+    use migration::ownership::{EntriesChange, AppMarks, AppRecord, EventWrite, Stub, Naming, StandbyLimit, Suspicion,
+        Withdrawn};
+    use migration::seat::{Backlog, Cut, CopiesNote, Unconfirmed, hesitation, Ending};
+    use balance::{Balancer, Decision, Reports, Demand, Relief};
+    use consensus::{Founder, NamedDir, Tasks};
+    use platform::{user_id, unread_bytes, is_on_read_only_tmpfs};
+    use baton_app::{Question, Value, Remote, Removal, Request, CLUSTER, Work, Options};
+    use baton_app::limits::{MAX_DURABLE, MAX_JSON, MIN_INTERVAL_MS, MAX_GROUP, MAX_METER};
+    use baton_app::protocol::{tag_of};
+    use baton_app::service::{RELEASE, Routing, Station, entries, frames, layout};
+    use baton_pki::certificate::{node_name};
+    use baton_pki::tls::{Folder, Roster, Watcher};
+    use baton_proto::{APPLY_FAILURE};
+    use baton_node::balancing::{DrainTargets, with_round_trips};
+    use baton_node::cluster::membership::{remove_member, lead};
+    use baton_node::config::{Ovsdb, ByName};
+    use baton_node::registry::{Databases};
+    use baton_node::tasks::routes::{plan_with_names};
+    use baton_server::{check_reply, file};
+    use baton_lab::experiment::{Rates, Setting};
+    use baton_lab::figure::{Map, Site, Estimate, Panels};
+    use baton_lab::harness::open_vswitch::{messages};
+    use baton_lab::scaler::{Scaler};
+    use baton_lab::topology::{MAX_SIMULATED_NODES};
+    use worlds::crashes::{Pool, WrongSuspicion};
+    use worlds::model::{Backlog};
+    use worlds::sim::{Scripted, Write, Activity, Workload};
+    use worlds::sim::histories::{Comparison, compare};
+    use worlds::sim::pipeline::{Installation, dump, forwards, switched};
+    use testbed::bench::fleet::failover::{Options, Killed, run};
+    use testbed::bench::fleet::pool::{Options, Outcome, run};
+    use testbed::harness::released::{THIRD};
+}

@@ -10,6 +10,8 @@ pub const FIRST: &str = "1bd40ad";
 pub const SECOND: &str = "8a06a6d";
 /// The commit of release 0.3.
 pub const THIRD: &str = "018b657e";
+/// The commit of release 0.4.
+pub const FOURTH: &str = "b72aab77";
 
 /// Returns the `baton` that was released at `commit`; building it takes minutes, once.
 pub async fn baton(commit: &str) -> Result<PathBuf, Failure> {

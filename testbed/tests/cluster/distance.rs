@@ -37,7 +37,7 @@ async fn until_slow(cluster: &Cluster, what: &str, wanted: impl Fn(&Value) -> bo
 }
 
 fn is_healthy(status: &Value) -> bool {
-    status["verdict"] == "healthy" && status["level"] == 4
+    status["verdict"] == "healthy" && has_newest_level(status)
 }
 
 fn longest(status: &Value, field: &str) -> u64 {
@@ -135,7 +135,7 @@ async fn fixed_timing_that_is_too_tight_is_a_problem_with_the_values_to_set() {
         it.as_str().is_some_and(|it| it.contains("too tight") && it.contains("set lease_ms = "))
     };
     let has_problem =
-        |status: &Value| items(&status["problems"]).any(names_values) && status["level"] == 4;
+        |status: &Value| items(&status["problems"]).any(names_values) && has_newest_level(status);
     let status = until_slow(&cluster, "the problem", has_problem).await;
     assert_eq!((lease_ms(&status), &status["timing"]["leases_fixed"]), (320, &true.into()));
     let doctor = expect(&cluster, "doctor", FAILED).await.json;

@@ -20,6 +20,7 @@ struct Release {
 const V0_1: Release = Release { version: "0.1", commit: released::FIRST, level: 1, switches: 12 };
 const V0_2: Release = Release { version: "0.2", commit: released::SECOND, level: 2, switches: 8 };
 const V0_3: Release = Release { version: "0.3", commit: released::THIRD, level: 3, switches: 8 };
+const V0_4: Release = Release { version: "0.4", commit: released::FOURTH, level: 4, switches: 9 };
 
 /// Makes one test for each release from each of these functions. The attributes are the tiers for older releases, and for the last.
 macro_rules! for_each_release {
@@ -34,8 +35,12 @@ macro_rules! for_each_release {
             async fn from_0_2() { super::$test(super::V0_2).await }
 
             #[tokio::test(flavor = "multi_thread")]
-            $(#[$last])?
+            $(#[$older])?
             async fn from_0_3() { super::$test(super::V0_3).await }
+
+            #[tokio::test(flavor = "multi_thread")]
+            $(#[$last])?
+            async fn from_0_4() { super::$test(super::V0_4).await }
         }
     )*};
 }
@@ -43,7 +48,7 @@ macro_rules! for_each_release {
 for_each_release! {
     data_opens_whole,
     a_snapshot_founds_a_cluster,
-    #[ignore = "test-all: needs released programs"]
+    #[ignore = "long: needs released programs"]
     #[ignore = "test-all: needs released programs"]
     nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost,
     #[ignore = "long: needs released programs"]
@@ -128,6 +133,16 @@ async fn nodes_are_upgraded_one_by_one_under_load_and_nothing_is_lost(release: R
     moves_between_all(&lab).await;
     same_digest(&lab.cluster).await;
     assert!(nothing_lost(&lab).await.answered > 1_000);
+
+    // The older client works with the upgraded cluster.
+    let to = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
+    let migrate = format!("migrate 1 --to {to}");
+    for line in ["status", &migrate, "migration list", "switch show 1", "node list", "audit verify"]
+    {
+        let words: Vec<_> = line.split(' ').collect();
+        lab.cluster.baton_by(&old, &words).await.unwrap().done().unwrap();
+    }
+    assert_eq!(lab.switches[0].master(), Some(to));
 
     // An older release refuses data of a later level, and changes nothing.
     lab.cluster.stop(3).await.unwrap();
@@ -247,7 +262,8 @@ async fn data_opens_whole(release: Release) {
         ("connections", "connection list"),
     ];
     let third = [("settings", "cluster show"), ("export", "export")];
-    let levels = [&first[..], &second, &third];
+    // What the fourth level adds is in the settings and the export.
+    let levels = [&first[..], &second, &third, &[]];
     for (part, line) in levels[..release.level as usize].concat() {
         assert!(printed[part].is_object(), "{part}");
         let what = format!("{part} as before: {}", printed[part]);
@@ -290,6 +306,9 @@ async fn a_snapshot_founds_a_cluster(release: Release) {
     if release.level > 2 {
         let is_kept = |it: &Value| items(&it["items"]).any(|item| item["value"] == "\"grüß\"");
         until_json(&cluster, "app state scans", "an application's state", is_kept).await;
+    }
+    if release.level > 3 {
+        until_json(&cluster, "cluster show", "its limit", |it| it["standbys"] == "1").await;
     }
     cluster.call(&["audit", "verify"]).await.unwrap();
 }

@@ -103,7 +103,7 @@ async fn a_flow_that_release_0_2_stored_keeps_coming_back() {
     lab.cluster.stop(1).await.unwrap();
     lab.cluster.install(1, &new).unwrap();
     lab.cluster.run(1).unwrap();
-    until_status(&lab.cluster, "the newest level", |status| status["level"] == 4).await;
+    until_status(&lab.cluster, "the newest level", has_newest_level).await;
 
     apply(&lab.cluster, &format!("switches: {{ s1: {{ flows: ['{stored}'] }} }}"), "").await;
     expect(&lab.cluster, "flow add s1 priority=2,tcp,hard_timeout=2,actions=drop", DONE).await;
