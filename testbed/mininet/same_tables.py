@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Random sites that are upgraded from the last release get the same flows and meters as new ones: nothing is left over or missing.
+"""Random sites get the same flows, groups and meters as with the last release, and an upgrade rewrites none of them.
 
     sudo python3 testbed/mininet/same_tables.py [--first SEED] [--sites 20]
 
-The release sets a site up, and is upgraded node by node. Then the switches lose everything, and the new nodes fill them again.
+The release sets a site up, and is upgraded node by node, while its switches move between the releases in both directions.
+Then the switches lose everything, and the new nodes fill them again.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
@@ -16,15 +17,26 @@ import os
 import random
 import re
 import subprocess
+import time
 from collections import Counter
 from pathlib import Path
 
 import sandbox
 from baton import Cluster, Failure, find_baton, wait_until
-from harness import LONG_LEASES, ofctl, reconnect_quickly, running_cluster
+from harness import (
+    LONG_LEASES,
+    await_newest_level,
+    ofctl,
+    reconnect_quickly,
+    running_cluster,
+)
 from sites import Trial
 
-RELEASE = "018b657e"
+RELEASE = "b72aab77"
+# A flow's age has milliseconds, and Open vSwitch reads its clock once for many flows.
+AGE_ERROR_S = 0.05
+# docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
+PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
 
 
 def main() -> None:
@@ -38,13 +50,13 @@ def main() -> None:
     os.environ["BATON"] = subprocess.check_output([Path(__file__).parents[1] / "released.sh", RELEASE], text=True).strip()
     for seed in range(options.first, options.first + options.sites):
         with running_cluster(3, LONG_LEASES) as cluster:
-            trial = Trial(random.Random(seed), cluster, Counter(), is_plain=True)
+            trial = Trial(random.Random(seed), cluster, Counter())
             try:
                 counts.update(compare(trial, newest))
             except (AssertionError, Failure) as error:
                 raise SystemExit(f"{error}\nreplay: testbed/mininet/same_tables.py --first {seed} --sites 1") from error
             trial.take_down()
-    assert all(counts[kind] for kind in ("flows", "meters")), f"some kinds of objects were never compared: {counts}"
+    assert all(counts[kind] for kind in ("flows", "groups", "meters")), f"some kinds of objects were never compared: {counts}"
     print(json.dumps(dict(sorted(counts.items()))), flush=True)
 
 
@@ -54,38 +66,29 @@ def compare(trial: Trial, newest: str) -> Counter:
     reconnect_quickly()
     trial.edit()
     trial.move_a_switch()
-    # The node that is upgraded last keeps all switches: with OpenFlow 1.5, a move to the release would rewrite the flows of services.
-    for switch in trial.switches:
-        trial.cluster.ask("migrate", switch, "--to", "3")
     trial.announce()
-    counts = Counter(["sites", trial.file["forwarding"], *add_services(trial)])
+    add_services(trial)
+    trial.cluster.ask("group", "add", "s1", "group_id=1,type=select,bucket=output:1,bucket=output:2")
+    trial.cluster.ask("meter", "add", "s1", "meter=1,kbps,band=type=drop,rate=1000")
+    trial.cluster.ask("flow", "add", "s1", "priority=7,udp,tp_dst=7,actions=meter:1,group:1")
+    released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest)
-    wait_until("the old objects of services to go", lambda: not re.search("cookie=0xba01|group_id", str(tables(trial.switches))))
-    upgraded = settled(trial.switches)
+    await_tables(trial.switches, released, "the upgrade")
+    elapsed = time.monotonic() - since - AGE_ERROR_S
+    # A group or a meter that is deleted takes its flows with it, so their ages show that too.
+    rewritten = [flow for flow, age in ages(trial.switches).items() if age < elapsed]
+    assert not rewritten, f"the upgrade has rewritten {rewritten}"
     for switch in trial.switches:
         for command in ("del-groups", "del-meters", "del-flows"):
             ofctl(command, switch)
-    # A site that has become reactive has unused meters left, which nobody restores.
-    used = {it for it in upgraded if it[1] != "meters" or trial.file["forwarding"] == "switched"}
+    used = {it for it in released if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
     await_tables(trial.switches, used, "the loss of all objects")
-    return counts + Counter(kind for _, kind, _ in upgraded)
+    return Counter(["sites", trial.file["forwarding"], *trial.file["apps"], *(kind for _, kind, _ in released)])
 
 
-def add_services(trial: Trial) -> list[str]:
-    """Adds the services that the site allows, and returns their names."""
-    hosts = [it.addresses[0] for it in trial.site.hosts if it.vlan == trial.site.hosts[0].vlan]
-    if trial.file["forwarding"] != "switched" or not hosts:
-        return []
-    apps = {
-        "addresses": {"web": {"address": "10.0.0.200:80", "backends": dict.fromkeys(hosts, 1)}},
-        "multicast": {"239.1.1.1": hosts},
-    }
-    if not trial.file["gateways"] and "vlan" not in json.dumps([trial.file["rules"], [it["rules"] for it in trial.file["switches"].values()]]):
-        classes = [{"name": "web", "match": "tcp,tp_dst=80", "through": ["ids"]}]
-        apps["chains"] = {"functions": {"ids": {"in": "s1:98", "out": "s1:99"}}, "classes": classes}
-    path = trial.cluster.place() / "services.json"
-    path.write_text(json.dumps({"apps": apps}))
-    trial.cluster.ask("apply", "-f", str(path))
+def add_services(trial: Trial) -> None:
+    """Adds random services, and waits until they are in force."""
+    trial.add_services()
 
     def has_every_backend() -> bool:
         trial.announce()
@@ -94,7 +97,6 @@ def add_services(trial: Trial) -> list[str]:
 
     # A backend that the leader learns of later would change a group.
     wait_until("every backend", has_every_backend)
-    return list(apps)
 
 
 def upgrade(cluster: Cluster, newest: str) -> None:
@@ -104,6 +106,23 @@ def upgrade(cluster: Cluster, newest: str) -> None:
         cluster.processes[node].wait()
         cluster.start_node(node)
         wait_until("every session", lambda: cluster.is_healthy() and all(len(it["connected"]) == 3 for it in cluster.switches().values()))
+        # To this build, and back to the release.
+        for to in (1, 2) if node == 1 else ():
+            for switch in cluster.switches():
+                cluster.ask("migrate", switch, "--to", str(to))
+            await_installed(cluster)
+    await_newest_level(cluster)
+    await_installed(cluster)
+
+
+def await_installed(cluster: Cluster) -> None:
+    """Waits until each owner has compared its switches with what is declared."""
+
+    def is_installed() -> bool:
+        switches = [it for kind in ("flow", "port") for it in cluster.ask(kind, "list")["switches"]]
+        return all(it["state"] in ("installed", "no-port") for switch in switches for it in switch["objects"])
+
+    wait_until("the declared objects", is_installed)
 
 
 def settled(switches: list[str]) -> set[tuple[str, str, str]]:

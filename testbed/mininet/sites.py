@@ -74,11 +74,11 @@ def main():
 
 
 class Trial:
-    """One site. A plain one has only what reactive forwarding and the last release can do."""
+    """One site. A plain one has only what reactive forwarding can do."""
 
-    def __init__(self, chance, cluster, counts, datapath="netdev", is_plain=False):
+    def __init__(self, chance, cluster, counts, datapath="netdev"):
         self.chance, self.cluster, self.counts, self.datapath = chance, cluster, counts, datapath
-        self.is_plain = chance.random() < 0.2 or is_plain
+        self.is_plain = chance.random() < 0.2
         self.numbers, self.asked, self.sent = itertools.count(1), {}, {}
         self.switches = [f"s{n}" for n in range(1, chance.randint(1, 5) + 1)]
         pairs = [(chance.choice(self.switches[:n]), switch) for n, switch in enumerate(self.switches) if n]

@@ -5,6 +5,7 @@ import select
 import socket
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from statistics import median
 from unittest.mock import patch
 
@@ -16,6 +17,8 @@ from same_tables import RELEASE, upgrade
 from .campus import Campus, carries, receive, run
 from .rules import STATEFUL
 
+# Release 0.3, whose services are declared flows.
+WITH_DECLARED_SERVICES = "018b657e"
 VIRTUAL = "10.0.10.100", "fd00:10::100"
 
 
@@ -157,9 +160,14 @@ def boxes(_):
         empty.ask("apply", "-f", str(exported))
 
 
-def upgraded(_):
-    """Connections under stateful rules, to a virtual address and through a chain, outlast the upgrade from the last release."""
-    newest, released = find_baton(), subprocess.check_output([ROOT / "testbed/released.sh", RELEASE], text=True).strip()
+def upgraded(is_short: bool) -> None:
+    """Connections under stateful rules, to a virtual address and through a chain, outlast an upgrade."""
+    for release in (RELEASE,) if is_short else (RELEASE, WITH_DECLARED_SERVICES):
+        upgrade_from(release)
+
+
+def upgrade_from(release: str) -> None:
+    newest, released = find_baton(), subprocess.check_output([ROOT / "testbed/released.sh", release], text=True).strip()
     with patch.dict(os.environ, BATON=released), Campus("h1-s1 h2-s2 a-s2 a-s2 s1-s2", h1=10, h2=10) as net:
         chains = {"functions": {"a": {"in": "s2:2", "out": "s2:3"}}, "classes": [{"name": "web", "match": "tcp,tp_dst=81", "through": ["a"]}]}
         web = {"address": "10.0.10.100:80", "backends": ["10.0.10.2"], "check": False}
@@ -168,7 +176,11 @@ def upgraded(_):
         bridge(net["a"])
         targets = [("10.0.10.2", 80), ("10.0.10.100", 80), ("10.0.10.2", 81)]
         idle, busy = ([net.connect("h1", "h2", *it) for it in targets] for _ in range(2))
-        spawn(upgrade, net.cluster, newest)
+        with ThreadPoolExecutor(1) as pool:
+            upgrading = pool.submit(upgrade, net.cluster, newest)
+            while not wait([upgrading], 0.05).done:
+                assert all(carries(*it, 3_000) for it in busy)
+            upgrading.result()
 
         def is_converted():
             assert all(carries(*it, 3_000) for it in busy)
