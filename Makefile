@@ -112,8 +112,8 @@ lint-rust:
 	$(CARGO) clippy --locked --workspace --all-targets --features openflow/criterion -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib --features openflow/criterion
 
-deny: ## Vulnerabilities, licences and sources of dependencies, where cargo-deny is installed
-	testbed/deny.sh || [ $$? = 77 ]
+deny: ## Vulnerabilities, licences and sources of dependencies (installs cargo-deny; needs the internet)
+	testbed/deny.sh
 
 setup: ## Install Open vSwitch, Mininet, Wireshark and os-ken where they are missing
 	testbed/setup.sh

@@ -112,7 +112,7 @@ def sandbox(request: pytest.FixtureRequest) -> list[str]:
 
 
 def skip(request: pytest.FixtureRequest, reason: str) -> None:
-    if os.environ.get("CI") and not request.node.get_closest_marker("optional"):
+    if os.environ.get("CI"):
         pytest.fail(f"CI allows no skip: {reason}", pytrace=False)
     record("skips", f"{request.node.nodeid}: {reason}")
     pytest.skip(reason)

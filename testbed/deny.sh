@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
-# Checks all dependencies with cargo-deny: known vulnerabilities, yanked versions, and the rules of deny.toml. Exits with 77 if
-# it cannot check everything. testbed/tests/dependencies.rs checks licences, sources and duplicates without cargo-deny.
+# Checks all dependencies with cargo-deny, which it installs: the rules of deny.toml, known vulnerabilities and yanked versions.
 #
-# scenario(short, waits, host, optional)
+# The last two need https://github.com/RustSec/advisory-db, and fail without it. --rules leaves them out, and says so.
+#
+# scenario(short, waits, host): --rules
+# scenario(long, waits, host)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-skip() {
-    echo "known vulnerabilities and yanked versions were not checked: $1"
-    exit 77
-}
-
-cargo deny --version >/dev/null 2>&1 || skip "cargo-deny is missing. Next: cargo install --locked cargo-deny"
+if ! cargo deny --version >/dev/null 2>&1; then
+    testbed/conda.sh target/deny/tools cargo-deny=0.19.0
+    PATH=$PATH:$PWD/target/deny/tools/bin
+fi
 cargo deny --locked check licenses bans sources
-cargo deny fetch db index || skip "https://github.com/RustSec/advisory-db cannot be reached"
-cargo deny --locked check --disable-fetch advisories
+if [ "${1-}" = --rules ]; then
+    echo "not run: the check for known vulnerabilities and yanked versions, which needs the internet. Next: make deny"
+else
+    cargo deny --locked check advisories
+fi

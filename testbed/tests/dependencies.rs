@@ -1,6 +1,6 @@
 //! Whether all that is built is allowed by `deny.toml`: licences, sources, and one version of each crate.
 //!
-//! cargo-deny reads the same file, and more of it; it takes minutes to build, so that only who has it runs it (`make deny`).
+//! cargo-deny reads the same file, and more of it (`make deny`). These tests need no other program.
 
 #![allow(clippy::unwrap_used)]
 
