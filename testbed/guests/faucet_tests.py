@@ -5,9 +5,8 @@
     sudo testbed/guests/faucet_tests.py
     sudo testbed/guests/faucet_tests.py --only FaucetUntaggedTest
 
-A test that fails runs without Baton too. If it passes there, it gets a second try with Baton, since many of them wait
-for fixed times. Prints a line for each test, and keeps the logs in target/guests/logs. Ends with one JSON object; exits
-0 if no test fails with Baton only.
+A test that fails runs without Baton too. Prints a line for each test, and keeps the logs in target/guests/logs. Ends
+with one JSON object; exits 0 if no test fails with Baton only.
 """
 
 # scenario(none): it runs the tests of another project, with servers that `setup.sh --faucet-tests` installs
@@ -57,20 +56,18 @@ def judge(test, obstacle):
     """Returns a verdict and its reason."""
     if obstacle:
         return "skipped", obstacle
-    if not (first := failure(test, "baton")):
+    if not (why := failure(test, "baton")):
         return PASSES, ""
-    if first == NO_DEVICE:
-        return "skipped", first
+    if why == NO_DEVICE:
+        return "skipped", why
     if direct := failure(test, "direct"):
         return "fails without Baton too", direct
-    if second := failure(test, "baton", attempt=2):
-        return FAILS, second
-    return "passes at the second try", first
+    return FAILS, why
 
 
-def failure(test, way, attempt=1):
+def failure(test, way):
     """Runs a test; returns why it fails, or `None`."""
-    log = lab.LOGS / f"{test}-{way}-{attempt}.log"
+    log = lab.LOGS / f"{test}-{way}.log"
     code = lab.run_apart([*CASE, way, test], log, LIMIT_S)
     if code == 0:
         return None
