@@ -453,13 +453,8 @@ class Cluster:
         subprocess.run(["ovs-vsctl", "set-ssl", *files], check=True, capture_output=True)
 
     def pki(self, *arguments: str) -> None:
-        done = subprocess.run(
-            [self.baton, "pki", *arguments],
-            env={**clean_environment(), "BATON_PKI": str(self.place() / "pki")},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        environment = {**clean_environment(), "BATON_PKI": str(self.place() / "pki")}
+        done = run_program([self.baton, "pki", *arguments], env=environment)
         if done.returncode != 0:
             raise Failure(f"baton pki {' '.join(arguments)}: {done.stderr.strip()}")
 
@@ -467,16 +462,7 @@ class Cluster:
         place = self.place() / f"node{node}"
         place.mkdir(exist_ok=True)
         (place / "node.toml").write_text(self.configuration(node, place))
-        with open(place / "log", "ab") as log:
-            self.processes[node] = subprocess.Popen(
-                [self.baton, "run", "--config", place / "node.toml"],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                env=clean_environment(),
-                # Ctrl-C at Mininet's prompt is meant for what runs there.
-                start_new_session=True,
-            )
+        self.processes[node] = start_program([self.baton, "run", "--config", str(place / "node.toml")], place / "log", {})
         if self.proxies and self.proxies.stdin:
             self.proxies.stdin.write(f"{node} {self.processes[node].pid}\n".encode())
 
@@ -529,15 +515,8 @@ class Cluster:
 
     def call(self, *arguments: str) -> tuple[int, Any, str]:
         """Runs `baton` with JSON output; returns its exit code, its data and its talk."""
-        done = subprocess.run(
-            [self.baton, *arguments, "-o", "json"],
-            env={**clean_environment(), **self.credentials()},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
+        environment = {**clean_environment(), **self.credentials()}
+        done = run_program([self.baton, *arguments, "-o", "json"], env=environment, stdin=subprocess.DEVNULL, timeout=60)
         try:
             data = json.loads(done.stdout)
         except ValueError:
@@ -602,16 +581,7 @@ class Guest:
         directory.mkdir(exist_ok=True)
         self.directory = directory
         self.log = directory / "log"
-        environment = {**clean_environment(), **self.recipe.prepare(self)}
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [self.fill_in(word) for word in self.command],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                env=environment,
-                start_new_session=True,
-            )
+        self.process = start_program([self.fill_in(word) for word in self.command], self.log, self.recipe.prepare(self))
 
     def fill_in(self, text: str) -> str:
         """Replaces the placeholders, and leaves other braces as they are."""
@@ -783,12 +753,12 @@ def find_baton() -> str:
     named = os.environ.get("BATON")
     targets = [folder / "target" for folder in list(Path(HERE).resolve().parents)[2:3]]
     built = [target / profile / "baton" for target in targets for profile in ("debug", "release")]
-    built = sorted(filter(Path.is_file, built), key=modified)
+    built = sorted(filter(Path.is_file, built), key=os.path.getmtime)
     found = named or PRINTED_BY or (built[-1] if built else shutil.which("baton"))
     if not found:
         raise Failure("there is no baton executable. Next: make build, or name one in BATON")
     try:
-        told = subprocess.run([found, "--version"], capture_output=True, text=True, timeout=10, check=False)
+        told = run_program([found, "--version"], timeout=10)
         said = (told.stdout or told.stderr).strip().partition("\n")[0]
     except (OSError, subprocess.TimeoutExpired) as error:
         said = str(error)
@@ -800,7 +770,7 @@ def find_baton() -> str:
 def describe_topology(topology: str, nodes: int | str | None = None) -> Any:
     """Returns the nodes, switches and links of a topology."""
     command = [find_baton(), "experiment", "check", topology, "-o", "json", *(["--nodes", str(nodes)] if nodes else [])]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = run_program(command)
     if done.returncode != 0:
         raise Failure(done.stderr.strip())
     return json.loads(done.stdout)
@@ -810,8 +780,15 @@ def last_lines(log: Path) -> str:
     return "\n".join(log.read_text(errors="replace").splitlines()[-20:])
 
 
-def modified(path: Path) -> float:
-    return path.stat().st_mtime
+def run_program(command: list[Any], **options: Any) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, capture_output=True, text=True, check=False, **options)
+
+
+def start_program(command: list[str], log: Path, variables: dict[str, str]) -> subprocess.Popen[bytes]:
+    """Starts a program in a session of its own: Ctrl-C at Mininet's prompt is meant for what runs there."""
+    env = {**clean_environment(), **variables}
+    with open(log, "ab") as file:
+        return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, env=env, start_new_session=True)
 
 
 def clean_environment() -> dict[str, str]:
@@ -856,7 +833,7 @@ def start_open_vswitch() -> None:
     if find_open_vswitch():
         return
     # Without a kernel module it says that it failed; the user-space datapath needs none.
-    done = subprocess.run([OVS_CTL, "start", "--system-id=random"], capture_output=True, text=True, check=False)
+    done = run_program([OVS_CTL, "start", "--system-id=random"])
     if vsctl("show") is None:
         raise Failure(f"Open vSwitch does not start: {done.stderr.strip()}")
     atexit.register(subprocess.run, [OVS_CTL, "stop"], capture_output=True, check=False)
@@ -864,7 +841,7 @@ def start_open_vswitch() -> None:
 
 def vsctl(*arguments: str) -> str | None:
     """Runs `ovs-vsctl`; returns what it said, `None` if it failed."""
-    done = subprocess.run(["ovs-vsctl", "-t", "5", *arguments], capture_output=True, text=True, check=False)
+    done = run_program(["ovs-vsctl", "-t", "5", *arguments])
     return done.stdout.strip() if done.returncode == 0 else None
 
 

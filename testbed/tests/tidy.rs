@@ -158,7 +158,7 @@ const ROUTERS: [&str; 2] = ["mod.rs", "route"];
 
 const MAX_LINES: usize = 800;
 /// `mn --custom` takes the Mininet plugin as one file.
-const MAX_PLUGIN_LINES: usize = 1_020;
+const MAX_PLUGIN_LINES: usize = 1_000;
 
 #[test]
 fn crates_import_only_what_the_design_allows() {
