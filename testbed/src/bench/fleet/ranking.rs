@@ -4,7 +4,7 @@
 
 use super::{Common, start};
 use crate::bench::stats::Summary;
-use crate::harness::{Failure, LONG_LEASES, Process};
+use crate::harness::{Context, Failure, LONG_LEASES, Lab, Process};
 use serde::Serialize;
 use std::convert::Infallible;
 use std::time::Duration;
@@ -44,8 +44,28 @@ pub struct Outcome {
 }
 
 /// Measures each kind on a cluster of its own: a cluster would learn from the random migrations too.
+///
+/// The clusters take turns, so that a change of the machine's speed affects both alike.
 pub async fn run(options: &Options) -> Result<Outcome, Failure> {
-    let (ranked_us, random_us) = (measure(options, true).await?, measure(options, false).await?);
+    let mut rng = Seeded::new(options.seed);
+    let (ranked, random) = (Subject::start(options).await?, Subject::start(options).await?);
+    let [first, second] =
+        [ranked.bursty, random.bursty].map(|node| bursts(node, BURST, rng.fork(1)));
+    let moves = async {
+        sleep(Duration::from_secs(options.lead_seconds)).await;
+        let mut waited = [Vec::new(), Vec::new()];
+        for _ in 0..options.migrations {
+            waited[0].push(ranked.migrate(&format!("--auto={}", options.candidates)).await?);
+            let drawn = random.draw(options.candidates, &mut rng);
+            waited[1].push(random.migrate(&format!("--candidates={drawn}")).await?);
+        }
+        Ok::<_, Failure>(waited.map(Summary::of))
+    };
+    let [ranked_us, random_us] = tokio::select! {
+        waited = moves => waited?,
+        never = first => match never {},
+        never = second => match never {},
+    };
     let (ranked, random) = (ranked_us.p99 as f64 / 1e3, random_us.p99 as f64 / 1e3);
     options
         .common
@@ -54,36 +74,37 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
     Ok(Outcome { ranked_us, random_us })
 }
 
-async fn measure(options: &Options, is_ranked: bool) -> Result<Summary, Failure> {
-    let lab = start(options.common.baton.clone(), options.nodes, 1, LONG_LEASES).await?;
-    let (cluster, mut rng) = (&lab.cluster, Seeded::new(options.seed));
-    let leader = cluster.leader().await?;
-    // The lowest number but the leader's: among equal nodes, the ranking prefers it.
-    let bursts = bursts(cluster.process(if leader == 1 { 2 } else { 1 })?, BURST, rng.fork(1));
-    lab.switches[0].set_rate(RATE);
-    let moves = async {
-        sleep(Duration::from_secs(options.lead_seconds)).await;
-        let mut waited = Vec::new();
-        for _ in 0..options.migrations {
-            let mut others: Vec<_> =
-                cluster.ids().filter(|id| lab.switches[0].master() != Some(*id)).collect();
-            rng.shuffle(&mut others);
-            let random: Vec<_> =
-                others.iter().take(options.candidates.into()).map(u64::to_string).collect();
-            let how = match is_ranked {
-                true => format!("--auto={}", options.candidates),
-                false => format!("--candidates={}", random.join(",")),
-            };
-            waited.extend(
-                cluster.baton_at(leader, &["migrate", "s1", &how]).await?.done()?["waited_us"]
-                    .as_u64(),
-            );
-        }
-        Ok(Summary::of(waited))
-    };
-    tokio::select! {
-        waited = moves => waited,
-        never = bursts => match never {},
+/// A cluster with one switch under traffic.
+struct Subject {
+    lab: Lab,
+    leader: u64,
+    /// The node that has the bursts.
+    bursty: Process,
+}
+
+impl Subject {
+    async fn start(options: &Options) -> Result<Self, Failure> {
+        let lab = start(options.common.baton.clone(), options.nodes, 1, LONG_LEASES).await?;
+        let leader = lab.cluster.leader().await?;
+        // The lowest number but the leader's: among equal nodes, the ranking prefers it.
+        let bursty = lab.cluster.process(if leader == 1 { 2 } else { 1 })?;
+        lab.set_rate(RATE);
+        Ok(Self { lab, leader, bursty })
+    }
+
+    /// Returns random candidates, with commas between them.
+    fn draw(&self, count: u8, rng: &mut Seeded) -> String {
+        let master = self.lab.switches[0].master();
+        let mut others: Vec<_> = self.lab.cluster.ids().filter(|id| master != Some(*id)).collect();
+        rng.shuffle(&mut others);
+        Vec::from_iter(others.iter().take(count.into()).map(u64::to_string)).join(",")
+    }
+
+    /// Moves the switch, and returns the microseconds that this took.
+    async fn migrate(&self, how: &str) -> Result<u64, Failure> {
+        let result =
+            self.lab.cluster.baton_at(self.leader, &["migrate", "s1", how]).await?.done()?;
+        result["waited_us"].as_u64().ok_or("it has no waited_us").context("the result of a move")
     }
 }
 
