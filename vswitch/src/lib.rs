@@ -30,6 +30,7 @@ mod flow_table;
 mod foreign_master;
 mod header;
 mod numbered;
+pub mod oracle;
 mod quirks;
 mod replies;
 pub mod seeded;

@@ -1,4 +1,4 @@
-//! The oracle: was every packet-in answered exactly once?
+//! Counts and times of packet-ins, by the definitions of [`vswitch::oracle`].
 //!
 //! A [`Ledger`] records one source of numbered packet-ins. It knows nothing of controllers or
 //! hand-overs: it sees numbers go up to the control plane and come back, at the switch. A [`Report`] sums
@@ -6,15 +6,16 @@
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use vswitch::oracle::{Arrival, History};
+
+pub use vswitch::oracle::{Answer, Recipients};
 
 /// The ledger of one source.
 #[derive(Clone, Debug)]
 pub struct Ledger {
-    /// Packet-ins that may still be answered, the oldest first; numbers are consecutive.
-    open: VecDeque<Entry>,
-    /// Number of the first of `open`.
-    first: u64,
+    /// Packet-ins that may still be answered.
+    open: History,
     /// Longest that `open` becomes before the oldest is closed.
     bound: usize,
     closed_lost: u64,
@@ -25,69 +26,10 @@ pub struct Ledger {
     unheard: u64,
     reordered: u64,
     copies: u64,
-    newest_answered: Option<u64>,
     last_answer_at: Option<u64>,
     longest_gap_us: u64,
     latency: Histogram<u64>,
     by: BTreeMap<u64, u64>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Entry {
-    raised_at: u64,
-    answers: u32,
-    first: Option<Answer>,
-    /// When it was answered for the second time.
-    again_at: Option<u64>,
-    recipients: Recipients,
-}
-
-/// The first answer to a packet-in.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Answer {
-    /// When it came, in microseconds.
-    pub at: u64,
-    /// The controller.
-    pub by: u64,
-}
-
-/// Controllers that were sent a packet-in, by their numbers; those from 64 on are not told apart.
-#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub struct Recipients(u64);
-
-impl Recipients {
-    /// Returns whether one of these is none of `failed`.
-    pub fn outlive(self, failed: Self) -> bool {
-        self.0 & !failed.0 != 0
-    }
-
-    /// Returns their numbers.
-    pub fn numbers(self) -> Vec<u64> {
-        (0..64).filter(|number| self.0 & 1 << number != 0).collect()
-    }
-
-    /// Returns how many they are.
-    pub fn count(self) -> u64 {
-        self.0.count_ones().into()
-    }
-
-    /// Returns these and `number`.
-    #[must_use]
-    pub fn with(self, number: u64) -> Self {
-        Self(self.0 | Self::from_iter([number]).0)
-    }
-
-    /// Returns these but for `number`.
-    #[must_use]
-    pub fn without(self, number: u64) -> Self {
-        Self(self.0 & !Self::from_iter([number]).0)
-    }
-}
-
-impl FromIterator<u64> for Recipients {
-    fn from_iter<T: IntoIterator<Item = u64>>(numbers: T) -> Self {
-        Self(numbers.into_iter().fold(0, |all, number| all | 1 << number.min(63)))
-    }
 }
 
 impl Default for Ledger {
@@ -100,8 +42,7 @@ impl Ledger {
     /// Returns an empty ledger that remembers the last `bound` packet-ins.
     pub fn new(bound: usize) -> Self {
         Self {
-            open: VecDeque::new(),
-            first: 0,
+            open: History::default(),
             bound: bound.max(1),
             closed_lost: 0,
             answered: 0,
@@ -111,7 +52,6 @@ impl Ledger {
             unheard: 0,
             reordered: 0,
             copies: 0,
-            newest_answered: None,
             last_answer_at: None,
             longest_gap_us: 0,
             latency: histogram(),
@@ -121,23 +61,28 @@ impl Ledger {
 
     /// Returns an empty ledger whose first packet-in is `number`.
     pub fn starting_at(number: u64) -> Self {
-        Self { first: number, ..Self::default() }
+        Self { open: History::starting_at(number), ..Self::default() }
     }
 
     /// Returns an empty ledger that continues the numbering, and forgets nothing.
     #[must_use]
     pub fn unbounded_successor(&self) -> Self {
-        Self { first: self.next_number(), ..Self::new(usize::MAX) }
+        Self { open: History::starting_at(self.next_number()), ..Self::new(usize::MAX) }
     }
 
     /// Returns when each packet-in was raised, its first answer, and the number of its answers.
     pub fn packet_ins(&self) -> impl Iterator<Item = (u64, Option<Answer>, u32)> {
-        self.open.iter().map(|entry| (entry.raised_at, entry.first, entry.answers))
+        self.open.packets().map(|(_, packet)| (packet.raised_at, packet.first, packet.answers()))
+    }
+
+    /// Returns the packet-ins that it remembers, for the oracle to judge.
+    pub fn history(&self) -> &History {
+        &self.open
     }
 
     /// Returns the number of the next packet-in.
     pub fn next_number(&self) -> u64 {
-        self.first + self.open.len() as u64
+        self.open.next_number()
     }
 
     /// Records that a packet came for which there was no controller to ask: it is no packet-in.
@@ -152,53 +97,32 @@ impl Ledger {
 
     /// Records the next packet-in with its recipients.
     pub fn raise_to(&mut self, at: u64, recipients: Recipients) -> u64 {
-        if self.open.len() == self.bound {
+        if self.open.packets().len() == self.bound {
             self.close_oldest();
         }
-        let number = self.next_number();
-        self.open.push_back(Entry {
-            raised_at: at,
-            answers: 0,
-            first: None,
-            again_at: None,
-            recipients,
-        });
         self.waiting += 1;
         self.copies += recipients.count().saturating_sub(1);
-        number
+        self.open.raise(at, recipients)
     }
 
     /// Records that `number` was answered by controller `by` at `at` microseconds.
     pub fn answered(&mut self, number: u64, at: u64, by: u64) {
-        let index = number.checked_sub(self.first).and_then(|index| usize::try_from(index).ok());
-        let Some(entry) = index.and_then(|index| self.open.get_mut(index)) else {
-            self.stray += 1;
-            return;
-        };
-        entry.answers = entry.answers.saturating_add(1);
-        match entry.answers {
-            1 => {
-                entry.first = Some(Answer { at, by });
-                let latency = at.saturating_sub(entry.raised_at);
-                self.answered_once(number, latency, at, by);
+        match self.open.answer(number, Answer { at, by }) {
+            Arrival::InOrder => self.answered_once(number, at, by),
+            Arrival::OutOfOrder => {
+                self.reordered += 1;
+                self.answered_once(number, at, by);
             }
-            2 => {
-                entry.again_at = Some(at);
-                self.twice += 1;
-            }
-            _ => {}
+            Arrival::Repeat(earlier) => self.twice += u64::from(earlier == 1),
+            Arrival::Stray => self.stray += 1,
         }
     }
 
-    fn answered_once(&mut self, number: u64, latency: u64, at: u64, by: u64) {
+    fn answered_once(&mut self, number: u64, at: u64, by: u64) {
         self.waiting -= 1;
         self.answered += 1;
-        self.latency.saturating_record(latency);
+        self.latency.saturating_record(at.saturating_sub(self.raised_at(number).unwrap_or(at)));
         *self.by.entry(by).or_default() += 1;
-        if self.newest_answered.is_some_and(|newest| number < newest) {
-            self.reordered += 1;
-        }
-        self.newest_answered = self.newest_answered.max(Some(number));
         let gap = self.last_answer_at.map_or(0, |last| at.saturating_sub(last));
         self.longest_gap_us = self.longest_gap_us.max(gap);
         self.last_answer_at = Some(at);
@@ -223,25 +147,22 @@ impl Ledger {
 
     /// Returns the numbers that wait for their first answer, at most `limit` of them, oldest first.
     pub fn missing(&self, limit: usize) -> Vec<u64> {
-        let numbered = (self.first..).zip(&self.open);
-        numbered.filter(|(_, e)| e.answers == 0).map(|(n, _)| n).take(limit).collect()
+        self.open.unanswered().map(|(number, _)| number).take(limit).collect()
     }
 
     /// Returns when `number` was raised, in microseconds, if that is in the ledger.
     pub fn raised_at(&self, number: u64) -> Option<u64> {
-        let index = usize::try_from(number.checked_sub(self.first)?).ok()?;
-        self.open.get(index).map(|entry| entry.raised_at)
+        self.open.get(number).map(|packet| packet.raised_at)
     }
 
     /// Returns the time in microseconds and the recipients of each unanswered packet-in.
     pub fn unanswered(&self) -> impl Iterator<Item = (u64, Recipients)> {
-        let silent = self.open.iter().filter(|entry| entry.answers == 0);
-        silent.map(|entry| (entry.raised_at, entry.recipients))
+        self.open.unanswered().map(|(_, packet)| (packet.raised_at, packet.recipients))
     }
 
     /// Returns when packet-ins were answered for the second time, in microseconds.
     pub fn answered_again(&self) -> impl Iterator<Item = u64> {
-        self.open.iter().filter_map(|entry| entry.again_at)
+        self.open.packets().filter_map(|(_, packet)| Some(packet.repeats.first()?.at))
     }
 
     /// Returns how many packet-ins were answered at least once.
@@ -250,9 +171,7 @@ impl Ledger {
     }
 
     fn close_oldest(&mut self) {
-        let Some(entry) = self.open.pop_front() else { return };
-        self.first += 1;
-        if entry.answers == 0 {
+        if self.open.forget_oldest().is_some_and(|packet| packet.first.is_none()) {
             self.closed_lost += 1;
             self.waiting -= 1;
         }
