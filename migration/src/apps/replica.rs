@@ -48,6 +48,8 @@ pub struct Replica {
     offered: Option<(Version, States)>,
     /// The version that a hand-over has named.
     wanted: Option<Version>,
+    /// The least count of the next version.
+    least_count: u64,
     entry: Assembly,
     copy: Assembly,
 }
@@ -107,6 +109,15 @@ impl Assembly {
 }
 
 impl Replica {
+    /// Returns the state in a whole `copy`. An earlier session may have made later versions under the same token, so the next ones
+    /// count from the time.
+    pub(crate) fn resume(copy: Vec<Piece>, unix_us: u64) -> Option<Self> {
+        let mut replica = Self { least_count: unix_us, ..Self::default() };
+        copy.into_iter().for_each(|piece| replica.take_copy(piece));
+        replica.take_offered();
+        replica.is_current.then_some(replica)
+    }
+
     /// Returns the state of an application.
     pub fn state(&self, app: &str) -> Option<&State> {
         self.states.get(app)
@@ -175,8 +186,8 @@ impl Replica {
     /// Returns the next entry, which may have no changes.
     pub fn publish(&mut self, token: Token) -> Vec<Piece> {
         let Some(from) = self.version else { return Vec::new() };
-        let to =
-            *self.version.insert(Version { token: token.max(from.token), count: from.count + 1 });
+        let count = self.least_count.max(from.count + 1);
+        let to = *self.version.insert(Version { token: token.max(from.token), count });
         self.unsent_bytes = 0;
         Piece::of(&Entry { from, to, changes: std::mem::take(&mut self.unsent) })
     }

@@ -43,6 +43,10 @@ pub(crate) struct Excerpt<P> {
 }
 
 impl<P> Excerpt<P> {
+    pub(crate) fn packets(&self) -> usize {
+        self.entries.iter().filter(|(_, packet)| packet.is_some()).count()
+    }
+
     /// Converts each packet-in; returns nothing if one fails.
     pub(crate) fn try_map<Q>(self, convert: impl Fn(P) -> Option<Q>) -> Option<Excerpt<Q>> {
         let entries = self.entries.into_iter().map(|(position, packet)| match packet {
@@ -86,7 +90,7 @@ impl<P> Copies<P> {
 
     /// Returns the position of this node's last answer, unless another node has answered since.
     pub fn own_position(&self) -> Option<Position> {
-        self.own_stamp().map(|stamp| stamp.position)
+        self.own_stamp().map(|stamp| stamp.position).filter(|it| *it != Position::NONE)
     }
 
     pub(crate) fn own_stamp(&self) -> Option<Stamp> {
@@ -96,6 +100,16 @@ impl<P> Copies<P> {
     /// Returns whether an entry is known to be answered.
     pub fn is_answered(&self, stamp: Stamp) -> bool {
         self.answered.is_some_and(|answered| stamp.number <= answered.number)
+    }
+
+    /// Returns whether an entry after the one with this number is known to be answered.
+    pub(crate) fn is_answered_beyond(&self, number: u64) -> bool {
+        self.answered.is_some_and(|answered| answered.number > number)
+    }
+
+    /// Returns the stamp under which a packet-in is kept that comes before the first checkpoint, if that is still to come.
+    pub(crate) fn unplaced(&self) -> Option<Stamp> {
+        self.head.is_none().then_some(Stamp { number: self.dropped, position: Position::NONE })
     }
 
     /// Counts a packet-in. It has no position before the first checkpoint.
@@ -199,6 +213,11 @@ impl<P> Copies<P> {
         self.answered.take_if(|_| self.is_own);
     }
 
+    /// Forgets what is answered.
+    pub(crate) fn forget_answers(&mut self) {
+        self.answered = None;
+    }
+
     /// Returns the packet-ins after the last answered one, in the switch's order.
     pub fn unanswered(&self) -> impl Iterator<Item = (Stamp, &P)> {
         self.queue.iter().filter_map(|(stamp, packet, _)| Some((*stamp, packet.as_ref()?)))
@@ -212,23 +231,48 @@ impl<P> Copies<P> {
 
     /// Returns the copies for a node whose own begin at checkpoint `first`, if that is among them.
     pub(crate) fn excerpt(&self, first: Name) -> Option<Excerpt<&P>> {
-        let answered = self.answered.filter(|_| self.is_in_step())?.position;
-        self.find(Position::at(first))?;
-        let last = self.queue.iter().rposition(|(_, packet, _)| packet.is_none())?;
-        let entries = self.queue.range(..=last);
+        self.find(Position::at(first)).filter(|_| self.is_in_step())?;
+        let (last, ..) = self.queue.iter().rfind(|(_, packet, _)| packet.is_none())?;
+        self.up_to(last.position.after)
+    }
+
+    pub(crate) fn has_checkpoint(&self, name: Name) -> bool {
+        self.place_of(Position::at(name)).is_some()
+    }
+
+    /// Returns all copies up to checkpoint `last`, whether they are in step or not.
+    pub(crate) fn up_to(&self, last: Name) -> Option<Excerpt<&P>> {
+        let answered = self.answered.map_or(Position::NONE, |stamp| stamp.position);
+        let entries = self.queue.range(..=self.place_of(Position::at(last))?);
         let entries = entries.map(|(stamp, packet, _)| (stamp.position, packet.as_ref()));
         Some(Excerpt { answered, entries: entries.collect() })
     }
 
-    /// Returns whether these copies need `excerpt`, and have all that comes after it.
+    /// Returns whether these copies have all that comes after `excerpt`.
     pub(crate) fn continues(&self, excerpt: &Excerpt<P>) -> bool {
-        !self.is_in_step() && self.end_of(excerpt).is_some()
+        self.end_of(excerpt).is_some()
     }
 
     /// Puts `excerpt` before the entries that continue it. All of them get new numbers.
     pub(crate) fn prepend(&mut self, excerpt: Excerpt<P>, bytes: impl Fn(Option<&P>) -> usize) {
-        let (Some(end), Some(head)) = (self.end_of(&excerpt), self.head) else { return };
-        let (own, confirmed) = (self.queue.split_off(end + 1), self.unknown);
+        if let Some(end) = self.end_of(&excerpt) {
+            self.replace_first(end + 1, excerpt, bytes);
+        }
+    }
+
+    /// Takes all entries for unanswered, for want of a position. They get new numbers.
+    pub(crate) fn assume_unanswered(&mut self, bytes: impl Fn(Option<&P>) -> usize) {
+        self.replace_first(0, Excerpt { answered: Position::NONE, entries: Vec::new() }, bytes);
+    }
+
+    fn replace_first(
+        &mut self,
+        count: usize,
+        excerpt: Excerpt<P>,
+        bytes: impl Fn(Option<&P>) -> usize,
+    ) {
+        let Some(head) = self.head else { return };
+        let (own, confirmed) = (self.queue.split_off(count), self.unknown);
         let own = own.into_iter().map(|(stamp, packet, _)| (stamp.position, packet));
         self.reset();
         let mut number = head.number + 1;
@@ -247,8 +291,11 @@ impl<P> Copies<P> {
     }
 
     fn end_of(&self, excerpt: &Excerpt<P>) -> Option<usize> {
-        let (last, _) = excerpt.entries.last()?;
-        self.queue.iter().position(|(stamp, ..)| stamp.position == *last)
+        self.place_of(excerpt.entries.last()?.0)
+    }
+
+    fn place_of(&self, position: Position) -> Option<usize> {
+        self.queue.iter().rposition(|(stamp, ..)| stamp.position == position)
     }
 
     pub(crate) fn last_number(&self) -> u64 {
@@ -257,7 +304,10 @@ impl<P> Copies<P> {
 
     fn find(&self, position: Position) -> Option<Stamp> {
         let mut stamps = self.answered.iter().chain(self.queue.iter().map(|(stamp, ..)| stamp));
-        stamps.find(|stamp| stamp.position.is_at(position)).copied()
+        stamps
+            .find(|stamp| stamp.position.is_at(position))
+            .copied()
+            .filter(|_| position != Position::NONE)
     }
 
     fn advance(&mut self, to: Stamp) {

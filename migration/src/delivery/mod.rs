@@ -52,6 +52,8 @@ pub enum Limitation {
     NoBundles,
     /// The cluster has no other node.
     OneNode,
+    /// The switch sends this standby no checkpoints.
+    NoCopies,
 }
 
 /// Why packet-ins may be lost or repeated in spite of the settings.
@@ -103,6 +105,7 @@ impl fmt::Display for Limitation {
             Self::Guest => "a guest answers, and its writes do not name their packet-ins",
             Self::OldVersion => "OpenFlow 1.0 sends no packet-ins to standbys",
             Self::OneNode => "the cluster has one node",
+            Self::NoCopies => "the switch sends no packet-ins to standbys",
             Self::NoRoles => "the switch gives no roles",
             Self::NoBundles => "the switch has not carried out a bundle with a packet-out",
         })

@@ -155,6 +155,7 @@ impl<A: App> Seat<A> {
                 settings.held,
                 Name::first(out.me(), out.unix_us()),
                 is_catching_up,
+                &info,
             ),
             app,
             apps: None,

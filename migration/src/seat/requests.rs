@@ -31,6 +31,10 @@ pub(super) enum Request {
     Cursor,
     /// A node that begins to follow the packet-ins waits until the switch has its masks.
     Feed,
+    /// A take-over has the switch send its checkpoint.
+    Checkpoint,
+    /// A node waits for that checkpoint, to offer its copies.
+    Offer,
 }
 
 impl Requests {
@@ -66,7 +70,9 @@ impl Request {
             | Self::Barrier(_)
             | Self::Finish
             | Self::Cursor
-            | Self::Feed => 1,
+            | Self::Feed
+            | Self::Checkpoint
+            | Self::Offer => 1,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! What parties of a hand-over send each other.
 
-use super::{Cut, GuestNote};
+use super::{CopiesNote, Cut, GuestNote};
 use crate::delivery::Position;
 use crate::engine::Terms;
 use crate::report::Mark;
@@ -83,7 +83,7 @@ pub enum Body {
     /// Between nodes with applications. From the third level of the cluster on.
     App(crate::apps::AppNote),
     /// Between a node that catches up and a standby. From the fourth level of the cluster on.
-    Copies(super::CopiesNote),
+    Copies(CopiesNote),
     /// Source to winner: some of its backlog. From the fourth level of the cluster on.
     Backlog {
         /// How many packet-ins of the backlog come before these.
@@ -151,6 +151,17 @@ impl HandOver {
         postcard::to_extend(self, bytes).unwrap_or_default()
     }
 
+    /// Returns the answer of node `me` if it has no session with the switch, and the sender waits for one.
+    pub fn answer_without_session(&self, me: NodeId) -> Option<Self> {
+        let &Self { dpid, migration, .. } = self;
+        let body = match self.body {
+            Body::Start { .. } => Body::Refuse(format!("node {me} has no session with {dpid}")),
+            Body::Copies(CopiesNote::Gather(name)) => Body::Copies(CopiesNote::Offer(name, None)),
+            _ => return None,
+        };
+        Some(Self { dpid, migration, from: me, body })
+    }
+
     /// Reads what another node sent.
     pub fn decode(bytes: &[u8]) -> Result<Self, WireError> {
         match bytes.split_first() {
@@ -182,6 +193,7 @@ mod tests {
         Formats::default()
             .with::<HandOver>("hand-over")
             .with::<crate::delivery::Excerpt<Vec<u8>>>("copies")
+            .with::<crate::seat::delivery::Offer<Vec<u8>>>("offer")
             .with::<crate::apps::agenda::Step>("agenda-step")
             .with::<crate::apps::agenda::Alarm>("agenda-timer")
             .check(&folder, Level::NEWEST.0);

@@ -295,12 +295,11 @@ impl Peers {
         if let Body::Unplugged(stations) = &message.body {
             return self.registry.unplugged.notify(stations);
         }
-        let (from, dpid, migration) = (message.from, message.dpid, message.migration);
-        if let Err(Command::HandOver(HandOver { body: Body::Start { .. }, .. })) =
-            self.registry.post(dpid, Command::HandOver(message))
+        if let Err(Command::HandOver(message)) =
+            self.registry.post(message.dpid, Command::HandOver(message))
+            && let Some(answer) = message.answer_without_session(self.me)
         {
-            let body = Body::Refuse(format!("node {} has no session with {dpid}", self.me));
-            self.send(from, HandOver { dpid, migration, from: self.me, body });
+            self.send(message.from, answer);
         }
     }
 }

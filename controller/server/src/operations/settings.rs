@@ -3,7 +3,7 @@
 use super::request::Attributed;
 use super::{Operations, parse};
 use baton_proto::admin as proto;
-use migration::delivery::Delivery;
+use migration::delivery::{Delivery, Limitation};
 use migration::ownership::{ClusterSettings, Op, Ownership, Setting, StandbyLimit};
 use tonic::Status;
 
@@ -101,6 +101,9 @@ pub(super) fn delivery_of(
             none(it.limitation.clone())
         }
         _ if standbys().next().is_none() => none("the switch has no standby".to_owned()),
+        (_, Some((_, it))) if it.limitation == Limitation::NoCopies.to_string() => {
+            none(it.limitation.clone())
+        }
         (_, Some((node, _))) => none(format!("node {node} is not in step with the owner yet")),
         (Some((_, it)), None) => (it.delivery.clone(), it.limitation.clone()),
     };

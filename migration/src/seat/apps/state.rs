@@ -265,6 +265,15 @@ impl Apps {
         }
     }
 
+    /// Takes the state that belongs to another node's copies, if that has sent one. This node's own may have changes of
+    /// answers that the switch never got.
+    pub(crate) fn adopt_state(&mut self, cx: &mut Cx<'_, impl Io>, copy: Vec<Piece>) {
+        if let Some(replica) = Replica::resume(copy, cx.out.unix_us()) {
+            self.stop_leading(cx);
+            self.replica = replica;
+        }
+    }
+
     /// Has a take-over start from the state that the switch has confirmed, which is stale if the last checkpoint never came.
     pub(crate) fn replay_state(&mut self, is_stale: bool) {
         if !self.leads {

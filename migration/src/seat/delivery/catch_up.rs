@@ -10,7 +10,8 @@
 //!     |<─ the unanswered packet-ins before c ──────────────────────|      then it proposes `Op::InStep`
 //! ```
 //!
-//! The node also gets in step once the owner has answered up to `c`, but an overloaded owner needs seconds for that.
+//! The node asks all standbys at once, because one of them may be far away or frozen. It also gets in step once the owner has answered up to `c`,
+//! but an overloaded owner needs seconds for that.
 
 use super::{Checkpoints, Packed};
 use crate::apps::replica::{Assembly, Piece};
@@ -18,15 +19,14 @@ use crate::delivery::{Excerpt, Name};
 use crate::gate::Mode;
 use crate::ownership::Op;
 use crate::seat::cx::Cx;
-use crate::seat::packets::PACKET_OVERHEAD;
 use crate::seat::requests::Request;
 use crate::seat::{Body, Io};
 use crate::{MigrationId, NodeId, Token};
-use openflow::{Frame, Message, Xid};
+use openflow::{Frame, Message, Version};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a node that catches up and a standby tell each other.
+/// What a node that lacks copies and a standby tell each other.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum CopiesNote {
     /// To the standby: my copies begin at this checkpoint, if I have seen one.
@@ -35,6 +35,10 @@ pub enum CopiesNote {
     Piece(Piece),
     /// The answer of a standby that does not know what is answered.
     NotInStep,
+    /// From a take-over: send all that you have before my checkpoint. From the fifth level of the cluster on.
+    Gather(Name),
+    /// The answer: a piece of the offer for this checkpoint, or that there is none.
+    Offer(Name, Option<Piece>),
 }
 
 /// Whether a session follows the switch's packet-ins.
@@ -51,11 +55,11 @@ pub(super) enum Feed {
 /// What a node keeps while it catches up.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CatchUp {
-    /// The standby that was last asked, and for what.
-    asked: Option<(NodeId, Option<Name>)>,
+    /// The standbys that were asked, and for what.
+    asked: BTreeMap<NodeId, Option<Name>>,
     /// The standbys that are not in step themselves.
     lacking: BTreeSet<NodeId>,
-    pieces: Assembly,
+    pieces: BTreeMap<NodeId, Assembly>,
     /// Copies that end at a checkpoint which has not come here yet.
     early: Option<Excerpt<Packed>>,
     /// The token under which this node has told the log that it is in step.
@@ -95,8 +99,8 @@ impl Checkpoints {
     }
 
     /// Has the next step repeat its question or its report, which may have been lost.
-    pub(crate) fn repeat_catch_up(&mut self) {
-        (self.catch_up.asked, self.catch_up.reported) = (None, None);
+    pub(super) fn repeat_catch_up(&mut self) {
+        (self.catch_up.asked, self.catch_up.reported) = (BTreeMap::new(), None);
     }
 
     /// Takes the next step of catching up. `has_state` says whether the applications have their state.
@@ -104,62 +108,70 @@ impl Checkpoints {
         if !self.has_feed() {
             return;
         }
-        let (is_on, log, progress) = (self.is_on(), &cx.view.log, &mut self.catch_up);
+        let gets_copies = self.is_on() && !self.evidence.is_hopeless();
+        let (log, progress) = (&cx.view.log, &mut self.catch_up);
         // The stamps of what a gate holds must keep their numbers.
         let fits = |excerpt: &mut Excerpt<_>| {
-            cx.gate.mode() == Mode::Discard && self.copies.continues(excerpt)
+            cx.gate.mode() == Mode::Discard
+                && !self.copies.is_in_step()
+                && self.copies.continues(excerpt)
         };
         if let Some(excerpt) = progress.early.take_if(fits) {
-            self.copies.prepend(excerpt, |packet| {
-                packet.map_or(0, |packet| packet.unpack().data.len()) + PACKET_OVERHEAD
-            });
+            self.copies.prepend(excerpt, Packed::bytes);
         }
         // If no standby is in step either, waiting would protect nothing.
-        let standby = log.standbys.iter().find(|node| !progress.lacking.contains(node));
-        if let Some(&standby) = standby.filter(|_| is_on && !self.copies.is_in_step()) {
+        let standbys = log.standbys.iter().filter(|node| !progress.lacking.contains(node));
+        if gets_copies && !self.copies.is_in_step() && standbys.clone().next().is_some() {
             let first = self.copies.first_checkpoint();
-            if progress.asked.replace((standby, first)) != Some((standby, first)) {
-                send_note(cx, standby, CopiesNote::Want(first));
+            for &standby in standbys {
+                if progress.asked.insert(standby, first) != Some(first) {
+                    send_note(cx, standby, CopiesNote::Want(first));
+                }
             }
         } else if has_state && progress.reported.replace(log.token) != Some(log.token) {
             cx.out.propose(Op::InStep { dpid: cx.view.dpid, token: log.token, node: cx.out.me() });
         }
     }
 
-    /// Takes in what another node says about copies.
-    pub(crate) fn handle_note(&mut self, cx: &mut Cx<'_, impl Io>, from: NodeId, note: CopiesNote) {
-        let progress = &mut self.catch_up;
+    /// Takes in what another node says about copies; returns whether it was the last thing that a replay needed.
+    pub(crate) fn handle_note(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        from: NodeId,
+        note: CopiesNote,
+    ) -> bool {
+        let (is_in_step, progress) = (self.is_in_step(), &mut self.catch_up);
         match note {
-            CopiesNote::Want(_) if !self.copies.is_in_step() => {
+            CopiesNote::Gather(name) => self.handle_gather(cx, from, name),
+            CopiesNote::Offer(name, piece) => return self.handle_offer(cx, from, name, piece),
+            CopiesNote::Want(_) if !is_in_step => {
                 send_note(cx, from, CopiesNote::NotInStep);
             }
             CopiesNote::Want(first) => {
                 self.askers.extend(first.map(|name| (from, name)));
                 self.share_copies(cx);
             }
-            _ if progress.asked.is_none_or(|(standby, _)| standby != from) => {}
+            _ if is_in_step || !progress.asked.contains_key(&from) => {}
             CopiesNote::NotInStep => _ = progress.lacking.insert(from),
             CopiesNote::Piece(piece) => {
-                if let Some(excerpt) = progress.pieces.add::<Excerpt<Vec<u8>>>(piece) {
+                let pieces = progress.pieces.entry(from).or_default();
+                if let Some(excerpt) = pieces.add::<Excerpt<Vec<u8>>>(piece) {
                     progress.early = excerpt.try_map(decode);
                 }
             }
         }
+        false
     }
 
     /// Sends the copies to the nodes whose first checkpoint has come here too.
     pub(super) fn share_copies(&mut self, cx: &mut Cx<'_, impl Io>) {
         let version = cx.exit.version;
-        let encode = |packet: &Packed| {
-            let (message, mut bytes) = (Message::PacketIn(packet.unpack()), Vec::new());
-            openflow::encode(version, Xid(0), &message, &mut bytes).ok().map(|_| bytes)
-        };
         self.askers.retain(|&node, &mut first| {
             let Some(excerpt) = self.copies.excerpt(first) else {
                 return !cx.view.log.standbys.contains(&node)
                     && cx.view.log.followers.contains(&node);
             };
-            for piece in excerpt.try_map(encode).iter().flat_map(Piece::of) {
+            for piece in excerpt.try_map(|it| encode(version, it)).iter().flat_map(Piece::of) {
                 send_note(cx, node, CopiesNote::Piece(piece));
             }
             false
@@ -167,11 +179,15 @@ impl Checkpoints {
     }
 }
 
-fn decode(bytes: Vec<u8>) -> Option<Packed> {
+pub(super) fn encode(version: Version, packet: &Packed) -> Option<Vec<u8>> {
+    crate::seat::hand_over::encode(version, Message::PacketIn(packet.unpack()))
+}
+
+pub(super) fn decode(bytes: Vec<u8>) -> Option<Packed> {
     let Message::PacketIn(packet) = Frame::decode(&bytes.into()).ok()?.message else { return None };
     Some(Packed::of(&packet))
 }
 
-fn send_note(cx: &mut Cx<'_, impl Io>, to: NodeId, note: CopiesNote) {
+pub(super) fn send_note(cx: &mut Cx<'_, impl Io>, to: NodeId, note: CopiesNote) {
     cx.tell(to, MigrationId::default(), Body::Copies(note));
 }

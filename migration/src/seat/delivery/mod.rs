@@ -2,12 +2,16 @@
 
 mod backlog;
 mod catch_up;
+mod evidence;
+mod gather;
 mod given;
 mod masks;
 mod packed;
 mod replay;
 
 pub use catch_up::CopiesNote;
+#[cfg(test)]
+pub(super) use gather::Offer;
 
 use super::cx::Cx;
 use super::exit::Exit;
@@ -19,9 +23,11 @@ use crate::delivery::{
     Checkpoint, Copies, Delivery, Gap, Limitation, Name, Position, Stamp, cursor,
 };
 use crate::gate::Limit;
-use crate::{MigrationId, NodeId};
+use crate::{MigrationId, NodeId, Token};
 use catch_up::{Askers, CatchUp, Feed};
+use evidence::Evidence;
 use given::Given;
+use openflow::channel::SwitchInfo;
 use openflow::{Message, PacketIn, Role, Version};
 use packed::Packed;
 use replay::Recovery;
@@ -37,6 +43,15 @@ pub(super) struct Checkpoints {
     feed: Feed,
     catch_up: CatchUp,
     askers: Askers,
+    evidence: Evidence,
+    /// The take-over that waits for this node's copies, and its checkpoint.
+    gatherer: Option<(NodeId, Name)>,
+    /// The checkpoint behind this node's last answers, until it has returned.
+    unreturned: Option<Name>,
+    /// Whether the switch has made this node a slave while it answered or held packet-ins back. Its gate has missed some since.
+    is_interrupted: bool,
+    /// Whether the switch knew its first owner's token before this session began.
+    had_first_owner: bool,
     /// The name of this node's next checkpoint.
     next: Name,
     /// Packet-ins that this node has answered since its last checkpoint.
@@ -99,7 +114,7 @@ pub(super) fn pause(switches: usize) -> Duration {
 }
 
 impl Checkpoints {
-    pub(super) fn new(limit: Limit, first: Name, is_catching_up: bool) -> Self {
+    pub(super) fn new(limit: Limit, first: Name, is_catching_up: bool, info: &SwitchInfo) -> Self {
         Self {
             mode: Delivery::BestEffort,
             limitation: None,
@@ -107,6 +122,11 @@ impl Checkpoints {
             feed: if is_catching_up { Feed::Off } else { Feed::On },
             catch_up: CatchUp::default(),
             askers: Askers::new(),
+            evidence: Evidence::default(),
+            gatherer: None,
+            unreturned: None,
+            is_interrupted: false,
+            had_first_owner: info.generation_id == Some(Token(1).into()),
             next: first,
             unconfirmed: 0,
             quiet_until: Duration::ZERO,
@@ -174,12 +194,15 @@ impl Checkpoints {
     /// Writes the delivery that this session can give into `status`.
     pub(super) fn describe(&self, status: &mut SwitchStatus) {
         (status.delivery, status.limitation) = match self.mode {
+            _ if self.is_on() && self.evidence.is_hopeless() => {
+                (Delivery::BestEffort, Some(Limitation::NoCopies))
+            }
             Delivery::ExactlyOnce if !self.takes_bundles => {
                 (Delivery::AtLeastOnce, Some(Limitation::NoBundles))
             }
             mode => (mode, self.limitation),
         };
-        status.is_in_step = self.copies.is_in_step();
+        status.is_in_step = self.is_in_step();
     }
 
     /// Follows the settings, as far as the switch allows.
@@ -221,7 +244,7 @@ impl Checkpoints {
     /// Asks the owner for a checkpoint, if this node is not in step: an idle owner sends none.
     pub(super) fn ask_owner(&mut self, cx: &mut Cx<'_, impl Io>) {
         let owner = cx.view.log.owner.filter(|owner| *owner != cx.out.me() && self.has_feed());
-        if let Some(owner) = owner.filter(|_| self.is_on() && !self.copies.is_in_step()) {
+        if let Some(owner) = owner.filter(|_| self.is_on() && !self.is_in_step()) {
             self.asked = Some(owner);
             cx.tell(owner, MigrationId::default(), Body::WantCheckpoint);
         }
@@ -298,6 +321,7 @@ impl Checkpoints {
         let answered = self.copies.own_position().filter(|_| !cx.exit.has_guest);
         self.unconfirmed = cx.exit.has_guest.into();
         let checkpoint = Checkpoint { is_bundled, answered, ..self.next_checkpoint(out) };
+        self.unreturned = Some(checkpoint.name);
         if std::mem::take(&mut self.is_wanted) {
             self.first_of_two.get_or_insert(checkpoint.name);
         }
@@ -309,11 +333,16 @@ impl Checkpoints {
             return bundles.commit(|commit| out.send(commit));
         }
         out.send(&checkpoint.carrying(&last));
+        self.try_bundle(cx);
+    }
+
+    /// Sends a checkpoint in a bundle, if the switch has yet to show that it carries bundles out.
+    fn try_bundle(&mut self, cx: &mut Cx<'_, impl Io>) {
         if self.wants_trial() {
             self.trials += 1;
-            let trial = Checkpoint { is_bundled: true, ..self.next_checkpoint(out) };
-            out.send(&bundles.add(trial.packet_out()));
-            bundles.commit(|commit| out.send(commit));
+            let trial = Checkpoint { is_bundled: true, ..self.next_checkpoint(cx.out) };
+            cx.out.send(&cx.exit.bundles.add(trial.packet_out()));
+            cx.exit.bundles.commit(|commit| cx.out.send(commit));
         }
     }
 
@@ -329,7 +358,8 @@ impl Checkpoints {
 
     pub(super) fn unconfirmed(&self, owner: NodeId, switches: usize) -> Option<Unconfirmed> {
         let (first, last) = (self.copies.unanswered().next()?.0.number, self.copies.last_number());
-        Some(Unconfirmed { owner, first, last, usual_wait: pause(switches) })
+        let usual_wait = pause(switches);
+        self.copies.unplaced().is_none().then_some(Unconfirmed { owner, first, last, usual_wait })
     }
 
     pub(super) fn is_answered(&self, stamp: Option<Stamp>) -> bool {
@@ -350,6 +380,12 @@ impl Checkpoints {
         stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(Packed::of(packet)), bytes))
     }
 
+    /// Returns the stamp for the copy of a packet-in that has no position. The owner may fail before its next checkpoint.
+    pub(super) fn unplaced(&self, packet: &PacketIn) -> Option<Stamp> {
+        let counts = self.is_on() && self.feed != Feed::Off && !network::is_discovery(&packet.data);
+        self.copies.unplaced().filter(|_| counts)
+    }
+
     /// Returns whether packet-ins come only as copies. Hand-overs count on a slave hearing nothing, so the gate must not see them.
     #[inline]
     pub(super) fn hears_copies(&self, status: &SwitchStatus) -> bool {
@@ -358,10 +394,17 @@ impl Checkpoints {
 
     /// Takes in a checkpoint.
     pub(super) fn handle(&mut self, cx: &mut Cx<'_, impl Io>, checkpoint: Checkpoint) -> Due {
+        let is_own = checkpoint.by == cx.out.me();
+        // It was sent after the masks.
+        if is_own && self.is_recovering() {
+            self.open_feed(cx);
+        }
         if !self.is_on() || !self.has_feed() {
             return Due::default();
         }
-        let is_own = checkpoint.by == cx.out.me();
+        self.evidence.note_checkpoint();
+        self.unreturned.take_if(|name| is_own && *name == checkpoint.name);
+        let was_in_step = self.is_in_step();
         let answers = cx.gate.is_open() && !self.hears_copies(&cx.view.status);
         self.takes_bundles |= checkpoint.is_bundled;
         let stamp = self.copies.stamp_checkpoint(checkpoint.name);
@@ -377,7 +420,7 @@ impl Checkpoints {
         } else {
             result = result.and(self.copies.keep(stamp, None, PACKET_OVERHEAD));
         }
-        if let Err(gap) = result {
+        if let Some(gap) = result.err().filter(|_| was_in_step) {
             cx.out.report(SeatEvent::Gap(gap));
         }
         self.share_copies(cx);

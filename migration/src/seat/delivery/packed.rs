@@ -1,5 +1,6 @@
 //! The form in which a standby keeps a packet-in. Nearly all copies are dropped unread, so it is small and cheap to make.
 
+use crate::seat::packets::PACKET_OVERHEAD;
 use bytes::Bytes;
 use openflow::{BufferId, Match, PacketIn, PacketInReason, PortNo, TableId, key};
 
@@ -36,6 +37,11 @@ impl Packed {
             },
             None => Self::Other(Box::new(packet.clone())),
         }
+    }
+
+    /// Returns the memory that an entry of the copies counts for.
+    pub(super) fn bytes(entry: Option<&Self>) -> usize {
+        entry.map_or(0, |packet| packet.unpack().data.len()) + PACKET_OVERHEAD
     }
 
     pub(super) fn unpack(&self) -> PacketIn {

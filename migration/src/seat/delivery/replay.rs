@@ -2,43 +2,67 @@
 //!
 //! The node is master by now, so the last owner can add nothing. Its last checkpoints may still be on their way, and a reply can
 //! overtake them. The node therefore sends a checkpoint of its own, and waits until that returns.
+//! If its own copies are not in step, it then [gathers](super::gather) those of the other nodes.
 
-use super::Checkpoints;
-use crate::delivery::{Gap, Name, cursor};
-use crate::gate::Order;
+use super::evidence::Certainty;
+use super::gather::{Gathering, rank};
+use super::{Checkpoints, Packed};
+use crate::apps::replica::Piece;
+use crate::delivery::{Delivery, Gap, Name, cursor};
+use crate::gate::{Mode, Order};
+use crate::ownership::Level;
 use crate::seat::cx::Cx;
 use crate::seat::packets::Held;
 use crate::seat::requests::Request;
 use crate::seat::{Io, SeatEvent, Timer};
-use crate::{MigrationId, Token};
-use openflow::FlowStats;
+use crate::{MigrationId, NodeId, Token};
+use openflow::{FlowStats, Role};
 use std::collections::VecDeque;
 use std::time::Duration;
 
 /// What a take-over waits for.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Recovery {
-    /// Its first checkpoint, until that or a later one has returned.
-    checkpoint: Option<Name>,
+    /// Its first checkpoint.
+    first: Name,
+    /// That or a later one, once it has returned.
+    returned: Option<Name>,
     awaits_cursor: bool,
+    gathering: Option<Box<Gathering>>,
     tries: u8,
+}
+
+/// What a take-over begins with.
+pub(crate) struct Replay {
+    /// What it answers in place of what the gate has released, unless the gate knows more.
+    pub(crate) packets: Option<VecDeque<Held>>,
+    /// Whether those begin right after the last confirmed answer.
+    pub(crate) has_position: bool,
+    /// Whether the markers that the gate has released are among them. Otherwise their place is not known.
+    pub(crate) has_markers: bool,
+    /// The applications' state that another node has sent with its copies.
+    pub(crate) state: Vec<Piece>,
+    /// Whether the last owner's last checkpoint is missing.
+    pub(crate) is_stale: bool,
 }
 
 /// Time after which a take-over asks again.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// Tries after which it goes on without a replay.
+/// Tries after which it goes on with what it has.
 const MAX_TRIES: u8 = 6;
 
 impl Recovery {
-    fn is_complete(self) -> bool {
-        self.checkpoint.is_none() && !self.awaits_cursor
+    /// Returns the checkpoint that has returned, once the switch has answered everything.
+    fn checkpoint(&self) -> Option<Name> {
+        self.returned.filter(|_| !self.awaits_cursor)
     }
 }
 
 impl Checkpoints {
     /// Returns whether a release follows another node's answers of which no cut tells.
     pub(crate) fn needs_replay(&self, release: Order) -> bool {
-        (self.is_on() && release == Order::ReleaseAll) || self.is_recovering()
+        (self.is_on() && (release == Order::ReleaseAll || self.is_interrupted))
+            || self.is_recovering()
     }
 
     /// Returns whether a replay would repeat nothing. Without bundles, it repeats the answers since the last checkpoint.
@@ -50,8 +74,24 @@ impl Checkpoints {
         self.recovery.is_some()
     }
 
-    pub(crate) fn cancel_recovery(&mut self) {
+    /// Takes in an order that keeps the gate closed.
+    pub(crate) fn cancel_recovery(&mut self, order: Order) {
         self.recovery = None;
+        self.is_interrupted &= order != Order::Drop;
+    }
+
+    /// Takes in that this node has become a slave. Another node may answer before it is master again.
+    pub(super) fn note_demotion(&mut self, cx: &Cx<'_, impl Io>) {
+        let had_role = matches!(cx.gate.mode(), Mode::Process | Mode::Shadow)
+            || cx.view.status.role == Role::Master;
+        if had_role && cx.gate.mode() != Mode::Discard && cx.view.log.level >= Level::FIFTH {
+            (self.is_interrupted, self.recovery) = (self.is_on(), None);
+        }
+    }
+
+    /// Returns whether this node must get its role back before it answers again.
+    pub(crate) fn awaits_role(&self) -> bool {
+        self.is_on() && self.is_interrupted && self.evidence.is_slave
     }
 
     /// Returns whether a replay has answered the packet-ins of migration `id`.
@@ -64,31 +104,104 @@ impl Checkpoints {
         self.copies.own_position().is_some()
     }
 
-    /// Asks the switch for what a replay needs, if anything is missing; returns whether the release must wait.
-    pub(crate) fn awaits_switch(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
-        let new = Recovery { checkpoint: Some(self.next), awaits_cursor: false, tries: 0 };
-        let mut recovery = self.recovery.unwrap_or(new);
-        if recovery.is_complete() || recovery.tries == MAX_TRIES || !self.copies.is_in_step() {
+    /// Asks for what a replay needs, if anything is missing; returns whether the release must wait. `has_state` says whether the
+    /// applications have missed no change, if there are any.
+    pub(crate) fn awaits_replay(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        has_state: Option<bool>,
+    ) -> bool {
+        let waits = self.awaits_role() || self.ask_switch(cx) || self.ask_nodes(cx, has_state);
+        if waits {
+            cx.out.set_timer(Timer::Lease, RETRY_AFTER);
+        }
+        waits
+    }
+
+    fn ask_switch(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
+        let is_over = |it: &Recovery| it.checkpoint().is_some() || it.tries == MAX_TRIES;
+        let is_useful = self.copies.is_in_step() || self.may_gather(cx);
+        if !is_useful || self.recovery.as_ref().is_some_and(is_over) {
             return false;
         }
-        recovery.tries += 1;
-        // The caller has checked the lease, and neither message changes the switch.
+        // The caller has checked the lease, and none of these messages changes the switch.
+        self.try_bundle(cx);
         let checkpoint = self.next_checkpoint(cx.out);
-        cx.out.send(&checkpoint.packet_out());
-        if self.bundles() {
+        cx.request(Request::Checkpoint, &checkpoint.packet_out());
+        let (first, awaits_cursor) = (checkpoint.name, self.mode == Delivery::ExactlyOnce);
+        if awaits_cursor {
             cx.request(Request::Cursor, &cursor::request());
-            recovery.awaits_cursor = true;
         }
-        self.recovery = Some(recovery);
-        cx.out.set_timer(Timer::Lease, RETRY_AFTER);
+        let new = Recovery { first, returned: None, awaits_cursor, gathering: None, tries: 0 };
+        let recovery = self.recovery.get_or_insert(new);
+        (recovery.awaits_cursor, recovery.tries) = (awaits_cursor, recovery.tries + 1);
         true
     }
 
-    /// Takes in a checkpoint of this node; returns whether it was the last thing that the replay needed.
+    fn ask_nodes(&mut self, cx: &mut Cx<'_, impl Io>, has_state: Option<bool>) -> bool {
+        let (certainty, may_gather) = (self.own_certainty(), self.may_gather(cx));
+        let Some(recovery) = self.recovery.as_mut().filter(|_| may_gather) else { return false };
+        let Some(name) = recovery.checkpoint() else { return false };
+        if certainty == Certainty::Proven && has_state != Some(false) {
+            return false;
+        }
+        let gathering = recovery.gathering.get_or_insert_with(|| {
+            recovery.tries = 0;
+            let packets = self.copies.up_to(name).map_or(usize::MAX, |own| own.packets());
+            let own = rank(certainty, has_state != Some(false), packets);
+            Box::new(Gathering::new(name, has_state.is_some(), own))
+        });
+        if gathering.is_complete(cx) || recovery.tries == MAX_TRIES {
+            return false;
+        }
+        recovery.tries += u8::from(gathering.ask(cx));
+        true
+    }
+
+    fn may_gather(&self, cx: &Cx<'_, impl Io>) -> bool {
+        cx.view.log.level >= Level::FIFTH && self.is_on() && !self.is_first_owner(cx)
+    }
+
+    fn is_first_owner(&self, cx: &Cx<'_, impl Io>) -> bool {
+        cx.view.stood_by
+            && cx.view.log.token == Token(1)
+            && !self.had_first_owner
+            && !self.is_interrupted
+    }
+
+    /// Returns the certainty of a take-over whose checkpoint has returned. An earlier one that has not was refused.
+    fn own_certainty(&self) -> Certainty {
+        let was_refused =
+            self.is_interrupted && self.has_own_position() && self.unreturned.is_some();
+        self.certainty().min(if was_refused { Certainty::Unproven } else { Certainty::Proven })
+    }
+
+    /// Takes in a checkpoint of this node; returns whether it was the last thing that the replay needed from the switch.
     pub(super) fn handle_own_checkpoint(&mut self, name: Name) -> bool {
-        let Some(recovery) = &mut self.recovery else { return false };
-        recovery.checkpoint.take_if(|first| name.is_from(*first)).is_some()
-            && recovery.is_complete()
+        let awaits = |it: &&mut Recovery| it.returned.is_none() && name.is_from(it.first);
+        let Some(recovery) = self.recovery.as_mut().filter(awaits) else { return false };
+        recovery.returned = Some(name);
+        recovery.checkpoint().is_some()
+    }
+
+    /// Takes in that the switch sends no checkpoints; returns whether a take-over has waited for one.
+    pub(crate) fn handle_refused_checkpoint(&mut self) -> bool {
+        self.recovery.as_mut().map(|recovery| recovery.tries = MAX_TRIES).is_some()
+    }
+
+    /// Takes in a piece of another node's offer; returns whether it was the last thing that the replay needed.
+    pub(super) fn handle_offer(
+        &mut self,
+        cx: &Cx<'_, impl Io>,
+        from: NodeId,
+        name: Name,
+        piece: Option<Piece>,
+    ) -> bool {
+        let Some(Recovery { gathering: Some(gathering), .. }) = &mut self.recovery else {
+            return false;
+        };
+        gathering.handle_piece(from, name, piece);
+        gathering.is_complete(cx)
     }
 
     /// Takes in the flows of the cursor, or none for an error; returns whether that was the last thing that the replay needed.
@@ -99,11 +212,11 @@ impl Checkpoints {
         };
         recovery.awaits_cursor = false;
         self.cursor = flows.iter().find_map(|flow| cursor::read(flow.cookie));
-        recovery.is_complete()
+        recovery.checkpoint().is_some()
     }
 
     /// Skips the copies that the cursor shows as answered; returns whether the last owner's last checkpoint is missing.
-    pub(crate) fn follow_cursor(&mut self) -> bool {
+    fn follow_cursor(&mut self) -> bool {
         let waiting = self.copies.unanswered().count();
         if let Some(cursor) = self.cursor.take().filter(|_| self.has_cursor) {
             self.copies.follow_cursor(cursor);
@@ -111,22 +224,64 @@ impl Checkpoints {
         !self.copies.is_in_step() || self.copies.unanswered().count() < waiting
     }
 
-    /// Returns what a take-over answers in place of what the gate has released, if the copies are in step.
+    /// Ends the wait of a take-over, and reports a gap unless some node was in step.
     pub(crate) fn replay(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         released: &VecDeque<Held>,
         migration: Option<MigrationId>,
-    ) -> Option<VecDeque<Held>> {
-        let is_complete = self.recovery.take().is_some_and(Recovery::is_complete);
-        if !is_complete || !self.copies.is_in_step() {
-            let is_first_owner = cx.view.stood_by && cx.view.log.token == Token(1);
-            if !is_first_owner {
-                cx.out.report(SeatEvent::Gap(Gap::UnknownPosition));
-            }
-            return None;
+    ) -> Replay {
+        let recovery = self.recovery.take().filter(|it| it.checkpoint().is_some());
+        let (has_returned, mut certainty, mut state) =
+            (recovery.is_some(), self.own_certainty(), Vec::new());
+        let offer = recovery
+            .and_then(|it| it.gathering?.into_best())
+            .filter(|it| self.copies.continues(&it.copies));
+        let numbered_to = self.copies.last_number();
+        if let Some(offer) = offer {
+            (certainty, self.has_cursor, state) = (offer.certainty, offer.has_cursor, offer.state);
+            self.copies.prepend(offer.copies, Packed::bytes);
         }
-        self.replayed_in = self.replayed_in.max(migration);
+        let is_stale = self.follow_cursor();
+        if !has_returned || !self.copies.is_in_step() {
+            certainty = Certainty::Unknown;
+        }
+        if certainty < Certainty::Proven && !self.is_first_owner(cx) {
+            cx.out.report(SeatEvent::Gap(Gap::UnknownPosition));
+        }
+        self.is_interrupted = false;
+        let gate_knows_more = match certainty {
+            Certainty::Proven => false,
+            Certainty::Unproven if released.iter().all(|it| it.stamp().is_some()) => false,
+            _ => !has_returned || released.len() > self.copies.unanswered().count(),
+        };
+        if !gate_knows_more && !self.copies.is_in_step() {
+            self.copies.assume_unanswered(Packed::bytes);
+        }
+        let has_markers = self.copies.last_number() == numbered_to;
+        let packets = if gate_knows_more {
+            // The stamps of the gate are older than those of gathered copies.
+            if !has_markers {
+                self.copies.forget_answers();
+            }
+            None
+        } else {
+            self.replayed_in = self.replayed_in.max(migration);
+            cx.out.report(SeatEvent::Replayed(self.copies.unanswered().count()));
+            Some(self.unanswered(if has_markers { released } else { const { &VecDeque::new() } }))
+        };
+        let has_position = !gate_knows_more && certainty > Certainty::Unknown;
+        Replay {
+            packets,
+            has_position,
+            has_markers: has_markers || gate_knows_more,
+            state,
+            is_stale: is_stale || !has_position,
+        }
+    }
+
+    /// Returns the unanswered copies, with the markers of `released` between them.
+    fn unanswered(&self, released: &VecDeque<Held>) -> VecDeque<Held> {
         let mut copies = self.copies.unanswered().peekable();
         let mut replay = VecDeque::new();
         // A marker of the next hand-over keeps its place. Everything else that the gate had is among the copies.
@@ -141,7 +296,6 @@ impl Checkpoints {
             }
         }
         replay.extend(copies.map(|(stamp, packet)| Held::Copy(packet.unpack(), stamp)));
-        cx.out.report(SeatEvent::Replayed(replay.iter().filter_map(Held::stamp).count()));
-        Some(replay)
+        replay
     }
 }

@@ -2,11 +2,14 @@
 
 use crate::NodeId;
 use crate::delivery::{Checkpoint, Gap};
+use crate::engine::Side;
+use crate::gate::Order;
 use crate::ownership::Level;
 use crate::seat::cx::cx;
-use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Unconfirmed};
+use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Timer, Unconfirmed};
 use network::App;
-use openflow::FlowStats;
+use openflow::{FlowStats, Role};
+use std::time::Duration;
 
 impl<A: App> Seat<A> {
     /// Ends a run of messages from the switch. The driver calls it before it looks at the clock again, and before any other call.
@@ -36,7 +39,7 @@ impl<A: App> Seat<A> {
     }
 
     /// Returns the longest usual time between checkpoints, which grows with the cluster's switches.
-    pub fn checkpoint_pause(&self) -> std::time::Duration {
+    pub fn checkpoint_pause(&self) -> Duration {
         crate::seat::delivery::pause(self.view.log.switches)
     }
 
@@ -75,8 +78,34 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn handle_copies_note(&mut self, out: &mut impl Io, from: NodeId, note: CopiesNote) {
-        self.delivery.handle_note(cx!(self, out), from, note);
+        if self.delivery.handle_note(cx!(self, out), from, note) {
+            self.resume(out);
+        }
+        if self.delivery.can_offer() {
+            self.offer_copies(out);
+        }
         self.get_in_step(out);
+    }
+
+    pub(super) fn offer_copies(&mut self, out: &mut impl Io) {
+        let replica = self.apps.as_ref().map(|apps| apps.replica());
+        let replica = replica.filter(|it| it.has_missed_nothing() && it.unsent_bytes() == 0);
+        self.delivery.offer(cx!(self, out), || replica.map(|it| it.copy(None)).unwrap_or_default());
+    }
+
+    /// Takes in the role that the switch has told. An owner that another master has displaced stops, and later replays.
+    pub(super) fn follow_role(&mut self, out: &mut impl Io, role: Role) {
+        let has_waited = self.delivery.awaits_role();
+        if !self.delivery.follow_role(cx!(self, out), role) {
+            return;
+        }
+        self.show_delivery(out);
+        if self.delivery.awaits_role() && self.gate.is_open() && !self.hand_over.is(Side::Source) {
+            self.order(out, Order::Shadow);
+            self.order(out, Order::Release);
+        } else if has_waited && self.gate.is_suspended() {
+            out.set_timer(Timer::Lease, Duration::ZERO);
+        }
     }
 
     /// Sends a checkpoint if one is due and this node answers.
@@ -99,6 +128,9 @@ impl<A: App> Seat<A> {
     pub(super) fn handle_checkpoint(&mut self, out: &mut impl Io, checkpoint: Checkpoint) {
         let due = self.delivery.handle(cx!(self, out), checkpoint);
         self.show_delivery(out);
+        if self.delivery.can_offer() {
+            self.offer_copies(out);
+        }
         if due.checkpoint {
             self.send_checkpoint(out);
         }

@@ -144,6 +144,13 @@ impl<A: App> Seat<A> {
     }
 
     fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
+        // Another master has ended this node's stream before the marker, so the winner must replay.
+        let is_cut_short = self.delivery.awaits_role() && self.cut().is_none();
+        let message = if is_cut_short && message == PeerMessage::End {
+            PeerMessage::Nothing
+        } else {
+            message
+        };
         let mut earlier = Vec::new();
         match message {
             PeerMessage::End | PeerMessage::Rest => self.tell_version(out, to),

@@ -1,5 +1,6 @@
 //! The way of a packet-in: gate, application, fence. What the gate releases later takes the same way.
 
+use crate::apps::replica::Replica;
 use crate::delivery::{Checkpoint, Stamp};
 use crate::engine;
 use crate::gate::Order;
@@ -97,6 +98,8 @@ impl<A: App> Seat<A> {
     }
 
     fn keep_copy(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
+        let stamp =
+            stamp.or_else(|| self.delivery.unplaced(packet).filter(|_| !self.gate.is_open()));
         let kept = self.delivery.keep_copy(packet, stamp);
         self.note_gap(out, kept);
     }
@@ -210,7 +213,7 @@ impl<A: App> Seat<A> {
             self.take_step(out, step);
         }
         let Some(order) = self.gate.resume() else { return };
-        if !self.delivery.is_recovering() {
+        if !self.delivery.needs_replay(Order::Release) {
             out.report(SeatEvent::LeaseBack(self.gate.held()));
         }
         self.order(out, order);
@@ -229,7 +232,7 @@ impl<A: App> Seat<A> {
             return self.release(out, order);
         }
         let released = self.switch_gate(out, order);
-        self.delivery.cancel_recovery();
+        self.delivery.cancel_recovery(order);
         // A source has held these back until it had chosen, and they lie before its cut.
         for held in released {
             match held {
@@ -262,7 +265,8 @@ impl<A: App> Seat<A> {
         // Without the last word of its source, a target lacks the backlog.
         let release = if self.hand_over.lacks_ending() { Order::ReleaseAll } else { order };
         let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
-        if replays && self.delivery.awaits_switch(cx!(self, out)) {
+        let has_state = self.app_state().map(Replica::has_missed_nothing);
+        if replays && self.delivery.awaits_replay(cx!(self, out), has_state) {
             return self.gate.suspend(order);
         }
         let released = self.switch_gate(out, order);
@@ -277,12 +281,10 @@ impl<A: App> Seat<A> {
             self.apps.iter_mut().for_each(|apps| apps.restart());
         }
         unanswered.extend(released);
-        if replays && let Some(replay) = self.replay(out, &unanswered) {
-            unanswered = replay;
-            // The replay answers anew what the switch has refused another node.
-            if !self.delivery.has_own_position() || self.hand_over.has_rest() {
-                refused.clear();
-            }
+        let has_position = replays && self.replay(out, &mut unanswered);
+        // The replay answers anew what the switch has refused another node.
+        if has_position && (!self.delivery.has_own_position() || self.hand_over.has_rest()) {
+            refused.clear();
         }
         self.delivery.adopt(&mut unanswered);
         // What the switch refused was answered before all that is held.
@@ -302,15 +304,23 @@ impl<A: App> Seat<A> {
         self.send_due_checkpoint(out);
     }
 
-    /// Returns what a take-over answers in place of what the gate has released, if the copies are in step.
-    fn replay(&mut self, out: &mut impl Io, released: &VecDeque<Held>) -> Option<VecDeque<Held>> {
-        let is_stale = self.delivery.follow_cursor();
-        if let Some(apps) = &mut self.apps {
-            apps.replay_state(is_stale);
-        }
+    /// Puts the copies in the place of what the gate has released; returns whether they begin right after the last confirmed answer.
+    fn replay(&mut self, out: &mut impl Io, released: &mut VecDeque<Held>) -> bool {
         let replay = self.delivery.replay(cx!(self, out), released, self.hand_over.id());
+        if let Some(apps) = &mut self.apps {
+            apps.adopt_state(cx!(self, out), replay.state);
+            apps.replay_state(replay.is_stale);
+        }
+        for held in released.iter().filter(|_| !replay.has_markers) {
+            if let Held::Marker(marker) = held {
+                self.hand_over.pass(*marker);
+            }
+        }
+        if let Some(packets) = replay.packets {
+            *released = packets;
+        }
         self.show_delivery(out);
-        replay
+        replay.has_position
     }
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker

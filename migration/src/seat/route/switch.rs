@@ -51,6 +51,7 @@ impl<A: App> Seat<A> {
                 self.hand_over.confirm_answers(cx!(self, out))
             }
             (Message::BarrierReply, Some(Request::Feed)) => self.open_feed(out),
+            (Message::BarrierReply, Some(Request::Offer)) => self.offer_copies(out),
             (Message::BarrierReply, _) => _ = self.handle_tables(out, xid, message),
             (Message::MultipartReply(reply), request) => match (&reply.body, request) {
                 (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
@@ -60,6 +61,7 @@ impl<A: App> Seat<A> {
                 _ => _ = self.handle_tables(out, xid, message),
             },
             (Message::RoleStatus(status), _) => {
+                self.follow_role(out, status.role);
                 self.view.show(out, |shown| shown.role = status.role);
                 self.roles.learn_role_status();
                 self.show_guarantees(out);
@@ -108,6 +110,7 @@ impl<A: App> Seat<A> {
 
     fn handle_role(&mut self, out: &mut impl Io, request: Option<Request>, reply: &RoleRequest) {
         let &RoleRequest { role, generation_id, .. } = reply;
+        self.follow_role(out, role);
         self.cuts.successor.take_if(|_| role != Role::Slave);
         if role != self.view.status.role || matches!(request, Some(Request::PartyRole(_))) {
             self.cuts.follow_role();
@@ -176,6 +179,14 @@ impl<A: App> Seat<A> {
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
             Some(Request::Finish) => self.hand_over.confirm_answers(cx!(self, out)),
             Some(Request::Feed) => self.open_feed(out),
+            Some(Request::Offer) => self.offer_copies(out),
+            Some(Request::Checkpoint) => {
+                if code != ErrorCode::BAD_REQUEST_IS_SLAVE
+                    && self.delivery.handle_refused_checkpoint()
+                {
+                    self.resume(out);
+                }
+            }
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
             None => self.handle_refused_command(out, xid, code),
         }

@@ -41,8 +41,8 @@ impl<A: App> Seat<A> {
         if is_due {
             self.reconcile(out, reconcile::Event::Tick);
         }
-        self.delivery.ask_owner(cx!(self, out));
-        self.delivery.repeat_catch_up();
+        self.delivery.look(cx!(self, out));
+        self.show_delivery(out);
         self.get_in_step(out);
         if let Some(apps) = &mut self.apps {
             apps.look_at_state();

@@ -1,0 +1,91 @@
+//! Whether a session's copies can be trusted. Some switches accept the masks, and still send a slave no packet-ins.
+
+use super::Checkpoints;
+use crate::seat::Io;
+use crate::seat::cx::Cx;
+use openflow::Role;
+use serde::{Deserialize, Serialize};
+
+/// How well a node knows which packet-ins are unanswered.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(super) enum Certainty {
+    /// Its copies may begin too early or too late.
+    Unknown,
+    /// They are right, unless the switch has sent it nothing as a slave, or has refused its last answers.
+    Unproven,
+    /// It is in step.
+    Proven,
+}
+
+/// What a session has seen as a slave.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Evidence {
+    pub(super) is_slave: bool,
+    /// Whether a checkpoint has come in that role.
+    has_checkpoint: bool,
+    /// The last entry of the stream before it left that role.
+    slave_until: u64,
+    /// The looks in a row at which it has waited for such a checkpoint in vain.
+    silent_looks: u8,
+}
+
+/// Looks after which the switch is taken to send a slave no checkpoints. The owner is asked for one at each.
+const MAX_SILENT_LOOKS: u8 = 3;
+
+impl Evidence {
+    pub(super) fn note_checkpoint(&mut self) {
+        self.has_checkpoint |= self.is_slave;
+        self.silent_looks = 0;
+    }
+
+    /// Returns whether waiting for a checkpoint is of no use.
+    pub(super) fn is_hopeless(self) -> bool {
+        self.silent_looks == MAX_SILENT_LOOKS
+    }
+}
+
+impl Checkpoints {
+    pub(super) fn certainty(&self) -> Certainty {
+        let Evidence { is_slave, has_checkpoint, slave_until, .. } = self.evidence;
+        if !self.copies.is_in_step() {
+            Certainty::Unknown
+        } else if has_checkpoint || (!is_slave && self.copies.is_answered_beyond(slave_until)) {
+            Certainty::Proven
+        } else {
+            Certainty::Unproven
+        }
+    }
+
+    pub(super) fn is_in_step(&self) -> bool {
+        self.certainty() == Certainty::Proven
+    }
+
+    /// Takes in the role that the switch has told; returns whether this node has become a slave, or is one no longer.
+    pub(crate) fn follow_role(&mut self, cx: &mut Cx<'_, impl Io>, role: Role) -> bool {
+        if self.evidence.is_slave == (role == Role::Slave) {
+            return false;
+        }
+        self.evidence.is_slave = role == Role::Slave;
+        self.evidence.slave_until = self.copies.last_number();
+        if self.evidence.is_slave {
+            self.note_demotion(cx);
+            self.ask_owner(cx);
+        }
+        true
+    }
+
+    /// Counts a look, and drops copies that no checkpoint will ever confirm.
+    pub(crate) fn look(&mut self, cx: &mut Cx<'_, impl Io>) {
+        let (log, follows) = (&cx.view.log, self.is_on() && self.has_feed());
+        let evidence = &mut self.evidence;
+        let owner_works = log.is_served && log.running.is_none() && cx.out.has_lease();
+        if follows && owner_works && evidence.is_slave && !evidence.has_checkpoint {
+            evidence.silent_looks = MAX_SILENT_LOOKS.min(evidence.silent_looks + 1);
+            if evidence.is_hopeless() {
+                self.copies.reset();
+            }
+        }
+        self.ask_owner(cx);
+        self.repeat_catch_up();
+    }
+}

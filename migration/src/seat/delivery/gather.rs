@@ -1,0 +1,141 @@
+//! A take-over that is not in step gathers what the other nodes have kept. An owner in a new session is such a take-over.
+//!
+//! ```text
+//!   new master                switch                   other nodes
+//!     |── checkpoint c ─────────>|                          |
+//!     |<─ c ─────────────────────|─── c ───────────────────>|
+//!     |── Gather(c) ───────────────────────────────────────>|
+//!     |<─ the copies up to c, and the applications' state ──|
+//! ```
+//!
+//! The first offer of a node that is in step ends the wait. If no node is in step, the longest offer loses the least.
+
+use super::catch_up::{decode, encode, send_note};
+use super::evidence::Certainty;
+use super::{Checkpoints, CopiesNote, Packed};
+use crate::NodeId;
+use crate::apps::replica::{Assembly, Piece};
+use crate::delivery::{Excerpt, Name};
+use crate::seat::Io;
+use crate::seat::cx::Cx;
+use crate::seat::requests::Request;
+use openflow::Message;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The offers that a take-over waits for.
+#[derive(Clone, Debug)]
+pub(super) struct Gathering {
+    checkpoint: Name,
+    needs_state: bool,
+    /// The nodes that have answered.
+    done: BTreeSet<NodeId>,
+    pieces: BTreeMap<NodeId, Assembly>,
+    /// Whether a piece has come since the last question.
+    has_progressed: bool,
+    /// The best rank so far, and its offer unless the take-over's own copies have it.
+    best: (Rank, Option<Offer<Packed>>),
+}
+
+/// What one node has kept.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct Offer<P> {
+    pub(super) certainty: Certainty,
+    pub(super) copies: Excerpt<P>,
+    pub(super) has_cursor: bool,
+    /// The applications' state before the first copy, if the node knows it.
+    pub(super) state: Vec<Piece>,
+}
+
+/// Orders offers: by their certainty, by whether they have the needed state, and by their packet-ins.
+type Rank = (Certainty, bool, usize);
+
+impl Gathering {
+    pub(super) fn new(checkpoint: Name, needs_state: bool, own: Rank) -> Self {
+        let (done, pieces) = Default::default();
+        Self { checkpoint, needs_state, done, pieces, has_progressed: false, best: (own, None) }
+    }
+
+    /// Returns whether no better offer can be expected. A node that the log has lost is not waited for.
+    pub(super) fn is_complete(&self, cx: &Cx<'_, impl Io>) -> bool {
+        let serves = |node| cx.out.read(|state| state.can_serve(node, cx.view.dpid));
+        matches!(self.best.0, (Certainty::Proven, true, _))
+            || !self.missing(cx).into_iter().any(serves)
+    }
+
+    /// Asks the nodes that have not answered; returns whether it has, because no offer is on its way.
+    pub(super) fn ask(&mut self, cx: &mut Cx<'_, impl Io>) -> bool {
+        let asks = !std::mem::take(&mut self.has_progressed);
+        for node in self.missing(cx).into_iter().filter(|_| asks) {
+            send_note(cx, node, CopiesNote::Gather(self.checkpoint));
+        }
+        asks
+    }
+
+    pub(super) fn handle_piece(&mut self, from: NodeId, checkpoint: Name, piece: Option<Piece>) {
+        if checkpoint != self.checkpoint {
+            return;
+        }
+        let offer = piece.map(|it| self.pieces.entry(from).or_default().add::<Offer<Vec<u8>>>(it));
+        match offer {
+            Some(None) => return self.has_progressed = true,
+            Some(Some(offer)) => self.consider(offer),
+            None => {}
+        }
+        self.done.insert(from);
+    }
+
+    pub(super) fn into_best(self) -> Option<Offer<Packed>> {
+        self.best.1
+    }
+
+    fn consider(&mut self, Offer { certainty, copies, has_cursor, state }: Offer<Vec<u8>>) {
+        let rank = rank(certainty, !self.needs_state || !state.is_empty(), copies.packets());
+        if let Some(copies) = copies.try_map(decode).filter(|_| rank > self.best.0) {
+            self.best = (rank, Some(Offer { certainty, copies, has_cursor, state }));
+        }
+    }
+
+    fn missing(&self, cx: &Cx<'_, impl Io>) -> Vec<NodeId> {
+        let is_missing = |node: &NodeId| *node != cx.out.me() && !self.done.contains(node);
+        cx.view.log.followers.iter().copied().filter(is_missing).collect()
+    }
+}
+
+/// A state is of use only with the position that it belongs to.
+pub(super) fn rank(certainty: Certainty, has_state: bool, packets: usize) -> Rank {
+    (certainty, has_state && certainty > Certainty::Unknown, packets)
+}
+
+impl Checkpoints {
+    /// Takes in a take-over's question. The switch has sent its checkpoint by now, so that comes before the reply to a barrier, or never.
+    pub(super) fn handle_gather(&mut self, cx: &mut Cx<'_, impl Io>, from: NodeId, name: Name) {
+        let is_new = self.gatherer.replace((from, name)) != Some((from, name));
+        if is_new && !self.can_offer() {
+            cx.request(Request::Offer, &Message::BarrierRequest);
+        }
+    }
+
+    /// Returns whether a take-over waits for this node, and its checkpoint has come.
+    pub(crate) fn can_offer(&self) -> bool {
+        self.gatherer.is_some_and(|(_, name)| self.copies.has_checkpoint(name))
+    }
+
+    /// Answers the take-over that waits, with the applications' `state`.
+    pub(crate) fn offer(&mut self, cx: &mut Cx<'_, impl Io>, state: impl FnOnce() -> Vec<Piece>) {
+        let Some((node, name)) = self.gatherer.take() else { return };
+        let version = cx.exit.version;
+        let copies = self.copies.up_to(name).and_then(|it| it.try_map(|it| encode(version, it)));
+        let Some(copies) = copies else {
+            return send_note(cx, node, CopiesNote::Offer(name, None));
+        };
+        // The switch may yet refuse the last answers of a former owner.
+        let is_doubtful =
+            self.has_own_position() && (self.unreturned.is_some() || self.unconfirmed > 0);
+        let certainty = if is_doubtful { Certainty::Unknown } else { self.certainty() };
+        let state = if certainty > Certainty::Unknown { state() } else { Vec::new() };
+        for piece in Piece::of(&Offer { certainty, copies, has_cursor: self.has_cursor, state }) {
+            send_note(cx, node, CopiesNote::Offer(name, Some(piece)));
+        }
+    }
+}
