@@ -52,6 +52,9 @@ pub struct Options {
     /// Has nodes answer slowly at first, so that backlogs move.
     #[arg(long)]
     pub overload: bool,
+    /// Packet-ins that a node may keep of a switch, as `limits.held_packets`; the product's default if not given.
+    #[arg(long)]
+    pub held_packets: Option<usize>,
     /// Injects only this fault.
     #[arg(long, value_enum)]
     pub only: Option<Fault>,
@@ -90,6 +93,7 @@ impl Default for Options {
             power_cuts,
             everyday,
             overload: scenario.overload,
+            held_packets: scenario.held_packets,
             distance: scenario.distance,
             more_nodes: scenario.more_nodes,
             delivery: scenario.delivery,
@@ -246,6 +250,7 @@ impl Options {
             power_cuts,
             everyday,
             overload: self.overload,
+            held_packets: self.held_packets,
             distance: self.distance,
             more_nodes: self.more_nodes,
             delivery: self.delivery,

@@ -1,5 +1,6 @@
 //! What a switch has sent, and what has come back. An answer counts once the switch has carried it out.
 
+use super::Span;
 use std::collections::VecDeque;
 
 /// The numbered packet-ins of one switch.
@@ -94,8 +95,15 @@ impl History {
     }
 
     /// Returns the number of the first packet-in that was raised after `at`.
-    pub(super) fn first_after(&self, at: u64) -> u64 {
+    pub fn first_after(&self, at: u64) -> u64 {
         self.first + self.packets.partition_point(|packet| packet.raised_at <= at) as u64
+    }
+
+    /// Returns the time from the raising of a packet-in to its answer. If it has none, the next one that has an answer counts.
+    pub fn life(&self, number: u64) -> Span {
+        let from = self.get(number).map_or(0, |packet| packet.raised_at);
+        let answer = (number..).map_while(|number| self.get(number)).find_map(|it| it.first);
+        Span { from, until: answer.map_or(u64::MAX, |answer| answer.at) }
     }
 
     fn place(&self, number: u64) -> Option<usize> {

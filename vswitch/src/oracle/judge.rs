@@ -34,7 +34,7 @@ pub struct Promise {
 /// The delivery of a switch.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Mode {
-    /// The failure of a recipient may lose and repeat packet-ins.
+    /// The failure of a node may lose and repeat packet-ins.
     BestEffort,
     /// None is lost, and a failure repeats at most [`MAX_REPEATS`].
     AtLeastOnce,
@@ -99,6 +99,8 @@ pub enum Wrong {
 
 /// The answers that one failure may repeat with [`Mode::AtLeastOnce`].
 pub const MAX_REPEATS: u64 = 32;
+/// The time after which a target whose invitation was lost takes over, as in a crash (`Forward` in `docs/protocols.md`).
+const HAND_OVER_WAIT_US: u64 = 5_000_000;
 
 impl Case {
     /// Judges a history whose packet-ins will get no more answers.
@@ -116,6 +118,18 @@ impl Case {
     /// Returns whether more nodes have failed within `span` than the standbys cover.
     pub fn exceeds_cover(&self, span: Span) -> bool {
         failed(&self.failures(), span).count() > self.promise.standbys
+    }
+
+    /// Returns whether a node may have had to keep more packet-ins within `life` than its limit allows. It also keeps those whose
+    /// answers no checkpoint has confirmed yet.
+    pub fn exceeds_limit(&self, history: &History, life: Span) -> bool {
+        let room = self.promise.held_limit.saturating_sub(MAX_REPEATS);
+        let Some(oldest) = history.first_after(life.until).checked_sub(room + 1) else {
+            return false;
+        };
+        let is_done = |packet: &Packet| packet.first.is_some_and(|answer| answer.at < life.from);
+        let kept = oldest..history.first_after(life.from);
+        history.get(oldest).is_some() && !kept.filter_map(|number| history.get(number)).any(is_done)
     }
 
     fn failures(&self) -> Vec<Failure> {
@@ -161,7 +175,7 @@ impl Judge<'_> {
             wrong.extend(self.disorder(life(first)).err());
         }
         for (before, again) in [&first].into_iter().chain(&packet.repeats).zip(&packet.repeats) {
-            wrong.extend(self.repeat(life(*again), before.by).err());
+            wrong.extend(self.repeat(life(*again), [before.by, again.by]).err());
         }
         wrong
     }
@@ -169,21 +183,18 @@ impl Judge<'_> {
     fn loss(&self, number: u64, packet: &Packet, passed: Option<Answer>) -> Result<(), Wrong> {
         let life = Span { from: packet.raised_at, until: passed.map_or(u64::MAX, |it| it.at) };
         let failed = failed(&self.failures, life);
-        let mut recipients = packet.recipients.numbers().into_iter();
         if self.case.promise.mode == Mode::BestEffort {
-            let has_failed = |node| failed.contains(node);
-            return match recipients.len() == 0 || recipients.any(has_failed) {
-                true => Ok(()),
-                false if self.exceeds_limit(life) => self.check_report(life),
-                false => Err(Wrong::Lost),
-            };
+            return if failed.count() > 0 { Ok(()) } else { self.check_gap(life, Wrong::Lost) };
         }
+        let mut recipients = packet.recipients.numbers().into_iter();
         // The node that goes on needs nobody else to find its own copies.
         let is_out_of_reach = |node| failed.contains(node) && passed.is_none_or(|it| it.by != node);
         let holder =
             recipients.find(|&node| !is_out_of_reach(node) && self.keeps(node, number, life));
         match holder {
-            Some(node) if !self.exceeds_limit(life) => Err(Wrong::LostByHolder(node)),
+            Some(node) if !self.case.exceeds_limit(self.history, life) => {
+                Err(Wrong::LostByHolder(node))
+            }
             _ => self.check_gap(life, Wrong::Lost),
         }
     }
@@ -198,11 +209,13 @@ impl Judge<'_> {
         !self.case.faults.iter().any(forgets) && later.all(|it| it.recipients.contains(node))
     }
 
-    /// Judges the repeat of an answer that node `by` has given.
-    fn repeat(&mut self, life: Span, by: u64) -> Result<(), Wrong> {
-        let is_cause = |failure: &Failure| failure.node == by && failure.span.overlaps(life);
+    /// Judges the repeat of an answer. The node that gave the answer or the repeat must have failed.
+    fn repeat(&mut self, life: Span, by: [u64; 2]) -> Result<(), Wrong> {
+        let lately = Span { from: life.from.saturating_sub(HAND_OVER_WAIT_US), ..life };
+        let is_cause =
+            |failure: &Failure| by.contains(&failure.node) && failure.span.overlaps(lately);
         match self.case.promise.mode {
-            Mode::BestEffort if failed(&self.failures, life).count() > 0 => Ok(()),
+            Mode::BestEffort if failed(&self.failures, lately).count() > 0 => Ok(()),
             Mode::AtLeastOnce if self.failures.iter().any(is_cause) => {
                 let cause = self.failures.iter_mut().find(|it| is_cause(it) && it.repeats_left > 0);
                 let Some(cause) = cause else {
@@ -225,25 +238,16 @@ impl Judge<'_> {
     /// Permits what is `wrong` only beyond a documented limit, and with a report.
     fn check_gap(&self, life: Span, wrong: Wrong) -> Result<(), Wrong> {
         let exceeds_cover = failed(&self.failures, life).count() > self.case.promise.standbys;
-        if exceeds_cover || self.exceeds_limit(life) { self.check_report(life) } else { Err(wrong) }
+        if exceeds_cover || self.case.exceeds_limit(self.history, life) {
+            self.check_report(life)
+        } else {
+            Err(wrong)
+        }
     }
 
     fn check_report(&self, life: Span) -> Result<(), Wrong> {
         let is_reported = self.case.reports.iter().any(|report| report.overlaps(life));
         if is_reported { Ok(()) } else { Err(Wrong::Unreported) }
-    }
-
-    /// Returns whether a node may have had to keep more packet-ins within `life` than its limit allows. It also keeps those whose
-    /// answers no checkpoint has confirmed yet.
-    fn exceeds_limit(&self, life: Span) -> bool {
-        let room = self.case.promise.held_limit.saturating_sub(MAX_REPEATS);
-        let Some(oldest) = self.history.first_after(life.until).checked_sub(room + 1) else {
-            return false;
-        };
-        let is_done = |packet: &Packet| packet.first.is_some_and(|answer| answer.at < life.from);
-        let kept = oldest..self.history.first_after(life.from);
-        self.history.get(oldest).is_some()
-            && !kept.filter_map(|number| self.history.get(number)).any(is_done)
     }
 }
 

@@ -87,8 +87,11 @@ fn the_limit_permits_a_loss_only_once_it_is_passed() {
 }
 
 #[test]
-fn best_effort_loses_only_what_a_failed_node_was_sent() {
+fn best_effort_loses_only_while_a_node_fails() {
     let crash = case(Mode::BestEffort, &[]);
     assert_eq!(judge(&crash, &history(&[1], 60..100)), []);
-    assert_eq!(judge(&crash, &history(&[2], 60..100)), [(Wrong::Lost, 10)]);
+    assert_eq!(
+        judge(&Case { faults: vec![], ..crash }, &history(&[1], 60..100)),
+        [(Wrong::Lost, 10)]
+    );
 }

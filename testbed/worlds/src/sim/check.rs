@@ -1,37 +1,35 @@
-//! The ledger of one switch: which nodes received and answered each packet-in, and the checks on these counts.
+//! The ledger of one switch: what the [oracle](vswitch::oracle) needs, and who owes an answer.
 //!
-//! The rules of counting are those of the testbed's oracle: an answer counts once the switch has carried it out.
-//! Beside them stands who owed an answer, for a run in which something fails: a packet-in may go unanswered
-//! only if every node that processed it, or held it back, was itself hit by a fault after it came. Who has
-//! left a hand-over without winning owes nothing any more: the owner does.
+//! The oracle permits any loss at a failed node without copies. The protocols promise more, so the ledger also records which node has
+//! taken each packet-in in. That can only add violations. A node that leaves a hand-over without winning passes its debts on.
 
 use super::event_queue::Micros;
 use migration::seat::Disposition;
 use migration::{NodeId, Token};
 use std::collections::BTreeMap;
+use vswitch::oracle::{Answer, Arrival, Fault, History, Recipients, Span};
 
 /// The ledger of one switch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
-    packets: Vec<Packet>,
+    pub(super) history: History,
+    pub(super) faults: Vec<Fault>,
+    /// When nodes have reported gaps, or packet-ins for which they had no room.
+    pub(super) reports: Vec<Span>,
+    debts: Vec<Debt>,
     /// For each node that has lost a hand-over, the first packet-in that was raised after that.
     lost_before: BTreeMap<NodeId, u64>,
-    newest_answered: Option<u64>,
     newest_token: Token,
     pub(super) twice: u64,
     pub(super) reordered: u64,
     pub(super) unheard: u64,
     pub(super) gaps: u64,
-    /// Packet-ins that some node should have held back, and could not.
-    pub(super) overflowed: u64,
     /// Longest time from a packet-in to its answer.
     pub(super) longest: Micros,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Packet {
-    raised_at: Micros,
-    answers: u32,
+struct Debt {
     /// Nodes that processed it, a bit for each.
     processed_by: u64,
     /// Nodes that held it back, a bit for each.
@@ -41,26 +39,27 @@ struct Packet {
 impl Ledger {
     /// Returns the number of the next packet-in.
     pub(super) fn next_number(&self) -> u64 {
-        self.packets.len() as u64
+        self.history.next_number()
     }
 
     /// Returns when a packet-in was raised.
     pub(super) fn raised_at(&self, number: u64) -> Option<Micros> {
-        self.packets.get(number as usize).map(|packet| packet.raised_at)
+        self.history.get(number).map(|packet| packet.raised_at)
     }
 
-    pub(super) fn raise(&mut self, at: Micros) {
-        self.packets.push(Packet { raised_at: at, answers: 0, processed_by: 0, held_by: 0 });
+    pub(super) fn raise(&mut self, at: Micros, recipients: Recipients) {
+        self.history.raise(at, recipients);
+        self.debts.push(Debt { processed_by: 0, held_by: 0 });
     }
 
     pub(super) fn heard(&mut self, number: u64, by: NodeId, disposition: Disposition) {
-        let Some(packet) = self.packets.get_mut(number as usize) else { return };
+        let Some(debt) = self.debts.get_mut(number as usize) else { return };
         match disposition {
-            Disposition::Processed => packet.processed_by |= 1 << by.0,
+            Disposition::Processed => debt.processed_by |= 1 << by.0,
             // What was on its way to a loser is as the rest of what it held: the owner's.
             Disposition::Held
                 if self.lost_before.get(&by).is_some_and(|&before| number < before) => {}
-            Disposition::Held => packet.held_by |= 1 << by.0,
+            Disposition::Held => debt.held_by |= 1 << by.0,
             Disposition::Overflowed | Disposition::Discarded => {}
         }
     }
@@ -80,33 +79,27 @@ impl Ledger {
         if heir.is_none() {
             self.lost_before.insert(node, self.next_number());
         }
-        for (number, packet) in (0..).zip(&mut self.packets).filter(|(_, p)| p.answers == 0) {
-            let mut owed = packet.held_by & me != 0;
-            packet.held_by &= !me;
+        for (number, packet) in self.history.unanswered() {
+            let debt = &mut self.debts[number as usize];
+            let mut owed = debt.held_by & me != 0;
+            debt.held_by &= !me;
             if heir.is_some() && handed_over.contains(&number) {
-                owed |= packet.processed_by & me != 0;
-                packet.processed_by &= !me;
+                owed |= debt.processed_by & me != 0;
+                debt.processed_by &= !me;
             }
             let sound = sound_since < packet.raised_at;
-            packet.held_by |= heir.filter(|_| owed && sound).map_or(0, |heir| 1 << heir.0);
+            debt.held_by |= heir.filter(|_| owed && sound).map_or(0, |heir| 1 << heir.0);
         }
     }
 
-    /// Records an answer that the switch has carried out; returns what is wrong with it, if nothing fails.
-    pub(super) fn answered(&mut self, number: u64, at: Micros) -> Option<String> {
-        let packet = self.packets.get_mut(number as usize)?;
-        packet.answers += 1;
-        if packet.answers > 1 {
-            self.twice += u64::from(packet.answers == 2);
-            return Some(format!("packet-in {number} is answered twice"));
+    /// Records an answer that the switch has carried out.
+    pub(super) fn answered(&mut self, number: u64, at: Micros, by: NodeId) {
+        match self.history.answer(number, Answer { at, by: by.0 }) {
+            Arrival::Repeat(earlier) => return self.twice += u64::from(earlier == 1),
+            Arrival::OutOfOrder => self.reordered += 1,
+            Arrival::InOrder | Arrival::Stray => {}
         }
-        self.longest = self.longest.max(at - packet.raised_at);
-        let newest = self.newest_answered.replace(number.max(self.newest_answered.unwrap_or(0)));
-        if newest.is_some_and(|newest| number < newest) {
-            self.reordered += 1;
-            return Some(format!("packet-in {number} is answered after a later one"));
-        }
-        None
+        self.longest = self.longest.max(at - self.raised_at(number).unwrap_or(at));
     }
 
     /// Records the token under which a change was made that the switch has carried out; returns whether it is
@@ -124,30 +117,30 @@ impl Ledger {
 
     /// Returns the packet-ins that have no answer so far.
     pub(super) fn unanswered(&self) -> impl Iterator<Item = u64> {
-        (0..).zip(&self.packets).filter(|(_, packet)| packet.answers == 0).map(|(number, _)| number)
+        self.history.unanswered().map(|(number, _)| number)
     }
 
     pub(super) fn raised(&self) -> u64 {
-        self.packets.len() as u64
+        self.next_number()
     }
 
     /// Returns packet-ins without an answer that a node owes one which is `sound` since they came.
     pub(super) fn owed(&self, sound: impl Fn(NodeId, Micros) -> bool) -> Vec<(u64, Vec<NodeId>)> {
-        let unanswered = |(_, packet): &(u64, &Packet)| packet.answers == 0;
-        let by = |(number, packet): (u64, &Packet)| {
+        let by = |(number, packet): (u64, &vswitch::oracle::Packet)| {
+            let debt = self.debts[number as usize];
             let nodes = (1..64)
                 .map(NodeId)
-                .filter(|node| (packet.processed_by | packet.held_by) & (1 << node.0) != 0);
+                .filter(|node| (debt.processed_by | debt.held_by) & (1 << node.0) != 0);
             let sound: Vec<NodeId> = nodes.filter(|&node| sound(node, packet.raised_at)).collect();
             (!sound.is_empty()).then_some((number, sound))
         };
-        (0..).zip(&self.packets).filter(unanswered).filter_map(by).collect()
+        self.history.unanswered().filter_map(by).collect()
     }
 
     /// Returns the first packet-in from `number` on that was not answered exactly once.
     pub(super) fn first_amiss_from(&self, number: u64) -> Option<(u64, u32)> {
-        let late = (0..).zip(&self.packets).skip(number as usize);
-        late.map(|(number, packet)| (number, packet.answers)).find(|(_, answers)| *answers != 1)
+        let late = self.history.packets().skip(number as usize);
+        late.map(|(number, packet)| (number, packet.answers())).find(|(_, answers)| *answers != 1)
     }
 }
 
@@ -162,7 +155,7 @@ mod tests {
     fn ledger() -> Ledger {
         let mut ledger = Ledger::default();
         for (number, at) in [(0, 10), (1, 20), (2, 30)] {
-            ledger.raise(at);
+            ledger.raise(at, Recipients::default());
             ledger.heard(
                 number,
                 SOURCE,
@@ -202,7 +195,7 @@ mod tests {
     fn what_comes_late_to_a_loser_is_not_its_own() {
         let mut ledger = ledger();
         ledger.forgive(TARGET, None, 0, &[]);
-        ledger.raise(40);
+        ledger.raise(40, Recipients::default());
         ledger.heard(2, TARGET, Disposition::Held);
         ledger.heard(3, TARGET, Disposition::Held);
         assert_eq!(owed(&ledger, &[SOURCE]), [(3, vec![TARGET])]);

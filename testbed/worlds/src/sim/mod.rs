@@ -14,14 +14,13 @@
 //! | | property | with faults |
 //! |---|---|---|
 //! | P1 | no change of a switch out of token order, none without a lease, no lease of a node found dead | the same |
-//! | P2 | each packet-in is answered exactly once | at least once, if a node that was not hit heard it |
-//! | P3 | in the switch's order | not asserted |
+//! | P2 | each packet-in is answered exactly once | as the [oracle](vswitch::oracle) permits; and at least once, if a node that was not hit took it in |
+//! | P3 | in the switch's order | as the oracle permits |
 //! | P4 | no packet-in waits longer than the window | window, detection, and the log's outage |
 //! | P5 | each migration ends, and none is aborted for nothing | by its deadline and a margin |
 //! | P6 | the log's owner is in the end the switch's master, or an `EQUAL` where that is wanted, and answers | the same |
 //! | P7 | nothing is left: no marker's flow, no unintended `EQUAL`, no party, no place, no gate half open, no missing or surplus standby | the same |
 //! | P8 | each switch has in the end what is declared for it | the same |
-//! | P9 | as P2 | with copies, none is lost unless a gap is reported; with bundles, none is repeated or out of order either |
 //!
 //! Each [`Workload`] adds its own:
 //!
@@ -29,8 +28,8 @@
 //! |---|---|---|
 //! | R1 | after each flow-mod, a switch that forwards has a whole list of rules in force | the same |
 //! | R2 | in the end a switch has exactly the flows and meters of a new installation | the same |
-//! | A1 | each packet-in has changed the applications' state once; with bundles, each one since the last gap | with copies, each one since the last gap; without, each one at rest |
-//! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles and without a gap |
+//! | A1 | each packet-in has changed the applications' state once | with copies, each one since more nodes failed than they cover; without, each one at rest |
+//! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles, while the copies cover the faults |
 //! | A3 | an event's changes take effect together, in all applications | the same |
 //! | A4 | in the end every standby has the owner's state, and the other nodes have none | the same |
 //! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9 for at least once, but for packet-ins that a move has left to a former owner |
@@ -94,6 +93,8 @@ pub struct Scenario {
     pub distance: bool,
     /// Whether nodes answer slowly at first, so that backlogs move.
     pub overload: bool,
+    /// Packet-ins that a node may keep of a switch, if not the product's default.
+    pub held_packets: Option<usize>,
     /// The only fault that strikes, whatever the rest says; any if not given.
     pub only: Option<Fault>,
     /// The protocol of every migration that is not a preparation; any exact one if not given.
@@ -120,9 +121,10 @@ impl Default for Scenario {
             everyday: false,
             distance: false,
             overload: false,
+            held_packets: None,
             only: None,
             protocol: None,
-            delivery: Delivery::BestEffort,
+            delivery: Delivery::default(),
             level: Level::NEWEST,
             mutant: None,
             trace: false,
@@ -144,6 +146,7 @@ impl Scenario {
             (self.level != Level::NEWEST).then(|| format!(" --level {}", self.level.0)),
             self.distance.then(|| " --distance".to_owned()),
             self.overload.then(|| " --overload".to_owned()),
+            self.held_packets.map(|limit| format!(" --held-packets {limit}")),
             self.everyday.then(|| " --everyday".to_owned()),
             self.only.map(|fault| flag("only", &fault)),
             self.mutant.map(|mutant| flag("mutant", &mutant)),

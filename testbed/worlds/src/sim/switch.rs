@@ -95,20 +95,18 @@ impl Switch {
         }
     }
 
-    /// Lets the next numbered packet come in.
-    pub(super) fn raise(&mut self, now: Micros, out: &mut Vec<Output>) {
+    /// Lets the next numbered packet come in; returns the connections on which it is sent.
+    pub(super) fn raise(&mut self, now: Micros, out: &mut Vec<Output>) -> Vec<ConnectionId> {
         let packet = Numbered { source: self.dpid().0, number: self.ledger.next_number() };
         let before = out.len();
         self.inner.receive(PortNo(1), Bytes::from(packet.encode()), time(now), out);
         let asked = |output: &Output| match output {
-            Output::Send { frame, .. } => matches!(frame.message, Message::PacketIn(_)),
-            _ => false,
+            Output::Send { to, frame } if matches!(frame.message, Message::PacketIn(_)) => {
+                Some(*to)
+            }
+            _ => None,
         };
-        if out[before..].iter().any(asked) {
-            self.ledger.raise(now);
-        } else {
-            self.ledger.unheard += 1;
-        }
+        out[before..].iter().filter_map(asked).collect()
     }
 
     pub(super) fn handle(

@@ -323,6 +323,7 @@ impl seat::Io for Driver<'_, '_> {
             }
             SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
             SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
+            SeatEvent::Gap(Gap::Overflow | Gap::Mismatch) => self.io.out.push(Effect::Overflowed),
             SeatEvent::Gap(Gap::StaleState) => self.io.out.push(Effect::StaleState),
             SeatEvent::AppFailed(app, why) => {
                 let what = format!("an event of application {app} has no effect: {why}");

@@ -9,12 +9,13 @@ use baton_app::protocol::{Input, Reply};
 use migration::NodeId;
 use migration::delivery::Delivery;
 use openflow::Dpid;
+use vswitch::oracle::Span;
 
 /// What is known of the applications' work at one switch.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct StateWatch {
-    /// The first packet-in that was raised after the last gap.
-    pub(super) after_gap: u64,
+    /// When take-overs have reported stale state.
+    pub(super) reports: Vec<Span>,
     /// The first packet that has left the switch with another count than its place, and that count.
     miscounted: Option<(u64, u64)>,
 }
@@ -96,14 +97,22 @@ impl World {
     /// Judges the state at rest. Packet-ins from `trial` on were raised after the last fault.
     pub(super) fn judge_state(&mut self, switch: usize, trial: u64) {
         let (ledger, watch) = (&self.switches[switch].ledger, &self.switches[switch].state);
-        // A foreign master answers packet-ins itself.
-        let has_copies = self.scenario.delivery != Delivery::BestEffort && !self.scenario.everyday;
+        let (case, history) = (self.case(switch), &ledger.history);
         let has_bundles = self.scenario.delivery == Delivery::ExactlyOnce;
-        let first = match self.is_faultless() || (has_copies && ledger.overflowed == 0) {
-            // With bundles, a target replays the rest of a source, and reports a gap if it is behind.
-            true if self.is_faultless() && !has_bundles => 0,
-            true => watch.after_gap,
-            false => trial,
+        // The state is lost with the nodes that have it. Such a take-over must say so.
+        let is_permitted = |report: &&Span| {
+            let waiting = history
+                .packets()
+                .map(|(number, _)| history.life(number))
+                .find(|it| it.overlaps(**report));
+            let span = waiting.unwrap_or(**report);
+            case.exceeds_cover(span) || case.exceeds_limit(history, span)
+        };
+        let first = if self.scenario.delivery == Delivery::BestEffort && !self.is_faultless() {
+            trial
+        } else {
+            let gaps = ledger.reports.iter().chain(&watch.reports).filter(is_permitted);
+            gaps.map(|report| history.first_after(report.until)).max().unwrap_or(0)
         };
         let is_exact = first == 0 && (self.is_faultless() || has_bundles);
         let (raised, miscounted) = (ledger.raised(), watch.miscounted.filter(|_| is_exact));

@@ -8,6 +8,7 @@ use crate::sim::node::{FIRST_BOOT, LEASE, PRESENCE_EVERY, Watch};
 use migration::NodeId;
 use migration::ownership::{Command, Op};
 use openflow::Dpid;
+use vswitch::oracle::Harm;
 
 const RENEW_EVERY: Micros = LEASE / 4;
 const GATHER: Micros = 5_000;
@@ -163,7 +164,7 @@ impl World {
     // Leadership.
 
     /// Returns whether the leader reaches a majority.
-    fn can_commit(&self) -> bool {
+    pub(super) fn can_commit(&self) -> bool {
         let now = self.now();
         let leads = self.log.leader.is_some_and(|leader| self.node(leader).reaches_log(now));
         leads && self.has_majority()
@@ -178,6 +179,9 @@ impl World {
     pub(super) fn heartbeat(&mut self) {
         self.queue.after(HEARTBEAT_EVERY, Event::Heartbeat);
         let (now, can_commit) = (self.now(), self.can_commit());
+        if !can_commit {
+            self.book_fault(Harm::StopsLog, now + HEARTBEAT_EVERY);
+        }
         if self.log.watch(can_commit, now, HEARTBEAT_EVERY, &mut self.rng) && self.has_majority() {
             self.lose_leader();
             self.elect();

@@ -3,13 +3,14 @@
 use super::{Activity, Event, Workload, World};
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::{Boundary, Fault, Plan, Victim};
-use crate::sim::switch::BarrierFault;
+use crate::sim::switch::{BarrierFault, Switch};
 use migration::NodeId;
 use std::time::Duration;
 use vswitch::ConnectionId;
+use vswitch::oracle::{self, Harm, Span};
 
 /// Time that a node has, after a fault, to be its old self again.
-const CONVALESCENCE: Micros = 3_000_000;
+pub(super) const CONVALESCENCE: Micros = 3_000_000;
 /// How many times longer than a lost connection a guest or an application is away: up to 3 s.
 const PROGRAM_OUTAGE: u64 = 6;
 
@@ -115,10 +116,29 @@ impl World {
         }
     }
 
-    /// From now until some time after `until`, a node owes nothing.
+    /// A node does not work from now until `until`.
     fn harm(&mut self, node: NodeId, until: Micros) {
+        self.book_fault(Harm::Silences(node.0), until);
+        self.release_from_debts(node, until);
+    }
+
+    fn release_from_debts(&mut self, node: NodeId, until: Micros) {
         let node = self.node_mut(node);
         node.sound_since = node.sound_since.max(until + CONVALESCENCE);
+    }
+
+    /// Tells the oracle of every switch about a fault that begins now.
+    pub(super) fn book_fault(&mut self, harm: Harm, until: Micros) {
+        let fault = oracle::Fault { harm, span: Span { from: self.now(), until } };
+        self.switches.iter_mut().for_each(|switch| switch.ledger.faults.push(fault));
+    }
+
+    /// Tells the oracle that a node loses what it has got on a connection, and all that the switch still sends there.
+    fn book_lost_connection(&mut self, by: ConnectionId) {
+        let (span, connection) = (Span::at(self.now()), &mut self.connections[by.0 as usize]);
+        let faults = &mut self.switches[connection.switch].ledger.faults;
+        connection.fault.get_or_insert(faults.len());
+        faults.push(oracle::Fault { harm: Harm::Forgets(connection.node.0), span });
     }
 
     fn kill(&mut self, node: NodeId, until: Micros, fault: Fault) {
@@ -133,6 +153,7 @@ impl World {
             if self.connection(by).run != run {
                 continue;
             }
+            self.book_lost_connection(by);
             if fault == Fault::PowerCut {
                 // What is on the way is lost, and the switch waits for an answer to its probe.
                 self.connection_mut(by).open_at_node = false;
@@ -188,9 +209,9 @@ impl World {
     }
 
     fn lose_channel(&mut self, switch: usize, node: NodeId) {
-        let until = self.now();
-        self.harm(node, until);
+        self.release_from_debts(node, self.now());
         for by in self.connections_where(|c| (c.switch, c.node) == (switch, node)) {
+            self.book_lost_connection(by);
             if self.rng.one_in(2) {
                 // Reset: what is on the way is lost in both directions.
                 self.connection_mut(by).deaf = true;
@@ -205,6 +226,7 @@ impl World {
 
     fn lose_streams(&mut self, one: NodeId, other: NodeId, until: Micros) {
         for pair in [(one, other), (other, one)] {
+            self.book_fault(Harm::Silences(pair.0.0), until);
             if let Some(stream) = self.streams.get_mut(&pair) {
                 stream.broken_until = until;
                 stream.epoch += 1;
@@ -217,7 +239,12 @@ impl World {
         let now = self.now();
         for node in self.node_ids() {
             // What it had answered the switch may refuse, and what it was to be sent another is sent.
-            self.harm(node, now);
+            self.release_from_debts(node, now);
+        }
+        if let Some(master) =
+            self.switches[switch].inner.master().filter(|by| *by != vswitch::FOREIGN_MASTER)
+        {
+            self.book_fault(Harm::Silences(self.connection(master).node.0), now);
         }
         let mut out = Vec::new();
         self.switches[switch].foreign_master_at = Some(now);
@@ -229,7 +256,10 @@ impl World {
     fn restart_switch(&mut self, switch: usize) {
         let until = self.now();
         for node in self.node_ids() {
-            self.harm(node, until);
+            self.release_from_debts(node, until);
+            let Switch { ledger, away_until, .. } = &mut self.switches[switch];
+            let span = Span { from: until, until: until.max(*away_until) };
+            ledger.faults.push(oracle::Fault { harm: Harm::Forgets(node.0), span });
         }
         let restarted = &mut self.switches[switch];
         restarted.inner.restart();

@@ -206,8 +206,10 @@ impl World {
         let switches: Vec<Switch> = (1..=count)
             .map(|dpid| Switch::new(Dpid(dpid), scenario.workload, seed.fork(100 + dpid)))
             .collect();
-        let tight = scenario.faults > 0 && rng.one_in(10);
-        let limit = Limit { packets: if tight { 12 } else { 100_000 }, ..Limit::default() };
+        // Without this draw, the seeds in tests and bug reports would give other runs.
+        _ = scenario.faults > 0 && rng.one_in(10);
+        let usual = Limit::default();
+        let limit = Limit { packets: scenario.held_packets.unwrap_or(usual.packets), ..usual };
         let mut world = Self {
             queue: EventQueue::new(BEGINNING),
             nodes,

@@ -1,5 +1,6 @@
 //! Whether all is well in the end: once nothing fails any more, the world must come to rest, and answer.
 
+use super::inject::CONVALESCENCE;
 use super::{Event, Workload, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
@@ -8,13 +9,14 @@ use migration::ownership::{Level, Op};
 use network::declared::cookie;
 use openflow::Role;
 use vswitch::ConnectionId;
+use vswitch::oracle::{Case, Mode, Promise, Wrong};
 
 /// Time that the world may take to come to rest.
 const REST_LIMIT: Micros = 40_000_000;
 /// Packet-ins of a trial.
 const TRIAL: usize = 5;
 const TRIAL_TIME: Micros = 1_000_000;
-/// The same with applications: a standby that lacks their state asks again after 2 s, and a source keeps it for up to 5 s.
+/// The same with applications. `docs/application-reference.md`: "The source of a move keeps its copy for up to 5 s".
 const STATE_TIME: Micros = 5_000_000;
 const LOOK_EVERY: Micros = 100_000;
 
@@ -39,7 +41,8 @@ impl World {
             }
             None => self.begin_trial(),
             Some(what) => {
-                let since = self.done_at.unwrap_or(now);
+                let returns = self.switches.iter().map(|switch| switch.away_until);
+                let since = returns.fold(self.done_at.unwrap_or(now), Micros::max).min(now);
                 if now - since > REST_LIMIT + self.log.outage {
                     self.violate(format!("P6/P7: the world does not come to rest: {what}"));
                     self.over = true;
@@ -98,7 +101,7 @@ impl World {
             Ok(_) => self.violate(format!("not all of {opened} migrations are in the audit trail")),
             Err(broken) => self.violate(format!("the audit trail does not hold: {broken}")),
         }
-        if let Some(what) = self.unrest().filter(|what| !what.contains("lease")) {
+        if let Some(what) = self.unrest() {
             self.violate(format!("P6/P7: the world does not stay at rest: {what}"));
         }
     }
@@ -106,6 +109,9 @@ impl World {
     /// Returns what is not yet as it should be in the end.
     pub(super) fn unrest(&self) -> Option<String> {
         let now = self.now();
+        if !self.can_commit() {
+            return Some("the log stands still".to_owned());
+        }
         for node in &self.nodes {
             if !node.reaches_log(now) || node.applied < self.log.entries.len() {
                 return Some(format!("node {} is behind", node.id));
@@ -219,55 +225,43 @@ impl World {
         self.tally.hash = self.trace.hash();
     }
 
-    fn judge_delivery(&mut self, switch: usize) {
-        let (ledger, delivery) = (&self.switches[switch].ledger, self.scenario.delivery);
-        // A foreign master answers packet-ins itself.
-        if ledger.gaps + ledger.overflowed > 0 || self.scenario.everyday {
-            return;
-        }
-        let (lost, twice, reordered) = (ledger.lost(), ledger.twice, ledger.reordered);
-        let wrong = match delivery {
-            Delivery::BestEffort => 0,
-            _ if self.scenario.workload == Workload::Guest => {
-                self.lost_by_guests(switch).len() as u64
-            }
-            Delivery::AtLeastOnce => lost,
-            Delivery::ExactlyOnce => lost + twice + reordered,
+    /// Returns what the oracle knows of a switch.
+    pub(super) fn case(&self, switch: usize) -> Case {
+        let mode = match self.scenario.delivery {
+            _ if self.scenario.level < Level::THIRD => Mode::BestEffort,
+            Delivery::BestEffort => Mode::BestEffort,
+            Delivery::ExactlyOnce if self.scenario.workload != Workload::Guest => Mode::ExactlyOnce,
+            Delivery::AtLeastOnce | Delivery::ExactlyOnce => Mode::AtLeastOnce,
         };
-        if wrong > 0 {
-            let from = self
-                .lost_by_guests(switch)
-                .first()
-                .copied()
-                .filter(|_| self.scenario.workload == Workload::Guest);
-            let first = ledger.first_amiss_from(from.unwrap_or(0));
-            self.violate_if_exact(format!(
-                "P9: switch {} with {delivery} and no gap: {lost} lost, {twice} twice, {reordered} out of order, first {first:?}",
-                switch + 1
-            ));
+        let (held_limit, ledger) = (self.limit.packets as u64, &self.switches[switch].ledger);
+        let promise = Promise { mode, standbys: 2, held_limit, recovery_us: CONVALESCENCE };
+        Case { promise, faults: ledger.faults.clone(), reports: ledger.reports.clone() }
+    }
+
+    fn judge_delivery(&mut self, switch: usize) {
+        let mut violations = self.case(switch).judge(&self.switches[switch].ledger.history);
+        if self.scenario.workload == Workload::Guest {
+            let lost = self.lost_by_guests(switch);
+            violations.iter_mut().for_each(|it| it.packets.retain(|number| lost.contains(number)));
+            violations.retain(|it| !it.packets.is_empty() && it.wrong != Wrong::OutOfOrder);
+        }
+        for violation in violations {
+            self.violate_if_exact(format!("P2/P3: switch {}: {violation}", switch + 1));
         }
     }
 
     fn judge(&mut self, switch: usize) {
-        let number = switch + 1;
-        let ledger = &self.switches[switch].ledger;
-        let (lost, longest) = (ledger.lost(), ledger.longest);
-        if self.is_faultless() {
-            let missing = ledger.first_amiss_from(0);
-            if lost > 0 {
-                self.violate_if_exact(format!(
-                    "P2: switch {number} has {lost} packet-ins without an answer: {missing:?}"
-                ));
-            }
-        } else if self.violations.is_empty() && ledger.overflowed == 0 && !self.scenario.power_cuts
-        {
-            let owed = ledger.owed(|node, at| self.node(node).sound_since < at);
-            if let Some((first, by)) = owed.first() {
-                self.violate_if_exact(format!(
-                    "P2: packet-in {first} of switch {number}, which sound nodes {by:?} heard, has no answer ({} such)",
-                    owed.len()
-                ));
-            }
+        let (number, case, ledger) = (switch + 1, self.case(switch), &self.switches[switch].ledger);
+        let mut owed = ledger.owed(|node, at| self.node(node).sound_since < at);
+        owed.retain(|(packet, _)| {
+            !case.exceeds_limit(&ledger.history, ledger.history.life(*packet))
+        });
+        let longest = ledger.longest;
+        if let Some((first, by)) = owed.first() {
+            self.violate_if_exact(format!(
+                "P2: packet-in {first} of switch {number}, which sound nodes {by:?} heard, has no answer ({} such)",
+                owed.len()
+            ));
         }
         let bound = match self.is_faultless() {
             true => FAULTLESS_GAP,

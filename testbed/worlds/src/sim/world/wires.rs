@@ -11,8 +11,9 @@ use crate::sim::session::{Config, Effect, Io, Kind, Session, Stamp, told};
 use crate::sim::switch::{BarrierFault, Switch};
 use bytes::Bytes;
 use migration::NodeId;
-use migration::seat::{Body, HandOver};
+use migration::seat::HandOver;
 use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message};
+use vswitch::oracle::{Recipients, Span};
 use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output};
 
 /// How long another controller than ours may be the only one that answers.
@@ -30,6 +31,10 @@ pub(super) struct Connection {
     pub(super) open_at_node: bool,
     /// What is on the way is lost.
     pub(super) deaf: bool,
+    /// Whether the node has ended its handshake, and has set its masks.
+    has_masks: bool,
+    /// The fault in the ledger that lasts until the switch has closed it.
+    pub(super) fault: Option<usize>,
 }
 
 /// The stream from one node to another.
@@ -90,6 +95,8 @@ impl World {
             open_at_switch: true,
             open_at_node: false,
             deaf: false,
+            has_masks: false,
+            fault: None,
         });
         self.queue.at(accepted_at, Event::Accept(by));
         let mut out = Vec::new();
@@ -143,6 +150,9 @@ impl World {
             return;
         }
         let (now, mut out) = (self.now(), Vec::new());
+        let connection = self.connection_mut(by);
+        connection.has_masks = connection.has_masks
+            || Frame::decode(bytes).is_ok_and(|it| matches!(it.message, Message::SetAsync(_)));
         self.switches[switch].handle(by, bytes, now, &mut out);
         for output in &out {
             if let Output::Changed { by, what } = output {
@@ -197,11 +207,7 @@ impl World {
         if self.scenario.workload == Workload::Apps {
             self.watch_count(switch, number, data);
         }
-        let amiss = self.switches[switch].ledger.answered(number, now);
-        let is_promised = self.is_faultless() && self.scenario.workload != Workload::Guest;
-        if let Some(amiss) = amiss.filter(|_| is_promised) {
-            self.violate_if_exact(format!("P2/P3: switch {}: {amiss}, by node {node}", switch + 1));
-        }
+        self.switches[switch].ledger.answered(number, now, node);
     }
 
     /// Notes that a node of ours answers again after another controller had taken the switch.
@@ -269,7 +275,19 @@ impl World {
 
     pub(super) fn raise(&mut self, switch: usize) {
         let (now, mut out) = (self.now(), Vec::new());
-        self.switches[switch].raise(now, &mut out);
+        let asked = self.switches[switch].raise(now, &mut out);
+        let ours = asked.iter().filter(|by| **by != FOREIGN_MASTER).map(|by| self.connection(*by));
+        let recipients: Recipients = ours.filter(|it| it.has_masks).map(|it| it.node.0).collect();
+        let ledger = &mut self.switches[switch].ledger;
+        if asked.is_empty() {
+            ledger.unheard += 1;
+        } else {
+            let number = ledger.next_number();
+            self.trace.say(now, || {
+                format!("switch {}: packet-in {number} to {:?}", switch + 1, recipients.numbers())
+            });
+            ledger.raise(now, recipients);
+        }
         self.emit(switch, out);
     }
 
@@ -287,6 +305,9 @@ impl World {
             return;
         }
         let (switch, node) = (connection.switch, connection.node);
+        if let Some(fault) = connection.fault {
+            self.switches[switch].ledger.faults[fault].span.until = self.queue.now();
+        }
         self.switches[switch].inner.disconnect(by);
         let end = self.connections[by.0 as usize].to_node.arrival(self.queue.now(), &mut self.rng);
         self.queue.at(end, Event::EndAtNode(by));
@@ -384,20 +405,20 @@ impl World {
             }
             (Effect::Gap, Some(by)) => {
                 let switch = self.connection(by).switch;
-                let Switch { ledger, state, .. } = &mut self.switches[switch];
-                (ledger.gaps, state.after_gap) = (ledger.gaps + 1, ledger.next_number());
+                let ledger = &mut self.switches[switch].ledger;
+                ledger.gaps += 1;
+                ledger.reports.push(Span::at(self.queue.now()));
                 self.trace.say(self.queue.now(), || format!("node {node} reports a gap"));
             }
             (Effect::StaleState, Some(by)) => {
                 let switch = self.connection(by).switch;
-                let Switch { ledger, state, .. } = &mut self.switches[switch];
-                state.after_gap = ledger.next_number();
+                self.switches[switch].state.reports.push(Span::at(self.queue.now()));
                 self.count(Activity::StateStale);
                 self.trace.say(self.queue.now(), || format!("node {node} reports stale state"));
             }
             (Effect::Overflowed, Some(by)) => {
                 let switch = self.connection(by).switch;
-                self.switches[switch].ledger.overflowed += 1;
+                self.switches[switch].ledger.reports.push(Span::at(self.queue.now()));
             }
             (Effect::Given(number), Some(by)) => {
                 self.book_given(self.connection(by).switch, node, number);
@@ -447,16 +468,15 @@ impl World {
     }
 
     pub(super) fn deliver(&mut self, to: NodeId, run: u32, epoch: u32, message: HandOver) {
-        let (from, dpid, migration) = (message.from, message.dpid, message.migration);
+        let (from, dpid) = (message.from, message.dpid);
         let same = self.streams.get(&(from, to)).is_some_and(|stream| stream.epoch == epoch);
         if !same || !self.is_run(to, run) {
             return;
         }
         match self.node(to).session_with(dpid) {
             Some(by) => self.with_session(by, |session, io| session.hear(io, message)),
-            None if matches!(message.body, Body::Start { .. }) => {
-                let body = Body::Refuse(format!("node {to} has no session with {dpid}"));
-                self.send_to_peer(to, from, HandOver { dpid, migration, from: to, body });
+            None if let Some(answer) = message.answer_without_session(to) => {
+                self.send_to_peer(to, from, answer)
             }
             None => {}
         }
