@@ -96,6 +96,17 @@ groups:
             The switches stayed with their owners, and nothing was lost. `baton migration list` shows the reason of each. Keep
             from repeating them until the cause is gone.
 
+      - alert: BatonOverloaded
+        expr: max by (cluster, instance) (baton_alarms{kind="overloaded"}) > 0
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded"
+          description: >-
+            Packet-ins wait for seconds, or are shed. `baton top` shows the busy switches. Move some to other nodes, add nodes, or
+            stop the host that sends so much.
+
       - alert: BatonPacketInsShed
         expr: sum by (cluster, instance, reason) (rate(baton_packet_ins_shed_total{reason!="session"}[1m])) > 0
         for: 5m

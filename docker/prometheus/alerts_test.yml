@@ -138,6 +138,17 @@ tests:
           - labels: 'ALERTS{alertname="BatonMigrationsFail", alertstate="firing", severity="ticket"}'
             value: 1
 
+  - name: BatonOverloaded
+    interval: 15s
+    input_series:
+      - { series: 'baton_alarms{instance="node1:6656",kind="overloaded"}', values: "1x20" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="BatonOverloaded", alertstate="firing", instance="node1:6656", severity="ticket"}'
+            value: 1
+
   - name: BatonPacketInsShed
     interval: 15s
     input_series:

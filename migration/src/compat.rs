@@ -33,6 +33,11 @@ impl<A: network::App> crate::seat::Seat<A> {
         self.declared()
     }
 
+    /// A seat sheds what it has no room for, so its switch may always be read.
+    pub fn is_congested(&self) -> bool {
+        false
+    }
+
     pub fn face(&self) -> crate::seat::SwitchStatus {
         self.status()
     }

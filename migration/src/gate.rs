@@ -26,8 +26,18 @@ pub struct Gate<P> {
     taken: Vec<P>,
     /// How many of `held` came before each candidate's marker.
     marks: Vec<(NodeId, usize)>,
+    overflows: Overflows,
     bytes: usize,
     limit: Limit,
+}
+
+/// Counts the packet-ins that found no room. They are lost only if they turn out to be this node's.
+#[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
+struct Overflows {
+    /// Those since the cut.
+    count: usize,
+    /// How many of them came before each candidate's marker, if any did.
+    before: Vec<(NodeId, usize)>,
 }
 
 /// What a gate does with the next packet-in.
@@ -102,6 +112,7 @@ impl<P> Gate<P> {
             early: 0,
             taken: Vec::new(),
             marks: Vec::new(),
+            overflows: Overflows::default(),
             bytes: 0,
             limit,
         }
@@ -170,12 +181,36 @@ impl<P> Gate<P> {
                 let full = self.held.len() >= self.limit.packets
                     || self.bytes.saturating_add(bytes) > self.limit.bytes;
                 if full {
+                    self.add_overflows(1);
                     return Verdict::Overflow(packet);
                 }
                 self.bytes += bytes;
                 self.held.push_back((packet, bytes));
                 Verdict::Held
             }
+        }
+    }
+
+    /// Holds `packet` back whatever the bounds, unless nothing is held back.
+    pub(crate) fn keep(&mut self, packet: P) {
+        if matches!(self.mode, Mode::Buffer | Mode::Shadow) {
+            self.held.push_back((packet, 0));
+        }
+    }
+
+    pub(crate) fn add_overflows(&mut self, count: usize) {
+        self.overflows.count += count;
+    }
+
+    /// Returns how many packet-ins `order` would let through, if there had been room for them.
+    pub(crate) fn lost_by(&self, order: Order) -> usize {
+        match order {
+            Order::Release | Order::ReleaseAll => self.overflows.count,
+            Order::Choose(candidate) => {
+                let marked = self.overflows.before.iter().find(|(marked, _)| *marked == candidate);
+                marked.map_or(0, |(_, count)| *count)
+            }
+            Order::Buffer | Order::Cut | Order::Shadow | Order::Mark(_) | Order::Drop => 0,
         }
     }
 
@@ -189,15 +224,19 @@ impl<P> Gate<P> {
         match order {
             Order::Buffer => self.mode = Mode::Buffer,
             Order::Shadow => self.mode = Mode::Shadow,
-            Order::Cut => self.early = self.held.len(),
+            Order::Cut => (self.early, self.overflows) = (self.held.len(), Overflows::default()),
             Order::Mark(candidate) => {
                 if self.marks.iter().all(|(marked, _)| *marked != candidate) {
                     self.marks.push((candidate, self.held.len()));
+                    let Overflows { count, before } = &mut self.overflows;
+                    before.extend((*count > 0).then_some((candidate, *count)));
                 }
             }
             Order::Choose(candidate) => {
                 let before = self.take_before(candidate);
                 self.marks.clear();
+                self.overflows.count -= self.lost_by(order);
+                self.overflows.before.clear();
                 return before;
             }
             Order::Release => {
@@ -218,6 +257,7 @@ impl<P> Gate<P> {
         let taken = std::mem::take(&mut self.taken);
         (self.mode, self.early, self.bytes) = (mode, 0, 0);
         self.marks.clear();
+        self.overflows = Overflows::default();
         let bare = |(packet, _)| packet;
         early.into_iter().map(bare).chain(taken).chain(since.into_iter().map(bare)).collect()
     }
@@ -353,6 +393,24 @@ mod tests {
         }
         assert_eq!(gate.offer(9, 10), Verdict::Overflow(9));
         assert_eq!(gate.order(Order::Release), [0, 1, 2]);
+    }
+
+    #[test]
+    fn what_finds_no_room_is_lost_only_at_the_node_that_had_to_answer_it() {
+        let winner = NodeId(2);
+        let [mut source, target] =
+            [(Order::Shadow, Order::Mark(winner)), (Order::Buffer, Order::Cut)].map(
+                |(mode, cut)| {
+                    let mut gate = gate_with(&[mode]);
+                    (0..5).for_each(|packet| _ = gate.offer(packet, 10));
+                    assert!(gate.order(cut).is_empty());
+                    (5..9).for_each(|packet| _ = gate.offer(packet, 10));
+                    gate
+                },
+            );
+        assert_eq!((source.lost_by(Order::Choose(winner)), target.lost_by(Order::Release)), (2, 4));
+        assert_eq!(source.order(Order::Choose(winner)), [0, 1, 2]);
+        assert_eq!([Order::Drop, Order::Release].map(|order| source.lost_by(order)), [0, 4]);
     }
 
     #[test]

@@ -30,6 +30,8 @@ from harness import kill, say, vsctl
 EXACT = ("erc-early", "erc-precopy", "direct", "elasticon", "erc-m2e-s2m", "erc-m2e-e2m", "erc-m2s-e2m", "erc-e2s-s2e", "erc")
 DELIVERIES = ("best-effort", "at-least-once", "exactly-once")
 MOVES_A_KILL = 5
+OS_KEN = f"{ROOT}/target/guests/bin/osken-manager --ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {{port}}"
+SLOW_HUB = f"{OS_KEN} {ROOT}/testbed/guests/slow_hub.py"
 
 
 def main():
@@ -119,8 +121,7 @@ def choices(bridges, _):
 def guests(bridges, arguments):
     """A guest's backlog moves too, and is answered once and in order."""
     bridge, done = bridges[0], []
-    program = f"{ROOT}/target/guests/bin/osken-manager --ofp-listen-host 127.0.0.1 --ofp-tcp-listen-port {{port}}"
-    with pool(3, [bridge], guest=f"{program} {ROOT}/testbed/guests/slow_hub.py") as cluster:
+    with pool(3, [bridge], guest=SLOW_HUB) as cluster:
         start_counting(bridge)
         for _ in range(arguments.times):
             fill(bridge, arguments.behind_s)

@@ -78,11 +78,13 @@ pub enum AlarmKind {
     AppFails,
     /// An expectation of the policy does not hold.
     ExpectationBroken,
+    /// Packet-ins wait long at a node, or it sheds them.
+    Overloaded,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -99,6 +101,7 @@ impl AlarmKind {
         Self::PipelineRefused,
         Self::AppFails,
         Self::ExpectationBroken,
+        Self::Overloaded,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -107,8 +110,10 @@ impl AlarmKind {
             Level::SECOND
         } else if self <= Self::AppFails {
             Level::THIRD
-        } else {
+        } else if self <= Self::ExpectationBroken {
             Level::FOURTH
+        } else {
+            Level::FIFTH
         }
     }
 
@@ -131,6 +136,7 @@ impl AlarmKind {
             Self::PipelineRefused => "pipeline-refused",
             Self::AppFails => "app-fails",
             Self::ExpectationBroken => "expectation-broken",
+            Self::Overloaded => "overloaded",
         }
     }
 }

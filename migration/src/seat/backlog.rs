@@ -6,9 +6,14 @@
 //! ```
 //!
 //! All other messages of the switch are handled as they come, so a marker does not wait for the backlog.
+//!
+//! The switch is read however long the backlog is, because it would drop markers too on a connection that is not read. A backlog without
+//! room sheds its oldest packet-ins. Checkpoints then keep up with the stream, and so the copies of standbys stay within their limit.
 
+use super::Marker;
 use super::packets::Held;
 use crate::gate::Limit;
+use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -32,13 +37,29 @@ pub(super) struct Queue {
     allowed: Option<usize>,
     /// Whether answers pause, so that a source reaches its marker sooner.
     reads_ahead: bool,
-    /// Answers that are due before a long backlog takes further packet-ins.
-    debt: usize,
+    /// The room since the backlog began to shed, until it is empty.
+    reduced: Option<Room>,
 }
 
-/// Answers that a long backlog gives for each packet-in that it takes. So it shrinks, and the switch is still read: otherwise the
-/// switch would end the connection of a node that has taken over a long one.
-const ANSWERS_A_READ: usize = 2;
+/// How much a backlog holds before it sheds.
+///
+/// A long backlog saves a burst, but under a lasting flood it only delays answers and moves. So each packet-in that finds no room also
+/// reduces the room by its own size. A burst loses at most twice its excess that way.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Room {
+    packets: usize,
+    bytes: usize,
+}
+
+impl Room {
+    /// What a lasting flood leaves: several reads of the socket, so that applications do not run out of work.
+    const LEAST: Self = Self { packets: 2_000, bytes: 2 << 20 };
+
+    /// Leaves a quarter of the limit to what standbys keep besides: the packet-ins since the last checkpoint, and during a move.
+    fn of(Limit { packets, bytes }: Limit) -> Self {
+        Self { packets: packets - packets / 4, bytes: bytes - bytes / 4 }
+    }
+}
 
 impl Queue {
     pub(super) fn new(limit: Limit) -> Self {
@@ -48,7 +69,7 @@ impl Queue {
             limit,
             allowed: None,
             reads_ahead: false,
-            debt: 0,
+            reduced: None,
         }
     }
 
@@ -74,25 +95,20 @@ impl Queue {
         Backlog { packets: self.len(), waited: waited.unwrap_or_default() }
     }
 
-    /// Returns whether it has reached its limit.
-    pub(super) fn is_full(&self) -> bool {
-        self.len() >= self.limit.packets || self.bytes >= self.limit.bytes
-    }
-
-    /// Returns whether it has reached half of it. The other half is for reading ahead to a marker.
+    /// Returns whether it has reached half of its limit. The other half is for reading ahead to a marker.
     pub(super) fn is_long(&self) -> bool {
         self.len() * 2 >= self.limit.packets || self.bytes * 2 >= self.limit.bytes
     }
 
-    /// Returns whether the switch must not be read outside of hand-overs.
-    pub(super) fn is_congested(&self) -> bool {
-        self.is_long() && self.debt > 0
+    /// Returns whether the driver decides how many may be answered.
+    pub(super) fn is_rationed(&self) -> bool {
+        self.allowed.is_some()
     }
 
     /// Returns whether something else than applications decides when packet-ins are answered.
     #[inline]
     pub(super) fn is_paced(&self) -> bool {
-        self.allowed.is_some() || self.reads_ahead
+        self.is_rationed() || self.reads_ahead
     }
 
     /// Returns whether that lets the next one be answered.
@@ -109,7 +125,6 @@ impl Queue {
     }
 
     pub(super) fn push(&mut self, held: Held, now: Duration) {
-        self.debt = if self.is_long() { self.debt + ANSWERS_A_READ } else { 0 };
         self.bytes += held.bytes();
         self.entries.push_back((held, now));
     }
@@ -121,17 +136,64 @@ impl Queue {
         }
     }
 
-    /// Lets the switch be read, whatever the gate has just released.
-    pub(super) fn forgive(&mut self) {
-        self.debt = 0;
+    /// Drops the oldest packet-ins that exceed the room, apart from the first `begun` entries; returns their number.
+    pub(super) fn shed(&mut self, begun: usize) -> usize {
+        if !self.exceeds_room() {
+            return 0;
+        }
+        let (room, before) = (self.room(), self.len());
+        let newest = self.entries.back().map_or(0, |(held, _)| held.bytes());
+        self.reduce_room(Room {
+            packets: room.packets.saturating_sub(1).max(Room::LEAST.packets),
+            bytes: room.bytes.saturating_sub(newest).max(Room::LEAST.bytes),
+        });
+        // What follows a marker is the winner's.
+        while let Some(held) =
+            self.get(begun).filter(|held| held.packet().is_some() && self.exceeds_room())
+        {
+            self.bytes -= held.bytes();
+            self.entries.remove(begun);
+        }
+        before - self.len()
+    }
+
+    /// Removes the marker at which [`Self::shed`] has stopped, if it has, and all that follows it.
+    pub(super) fn split_at_marker(&mut self, begun: usize) -> Option<(Marker, VecDeque<Held>)> {
+        let &Held::Marker(marker) = self.get(begun).filter(|_| self.exceeds_room())? else {
+            return None;
+        };
+        let mut rest: VecDeque<_> = self.entries.drain(begun..).map(|(held, _)| held).collect();
+        self.bytes -= rest.iter().map(Held::bytes).sum::<usize>();
+        rest.pop_front();
+        Some((marker, rest))
+    }
+
+    pub(super) fn room(&self) -> Room {
+        self.reduced.unwrap_or(Room::of(self.limit))
+    }
+
+    fn exceeds_room(&self) -> bool {
+        let room = self.room();
+        self.len() > room.packets || self.bytes > room.bytes
+    }
+
+    /// Returns whether it has shed since it was last empty.
+    pub(super) fn sheds(&self) -> bool {
+        self.reduced.is_some()
+    }
+
+    pub(super) fn reduce_room(&mut self, to: Room) {
+        let Room { packets, bytes } = self.room();
+        let room = Room { packets: packets.min(to.packets), bytes: bytes.min(to.bytes) };
+        self.reduced = (!self.is_empty()).then_some(room);
     }
 
     /// Takes the oldest entry out, to answer it.
     pub(super) fn pop(&mut self) -> Option<(Held, Duration)> {
-        self.debt = self.debt.saturating_sub(1);
         let entry = self.entries.pop_front()?;
         self.bytes -= entry.0.bytes();
         self.allowed = self.allowed.map(|allowed| allowed.saturating_sub(1));
+        self.reduced.take_if(|_| self.entries.is_empty());
         Some(entry)
     }
 
@@ -142,7 +204,7 @@ impl Queue {
     }
 
     pub(super) fn take_all(&mut self) -> VecDeque<Held> {
-        (self.bytes, self.debt, self.reads_ahead) = (0, 0, false);
+        (self.bytes, self.reduced, self.reads_ahead) = (0, None, false);
         std::mem::take(&mut self.entries).into_iter().map(|(held, _)| held).collect()
     }
 
@@ -151,5 +213,54 @@ impl Queue {
         if self.is_empty() {
             self.entries.shrink_to_fit();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openflow::{BufferId, Match, PacketIn, PacketInReason, TableId};
+
+    /// Adds packet-ins with these cookies, while two are begun; returns how many are shed.
+    fn flood(queue: &mut Queue, cookies: std::ops::Range<u64>, bytes: usize) -> usize {
+        let packet = PacketIn {
+            buffer_id: BufferId::NO_BUFFER,
+            total_len: 0,
+            reason: PacketInReason::TABLE_MISS,
+            table_id: TableId(0),
+            cookie: 0,
+            fields: Match::any(),
+            data: vec![0; bytes].into(),
+        };
+        let add = |cookie| {
+            queue.push(Held::Packet(PacketIn { cookie, ..packet.clone() }, None), Duration::ZERO);
+            queue.shed(2)
+        };
+        cookies.map(add).sum()
+    }
+
+    #[test]
+    fn a_burst_loses_twice_its_excess_and_a_lasting_flood_leaves_a_short_backlog() {
+        let mut queue = Queue::new(Limit { packets: 8_000, bytes: 64 << 20 });
+        assert_eq!([0..6_000, 6_000..6_010].map(|burst| flood(&mut queue, burst, 60)), [0, 20]);
+        assert!(
+            queue
+                .iter()
+                .filter_map(Held::packet)
+                .map(|packet| packet.cookie)
+                .take(3)
+                .eq([0, 1, 22])
+        );
+        flood(&mut queue, 0..5_000, 60);
+        assert_eq!(queue.len(), Room::LEAST.packets);
+        while queue.pop().is_some() {}
+        assert_eq!(flood(&mut queue, 0..6_000, 60), 0, "an empty backlog has all its room again");
+    }
+
+    #[test]
+    fn large_frames_are_bounded_by_their_bytes() {
+        let mut queue = Queue::new(Limit::default());
+        flood(&mut queue, 0..2_000, 60_000);
+        assert_eq!(queue.len(), Room::LEAST.bytes / 60_000);
     }
 }

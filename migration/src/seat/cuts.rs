@@ -110,9 +110,13 @@ impl Cuts {
         self.length = 0;
     }
 
+    pub(super) fn has(&self, marker: Marker) -> bool {
+        self.cuts.iter().any(|(known, _)| *known == marker)
+    }
+
     /// Records that the cut of `marker` lies here, unless it has come before.
     pub(super) fn mark(&mut self, marker: Marker, now: Duration) {
-        if self.cuts.iter().all(|(known, _)| *known != marker) {
+        if !self.has(marker) {
             let before = (self.length > 0).then(|| digest(&self.headers[..self.length]));
             let gap = now.saturating_sub(self.heard_at);
             let (is_recent, is_steady) =

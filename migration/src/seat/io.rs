@@ -293,6 +293,8 @@ pub enum SeatEvent<'a> {
     AppFailed(usize, &'a str),
     /// The application at this place has had state, and no node has it any more.
     StateLost(usize),
+    /// So many packet-ins that this node had to answer are dropped, because the backlog or the gate had no room.
+    Shed(usize),
 }
 
 /// How a packet-in was handled.

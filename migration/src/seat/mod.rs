@@ -8,6 +8,7 @@
 //!     packets    holds packet-ins back, and keeps what waits for the lease
 //!     backlog    keeps the packet-ins that wait for an answer
 //!     cuts       remembers the packet-ins around the cut of a hand-over
+//!     relief     remembers that the source of a hand-over is overloaded
 //!     roles      has the switch agree with the log
 //!     hand_over  joins a migration, and carries out the steps of its engine
 //!     delivery   sends checkpoints, and replays what a crashed owner has not answered
@@ -44,6 +45,7 @@ mod marker;
 mod overload;
 mod packets;
 mod refused;
+mod relief;
 mod requests;
 mod rest;
 mod roles;
@@ -55,7 +57,7 @@ mod wire;
 pub use crate::compat::seat::*;
 pub use ::tables::MeterChange;
 pub use apps::Obstacle;
-pub use backlog::Backlog;
+pub use backlog::{Backlog, Room};
 pub use cuts::Cut;
 pub use delivery::{CopiesNote, Unconfirmed};
 pub use fence::Right;
@@ -79,6 +81,7 @@ use network::{App, Context, Out};
 use openflow::channel::SwitchInfo;
 use openflow::{Dpid, Message, MultipartRequest, MultipartRequestBody, TableId};
 use packets::PacketGate;
+use relief::Relief;
 use requests::Requests;
 use rest::{Pace, TICK_EVERY};
 use roles::{LOOK_EVERY, Roles};
@@ -92,6 +95,7 @@ pub struct Seat<A> {
     exit: Exit,
     gate: PacketGate,
     cuts: Cuts,
+    relief: Relief,
     roles: Roles,
     hand_over: HandOvers,
     delivery: Checkpoints,
@@ -149,6 +153,7 @@ impl<A: App> Seat<A> {
             exit: Exit::new(info.version, settings.table, settings.has_guest),
             gate: PacketGate::new(settings.held),
             cuts: Cuts::new(),
+            relief: Relief::default(),
             roles: Roles::new(&info),
             hand_over: HandOvers::new(running),
             delivery: Checkpoints::new(

@@ -60,6 +60,8 @@ impl Held {
 
 /// Bytes that a held packet-in takes besides its data.
 pub(super) const PACKET_OVERHEAD: usize = size_of::<Held>() + 64;
+/// Markers that may wait, also in a gate that is full: those of many races.
+const MAX_MARKERS: usize = 1_000;
 /// Time between looks at a lapsed lease.
 const LEASE_EVERY: Duration = Duration::from_millis(10);
 
@@ -126,6 +128,11 @@ impl PacketGate {
         backlog.chain(self.gate.dropped_by(order)).filter_map(Held::packet)
     }
 
+    /// Returns how many packet-ins `order` would let through, if there had been room for them.
+    pub(super) fn lost_by(&self, order: Order) -> usize {
+        self.gate.lost_by(order)
+    }
+
     /// Returns the packet-ins that came before the marker of `winner`, once. They stay here, because the winner may die too.
     pub(super) fn show_before(&mut self, winner: NodeId) -> Vec<PacketIn> {
         self.gate.show_before(winner).filter_map(Held::packet).cloned().collect()
@@ -144,7 +151,12 @@ impl PacketGate {
 
     /// Holds back a marker, or a packet-in that was within the bounds before. A standby discards it, as all else.
     pub(super) fn hold(&mut self, held: Held) {
-        let _ = self.gate.offer(held, 0);
+        let is_marker = |held: &Held| matches!(held, Held::Marker(_));
+        if !is_marker(&held)
+            || self.gate.kept().filter(|held| is_marker(held)).count() < MAX_MARKERS
+        {
+            self.gate.keep(held);
+        }
     }
 
     /// Closes the gate, and holds back again what it has let go.
@@ -160,13 +172,15 @@ impl PacketGate {
 
     /// Removes the markers that wait, and returns the last one.
     pub(super) fn remove_markers(&mut self) -> Option<Marker> {
-        let (mut all, mut last) = (self.gate.order(Order::Release), None);
+        let (lost, mut last) = (self.gate.lost_by(Order::Release), None);
+        let mut all = self.gate.order(Order::Release);
         all.retain(|held| {
             let Held::Marker(marker) = held else { return true };
             last = Some(*marker);
             false
         });
         self.shadow(all);
+        self.gate.add_overflows(lost);
         last
     }
 

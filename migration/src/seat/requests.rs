@@ -4,6 +4,7 @@
 //! The reconciler of the tables records its own messages.
 
 use crate::engine::Barrier;
+use crate::{MigrationId, NodeId};
 use openflow::{Role, Xid};
 use std::mem::discriminant;
 
@@ -27,6 +28,8 @@ pub(super) enum Request {
     Barrier(Barrier),
     /// A hand-over has the switch send a marker.
     Marker,
+    /// An overloaded source finds out whether the switch has dropped this candidate's marker.
+    Cut(MigrationId, NodeId),
     /// A take-over reads the cursor.
     Cursor,
     /// A node that begins to follow the packet-ins waits until the switch has its masks.
@@ -53,6 +56,10 @@ impl Requests {
         self.sent.iter().find(|(sent, _)| *sent == xid).map(|(_, request)| *request)
     }
 
+    pub(super) fn awaits(&self, request: Request) -> bool {
+        self.sent.iter().any(|(_, sent)| *sent == request)
+    }
+
     /// Forgets the requests that nobody waits for any more.
     pub(super) fn forget(&mut self, is_over: impl Fn(Request) -> bool) {
         self.sent.retain(|(_, request)| !is_over(*request));
@@ -65,6 +72,7 @@ impl Request {
         match self {
             // One marker may take two messages: a flow is added, and then deleted.
             Self::Marker => 2,
+            Self::Cut(..) => crate::ownership::MAX_CANDIDATES,
             Self::Role
             | Self::PartyRole(_)
             | Self::Barrier(_)

@@ -103,6 +103,11 @@ pub enum Body {
         /// How long packet-ins wait at the sender; the greatest value if it has declined.
         wait_ms: u32,
     },
+    /// Source to candidates: I lose packet-ins, so take the switch even if the move is not exact. My backlog has this room. From the
+    /// fifth level of the cluster on.
+    Overloaded(super::Room),
+    /// Candidate to such a source: the switch has sent my marker.
+    Marked,
 }
 
 /// The last word of a source.
@@ -142,13 +147,31 @@ pub enum WireError {
 
 /// Format of the bytes, their first byte.
 const VERSION: u8 = 3;
+/// The number of [`Body::Backlog`]. The derived code takes its megabytes of frames byte by byte, so they are copied by hand, in the same format.
+const BACKLOG: u32 = 18;
+
+/// Bytes that are written in one piece.
+struct Whole<'a>(&'a [u8]);
+
+impl Serialize for Whole<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(self.0)
+    }
+}
 
 impl HandOver {
     /// Returns the bytes that [`Self::decode`] reads.
     pub fn encode(&self) -> Vec<u8> {
-        let bytes = vec![VERSION];
+        let Self { dpid, migration, from, body } = self;
+        let encoded = if let Body::Backlog { first, packets } = body {
+            let packets: Vec<_> =
+                packets.iter().map(|(frame, position)| (Whole(frame), position)).collect();
+            postcard::to_allocvec(&(VERSION, dpid, migration, from, BACKLOG, first, packets))
+        } else {
+            postcard::to_allocvec(&(VERSION, self))
+        };
         // Only a type that cannot be serialised fails here, and this one can.
-        postcard::to_extend(self, bytes).unwrap_or_default()
+        encoded.unwrap_or_default()
     }
 
     /// Returns the answer of node `me` if it has no session with the switch, and the sender waits for one.
@@ -165,9 +188,19 @@ impl HandOver {
     /// Reads what another node sent.
     pub fn decode(bytes: &[u8]) -> Result<Self, WireError> {
         match bytes.split_first() {
-            Some((&VERSION, body)) => Ok(postcard::from_bytes(body)?),
+            Some((&VERSION, body)) => Ok(Self::decode_fields(body)?),
             other => Err(WireError::Version(other.map(|(version, _)| *version))),
         }
+    }
+
+    fn decode_fields(bytes: &[u8]) -> postcard::Result<Self> {
+        let ((dpid, migration, from, BACKLOG), rest) = postcard::take_from_bytes(bytes)? else {
+            return postcard::from_bytes(bytes);
+        };
+        let (first, packets): (_, Vec<(&[u8], _)>) = postcard::from_bytes(rest)?;
+        let packets =
+            packets.into_iter().map(|(frame, position)| (frame.to_vec(), position)).collect();
+        Ok(Self { dpid, migration, from, body: Body::Backlog { first, packets } })
     }
 }
 
@@ -202,6 +235,15 @@ mod tests {
     #[test]
     fn a_message_survives_the_wire() {
         assert_eq!(HandOver::decode(&start().encode()).expect("decodes"), start());
+    }
+
+    #[test]
+    fn a_backlog_has_the_derived_format() {
+        let packets = vec![(vec![200; 300], Some(Position::at(7.into()))), (vec![], None)];
+        let message = HandOver { body: Body::Backlog { first: 500, packets }, ..start() };
+        let derived = postcard::to_extend(&message, vec![VERSION]).expect("encodes");
+        assert_eq!(message.encode(), derived);
+        assert_eq!(HandOver::decode(&derived).expect("decodes"), message);
     }
 
     #[test]

@@ -528,7 +528,7 @@ impl Switches {
     fn begin_at_zero(&self) {
         let reason = |reason| Reason { reason };
         at_zero(&self.refused, ["duplicate", "stranger", "dpid", "pinned"].map(reason));
-        at_zero(&self.shed, ["share", "switch", "tenant", "session"].map(reason));
+        at_zero(&self.shed, ["share", "switch", "tenant", "session", "backlog"].map(reason));
         at_zero(&self.discovery_refused, DropReason::FALSE_DISCOVERY.map(|it| reason(it.name())));
         at_zero(&self.markers_forged, ["host", "controller"].map(|by| Forger { by }));
         at_zero(&self.failover, ["detection", "take-over"].map(|stage| Stage { stage }));

@@ -307,7 +307,7 @@ async fn serve(
     tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
     tasks.spawn(
         "load reports",
-        load::run(Arc::clone(&load), Arc::clone(&registry), Arc::clone(&peers)),
+        load::run(id, Arc::clone(&load), Arc::clone(&registry), Arc::clone(&peers), alarms.clone()),
     );
     let regulator = admission::Dependencies {
         consensus: consensus.clone(),

@@ -14,6 +14,8 @@ use std::time::Duration;
 pub(crate) struct Sample {
     /// Packet-ins that have reached the seat since the session began.
     pub(crate) arrived: u64,
+    /// Those of them that the seat has shed.
+    pub(crate) shed: u64,
     /// The time that they have taken the applications or the guest, and the time of all session threads together.
     pub(crate) busy: [Duration; 2],
     /// Packet-ins that wait at the seat.
@@ -34,6 +36,8 @@ pub(crate) struct DemandMeter {
     arrived: f64,
     answered: f64,
     busy_s: f64,
+    /// Whether packet-ins were shed between the last two samples.
+    sheds: bool,
 }
 
 const WINDOW_S: f64 = Demand::WINDOW_S;
@@ -54,8 +58,10 @@ impl DemandMeter {
             [0, 1].map(|part| sample.busy[part].saturating_sub(before.busy[part]));
         fade(&mut self.spans_s, elapsed_s);
         fade(&mut self.arrived, arrived as f64);
+        let shed = sample.shed.saturating_sub(before.shed);
+        self.sheds = shed > 0;
         // If more wait than have arrived, they are replayed, and the number of answers is unknown.
-        if let Some(answered) = (before.backlog + arrived).checked_sub(sample.backlog) {
+        if let Some(answered) = (before.backlog + arrived).checked_sub(sample.backlog + shed) {
             fade(&mut self.answered, answered as f64);
             fade(&mut self.busy_s, apps.max(threads).as_secs_f64());
         }
@@ -108,11 +114,12 @@ impl Registry {
     }
 }
 
-/// A node at which a packet-in has waited for a whole window is exactly full, whatever was measured: an application leaves out
+/// A node that sheds, or at which a packet-in has waited for a whole window, is exactly full, whatever was measured: an application leaves out
 /// the time for its messages, and several applications work at once.
 fn corrected(meters: &[(Dpid, DemandMeter)]) -> BTreeMap<Dpid, Demand> {
     let mut samples = meters.iter().filter_map(|(_, meter)| meter.last);
-    let is_saturated = samples.any(|(sample, _)| sample.waited.as_secs_f64() >= WINDOW_S);
+    let is_saturated = samples.any(|(sample, _)| sample.waited.as_secs_f64() >= WINDOW_S)
+        || meters.iter().any(|(_, meter)| meter.sheds);
     let busy: f64 = meters.iter().map(|(_, meter)| meter.per_second(meter.busy_s)).sum();
     let full = busy.max(if is_saturated { 1.0 / MAX_CORRECTION } else { 1.0 });
     let correct = |demand: Demand| Demand { service_s: demand.service_s / full, ..demand };
@@ -130,6 +137,7 @@ mod tests {
             let (busy, waited) = ([ms(busy_ms * tick), ms(tick)], ms(37 * tick));
             let sample = Sample {
                 arrived: 900 + 16 * tick,
+                shed: 0,
                 busy,
                 backlog: 6 * tick,
                 waited,
@@ -148,6 +156,16 @@ mod tests {
             [(0, 100), (1, 100), (9, 50), (30, 50), (9, 200)].map(percent),
             [0.0, 160.0, 80.0, 160.0, 160.0]
         );
+    }
+
+    #[test]
+    fn shed_packet_ins_are_demand_and_no_answers() {
+        let (mut meter, ms) = (DemandMeter::default(), Duration::from_millis);
+        for tick in 0..3 {
+            let (arrived, shed, busy) = (150 * tick, 140 * tick, [ms(50 * tick), ms(0)]);
+            meter.note(Sample { arrived, shed, busy, ..Sample::default() }, ms(100 * tick));
+        }
+        assert_eq!(corrected(&[(Dpid(1), meter)])[&Dpid(1)].share().round(), 15.0);
     }
 
     #[test]

@@ -92,7 +92,7 @@ pub struct SessionView {
     pub connected_for: Duration,
     /// Packet-ins received on this session.
     pub packet_ins: u64,
-    /// How many of them were shed for exceeding the ceiling.
+    /// How many of them were shed for exceeding the ceiling or the room of the backlog.
     pub shed: u64,
     /// The time that the guest has spent on them.
     pub guest_ms: u64,
@@ -147,8 +147,10 @@ pub struct SharedState {
     pub(crate) knows_log: AtomicBool,
     /// Packet-ins received, including shed ones.
     pub packet_ins: AtomicU64,
-    /// Packet-ins shed.
+    /// Packet-ins shed for exceeding the ceiling.
     pub shed: AtomicU64,
+    /// Packet-ins that were admitted, and shed for lack of room.
+    pub(crate) shed_at_seat: AtomicU64,
     pub(crate) guest_ms: AtomicU64,
     pub(crate) usage: Mutex<Smoother>,
     pub(crate) demand: Mutex<DemandMeter>,
@@ -336,6 +338,7 @@ impl SharedState {
             knows_log: AtomicBool::new(false),
             packet_ins: AtomicU64::new(0),
             shed: AtomicU64::new(0),
+            shed_at_seat: AtomicU64::new(0),
             guest_ms: AtomicU64::new(0),
             usage: Mutex::default(),
             demand: Mutex::default(),
@@ -393,7 +396,7 @@ impl SharedState {
             gate: status.gate,
             connected_for: self.since.elapsed(),
             packet_ins: self.packet_ins.load(Ordering::Relaxed),
-            shed: self.shed.load(Ordering::Relaxed),
+            shed: self.all_shed(),
             guest_ms: self.guest_ms.load(Ordering::Relaxed),
             usage: self.usage.lock().rates(),
             round_trip_ms: self.round_trip_ms.load(Ordering::Relaxed),
@@ -407,5 +410,10 @@ impl SharedState {
             guarantees: status.guarantees,
             guest: self.guest(),
         }
+    }
+
+    /// Returns how many packet-ins were shed for any reason.
+    pub(crate) fn all_shed(&self) -> u64 {
+        self.shed.load(Ordering::Relaxed) + self.shed_at_seat.load(Ordering::Relaxed)
     }
 }

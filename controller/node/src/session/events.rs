@@ -17,6 +17,11 @@ impl Driver<'_> {
             SeatEvent::Processed => self.io.tally.packet_in(self.io.now),
             SeatEvent::Heard(Disposition::Discarded) => metrics.discarded(1),
             SeatEvent::Heard(Disposition::Overflowed) => metrics.overflowed(1),
+            SeatEvent::Shed(count) => {
+                self.state.shared.shed_at_seat.fetch_add(count as u64, Ordering::Relaxed);
+                metrics.packet_ins_shed("backlog", count as u64);
+                self.io.node.load.note_shedding();
+            }
             SeatEvent::Gate { order, released, held } => {
                 metrics.released(order, released as u64, held as u64);
             }

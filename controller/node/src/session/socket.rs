@@ -1,6 +1,7 @@
 //! The packet-ins that wait in a session's socket. With built-in forwarding, that is where an overloaded node has its backlog.
 
 use baton_pki::tls::Secured;
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
@@ -58,11 +59,36 @@ impl ReadCounts {
     }
 }
 
+/// Since when a session has found its socket full at every look.
+#[derive(Debug, Default)]
+pub(super) struct Lag(Option<Duration>);
+
+impl Lag {
+    /// Well below the smallest receive buffer.
+    const BYTES: u64 = 16 << 10;
+    /// Longer than the reading of a burst that fits into the buffers.
+    const TIME: Duration = Duration::from_millis(500);
+
+    /// Takes in a look at the socket; returns whether the switch sends more than the session reads.
+    pub(super) fn is_lasting(&mut self, unread_bytes: u64, now: Duration) -> bool {
+        self.0 = self.0.or(Some(now)).filter(|_| unread_bytes >= Self::BYTES);
+        self.0.is_some_and(|since| now >= since + Self::TIME)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use tokio::io::AsyncWriteExt;
     use tokio::net::TcpListener;
+
+    #[test]
+    fn only_a_socket_that_stays_full_is_a_lasting_lag() {
+        let (mut lag, full) = (Lag::default(), Lag::BYTES);
+        let looks = [(full, 0), (0, 300), (full, 600), (full, 1_100), (0, 1_200)];
+        let lasting = looks.map(|(bytes, ms)| lag.is_lasting(bytes, Duration::from_millis(ms)));
+        assert_eq!(lasting, [false, false, false, true, false]);
+    }
 
     #[tokio::test]
     async fn unread_packet_ins_are_taken_to_be_as_long_as_the_last_ones() {

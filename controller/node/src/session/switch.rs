@@ -157,11 +157,6 @@ impl Switch {
         self.seat.app_state().and_then(|all| all.state(app)).cloned().unwrap_or_default()
     }
 
-    /// Returns whether the switch must not be read until applications have answered.
-    pub(crate) fn is_congested(&self) -> bool {
-        self.seat.is_congested()
-    }
-
     /// Takes in that many packet-ins wait in the socket or for admission.
     pub(crate) fn read_ahead(&mut self) {
         self.seat.read_ahead();
@@ -182,6 +177,7 @@ impl Switch {
     /// Handles an expired timer.
     pub(crate) fn handle_timer(&mut self, io: &mut SwitchIo, timer: Timer) {
         if timer == Timer::Tick {
+            self.seat.set_behind(io.is_behind);
             self.state.report_anomalies(self.seat.app().stats(), &io.node);
         }
         self.seat.handle_timer(&mut Driver { io, state: &mut self.state }, timer);
@@ -284,7 +280,7 @@ impl Switch {
         }
         let totals = Usage {
             packet_ins: self.seat.packet_ins() as f64,
-            shed: shared.shed.load(Ordering::Relaxed) as f64,
+            shed: shared.all_shed() as f64,
             messages: io.tally.all_messages as f64,
             processor: (io.tally.busy + io.tally.guest_busy).as_secs_f64(),
         };
@@ -294,6 +290,7 @@ impl Switch {
             (self.seat.backlog(now), Handle::current().metrics().num_workers());
         let sample = Sample {
             arrived: self.seat.packet_ins().saturating_sub(shared.shed.load(Ordering::Relaxed)),
+            shed: shared.shed_at_seat.load(Ordering::Relaxed),
             busy: [io.tally.guest_busy, io.tally.busy / threads as u32],
             backlog: backlog.packets as u64,
             waited: backlog.waited,
@@ -308,6 +305,9 @@ impl Switch {
             io.node.config.admission.switch_rate.is_some() || self.ceiling() != Ceiling::NONE;
         let wait =
             if is_limited { backlog.waited } else { Duration::from_millis(meter.demand().wait_ms) };
+        if io.is_behind {
+            io.node.load.note_behind();
+        }
         if sample.backlog + sample.unread > 0 {
             io.node.load.note_wait(wait);
         }

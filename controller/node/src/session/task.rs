@@ -9,7 +9,7 @@ use super::flusher::Flusher;
 use super::guest_session::GuestSession;
 use super::listener;
 use super::outbox::{HIGH_WATER, Outbox};
-use super::socket::{ReadCounts, Socket};
+use super::socket::{Lag, ReadCounts, Socket};
 use super::switch::Switch;
 use super::timers::{Timer, Timers};
 use crate::admission::Queue;
@@ -139,6 +139,8 @@ pub(crate) struct SwitchIo {
     pub(crate) tally: Tally,
     /// Packet-ins that waited for admission or in the socket when the last timer was due.
     pub(crate) unread: u64,
+    /// Whether the socket had been full for a while at that time.
+    pub(crate) is_behind: bool,
     /// The time of the current read, refreshed after any message that may take longer than a packet-in. Handling one read takes about
     /// a millisecond.
     pub(crate) now: std::time::Instant,
@@ -223,6 +225,7 @@ impl Session {
             timers: Timers::default(),
             tally: Tally::default(),
             unread: 0,
+            is_behind: false,
             now,
             uptime: node.clock.at(now),
             lease_now: node.log.lease.read_clock(),
@@ -250,17 +253,17 @@ impl Session {
         // One sleep serves all timers, and is reset only when the earliest deadline changes.
         let mut sleep = pin!(sleep_until(Instant::now()));
         let (mut last_read, mut counts) = (0, ReadCounts::default());
+        let mut lag = Lag::default();
         let mut should_yield = false;
         let mut guest_was_last = false;
         let mut end = self.drive(Event::Opened).err();
         loop {
             let now = Instant::now();
             if sleep.deadline() <= now {
-                let is_behind =
-                    last_read >= MIN_READ || self.switch.as_ref().is_some_and(Switch::is_congested);
-                let bytes = if is_behind { stream.unread_bytes() } else { 0 };
+                let bytes = if last_read >= MIN_READ { stream.unread_bytes() } else { 0 };
                 let packet_ins = self.switch.as_ref().map_or(0, Switch::packet_ins);
                 self.io.unread = self.queue.len() as u64 + counts.packet_ins_in(bytes, packet_ins);
+                self.io.is_behind = lag.is_lasting(bytes, self.io.node.clock.at(now.into_std()));
             }
             // Timers run first: the poll below prefers reads, so a flood would starve them.
             if end.is_none() {
@@ -294,8 +297,7 @@ impl Session {
             }
             // A flood waits in the kernel until its answers have left.
             let most = if last_read >= FAIR_SHARE { FAIR_SHARE } else { HIGH_WATER };
-            let reads = self.io.out.waiting() < most
-                && !self.switch.as_ref().is_some_and(Switch::is_congested);
+            let reads = self.io.out.waiting() < most;
             // Ready packet-ins in the queue come before new input.
             let may_read = reads && !is_ready && self.may_read(now.into_std());
             if may_read {

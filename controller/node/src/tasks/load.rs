@@ -1,12 +1,16 @@
 //! Measures this node's packet-in load, backlog and stalls, and tells the other nodes.
 
+use super::overload::Overload;
+use crate::alarms::Alarms;
 use crate::clock::{aligned, millis};
 use crate::cluster::peers::Peers;
 use crate::registry::Registry;
 use baton_proto::peer::Busy;
+use migration::NodeId;
+use migration::ownership::{AlarmKind, Subject};
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
@@ -19,6 +23,10 @@ pub(crate) struct Load {
     guest_answered_us: AtomicU64,
     /// The longest wait that a session has lately reported, and when.
     longest_wait: Mutex<Option<(Duration, Instant)>>,
+    /// Whether a session has shed packet-ins in this window.
+    has_shed: AtomicBool,
+    /// Whether a switch has sent more than its session reads.
+    is_behind: AtomicBool,
 }
 
 /// Timer lateness of the last windows. A message would have been delayed as long.
@@ -33,6 +41,8 @@ const OUTLIERS: usize = 2;
 const WINDOW: Duration = Duration::from_millis(500);
 /// How long a reported wait counts. A session with a backlog reports every 100 ms.
 const WAIT_TTL: Duration = Duration::from_millis(250);
+/// A wait that is an overload: a host has repeated its request by then, or has given up.
+const LONG_WAIT: Duration = Duration::from_secs(2);
 /// Below this load a node at which nothing waits does not look at its sessions, and reports no demand.
 const IDLE_PERMILLE: u32 = 20;
 
@@ -62,6 +72,16 @@ impl Load {
         }
     }
 
+    /// Records that a session has shed packet-ins.
+    pub(crate) fn note_shedding(&self) {
+        self.has_shed.store(true, Ordering::Relaxed);
+    }
+
+    /// Records that a switch sends more than its session reads.
+    pub(crate) fn note_behind(&self) {
+        self.is_behind.store(true, Ordering::Relaxed);
+    }
+
     /// Returns the longest wait of a packet-in at this node, if any waits.
     pub(crate) fn waiting(&self) -> Option<Duration> {
         let recent = self.longest_wait.lock().filter(|(_, at)| at.elapsed() < WAIT_TTL);
@@ -86,8 +106,15 @@ impl Stalls {
     }
 }
 
-/// Measures the load and sends it to the other nodes.
-pub(crate) async fn run(load: Arc<Load>, registry: Arc<Registry>, peers: Arc<Peers>) {
+/// Measures the load, sends it to the other nodes, and raises the alarm of an overload.
+pub(crate) async fn run(
+    node: NodeId,
+    load: Arc<Load>,
+    registry: Arc<Registry>,
+    peers: Arc<Peers>,
+    alarms: Alarms,
+) {
+    let mut overload = Overload::default();
     let (mut last, mut stalls) = (Instant::now(), Stalls::default());
     loop {
         let due = Instant::from(aligned(last.into(), WINDOW));
@@ -95,6 +122,13 @@ pub(crate) async fn run(load: Arc<Load>, registry: Arc<Registry>, peers: Arc<Pee
         let now = Instant::now();
         load.sample(now - last);
         last = now;
+        let [has_shed, is_behind] =
+            [&load.has_shed, &load.is_behind].map(|flag| flag.swap(false, Ordering::Relaxed));
+        let is_late = is_behind || load.waiting().is_some_and(|wait| wait >= LONG_WAIT);
+        match overload.judge(is_late, has_shed) {
+            Some(text) => alarms.raise(Subject::Node(node), AlarmKind::Overloaded, text),
+            None => alarms.clear(&Subject::Node(node), AlarmKind::Overloaded),
+        }
         let is_idle = load.permille() < IDLE_PERMILLE && load.waiting().is_none();
         let demands = if is_idle { Busy::default() } else { registry.sum_demands() };
         let report =

@@ -23,6 +23,7 @@ pub(crate) mod hosts;
 pub(crate) mod links;
 pub(crate) mod load;
 mod moves;
+mod overload;
 pub(crate) mod presence;
 pub(crate) mod reach;
 pub mod routes;

@@ -177,7 +177,7 @@ fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
         let parts = match alarm.kind.as_str() {
             "certificate-ends" | "miss-flow-refused" => text.rsplit_once(": "),
             "expectation-broken" => text.rsplit_once("; next: "),
-            "no-log" | "address-theft" | "declared-missing" | "guest-away" | "app-fails" | "oversized" | "sessions-full" | "backup-fails" | "timing-tight" | "duplicate-address" | "pipeline-refused" => text.rsplit_once("; "),
+            "no-log" | "address-theft" | "declared-missing" | "guest-away" | "app-fails" | "oversized" | "sessions-full" | "backup-fails" | "timing-tight" | "duplicate-address" | "pipeline-refused" | "overloaded" => text.rsplit_once("; "),
             _ => None,
         };
         let next = "look at the cables there: one leads back to the same network; then see whether it is over: baton status";

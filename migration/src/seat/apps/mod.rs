@@ -133,6 +133,16 @@ impl Apps {
         self.scanned > 0 && self.leads && !self.is_any_away()
     }
 
+    /// Returns how many entries of the backlog must stay. The first may have written to the log, also if it is to be asked again.
+    pub(super) fn begun(&self) -> usize {
+        self.scanned.max(1)
+    }
+
+    /// Takes in that so many entries behind those were shed.
+    pub(super) fn skip(&mut self, entries: usize) {
+        self.turns += entries as u64;
+    }
+
     pub(super) fn is_any_away(&self) -> bool {
         (0..self.names.len()).any(|app| self.chain.presence(app) == Presence::Away)
     }

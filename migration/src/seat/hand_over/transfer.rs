@@ -43,6 +43,8 @@ impl HandOvers {
             | Body::Guest(_)
             | Body::WantCheckpoint
             | Body::Unconfirmed
+            | Body::Overloaded(_)
+            | Body::Marked
             | Body::Copies(_)
             | Body::App(_)
             | Body::Waiting { .. }
@@ -81,12 +83,14 @@ impl HandOvers {
                     let packets = packets_of(cx.out, id, vec![frame]);
                     party.backlog.extend(packets.map(|packet| Held::Handed(packet, position)));
                 }
+                // A reminder would have the source send a long backlog once more.
+                if !party.engine.lacks_marker() {
+                    extend_wait(cx.out, party);
+                }
                 None
             }
             Body::Progress => {
-                if party.engine.knows(Fact::Committed) && !party.engine.has_all() {
-                    restart(cx.out, Timer::Forward);
-                }
+                extend_wait(cx.out, party);
                 None
             }
             // A part was lost, or an heir will collect all of it.
@@ -240,6 +244,13 @@ impl<O: Io> Peer<'_, '_, O> {
         let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
         let waited_ms = gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;
         Body::Ending(Ending { account, is_rest, backlog, waited_ms, cut })
+    }
+}
+
+/// Gives a source that makes progress more time for its last word.
+fn extend_wait(out: &mut impl Io, party: &Party) {
+    if party.engine.knows(Fact::Committed) && !party.engine.has_all() {
+        restart(out, Timer::Forward);
     }
 }
 

@@ -19,16 +19,6 @@ impl<A: App> Seat<A> {
         self.gate.backlog().describe(now)
     }
 
-    /// Returns whether the switch must not be read until applications have answered.
-    pub fn is_congested(&self) -> bool {
-        let backlog = self.gate.backlog();
-        let is_long =
-            if self.party().is_some() { backlog.is_full() } else { backlog.is_congested() };
-        is_long
-            && self.gate.is_open()
-            && self.apps.as_ref().is_some_and(|apps| !apps.replica().awaits())
-    }
-
     /// Lets the seat answer so many packet-ins, those included that [`Self::take_heard`] has for the guest. Further ones wait in
     /// the backlog. A driver that never calls this has all answered at once.
     pub fn allow_answers(&mut self, out: &mut impl Io, answers: usize) {
@@ -219,10 +209,11 @@ impl<A: App> Seat<A> {
         }
         let backlog = self.gate.backlog();
         let is_awaited = self.hand_over.finishes_backlog()
-            && (backlog.is_full() || backlog.iter().any(|held| matches!(held, Held::Marker(_))));
+            && backlog.iter().any(|held| matches!(held, Held::Marker(_)));
         if is_awaited || self.is_catching_up() {
             self.hand_over.tell_progress(cx!(self, out));
         }
+        self.tick_overload(out);
         self.gate.backlog_mut().shrink();
     }
 }

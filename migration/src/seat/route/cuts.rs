@@ -1,6 +1,6 @@
 //! Lets source and target compare their [cuts](crate::seat::cuts), and wait for the packet-in that they need for it.
 
-use crate::engine::{self, Side};
+use crate::engine::Side;
 use crate::ownership::Level;
 use crate::protocol::Fact;
 use crate::seat::cx::cx;
@@ -80,8 +80,8 @@ impl<A: App> Seat<A> {
         let since =
             if ours.is_some() { self.hand_over.compares_since(out.now()) } else { out.now() };
         let waits = waits_until(out, since + MAX_LAG);
-        if !waits {
-            self.drive(out, engine::Event::Diverged);
+        if !waits && let Some(event) = self.note_divergence(out) {
+            self.drive(out, event);
         }
         waits
     }

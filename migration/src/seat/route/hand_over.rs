@@ -20,6 +20,8 @@ impl<A: App> Seat<A> {
             }
             Body::Copies(note) => return self.handle_copies_note(out, message.from, note),
             Body::App(note) => return self.handle_app_note(out, message.from, note),
+            Body::Overloaded(room) => return self.handle_overloaded(out, message.migration, room),
+            Body::Marked => return self.handle_marked(out, message.migration, message.from),
             Body::Earlier(frames) => return self.take_earlier(out, message.migration, frames),
             Body::Ending(ref ending)
                 if !ending.is_rest
@@ -80,16 +82,24 @@ impl<A: App> Seat<A> {
 
     pub(super) fn handle_marker(&mut self, out: &mut impl Io, marker: Marker) {
         if !self.delay_marker(out, marker) {
-            let actions = self.hand_over.handle_marker(cx!(self, out), marker);
-            self.apply(out, actions);
+            self.cut_at(out, marker);
         }
+        if marker.target == out.me() {
+            self.tell_marked(out);
+        }
+    }
+
+    pub(super) fn cut_at(&mut self, out: &mut impl Io, marker: Marker) {
+        let actions = self.hand_over.handle_marker(cx!(self, out), marker);
+        self.apply(out, actions);
     }
 
     /// Feeds the hand-over's engine and carries out what it wants.
     pub(super) fn drive(&mut self, out: &mut impl Io, event: engine::Event) {
         let differs = |theirs| self.cut().is_some_and(|ours| ours.differs_from(theirs));
         let has_diverged = self.hand_over.cut_of_source().is_some_and(differs);
-        for event in has_diverged.then_some(engine::Event::Diverged).into_iter().chain([event]) {
+        let divergence = has_diverged.then(|| self.note_divergence(out)).flatten();
+        for event in divergence.into_iter().chain([event]) {
             for step in self.hand_over.handle(out, event) {
                 self.take_step(out, step);
             }
@@ -116,7 +126,10 @@ impl<A: App> Seat<A> {
         for action in actions {
             match action {
                 Action::Drive(event) => self.drive(out, event),
-                Action::Joined => self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff)),
+                Action::Joined => {
+                    self.reconcile(out, reconcile::Event::Wanted(Wanted::HandsOff));
+                    self.announce_overload(out);
+                }
                 Action::FollowLog => self.follow_log(out),
                 Action::Gate(order) => self.order(out, order),
                 Action::Hold(marker) => self.gate.hold(Held::Marker(marker)),
@@ -160,7 +173,7 @@ impl<A: App> Seat<A> {
         if message == PeerMessage::Rest {
             self.expect_stragglers(to);
         }
-        let cut = self.cut().unwrap_or_default();
+        let cut = self.cut_to_compare();
         self.hand_over.tell(cx!(self, out), to, message, &self.app, earlier, cut);
     }
 }

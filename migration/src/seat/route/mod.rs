@@ -9,6 +9,7 @@ mod delivery;
 mod hand_over;
 mod log;
 mod packets;
+mod shedding;
 mod switch;
 mod tables;
 mod timers;

@@ -80,21 +80,18 @@ impl<A: App> Seat<A> {
         self.keep_copy(out, packet, stamp);
         let disposition = self.gate.offer(packet, stamp);
         out.report(SeatEvent::Heard(disposition));
-        if disposition == Disposition::Overflowed {
+        if disposition == Disposition::Overflowed && !self.relieves() {
             self.drive(out, engine::Event::Overflow);
         }
         self.follow_cut(out);
     }
 
     fn add_to_backlog(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
-        // A guest may wait for a reply of the switch, so that is read however long the backlog is.
-        if self.exit.has_guest && self.gate.backlog().is_full() {
-            return out.report(SeatEvent::Heard(Disposition::Overflowed));
-        }
         out.report(SeatEvent::Heard(Disposition::Processed));
         self.keep_copy(out, packet, stamp);
         self.gate.backlog_mut().push(Held::Packet(packet.clone(), stamp), out.now());
         self.answer_backlog(out);
+        self.shed_backlog(out);
     }
 
     fn keep_copy(&mut self, out: &mut impl Io, packet: &PacketIn, stamp: Option<Stamp>) {
@@ -249,6 +246,9 @@ impl<A: App> Seat<A> {
         if self.exit.has_guest {
             self.guest.copy(self.gate.dropped_by(order));
         }
+        if let lost @ 1.. = self.gate.lost_by(order) {
+            out.report(SeatEvent::Shed(lost));
+        }
         let (held, released) = (self.gate.held(), self.gate.order(order));
         self.view.show(out, |status| status.gate = self.gate.mode());
         out.report(SeatEvent::Gate { order, released: released.len(), held });
@@ -301,6 +301,7 @@ impl<A: App> Seat<A> {
         }
         self.pass_all(out, unanswered);
         self.gate.backlog_mut().backdate(self.hand_over.moved_backlog());
+        self.inherit_room();
         self.send_due_checkpoint(out);
     }
 
@@ -327,7 +328,6 @@ impl<A: App> Seat<A> {
     /// that has waited in the midst of it closes the gate for what comes after.
     pub(super) fn pass_all(&mut self, out: &mut impl Io, released: VecDeque<Held>) {
         self.pass_now(out, released);
-        self.gate.backlog_mut().forgive();
         self.answer_backlog(out);
         self.flush(out);
     }

@@ -47,6 +47,9 @@ impl<A: App> Seat<A> {
             (Message::BarrierReply, Some(Request::Barrier(barrier))) => {
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
+            (Message::BarrierReply, Some(Request::Cut(id, of))) => {
+                self.cut_without_marker(out, id, of)
+            }
             (Message::BarrierReply, Some(Request::Finish)) => {
                 self.hand_over.confirm_answers(cx!(self, out))
             }
@@ -176,6 +179,7 @@ impl<A: App> Seat<A> {
                 out.report(SeatEvent::Refused(Refused::Barrier, code));
                 self.drive_by_switch(out, SwitchEvent::BarrierReply(barrier));
             }
+            Some(Request::Cut(id, of)) => self.cut_without_marker(out, id, of),
             Some(Request::Marker) => self.hand_over.handle_marker_refused(cx!(self, out), code),
             Some(Request::Finish) => self.hand_over.confirm_answers(cx!(self, out)),
             Some(Request::Feed) => self.open_feed(out),

@@ -3,6 +3,8 @@
 //! The shipped seats run against the virtual switch. What a dead owner has written may arrive late, in part, or never.
 
 mod node;
+#[cfg(test)]
+mod overload;
 mod pool;
 mod suspicion;
 

@@ -17,6 +17,7 @@ use std::time::Duration;
 pub(super) type Seat = migration::seat::Seat<Answering>;
 
 pub(super) const SWITCH: Dpid = Dpid(1);
+pub(super) const HELD: Limit = Limit { packets: 64, bytes: 1 << 20 };
 const VERSION: Version = Version::V1_4;
 
 #[derive(Clone, Debug)]
@@ -36,6 +37,7 @@ pub(super) struct Driver {
     pub(super) to_switch: VecDeque<Bytes>,
     pub(super) has_gap: bool,
     pub(super) has_replayed: bool,
+    pub(super) shed: usize,
     pub(super) proposals: VecDeque<Op>,
     is_nudged: bool,
     last_xid: u32,
@@ -47,12 +49,8 @@ impl Node {
     pub(super) fn new(me: NodeId, log: Arc<Ownership>, awaits_log: bool) -> Self {
         let mut io = Driver { me, log, awaits_log, ..Driver::default() };
         io.send(&Message::Hello(Hello { highest: VERSION.wire(), elements: Vec::new() }));
-        let settings = Settings {
-            held: Limit::default(),
-            table: TableId(0),
-            may_meter: false,
-            has_guest: false,
-        };
+        let settings =
+            Settings { held: HELD, table: TableId(0), may_meter: false, has_guest: false };
         let seat = Seat::new(&mut io, crate::flood::switch(VERSION), Answering, settings);
         Self { seat: Some((Arc::new(seat), 0)), io, unread: VecDeque::new() }
     }
@@ -214,5 +212,8 @@ impl Io for Driver {
     fn report(&mut self, event: SeatEvent<'_>) {
         self.has_gap |= matches!(event, SeatEvent::Gap(_));
         self.has_replayed |= matches!(event, SeatEvent::Replayed(1..));
+        if let SeatEvent::Shed(count) = event {
+            self.shed += count;
+        }
     }
 }

@@ -130,8 +130,7 @@ impl Session {
         stream: &mut impl Socket,
     ) -> Result<(), End> {
         let is_reading = self.queue.is_empty() && stream.unread_bytes() == 0;
-        let Some(switch) = self.switch.as_ref().filter(|it| is_reading && !it.is_congested())
-        else {
+        let Some(switch) = self.switch.as_ref().filter(|_| is_reading) else {
             return Ok(());
         };
         self.io.look_at_clock();

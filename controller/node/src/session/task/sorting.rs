@@ -77,6 +77,9 @@ impl Session {
         if !self.queue.is_ready(self.now()) {
             let (shed, cause) = self.queue.shed();
             self.record_shed(shed, cause.name());
+            if shed > 0 {
+                self.io.node.load.note_shedding();
+            }
         }
         if !self.queue.is_empty() {
             self.io.timers.set(Timer::Admission, POLL_INTERVAL);

@@ -321,6 +321,7 @@ impl seat::Io for Driver<'_, '_> {
                     .out
                     .extend((disposition == Disposition::Overflowed).then_some(Effect::Overflowed));
             }
+            SeatEvent::Shed(count) => self.io.out.extend((0..count).map(|_| Effect::Overflowed)),
             SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
             SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
             SeatEvent::Gap(Gap::Overflow | Gap::Mismatch) => self.io.out.push(Effect::Overflowed),
