@@ -27,6 +27,7 @@ from relief import DELIVERIES, EXACT, SLOW_HUB, move, owner
 
 RATE = 15 * CAPACITY
 LAB = f"[lab]\ncapacity = {CAPACITY}\n"
+SHED, REPLAYED = 'baton_packet_ins_shed_total{reason="backlog"}', "baton_packet_ins_replayed_total"
 LARGE, SMALL = 1_400, 60
 
 
@@ -82,7 +83,7 @@ def relieve(cluster: Cluster, bridges: list[Bridge], size: int, arguments: argpa
     """Floods the bridges, moves the first one in every way, and drains its owner."""
     send(bridges, 1, 1)
     until_answered(bridges)
-    unanswered_before = unanswered(bridges)
+    unanswered_before, replayed_before = unanswered(bridges), total(cluster, REPLAYED)
     ways = [("--protocol", protocol) for protocol in EXACT] + [("--finish-backlog",), ("--rule", "first"), ("--rule", "score")]
     took_ms = []
     with flood(bridges, size):
@@ -102,14 +103,17 @@ def relieve(cluster: Cluster, bridges: list[Bridge], size: int, arguments: argpa
     send(bridges, 1, 1)
     until_answered(bridges)
     wait_until("the end of the alarm", lambda: cluster.ask("status")["verdict"] == "healthy")
-    shed = int(sum(metric(cluster, node, 'baton_packet_ins_shed_total{reason="backlog"}') for node in cluster.processes))
-    result = {"moves": len(took_ms), "median_ms": median(took_ms), "most_ms": max(took_ms), "shed": shed}
+    shed, replayed = total(cluster, SHED), total(cluster, REPLAYED) - replayed_before
+    result = {"moves": len(took_ms), "median_ms": median(took_ms), "most_ms": max(took_ms), "shed": shed, "replayed": replayed}
     result |= {"sent": sum(bridge.sent for bridge in bridges), "arrived": sum(len(bridge.heard) for bridge in bridges)}
     result["unanswered"] = unanswered(bridges) - unanswered_before
     say(json.dumps(result))
-    assert 0 < result["unanswered"] == shed, result
+    # With exactly-once, `direct` may replay from the last checkpoint, and so bring back what the source has shed since.
+    assert 0 < result["unanswered"] <= shed <= result["unanswered"] + replayed, result
     for bridge in bridges:
-        wrong = [(before, after) for (before, _), (after, _) in itertools.pairwise(bridge.heard) if after <= before]
+        numbers = [number for number, _ in bridge.heard]
+        # The late answers of a guest may follow those of the next guest.
+        wrong = [pair for pair in itertools.pairwise(sorted(numbers) if cluster.guest else numbers) if pair[1] <= pair[0]]
         assert not wrong, wrong
     return result
 
@@ -129,6 +133,10 @@ def flood(bridges: list[Bridge], size: int) -> Iterator[None]:
     finally:
         is_over.set()
         thread.join()
+
+
+def total(cluster: Cluster, series: str) -> int:
+    return int(sum(metric(cluster, node, series) for node in cluster.processes))
 
 
 def overloaded(cluster: Cluster) -> list[str]:
