@@ -8,7 +8,7 @@ Then the switches lose everything, and the new nodes fill them again.
 Ends with one JSON object; exits 0 only if all is well.
 """
 
-# scenario(short, waits): --first 2 --sites 2
+# scenario(short, waits): --first 3 --sites 2
 # scenario(long, waits)
 
 import argparse
@@ -30,13 +30,14 @@ from harness import (
     reconnect_quickly,
     running_cluster,
 )
-from sites import Trial
+from sites import Trial, ip
 
 RELEASE = "b72aab77"
 # A flow's age has milliseconds, and Open vSwitch reads its clock once for many flows.
 AGE_ERROR_S = 0.05
 # docs/network.md: "A switch that changes to reactive mode keeps the pipeline's two meters. No flow uses them then, and Baton does not restore them."
 PIPELINE_METERS = ("meter=47729 ", "meter=47730 ")
+STAGES_OF_RULES = re.compile("cookie=0xba02[1-5]")
 
 
 def main() -> None:
@@ -71,6 +72,8 @@ def compare(trial: Trial, newest: str) -> Counter:
     trial.cluster.ask("group", "add", "s1", "group_id=1,type=select,bucket=output:1,bucket=output:2")
     trial.cluster.ask("meter", "add", "s1", "meter=1,kbps,band=type=drop,rate=1000")
     trial.cluster.ask("flow", "add", "s1", "priority=7,udp,tp_dst=7,actions=meter:1,group:1")
+    # An owner of 0.4 keeps its flow for frames in transit when its switch gets a middlebox. The next owner removes it, in any release.
+    move_all(trial.cluster)
     released, since = settled(trial.switches), time.monotonic()
     upgrade(trial.cluster, newest)
     await_tables(trial.switches, released, "the upgrade")
@@ -83,6 +86,8 @@ def compare(trial: Trial, newest: str) -> Counter:
             ofctl(command, switch)
     used = {it for it in released if trial.file["forwarding"] == "switched" or not it[2].startswith(PIPELINE_METERS)}
     await_tables(trial.switches, used, "the loss of all objects")
+    if "chains" in trial.file["apps"]:
+        remove_chains(trial)
     return Counter(["sites", trial.file["forwarding"], *trial.file["apps"], *(kind for _, kind, _ in released)])
 
 
@@ -97,6 +102,25 @@ def add_services(trial: Trial) -> None:
 
     # A backend that the leader learns of later would change a group.
     wait_until("every backend", has_every_backend)
+
+
+def remove_chains(trial: Trial) -> None:
+    """The owner that follows this change must end with the same flows for the rules as a new owner."""
+    # Without its chain, a middlebox would be a loop.
+    ip([f"link set box-{name} down" for name in trial.boxes])
+    others = {name: it for name, it in trial.file["apps"].items() if name != "chains"}
+    trial.cluster.ask("apply", "-f", trial.save({"apps": others}), "--prune")
+    await_installed(trial.cluster)
+    followed = settled(trial.switches)
+    move_all(trial.cluster)
+    changed = [it for it in followed ^ settled(trial.switches) if STAGES_OF_RULES.search(it[2])]
+    assert not changed, f"a move has changed {changed}"
+
+
+def move_all(cluster: Cluster) -> None:
+    for switch, owner in cluster.owners().items():
+        cluster.ask("migrate", switch, "--to", str(owner % 3 + 1))
+    await_installed(cluster)
 
 
 def upgrade(cluster: Cluster, newest: str) -> None:

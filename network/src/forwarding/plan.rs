@@ -328,7 +328,8 @@ impl Forwarding {
                 .map(|(it, list)| tracking::masks(at, routing, &list.named, it))
                 .unwrap_or_default()
         });
-        all.add((base, links, vlans), || {
+        let has_middlebox = setup.entries.functions().any(|(_, function)| function.dpid == dpid);
+        all.add((base, links, vlans, has_middlebox), || {
             let cables = cx.topology.cables(dpid).map(|(port, (peer, _))| (port, peer)).collect();
             tracking::prepare(
                 at,
