@@ -2,8 +2,8 @@
 # The example `backbone` with virtual switches and with Open vSwitch: the median migration times agree within 20 %, with each other
 # and with the sum of hops and commits, and no packet-in is lost. An unoptimised build adds about 25 ms to that sum, and gets 35 %.
 #
-# With --short it has less load, and the nodes are further apart. It then judges the lower quartile of the migrations' times over
-# their sums, because a slow machine only adds time.
+# With --short it has less load, and the nodes are further apart. The bounds are the same. docs/experiments.md says of the sum: "The rest
+# of the measured time is processing, disks and queues", and longer delays keep a slow machine's share of it small.
 #
 # scenario(short, alone, tls): --short
 # scenario(long, alone, tls)
@@ -12,15 +12,7 @@ set -euo pipefail
 . "$(dirname "$0")/../common.sh"
 cd "$(mktemp -d)"
 
-# Prints the lower quartile of measured over predicted times in a folder of results.
-quartile() {
-    python3 -c 'import csv, statistics, sys
-done = [row for row in csv.DictReader(sys.stdin) if row["predicted_us"]]
-print(statistics.quantiles(int(row["total_us"]) / int(row["predicted_us"]) for row in done)[0])' <"$1/migrations.csv"
-}
-
-# An unoptimised build spends 10 ms of a move on the standbys' copies, which is neither a hop nor a commit.
-{ "$BATON" experiment example backbone; echo "delivery: best-effort"; } >backbone.yaml
+"$BATON" experiment example backbone >backbone.yaml
 if [ "${1-}" = --short ]; then
     sed -i 's/rate: 300/rate: 50/; s/^duration: .*/duration: 8s/' backbone.yaml
     echo "delays: [{ from: nodes, to: nodes, delay: 35ms }]" >>backbone.yaml
@@ -32,9 +24,4 @@ jq -e 'all(.lost + .repeated == 0)' both.json
 
 [[ $BATON == */debug/* ]] && share=0.35 || share=0.2
 near='def near(a; b; share): (a / b - 1 | fabs) <= share;'
-if [ "${1-}" = --short ]; then
-    { quartile backbone-results; quartile backbone-results-2; } | tee quartiles.json
-    jq -se "$near all(. >= 0.95 and . <= 1 + $share) and near(.[0]; .[1]; 0.2)" quartiles.json
-else
-    jq -e "$near all(near(.median_ms; .predicted_ms; $share)) and near(.[0].median_ms; .[1].median_ms; 0.2)" both.json
-fi
+jq -e "$near all(near(.median_ms; .predicted_ms; $share)) and near(.[0].median_ms; .[1].median_ms; 0.2)" both.json

@@ -2,6 +2,8 @@
 # The examples `erc` and `meta` give the ratios of docs/experiments.md, and lose no packet-in.
 #
 # With --short they have fewer moves, less load and five times the delays, so that a slow machine hardly changes the ratios.
+# The manual promises them for no such machine. docs/testing.md: "The manual's figures come from Cargo's profile `release`", and "Times
+# come from an otherwise idle machine". The same tier holds the unchanged examples to their ratios in virtual time (studies/run.sh).
 #
 # scenario(short, alone, tls): --short
 # scenario(long, alone, tls)

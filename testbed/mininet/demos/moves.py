@@ -43,7 +43,7 @@ def run(is_short):
         result["kill"] = stream.finish()
         say(result)
         assert all(result[it]["lost"] == result[it]["twice"] == 0 for it in ("one_host", "deadline", "gateway")) and result["kill"]["lost"] == 0
-        result["live"] = live(site, sender, host, ports, 1 if is_short else 20)
+        result["live"] = live(site, sender, host, ports, is_short)
         site.take_back()
         assert not lost(sender, host.IP(), 1), "the host has lost its VLAN"
         return {**result, "migrations": site.migrations}
@@ -69,18 +69,19 @@ def replug(places):
         vsctl("add-port", switch, cable, "--", "set", "interface", cable, f"ofport_request={port}")
 
 
-def live(site, sender, host, ports, moves):
+def live(site, sender, host, ports, is_short):
     """Compares planned moves, in which the host runs on while its memory is copied, with unplanned ones, under stateful rules.
 
     In announced ones, the hypervisor also asks for `hold` when the copy is done.
     """
     site.apply({"switches": {it.name: {} for it in site.switches}, "rules": [{"allow": {"from": sender.IP()}}], "stateful": True, "default": "deny"})
     echo, result = Echo(sender, host), {}
-    for kind in ("unplanned", "planned", "announced"):
+    # The median of three stalls does not depend on one pause of the machine.
+    for kind, few in (("unplanned", 3), ("planned", 3), ("announced", 1)):
         # An unplanned move loses the address in the directory, until the host uses ARP.
         site.meet([host])
         stream, stalls = Stream(sender, [host]), []
-        for _ in range(moves):
+        for _ in range(few if is_short else 20):
             switch, port = "s1" if vsctl("port-to-br", host.defaultIntf().link.intf2.name) == "s2" else "s2", next(ports)
             echo.longest_s, places = 0, {host: (switch, port)}
             if kind != "unplanned":
@@ -99,10 +100,7 @@ def live(site, sender, host, ports, moves):
     planned, unplanned = result["planned"], result["unplanned"]
     assert planned["lost"] < unplanned["lost"] and planned["twice"] == 0
     assert result["announced"]["lost"] == result["announced"]["twice"] == 0
-    if moves == 1:
-        say("stalls are not compared: one move beside other tests is no measurement")
-    else:
-        assert planned["stall_ms"] < unplanned["stall_ms"]
+    assert planned["stall_ms"] < unplanned["stall_ms"]
     return result
 
 
