@@ -24,6 +24,7 @@
 mod direct;
 mod elasticon;
 mod erc;
+mod losers;
 mod naive;
 mod name;
 mod precopy;

@@ -19,8 +19,7 @@ pub struct Report {
 /// One thing that one party saw or did.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Mark {
-    /// Wall clock of the party in microseconds since 1970; monotonic within one party, and comparable
-    /// between parties only as far as their clocks agree.
+    /// Microseconds since 1970 by the leader's clock, as the party knows it. Releases before 0.5 take their own clock.
     pub at_us: u64,
     /// The party.
     pub node: NodeId,
@@ -95,22 +94,41 @@ pub const MAX_MARKS: usize = 128;
 
 /// Where the time of a migration went, in microseconds.
 ///
-/// Three phases follow each other in every protocol; which messages part them is each protocol's own, so they
-/// are told by what the parties do: choose, hand over, take over.
+/// Open, prepare, invite, drain, transit and take over follow each other, and add up to the total. Each protocol has its own
+/// messages between them, so they are defined by what the parties do.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default)]
 pub struct Phases {
-    /// From the start until the source had chosen and cut, or had the commit where there is no choice.
+    /// From the request until a party read of it in the log.
+    pub open_us: u64,
+    /// From there until the source invited the winner, which had to get in step first.
+    pub prepare_us: u64,
+    /// From there until the source had chosen and cut, or had the commit where there is no choice.
     pub invite_us: u64,
     /// Source: from there until it told the target to take over, barrier and commit included.
     pub drain_us: u64,
+    /// The source's last message on its way to the target.
+    pub transit_us: u64,
     /// Target: from being told to its release, or to the grant of `MASTER` if that comes later.
     pub take_over_us: u64,
     /// Source, within the others: from its proposal to the commit.
     pub commit_us: u64,
     /// Target: how long it held packet-ins back.
     pub window_us: u64,
-    /// From the start to the finish, across both clocks.
+    /// From the request to the finish.
     pub total_us: u64,
+}
+
+impl Phases {
+    /// Returns the time of the protocol alone, from its first step to the finish.
+    pub fn hand_over_us(&self) -> u64 {
+        self.total_us.saturating_sub(self.open_us + self.prepare_us)
+    }
+
+    /// Returns the phases of a migration that took so long to open.
+    pub fn opened_after(self, open_us: u64) -> Self {
+        Self { open_us, total_us: self.total_us.saturating_sub(self.open_us) + open_us, ..self }
+    }
 }
 
 impl Report {
@@ -123,6 +141,28 @@ impl Report {
     /// Returns when `node` first saw or did `what`, in microseconds since 1970.
     pub fn at(&self, node: NodeId, what: What) -> Option<u64> {
         self.marks.iter().find(|mark| mark.node == node && mark.what == what).map(|mark| mark.at_us)
+    }
+
+    /// Returns whether a party saw or did `what` with `peer`.
+    pub(crate) fn has(&self, what: What, peer: NodeId) -> bool {
+        self.with_peer(what, peer).is_some()
+    }
+
+    fn with_peer(&self, what: What, peer: NodeId) -> Option<u64> {
+        self.marks
+            .iter()
+            .find(|mark| (mark.what, mark.peer) == (what, Some(peer)))
+            .map(|mark| mark.at_us)
+    }
+
+    /// Returns the first mark of a source that invites; where candidates start by themselves, that of whoever was first.
+    pub fn began_us(&self, source: NodeId) -> Option<u64> {
+        let invites = self.at(source, What::Sent(Message::Start)).is_some();
+        self.marks
+            .iter()
+            .filter(|mark| mark.node == source || !invites)
+            .map(|mark| mark.at_us)
+            .min()
     }
 
     /// Returns how long `candidate` took to answer `source`, by way of the switch where the protocol has it
@@ -142,7 +182,7 @@ impl Report {
     }
 
     /// Returns where the time went in a migration from `source` to `winner`; a phase that was skipped, as
-    /// after a failure, is 0.
+    /// after a failure, is 0. A report does not know the time of the request: see [`Phases::opened_after`].
     pub fn phases(&self, source: NodeId, winner: NodeId) -> Phases {
         let first = |node, whats: &[What]| whats.iter().find_map(|&what| self.at(node, what));
         let between = |from: Option<u64>, to: Option<u64>| {
@@ -155,25 +195,36 @@ impl Report {
             self.marks.iter().find(mine).map(|mark| mark.at_us)
         };
         let proposed = self.at(source, What::Proposed);
-        let invited = self.at(source, What::Sent(Message::Start));
-        // Where candidates start by themselves, whoever was first.
-        let started = match invited {
-            Some(invited) => Some(proposed.map_or(invited, |proposed| proposed.min(invited))),
-            None => self.marks.iter().map(|mark| mark.at_us).min(),
-        };
+        let (began, start) = (self.began_us(source), What::Sent(Message::Start));
+        let invited = self.with_peer(start, winner).or_else(|| self.at(source, start));
+        let started = invited.map(|at| proposed.map_or(at, |proposed| proposed.min(at))).or(began);
         let committed = self.at(source, What::Committed);
         let over = [What::Sent(Message::EndMigration), What::Sent(Message::Rest)];
         let told = [What::Got(Message::EndMigration), What::Got(Message::Rest)];
         let released = self.at(winner, What::Released);
-        let finished = self.at(winner, What::Proposed).max(released);
+        // A winner that has waited for its lease, a replay or the applications' state proposes again.
+        let is_finish = |mark: &&Mark| (mark.node, mark.what) == (winner, What::Proposed);
+        let finished = self.marks.iter().rfind(is_finish).map(|mark| mark.at_us).max(released);
         let cut = own_marker().or_else(|| self.at(winner, What::Got(Message::RoleReply)));
+        let chosen = proposed.or(started);
+        let ended = first(source, &over).max(chosen);
+        let told = first(winner, &told).filter(|_| winner != source).or(ended);
+        let (prepare_us, invite_us) = (between(began, started), between(started, chosen));
+        let (drain_us, take_over_us) = (between(chosen, ended), between(told, finished));
+        // Only this phase spans two clocks. It is no longer than the winner's own run up to there.
+        let joined =
+            self.at(winner, What::Got(Message::Start)).filter(|_| self.has(over[0], winner));
+        let transit_us = between(ended.max(joined), told);
         Phases {
-            invite_us: between(started, proposed),
-            drain_us: between(proposed, first(source, &over)),
-            take_over_us: between(first(winner, &told), finished),
+            open_us: 0,
+            prepare_us,
+            invite_us,
+            drain_us,
+            transit_us,
+            take_over_us,
             commit_us: between(proposed, committed),
             window_us: between(cut, released),
-            total_us: between(started, finished),
+            total_us: prepare_us + invite_us + drain_us + transit_us + take_over_us,
         }
     }
 
@@ -299,12 +350,15 @@ mod tests {
     #[test]
     fn the_phases_of_erc_follow_each_other_and_the_window_begins_at_the_winners_own_marker() {
         let expected = Phases {
+            open_us: 0,
+            prepare_us: 10,
+            transit_us: 10,
             invite_us: 55,
             drain_us: 45,
             take_over_us: 22,
             commit_us: 35,
             window_us: 79,
-            total_us: 132,
+            total_us: 142,
         };
         assert_eq!(erc().phases(S, T), expected);
     }
@@ -324,7 +378,7 @@ mod tests {
         ]);
         let phases = direct.phases(S, T);
         assert_eq!((phases.commit_us, phases.drain_us), (19, 49));
-        assert_eq!((phases.window_us, phases.take_over_us, phases.total_us), (21, 2, 61));
+        assert_eq!((phases.window_us, phases.take_over_us, phases.total_us), (21, 2, 62));
     }
 
     #[test]
@@ -335,9 +389,29 @@ mod tests {
             (131, T, What::Proposed, None),
         ]);
         let phases = heir.phases(S, T);
-        assert_eq!((phases.invite_us, phases.drain_us, phases.take_over_us), (0, 0, 0));
+        assert_eq!((phases.invite_us, phases.drain_us, phases.take_over_us), (0, 0, 31));
         assert_eq!((phases.window_us, phases.total_us), (30, 31));
         assert_eq!(Report::default().phases(S, T), Phases::default());
+    }
+
+    #[test]
+    fn a_winner_whose_clock_is_an_hour_off_changes_the_total_by_less_than_its_own_run() {
+        let total_us = |ahead| {
+            let mut report = erc();
+            report.marks.push(Mark {
+                at_us: 110,
+                node: T,
+                what: What::Got(Message::Start),
+                peer: Some(S),
+            });
+            report
+                .marks
+                .iter_mut()
+                .filter(|mark| mark.node == ahead)
+                .for_each(|mark| mark.at_us += 3_600_000_000);
+            report.phases(S, T).total_us
+        };
+        assert_eq!([S, T].map(total_us), [132, 232]);
     }
 
     #[test]

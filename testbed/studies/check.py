@@ -25,7 +25,7 @@ CLAIMS = {
     "balance": {"response_p99_ms": [(2, 40)], "mean_response_mean_ms": [(2, 40)]},
     "nodes": {"mean_response_mean_ms": [(2.4, 4), (1.5, 2.1), (1.1, 1.5)]},
     "elastic": {"mean_nodes": [(0.6, 0.85), (0.6, 0.85), (1, 1)], "mean_response_mean_ms": [(0.9, 2)] * 2},
-    "bursts": {"response_p99_ms": [(4 / 3, 5)]},
+    "bursts": {"response_p99_ms": [(4 / 3, 5)], "total_p99_ms": [(0.9, 5)] * 2},
 }
 
 

@@ -4,7 +4,7 @@
 
 use crate::topology;
 use migration::engine::{
-    Action, Barrier, Engine, Event, PeerMessage, Proposal, Standing, SwitchEvent, Terms,
+    Action, Barrier, Engine, Event, PeerMessage, Proposal, Side, Standing, SwitchEvent, Terms,
 };
 use migration::ownership::{NodeId, Protocol, Rule, Token};
 use migration::report::{Mark, Report, What};
@@ -20,6 +20,24 @@ pub trait Medium {
 
     /// Returns the time from a node's proposal until it is applied.
     fn commit_us(&self, by: NodeId) -> u64;
+
+    /// Returns whether a candidate is in step from the start.
+    fn is_standby(&self, _node: NodeId) -> bool {
+        true
+    }
+
+    /// Returns how long a candidate of a race lets the others go first.
+    fn hesitation_us(&self, _node: NodeId) -> u64 {
+        0
+    }
+}
+
+/// Returns the time in which a candidate that is no standby gets in step: a barrier, a checkpoint of the source, and a commit.
+pub(crate) fn catch_up_us(medium: &mut dyn Medium, source: NodeId, node: NodeId) -> u64 {
+    let (own, source) = (Place::Node(node), Place::Node(source));
+    let path = [own, Place::Switch, own, source, Place::Switch, own];
+    path.windows(2).fold(0, |at, hop| medium.arrival_us(hop[0], hop[1], at))
+        + medium.commit_us(node)
 }
 
 /// Returns the marks of a hand-over and its winner, unless it does not come to an end.
@@ -32,10 +50,13 @@ pub fn run(
     let terms = Terms { id: MigrationId(1), protocol, rule: Rule::First, source, token: TOKEN };
     let targets = candidates.iter().map(|&node| (node, Engine::target(terms, node)));
     let was_equal = protocol.table().exchange.target_was_equal;
-    let world = World {
+    let invites = protocol.table().starts == Side::Source;
+    let engine =
+        Engine::source(terms, candidates).inviting(|node| !invites || medium.is_standby(node));
+    let mut world = World {
         medium,
         source,
-        parties: targets.chain([(source, Engine::source(terms, candidates))]).collect(),
+        parties: targets.chain([(source, engine)]).collect(),
         listeners: if was_equal { candidates.to_vec() } else { vec![] },
         now: 0,
         arrivals: BinaryHeap::new(),
@@ -44,6 +65,7 @@ pub fn run(
         standing: Standing::Open,
         report: Report::default(),
     };
+    world.open(candidates, invites);
     world.run()
 }
 
@@ -104,8 +126,25 @@ struct World<'a> {
 const TOKEN: Token = Token(2);
 
 impl World<'_> {
+    /// Lets each candidate begin once it is in step, and the source with the first of them.
+    fn open(&mut self, candidates: &[NodeId], invites: bool) {
+        let (source, open) = (self.source, Arrival::Event(Event::Log(Standing::Open)));
+        self.mark(source, Some((What::Opened, None)));
+        for &node in candidates {
+            let at = if self.medium.is_standby(node) {
+                0
+            } else {
+                catch_up_us(self.medium, source, node)
+            };
+            self.push(at, Place::Node(source), Arrival::Event(Event::InStep(node)));
+            self.push(at, Place::Node(source), open.clone());
+            if !invites {
+                self.push(at + self.medium.hesitation_us(node), Place::Node(node), open.clone());
+            }
+        }
+    }
+
     fn run(mut self) -> Option<(Report, NodeId)> {
-        self.publish_log();
         while let Some(Reverse((at, _, place, arrival))) = self.arrivals.pop() {
             self.now = at;
             match (arrival, place) {
@@ -136,7 +175,14 @@ impl World<'_> {
 
     fn send(&mut self, from: Place, to: Place, arrival: Arrival) {
         let last = self.last.entry((from, to)).or_default();
-        let at = self.medium.arrival_us(from, to, self.now).max(*last);
+        let wait_us = match (&arrival, to) {
+            (
+                Arrival::Event(Event::Peer { message: PeerMessage::Start, .. }),
+                Place::Node(node),
+            ) => self.medium.hesitation_us(node),
+            _ => 0,
+        };
+        let at = (self.medium.arrival_us(from, to, self.now) + wait_us).max(*last);
         *last = at;
         self.push(at, to, arrival);
     }
@@ -252,6 +298,41 @@ impl World<'_> {
         }
         if role == Role::Master {
             self.reply(self.source, SwitchEvent::RoleStatus);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use migration::ownership::{Migration, MoveRequest};
+    use migration::protocol::Probe;
+
+    struct Even;
+
+    impl Medium for Even {
+        fn arrival_us(&mut self, _: Place, _: Place, now_us: u64) -> u64 {
+            now_us + 10
+        }
+
+        fn commit_us(&self, _: NodeId) -> u64 {
+            40
+        }
+    }
+
+    #[test]
+    fn a_record_counts_the_messages_that_the_engines_of_its_losers_send() {
+        let races =
+            |protocol: &Protocol| protocol.is_exact() && protocol.table().probe != Probe::None;
+        for protocol in Protocol::ALL.into_iter().filter(races) {
+            let (source, candidates) = (NodeId(1), [2, 3, 4].map(NodeId).to_vec());
+            let (mut report, winner) = run(protocol, source, &candidates, &mut Even).unwrap();
+            let all = report.messages();
+            report.marks.retain(|mark| [source, winner].contains(&mark.node));
+            let request = MoveRequest { protocol, candidates, ..MoveRequest::default() };
+            let open = Migration::open(request, source, TOKEN, String::new(), 0);
+            let done = Migration { winner: Some(winner), report: Some(report), ..open };
+            assert_eq!(done.messages(), all, "{protocol}");
         }
     }
 }

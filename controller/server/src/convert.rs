@@ -8,7 +8,7 @@ use migration::ownership::{
     Migration, MigrationId, NoSeal, Node, Note, Object, ObjectKind, Occasion, Origin, Ownership,
     Place, State, Switch, Trail, Verdict,
 };
-use migration::report::{Mark, Message, Report, What};
+use migration::report::{Mark, Message, What};
 use migration::seat::Guarantee;
 use network::Link;
 use openflow::Dpid;
@@ -37,11 +37,10 @@ pub(super) fn record_of(
     marks: Marks,
 ) -> proto::Migration {
     let report = migration.report.as_ref();
-    let winner = migration.winner.filter(|_| migration.state.is_final());
-    let phases = report.zip(winner).map(|(report, winner)| report.phases(migration.source, winner));
+    let (phases, outcome) = (migration.phases(), migration.outcome());
     let probe = |node| report.and_then(|report| report.probe_us(migration.source, node));
     let candidate = |&node: &NodeId| proto::Candidate { node: node.0, probe_us: probe(node) };
-    let messages = report.map(Report::messages).unwrap_or_default().into_iter();
+    let messages = migration.messages().into_iter();
     proto::Migration {
         id: id.0,
         dpid: migration.dpid.to_string(),
@@ -50,9 +49,9 @@ pub(super) fn record_of(
         source: migration.source.0,
         winner: migration.winner.map(|winner| winner.0),
         candidates: migration.candidates.iter().map(candidate).collect(),
-        state: migration.state.name().to_owned(),
-        outcome: migration.state.is_final().then(|| migration.state.name().to_owned()),
-        aborted_because: match &migration.state {
+        state: outcome.name().to_owned(),
+        outcome: outcome.is_final().then(|| outcome.name().to_owned()),
+        aborted_because: match &outcome {
             State::Aborted(reason) => Some(reason.to_string()),
             State::Open | State::Committed | State::Done => None,
         },
@@ -62,6 +61,9 @@ pub(super) fn record_of(
         deadline_ms: migration.deadline_ms,
         started_at_ms: migration.started_at_ms,
         phases: phases.map(|phases| proto::Phases {
+            open_us: phases.open_us,
+            prepare_us: phases.prepare_us,
+            transit_us: phases.transit_us,
             invite_us: phases.invite_us,
             drain_us: phases.drain_us,
             take_over_us: phases.take_over_us,

@@ -1,5 +1,5 @@
 //! A hand-over as a sequence chart in plain text: source, switch and winner, with the time at each
-//! controller in microseconds since the first event.
+//! controller in microseconds since the request.
 //!
 //! ```text
 //!       us  node 1                     switch                      node 2  us
@@ -52,12 +52,16 @@ impl Parties {
     }
 }
 
-/// Draws the chart of `marks`.
-pub(super) fn draw(parties: &Parties, marks: &[Mark]) -> String {
-    let start = marks.iter().map(|mark| mark.at_us).min().unwrap_or_default();
+/// Draws the chart of `marks`, the first of which comes `open_us` after the request.
+pub(super) fn draw(parties: &Parties, marks: &[Mark], open_us: u64) -> String {
+    let start =
+        marks.iter().map(|mark| mark.at_us).min().unwrap_or_default().saturating_sub(open_us);
     let target = parties.opposite(marks);
     let mut chart =
         Chart { source: parties.source, target, race: parties.candidates.len() > 1, rows: vec![] };
+    if open_us > 0 {
+        chart.push(0, 0, Some(Side::Source), note("the move is requested", Side::Source));
+    }
     // Sent messages come first, so that each received message finds its arrow.
     let sent = |mark: &&Mark| matches!(mark.what, What::Sent(_));
     for (place, mark) in marks.iter().enumerate().filter(|(_, mark)| sent(mark)) {
@@ -127,9 +131,14 @@ impl Chart {
                 (mark.node, mark.what, mark.peer)
                     == (source, What::Sent(Message::Start), Some(node))
             };
-            let asked = marks.iter().find(asked).unwrap_or(first);
+            let invites = marks.iter().any(|mark| mark.what == What::Sent(Message::Start));
+            let asked = marks.iter().find(asked);
+            let text = match asked {
+                None if invites => format!("node {node} not asked: it was not in step in time"),
+                _ => format!("node {node} asked too: {}", answer(source, node, marks)),
+            };
+            let asked = asked.unwrap_or(first);
             let place = marks.iter().position(|mark| mark == asked).unwrap_or_default();
-            let text = format!("node {node} asked too: {}", answer(source, node, marks));
             let shape = Shape::Note { text, at: Side::Source };
             self.push(place, asked.at_us - start, Some(Side::Source), shape);
         }

@@ -220,6 +220,12 @@ fn check_outcome(
 ) -> Result<(), Failure> {
     let what = format!("switch {switch} was not moved");
     match record.outcome.as_deref() {
+        Some("aborted") if record.winner.is_some() => {
+            let why = record.aborted_because.as_deref().unwrap_or("aborted");
+            Err(Failure::new(Exit::Failed, what, why)
+                .hint("no node has taken it over; it gets an owner when it connects again")
+                .hint(format!("see its sessions: baton switch show {}", switch.dpid)))
+        }
         Some("aborted") => {
             let why = record.aborted_because.as_deref().unwrap_or("aborted");
             Err(Failure::new(Exit::Failed, what, why)

@@ -174,7 +174,9 @@ async fn show(
     out::show(common.output, &record, |record| {
         let marks = marks_from(record);
         let chart = match summary::parties(record) {
-            Some(parties) if !marks.is_empty() => chart::draw(&parties, &marks),
+            Some(parties) if !marks.is_empty() => {
+                chart::draw(&parties, &marks, record.phases.map_or(0, |phases| phases.open_us))
+            }
             Some(_) | None => summary::without_chart(record),
         };
         format!("{}\n{chart}", summary::describe(record))

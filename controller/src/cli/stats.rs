@@ -34,7 +34,8 @@ struct Row {
 /// The phases of each finished migration, by protocol, id and start; none for an aborted one. Nodes record the same migrations.
 type Finished = BTreeMap<String, BTreeMap<(u64, u64), Option<Phases>>>;
 
-const PHASES: [&str; 6] = ["total", "invite", "drain", "commit", "take-over", "window"];
+const PHASES: [&str; 9] =
+    ["total", "open", "prepare", "invite", "drain", "commit", "transit", "take-over", "window"];
 
 pub(super) fn show(common: &Common, migrations: &[Migration]) -> Result<(), Failure> {
     let mut finished = Finished::new();
@@ -98,8 +99,17 @@ fn add(finished: &mut Finished, migration: &Migration) {
 fn rows(finished: &Finished) -> Vec<Row> {
     let row = |protocol: &String, (index, phase)| {
         let of = |it: &Phases| {
-            [it.total_us, it.invite_us, it.drain_us, it.commit_us, it.take_over_us, it.window_us]
-                [index]
+            [
+                it.total_us,
+                it.open_us,
+                it.prepare_us,
+                it.invite_us,
+                it.drain_us,
+                it.commit_us,
+                it.transit_us,
+                it.take_over_us,
+                it.window_us,
+            ][index]
         };
         let done = finished[protocol].values().flatten();
         // A migration that another node has finished for its parties has no times.
@@ -169,6 +179,6 @@ mod tests {
         let figures =
             |row: &Row| (row.phase, row.done, row.aborted, row.p50_us, row.p99_us, row.max_us);
         assert_eq!(figures(&rows[0]), ("total", 100, 1, Some(505), Some(990), Some(1_000)));
-        assert_eq!(figures(&rows[5]), ("window", 100, 1, Some(50), Some(99), Some(100)));
+        assert_eq!(figures(&rows[8]), ("window", 100, 1, Some(50), Some(99), Some(100)));
     }
 }

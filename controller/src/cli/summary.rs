@@ -92,7 +92,12 @@ fn nodes(record: &Migration) -> String {
 fn deviations(record: &Migration) -> Vec<String> {
     let mut notes = Vec::new();
     if record.state == "aborted" {
-        notes.push(format!("nothing has moved: node {} kept the switch", record.source));
+        notes.push(match record.winner {
+            Some(winner) => {
+                format!("the log chose node {winner}, which has not taken the switch over")
+            }
+            None => format!("nothing has moved: node {} kept the switch", record.source),
+        });
     }
     let marks = marks_from(record);
     if let (Some(parties), false) = (parties(record), marks.is_empty()) {
@@ -115,29 +120,35 @@ fn commits_first(record: &Migration) -> bool {
     protocol.is_ok_and(|protocol| protocol.table().probe == Probe::None)
 }
 
-/// Draws each phase as a bar on a common time axis. The last phase ends at the end of the axis.
+/// Draws each phase as a bar on a common time axis.
 fn phase_bars(phases: &Phases, commits_first: bool) -> String {
     let &Phases { invite_us, drain_us, take_over_us, commit_us, total_us, .. } = phases;
-    let mut text = format!("took       {}", duration_us(total_us));
+    let mut text = format!("took       {}\n", duration_us(total_us));
     // The phase before the drain, and the duration of the drain without that phase.
     let (first, first_us, drain_us, note) = if commits_first {
-        text += if commit_us > 0 { ", and the commit before it" } else { "" };
-        ("commit", commit_us, drain_us.saturating_sub(commit_us), String::new())
+        (
+            "commit",
+            invite_us + commit_us.min(drain_us),
+            drain_us.saturating_sub(commit_us),
+            String::new(),
+        )
     } else {
         ("invite", invite_us, drain_us, format!("  commit {}", duration_us(commit_us)))
     };
-    text += "\n";
-    let before = if commits_first { first_us } else { 0 };
-    let whole = (before + total_us).max(first_us + drain_us).max(take_over_us);
-    for (name, from, us, note) in [
-        (first, 0, first_us, ""),
-        ("drain", first_us, drain_us, note.as_str()),
-        ("take over", whole - take_over_us, take_over_us, ""),
+    let mut from = 0;
+    for (name, us, note) in [
+        ("open", phases.open_us, ""),
+        ("prepare", phases.prepare_us, ""),
+        (first, first_us, ""),
+        ("drain", drain_us, note.as_str()),
+        ("transit", phases.transit_us, ""),
+        ("take over", take_over_us, ""),
     ] {
         if us > 0 {
-            let bar = bar(from, us, whole);
+            let bar = bar(from, us, total_us);
             text += &format!("  {name:<10} {:>10}  |{bar}|{note}\n", duration_us(us));
         }
+        from += us;
     }
     text
 }
@@ -202,12 +213,15 @@ mod tests {
 
     fn done(candidates: &[(u64, Option<u64>)], winner: u64) -> Migration {
         let phases = Phases {
+            open_us: 300,
+            prepare_us: 100,
+            transit_us: 200,
             invite_us: 500,
             drain_us: 1_000,
             take_over_us: 300,
             commit_us: 900,
             window_us: 1_400,
-            total_us: 2_000,
+            total_us: 2_400,
         };
         Migration {
             phases: Some(phases),
@@ -247,10 +261,13 @@ mod tests {
                 "protocol   erc, rule score, token 4",
                 "nodes      from 1 to 3; asked: 2,3,4",
                 "asked by   me@here at 1970-01-01T00:00:00.000Z: a test",
-                "took       2.000 ms",
-                "  invite         500 us  |======                  |",
-                "  drain        1.000 ms  |      ============      |  commit 900 us",
-                "  take over      300 us  |                    ====|",
+                "took       2.400 ms",
+                "  open           300 us  |===                     |",
+                "  prepare        100 us  |   =                    |",
+                "  invite         500 us  |    =====               |",
+                "  drain        1.000 ms  |         ==========     |  commit 900 us",
+                "  transit        200 us  |                   ==   |",
+                "  take over      300 us  |                     ===|",
                 "window     1.400 ms: 3 packet-ins buffered at node 3, 4 shadowed at node 1",
                 "answers",
                 "  node 2       1.900 ms  |========================|",
@@ -266,7 +283,8 @@ mod tests {
         let phases = Phases {
             drain_us: 11_000,
             commit_us: 8_000,
-            total_us: 4_000,
+            take_over_us: 1_000,
+            total_us: 12_000,
             window_us: 300,
             ..Phases::default()
         };
@@ -281,7 +299,7 @@ mod tests {
         assert_lines(
             &bars,
             &[
-                "took       4.000 ms, and the commit before it",
+                "took       12.000 ms",
                 "  commit       8.000 ms  |================        |",
                 "  drain        3.000 ms  |                ======  |",
             ],

@@ -45,10 +45,13 @@ impl Ownership {
             let (Some(report), Some(winner)) = (&migration.report, migration.winner) else {
                 continue;
             };
-            for &node in &migration.candidates {
+            let has_run = |node: &&NodeId| {
+                **node == winner || migration.protocol.table().has_let_run(report, **node)
+            };
+            for &node in migration.candidates.iter().filter(has_run) {
                 let times = times.entry(node).or_default();
                 // A node that had not answered when the race ended took at least that long.
-                let race_us = || report.phases(migration.source, winner).total_us;
+                let race_us = || report.phases(migration.source, winner).hand_over_us();
                 if times.len() < ANSWERS {
                     times.push(report.probe_us(migration.source, node).unwrap_or_else(race_us));
                 }

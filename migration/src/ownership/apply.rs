@@ -484,8 +484,12 @@ impl Entry<'_> {
         self.count_move(from, to);
     }
 
-    pub(super) fn open(&mut self, request: MoveRequest) -> Result<MigrationId, Refusal> {
+    pub(super) fn open(&mut self, mut request: MoveRequest) -> Result<MigrationId, Refusal> {
         let dpid = request.dpid;
+        if request.candidates.len() > 1 && self.state.level() >= super::Level::FIFTH {
+            // The node that was asked may not know the newest owner.
+            request.candidates.retain(|node| Some(*node) != self.state.owner_of(dpid));
+        }
         self.state.check_open(dpid, &request.candidates, request.protocol)?;
         let id = MigrationId(self.state.last_migration.0 + 1);
         let switch = self.state.switches.get_mut(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
@@ -562,12 +566,17 @@ impl Entry<'_> {
         let Some(migration) = self.state.migrations.get_mut(&id) else { return };
         migration.state = State::Aborted(reason.clone());
         let source = migration.source;
+        self.count_failure(source, dpid, reason);
+        self.close(id);
+    }
+
+    /// Counts a failed move in the drain of its source.
+    pub(super) fn count_failure(&mut self, source: NodeId, dpid: Dpid, reason: AbortReason) {
         let drain = self.state.nodes.get_mut(&source).and_then(|record| record.drain.as_mut());
         if let Some(drain) = drain.filter(|drain| drain.is_running()) {
             drain.note_failure(dpid, reason);
             self.changes.nodes.insert(source);
         }
-        self.close(id);
     }
 
     pub(super) fn finish(&mut self, id: MigrationId, winner: NodeId, report: Report) -> Outcome {

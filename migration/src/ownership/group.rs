@@ -179,6 +179,8 @@ impl Ownership {
                 None => break,
             }
         }
+        let lost = self.lost_on_the_way(group).filter(|_| !is_returning);
+        let trouble = trouble.or(lost.map(|dpid| format!("switch {dpid}: it has disconnected")));
         if trouble.is_some() && !is_returning {
             moves.clear();
         }
@@ -196,6 +198,21 @@ impl Ownership {
             _ => GroupStage::Partly,
         };
         GroupTask::Enter(stage, trouble.unwrap_or_default())
+    }
+
+    /// Returns a switch of the group that has fallen to its target only because it left all nodes.
+    fn lost_on_the_way(&self, group: &Group) -> Option<Dpid> {
+        let has_moved = |dpid| {
+            let mut later = self.migrations.range(MigrationId(group.after.0 + 1)..);
+            later.any(|(_, migration)| migration.dpid == dpid && migration.outcome() == State::Done)
+        };
+        group.order.moves.iter().zip(&group.sources).find_map(
+            |(&GroupMove { dpid, to, .. }, from)| {
+                let is_away =
+                    to != *from && self.owner_of(dpid) == Some(to) && !self.can_serve(to, dpid);
+                (is_away && !has_moved(dpid)).then_some(dpid)
+            },
+        )
     }
 
     /// Returns why later migrations were aborted, by switch.

@@ -60,10 +60,18 @@ impl Entry<'_> {
     }
 
     /// Ends a committed migration whose switch no live node has a session with: there is nobody left to take over, and
-    /// nothing to be taken over. The switch is the winner's when it comes back.
+    /// nothing to be taken over. The switch is the winner's when it comes back. Users see an abort: [`Migration::outcome`].
     pub(super) fn end_deserted(&mut self, id: MigrationId) {
         let Some(migration) = self.state.migrations.get_mut(&id) else { return };
         migration.state = State::Done;
+        let (dpid, source, winner) = (migration.dpid, migration.source, migration.winner);
+        if let State::Aborted(reason) = migration.outcome()
+            && self.state.level() >= Level::FIFTH
+        {
+            // The commit has counted it as moved.
+            self.count_move(winner, source);
+            self.count_failure(source, dpid, reason);
+        }
         self.close(id);
     }
 

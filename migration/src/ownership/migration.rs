@@ -2,7 +2,7 @@
 
 use super::{MoveRequest, NodeId, Token};
 use crate::protocol::{Protocol, UnknownName, find};
-use crate::report::Report;
+use crate::report::{Message, Phases, Report};
 use openflow::Dpid;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -58,7 +58,7 @@ pub struct Migration {
     pub reason: String,
     /// Time that it has, in milliseconds from when it opened.
     pub deadline_ms: u64,
-    /// Wall clock of the proposer when it opened, in milliseconds since 1970.
+    /// When it was requested, by the leader's clock, in milliseconds since 1970.
     pub started_at_ms: u64,
     /// What the winner measured, once it is done.
     pub report: Option<Report>,
@@ -93,6 +93,37 @@ impl Migration {
             report: None,
         }
     }
+
+    /// Returns the state that users are told. The log also ends a committed migration as `Done` if the switch has left all nodes,
+    /// because the ownership stands. Nobody has taken the switch over then, and there is no report.
+    pub fn outcome(&self) -> State {
+        match (&self.state, &self.report, self.winner) {
+            (State::Done, None, Some(winner)) => State::Aborted(AbortReason::ChannelLost(winner)),
+            (state, ..) => state.clone(),
+        }
+    }
+
+    /// Returns where the time since the request went, once it is done.
+    pub fn phases(&self) -> Option<Phases> {
+        let report = self.report.as_ref()?;
+        // The request is known to the millisecond.
+        let requested_us = self.started_at_ms.saturating_mul(1_000).saturating_add(500);
+        let open_us = report.began_us(self.source).unwrap_or_default().saturating_sub(requested_us);
+        // It would have missed its deadline, so the clocks differ: older releases do not follow the leader's.
+        let is_credible = open_us / 1_000 <= self.deadline_ms;
+        Some(report.phases(self.source, self.winner?).opened_after(if is_credible {
+            open_us
+        } else {
+            0
+        }))
+    }
+
+    /// Returns how many messages of each kind it has cost, those of the losers included.
+    pub fn messages(&self) -> Vec<(Message, u64)> {
+        let Some(report) = &self.report else { return Vec::new() };
+        let losers = self.candidates.iter().copied().filter(|node| Some(*node) != self.winner);
+        self.protocol.table().messages_with(report, losers, self.rule != Rule::First)
+    }
 }
 
 /// How far a migration has come.
@@ -102,7 +133,7 @@ pub enum State {
     Open,
     /// The winner owns the switch; a failure rolls forward.
     Committed,
-    /// The winner is the switch's master and has processed what it held back.
+    /// The winner is the switch's master and has processed what it held back; but see [`Migration::outcome`].
     Done,
     /// Nothing moved.
     Aborted(AbortReason),

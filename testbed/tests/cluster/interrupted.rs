@@ -57,7 +57,7 @@ async fn a_migration_ends_when_its_switch_leaves_for_good_and_so_does_the_drain_
     let id = 1;
     until_state(&lab, id, &["committed"]).await;
     drop(switch);
-    until_state(&lab, id, &["done", "aborted"]).await;
+    until_state(&lab, id, &["aborted"]).await;
     let show = format!("node show {owner}");
     until_json(&lab.cluster, &show, "the end", |it| it["node"]["drain"]["state"] == "done").await;
 }

@@ -82,7 +82,7 @@ async fn every_list_is_a_table_in_csv_and_gone_switches_are_forgotten_together()
         ("switch dump s1 ports", "counters_rx_bytes", 4),
         ("migration list", "total_us", 1),
         ("migration list --running", "window_us", 0),
-        ("migration stats", "p99_us", 6),
+        ("migration stats", "p99_us", 9),
         ("flow list", "spec", 1),
         ("group list", "dpid", 0),
         ("meter list", "dpid", 0),

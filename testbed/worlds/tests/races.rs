@@ -121,3 +121,21 @@ fn a_frozen_standby_does_not_end_the_race_of_a_node_that_needs_seconds_to_get_in
     let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
     assert_eq!(raced, alone);
 }
+
+#[test]
+fn the_figures_of_a_move_begin_at_its_request() {
+    let (standby, other) = pairs(5)[1];
+    for protocol in [Protocol::Erc, Protocol::ErcPrecopy, Protocol::Elasticon, Protocol::Direct] {
+        for target in [standby, other] {
+            let (took, record) = cluster(5, &[]).race(&[target], protocol, Rule::First).unwrap();
+            let phases = record.phases().unwrap();
+            // The winner's barrier and its report follow. A request counts from the middle of its millisecond.
+            assert_eq!(
+                phases.total_us + 3_000 * NEAR.0 + 500,
+                took.as_micros() as u64,
+                "{protocol}: {phases:?}"
+            );
+            assert_eq!(phases.prepare_us > 0, target == other, "{protocol}: {phases:?}");
+        }
+    }
+}

@@ -23,7 +23,7 @@ const QUANTITIES: [Quantity; 2] = [
     Quantity {
         name: "migration-time",
         title: "Migration time",
-        meaning: "The time from the source's start until the winner is master and has answered what it held.",
+        meaning: "The time from the request until the winner is master and has answered what it held.",
         of_migration: |it| it.total_us,
         of_case: |it| &it.total,
     },

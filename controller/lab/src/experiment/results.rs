@@ -82,6 +82,9 @@ pub(super) struct MigrationRow {
     messages: u64,
     reason: String,
     aborted_because: Option<String>,
+    open_us: Option<u64>,
+    prepare_us: Option<u64>,
+    transit_us: Option<u64>,
 }
 
 /// A row of `timeline.csv`: the packet-ins that were raised in a period, and that one node has answered, or none.
@@ -353,6 +356,9 @@ impl MigrationRow {
             outcome: migration.state.clone(),
             total_us: phases.map(|it| it.total_us),
             pause_us: phases.map(|it| it.window_us),
+            open_us: phases.map(|it| it.open_us),
+            prepare_us: phases.map(|it| it.prepare_us),
+            transit_us: phases.map(|it| it.transit_us),
             invite_us: phases.map(|it| it.invite_us),
             drain_us: phases.map(|it| it.drain_us),
             commit_us: phases.map(|it| it.commit_us),
@@ -375,13 +381,15 @@ struct Hops<'a> {
 }
 
 impl Hops<'_> {
-    /// Returns the time that its hops and its commit take, without processing, disks, queues and slow-downs.
+    /// Returns the time that the hops and commits of a move to its winner take, without processing, disks, queues and slow-downs.
     fn predict(mut self, migration: &Migration) -> Option<u64> {
-        let candidates: Vec<_> = migration.candidates.iter().map(|it| NodeId(it.node)).collect();
-        let source = NodeId(migration.source);
-        let (report, winner) =
-            virtual_time::run(migration.protocol.parse().ok()?, source, &candidates, &mut self)?;
-        Some(report.phases(source, winner).total_us)
+        let (source, winner) = (NodeId(migration.source), NodeId(migration.winner?));
+        let (report, _) =
+            virtual_time::run(migration.protocol.parse().ok()?, source, &[winner], &mut self)?;
+        // Only its time shows whether the winner had to get in step.
+        let catch_up_us = virtual_time::catch_up_us(&mut self, source, winner);
+        let prepare_us = catch_up_us.min(migration.phases?.prepare_us);
+        Some(self.commit_us(source) + prepare_us + report.phases(source, winner).total_us)
     }
 }
 
@@ -444,8 +452,9 @@ mod tests {
             protocol: "erc".to_owned(),
             state: "done".to_owned(),
             source: 2,
+            winner: Some(3),
             candidates: vec![Candidate { node: 3, probe_us: None }],
-            phases: Some(Phases { total_us: 378_000, ..Phases::default() }),
+            phases: Some(Phases { total_us: 478_000, ..Phases::default() }),
             started_at_ms: 1_500,
             ..Migration::default()
         };
@@ -466,7 +475,7 @@ mod tests {
     fn the_verdict_has_every_doubt() {
         let RunRow { verdict, doubts, .. } = results(Ending::Complete).run;
         assert_eq!(verdict, "excess few-samples losses starved");
-        assert!(doubts.contains("378.0 ms") && doubts.contains("160.0"), "{doubts}");
+        assert!(doubts.contains("478.0 ms") && doubts.contains("240.0"), "{doubts}");
     }
 
     #[test]
@@ -492,13 +501,13 @@ mod tests {
     }
 
     #[test]
-    fn the_prediction_is_the_sum_of_hops_and_the_commit() {
-        // Two hops between nodes, four at the switch, and a commit of four hops, which hides the barrier.
+    fn the_prediction_is_the_sum_of_hops_and_commits() {
+        // Two hops between nodes, four at the switch, and two commits of four hops. The second hides the barrier.
         let predicted = results(Ending::Complete)
             .migrations
             .iter()
             .map(|it| it.predicted_us)
             .collect::<Vec<_>>();
-        assert_eq!(predicted, [Some((2 * 20 + 4 * 10 + 4 * 20) * 1_000)]);
+        assert_eq!(predicted, [Some((2 * 20 + 4 * 10 + 2 * 4 * 20) * 1_000)]);
     }
 }

@@ -280,7 +280,7 @@ mod tests {
     const NOW: Duration = Duration::ZERO;
 
     fn reply(belonging: Option<Belonging>) -> Result<StandingReply, String> {
-        Ok(StandingReply { removed: false, known: false, answered_by: 1, belonging })
+        Ok(StandingReply { removed: false, known: false, answered_by: 1, belonging, unix_us: None })
     }
 
     fn belongs(cluster: u64, formed: bool, address: Option<&str>) -> Result<StandingReply, String> {

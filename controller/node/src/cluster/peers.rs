@@ -598,6 +598,7 @@ impl Peer for Inbound {
             known: state.nodes().contains_key(&node),
             answered_by: self.0.me.0,
             belonging,
+            unix_us: Some(self.0.registry.clock.own_us()),
         });
         Ok(Response::new(standing))
     }

@@ -33,11 +33,16 @@ impl Requester {
 /// Proposes `op` on a client's behalf.
 pub async fn propose(consensus: &Consensus, requester: Requester, op: Op) -> Result<Done, Status> {
     let Requester { actor, origin, .. } = requester;
+    submit(consensus, Command { actor, at_ms: unix_ms(), origin, op }).await
+}
+
+/// Proposes a client's command.
+pub async fn submit(consensus: &Consensus, command: Command) -> Result<Done, Status> {
     // This node may lag behind the one that the client has seen healthy. The proposal reports what is still wrong.
-    if consensus.read(|state| state.check_level(&op).is_err()) {
+    if consensus.read(|state| state.check_level(&command.op).is_err()) {
         let _ = consensus.read_linearizable().await;
     }
-    let reply = consensus.propose(Command { actor, at_ms: unix_ms(), origin, op }).await;
+    let reply = consensus.propose(command).await;
     reply.map_err(unavailable).and_then(done)
 }
 

@@ -380,13 +380,13 @@ impl Migrations {
         let s = || Unit::Seconds;
         let help = "Finished migrations";
         registry.register("migrations", help, metrics.total.clone());
-        let help = "Time from the source's start to the winner's release";
+        let help = "Time from the request to the winner's release";
         registry.register_with_unit("migration_duration", help, s(), metrics.duration.clone());
         let help = "Duration of each phase of a migration";
         registry.register_with_unit("migration_phase", help, s(), metrics.phase.clone());
         let help = "Time for which the winner held packet-ins back";
         registry.register_with_unit("migration_window", help, s(), metrics.window.clone());
-        let help = "Time from the source's start to the candidate's answer";
+        let help = "Time from a candidate's invitation to its answer";
         registry.register_with_unit("migration_probe", help, s(), metrics.probe.clone());
         let help = "Migrations with several candidates, by the place of the winner among them";
         registry.register("migration_races", help, metrics.races.clone());
@@ -411,16 +411,25 @@ impl Migrations {
     }
 
     fn finished(&self, migration: &Migration) {
-        let outcome = migration.state.name();
+        let outcome = migration.outcome().name();
         let (protocol, rule) = (migration.protocol.name(), migration.rule.name());
         self.total.get_or_create(&Outcome { protocol, outcome }).inc();
-        let (State::Done, Some(winner), Some(report)) =
-            (&migration.state, migration.winner, &migration.report)
+        let (State::Done, Some(phases), Some(winner), Some(report)) =
+            (&migration.state, migration.phases(), migration.winner, &migration.report)
         else {
             return;
         };
-        let Phases { invite_us, drain_us, take_over_us, commit_us, window_us, total_us } =
-            report.phases(migration.source, winner);
+        let Phases {
+            invite_us,
+            drain_us,
+            take_over_us,
+            commit_us,
+            window_us,
+            total_us,
+            open_us,
+            prepare_us,
+            transit_us,
+        } = phases;
         let place = migration.candidates.iter().position(|candidate| *candidate == winner);
         if let Some(place) = place.filter(|_| migration.candidates.len() > 1) {
             self.races.get_or_create(&WinnerRank { winner_rank: place + 1 }).inc();
@@ -442,7 +451,8 @@ impl Migrations {
                 self.probe.get_or_create(&Candidate { candidate: candidate.0 }).observe_us(us);
             }
         }
-        for (phase, us) in PHASES.into_iter().zip([invite_us, drain_us, take_over_us, commit_us]) {
+        let times = [open_us, prepare_us, invite_us, drain_us, transit_us, take_over_us, commit_us];
+        for (phase, us) in PHASES.into_iter().zip(times) {
             observe(&self.phase.get_or_create(&Phase { protocol, phase }), us);
         }
     }
@@ -453,7 +463,7 @@ struct WinnerRank {
     winner_rank: usize,
 }
 
-const PHASES: [&str; 4] = ["invite", "drain", "take-over", "commit"];
+const PHASES: [&str; 7] = ["open", "prepare", "invite", "drain", "transit", "take-over", "commit"];
 
 /// Metrics of switch sessions.
 #[derive(Debug, Default)]

@@ -37,7 +37,9 @@ use crate::tasks::failures::{self, Leader};
 use crate::tasks::links::{self, Links};
 use crate::tasks::load::{self, Load};
 use crate::tasks::presence::{self, Reporter};
-use crate::tasks::{drain, expiry, groups, hosts, reach, routes, suspicion, timeouts, topology};
+use crate::tasks::{
+    drain, expiry, groups, hosts, leader_clock, reach, routes, suspicion, timeouts, topology,
+};
 use crate::transport::grpc;
 use crate::transport::listener::{self, Bounds, Listener};
 use crate::transport::security::Security;
@@ -303,6 +305,7 @@ async fn serve(
         "drains",
         drain::run(member.clone(), Arc::clone(&registry), config.limits.inbound_migrations),
     );
+    tasks.spawn("leader's clock", leader_clock::run(member.clone(), Arc::clone(&registry)));
     tasks.spawn("group migrations", groups::run(log.clone()));
     tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
     tasks.spawn(

@@ -8,6 +8,7 @@ mod databases;
 mod demand;
 mod guest;
 mod hosts;
+mod leader_clock;
 mod left;
 mod mailbox;
 mod query;
@@ -23,6 +24,7 @@ pub(crate) use demand::{DemandMeter, Sample};
 pub use guest::GuestView;
 pub(crate) use hosts::HostEvent;
 use hosts::Hosts;
+pub(crate) use leader_clock::{LeaderClock, Reading};
 pub(crate) use mailbox::{Mail, Mailbox};
 pub(crate) use query::refused_with;
 pub use query::{
@@ -67,6 +69,8 @@ pub struct Registry {
     pub databases: Databases,
     /// The load of each node.
     pub busy: busy::Busy,
+    /// The clock by which migrations are timed.
+    pub clock: LeaderClock,
     /// Users' applications.
     pub apps: Apps,
     /// Where the node's guest listens.

@@ -102,6 +102,10 @@ impl Io for Driver<'_> {
         self.io.node.clock.unix_us()
     }
 
+    fn leader_us(&self) -> u64 {
+        self.io.node.registry.clock.unix_us()
+    }
+
     fn has_lease(&self) -> bool {
         self.state.knows_log && self.io.node.log.lease.is_valid()
     }

@@ -13,6 +13,7 @@
 //! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
 //! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
 //! | `timing` | raises an alarm if fixed timing is too tight for the round trips |
+//! | `leader_clock` | measures how far this node's clock is from the leader's |
 //! | `load` | measures how busy this node is with packet-ins |
 
 pub(crate) mod drain;
@@ -20,6 +21,7 @@ pub mod expiry;
 pub(crate) mod failures;
 pub(crate) mod groups;
 pub(crate) mod hosts;
+pub(crate) mod leader_clock;
 pub(crate) mod links;
 pub(crate) mod load;
 mod moves;

@@ -14,19 +14,29 @@ use tonic::Status;
 impl Operations {
     /// Proposes `op` in the caller's name, and audits it.
     pub(super) async fn propose(&self, requester: Requester, op: Op) -> Result<Done, Status> {
+        self.propose_at(requester, op, unix_ms()).await
+    }
+
+    /// Does the same for a request that came at `at_ms`.
+    pub(super) async fn propose_at(
+        &self,
+        requester: Requester,
+        op: Op,
+        at_ms: u64,
+    ) -> Result<Done, Status> {
         if matches!(op, Op::Stage(_)) {
             // The audit trail has one record for the whole change.
             let requester = Requester { origin: None, ..requester };
             return proposal::propose(&self.node.consensus, requester, op).await;
         }
-        let Requester { actor, reason, origin, who } = requester.clone();
-        let command = Command { actor, at_ms: unix_ms(), origin, op };
+        let Requester { actor, reason, origin, who } = requester;
+        let command = Command { actor, at_ms, origin, op };
         let (Some(who), Some(record)) = (who, command.deed()) else {
-            return proposal::propose(&self.node.consensus, requester, command.op).await;
+            return proposal::submit(&self.node.consensus, command).await;
         };
         let has_quota = self.node.audit.take_quota(&who);
         if has_quota && record.reason == reason {
-            return proposal::propose(&self.node.consensus, requester, command.op).await;
+            return proposal::submit(&self.node.consensus, command).await;
         }
         let record = AuditRecord { reason, ..record };
         let reply = self.node.consensus.propose(Command { origin: None, ..command }).await;

@@ -46,6 +46,14 @@ impl Operations {
         dpid: Dpid,
         candidates: &[NodeId],
     ) -> Result<(), Status> {
+        // Other nodes may be slow to answer.
+        if self
+            .node
+            .consensus
+            .read(|state| candidates.iter().all(|node| state.can_serve(*node, dpid)))
+        {
+            return Ok(());
+        }
         let seats = self.unready_seats(dpid).await.into_iter();
         let mut guests = seats.filter_map(|seat| seat.session?.guest);
         let unready = guests.find(|it| it.connected == 0 && candidates.contains(&NodeId(it.node)));

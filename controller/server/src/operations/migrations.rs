@@ -6,7 +6,6 @@ use super::seats::check_role_status;
 use super::{MAX_DEADLINE_MS, Operations, parse};
 use crate::convert::{Marks, record_of};
 use baton_node::cluster::proposal::refused;
-use baton_pki::utc::unix_ms;
 use baton_proto::admin as proto;
 use migration::NodeId;
 use migration::ownership::{
@@ -120,6 +119,7 @@ impl Operations {
     }
 
     async fn open(&self, call: &Attributed<proto::MigrateRequest>) -> Result<Migrations, Status> {
+        let at_ms = self.node.registry.clock.unix_us() / 1_000;
         let requester = self.requester(call)?;
         let requested = self.resolve(&call.request).await?;
         if let Some(record) = self.unchanged(&requested, &requester.actor).await? {
@@ -143,7 +143,7 @@ impl Operations {
         if call.request.dry_run {
             return self.plan(requested, requester.actor).await;
         }
-        match self.propose(requester, open(requested)).await? {
+        match self.propose_at(requester, open(requested), at_ms).await? {
             Done::Opened(id) => {
                 self.await_applied(id).await?;
                 Ok(self.follow(Some(id)))
@@ -206,7 +206,14 @@ impl Operations {
         if request.auto > 0 && requested.candidates.is_empty() {
             requested.candidates = self.pick(requested.dpid, protocol, request.auto).await?;
         }
-        if request.candidates.len() > 1 {
+        // The log leaves a newer owner out by itself, so that a race begins as soon as a move to one node.
+        let must_know_owner = |state: &Ownership| {
+            let owner = state.switches().get(&requested.dpid).and_then(|switch| switch.owner);
+            request.dry_run
+                || state.level() < Level::FIFTH
+                || owner.is_some_and(|owner| requested.candidates.contains(&owner))
+        };
+        if request.candidates.len() > 1 && self.node.consensus.read(must_know_owner) {
             // The local state may name a former owner.
             self.catch_up().await?;
             let owner =
@@ -223,11 +230,12 @@ impl Operations {
             Probe::None => 1,
             Probe::Marker | Probe::Ready => most as usize,
         };
+        let now_ms = self.node.registry.clock.unix_us() / 1_000;
         let busy = self.node.registry.busy.tenths();
         let mut willing = self
             .lookup(|state| {
                 let switch = state.switches().get(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;
-                let willing = state.candidates(dpid, protocol, unix_ms(), &busy);
+                let willing = state.candidates(dpid, protocol, now_ms, &busy);
                 match switch.migration.filter(|_| willing.is_empty()) {
                     Some(id) => Err(Refusal::Running { id, dpid }),
                     None => Ok(willing),
@@ -282,6 +290,9 @@ impl Operations {
         // The local state may be stale.
         self.catch_up().await?;
         let Some(token) = self.node.consensus.read(token) else { return Ok(None) };
+        if !self.node.consensus.read(|state| state.can_serve(to, requested.dpid)) {
+            return Err(refused(&Refusal::NotConnected { node: to, dpid: requested.dpid }));
+        }
         let migration = Migration::open(requested.clone(), to, token, actor.to_owned(), 0);
         let record = self
             .node

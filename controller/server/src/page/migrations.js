@@ -113,9 +113,11 @@ function phasesOf(phases, scale) {
     element.style.width = `${(100 * us) / whole}%`;
     return element;
   };
+  const invited = phases.open_us + phases.prepare_us;
   return [
-    part("invite", 0, phases.invite_us),
-    part("drain", phases.invite_us, phases.drain_us),
+    part("prepare", 0, invited),
+    part("invite", invited, phases.invite_us),
+    part("drain", invited + phases.invite_us, phases.drain_us),
     part("take-over", phases.total_us - phases.take_over_us, phases.take_over_us),
     part("window", phases.total_us - phases.window_us, phases.window_us),
   ];

@@ -29,7 +29,7 @@ fn parties(winner: u64, candidates: &[u64]) -> Parties {
 /// Draws what the source and the winner tell, in the order in which reports have it.
 fn drawn(parties: &Parties, source: &[Seen], winner: &[Seen]) -> String {
     let marks = [marks(S, source), marks(parties.winner.0, winner)].concat();
-    draw(parties, &marks)
+    draw(parties, &marks, 0)
 }
 
 #[track_caller]
@@ -286,7 +286,7 @@ fn unmatched_messages_and_third_parties_are_shown() {
         marks(T, &[(0, Got(M::EndMigration), S), (9, Sent(M::Refuse), S)]),
         marks(3, &[(5, Sent(M::RoleMaster), NO_PEER)]),
     ].concat();
-    assert_chart(&draw(&parties(T, &[T]), &marks), &[
+    assert_chart(&draw(&parties(T, &[T]), &marks, 0), &[
         "      us  node 1                     switch                      node 2  us",
         "          |--------------------- end_migration ---------------------->|  0",
         "          5 us: node 3: sends ROLE_REQUEST(MASTER)",
@@ -301,4 +301,18 @@ fn every_message_fits_its_arrow() {
     }
     let marker = format!("{} of node 1000000000", Message::MarkerIn.name());
     assert_eq!(arrow(&marker, SEGMENT, Side::Target).len(), SEGMENT);
+}
+
+#[test]
+fn time_counts_from_the_request_and_a_late_candidate_is_not_asked() {
+    let marks = [Mark {
+        at_us: 9_000,
+        node: NodeId(S),
+        what: What::Sent(Message::Start),
+        peer: Some(NodeId(T)),
+    }];
+    let chart = draw(&parties(T, &[T, 7]), &marks, 700);
+    for part in [" 0  * the move is requested", " 700  |---", "node 7 not asked"] {
+        assert!(chart.contains(part), "{chart}");
+    }
 }

@@ -100,3 +100,35 @@ fn steps_in_one_entry_do_what_they_do_one_by_one() {
     assert_eq!(together.apply(Op::AdvanceEach(steps.to_vec())), Ok(Done::Applied));
     assert_eq!((together.owners(), &together.0), (vec![T, S, T, S], &apart.0));
 }
+
+#[test]
+fn a_switch_that_dies_on_its_way_is_moved_neither_by_its_group_nor_by_a_drain() {
+    let (mut replica, dpid) = (Replica::with_four_at_one_node(), Dpid(1));
+    begin(&mut replica, &[1], true).unwrap();
+    let order = DrainOrder { parallel: 1, deadline_ms: 1_000, reason: String::new() };
+    replica.apply(Op::Drain { node: S, order, leaves: None }).unwrap();
+    replica
+        .apply(Op::Open(MoveRequest { dpid, candidates: vec![T], ..Default::default() }))
+        .unwrap();
+    for node in [S, U, T] {
+        replica.disconnect(node, dpid);
+    }
+    let group = carry_out(&mut replica, |_, _| false);
+    assert_eq!(
+        (group.stage, group.trouble),
+        (GroupStage::Partly, format!("switch {dpid}: it has disconnected"))
+    );
+    let drain = replica.0.nodes()[&S].drain.as_ref().unwrap();
+    assert_eq!((drain.moved, drain.failed), (0, 1));
+}
+
+#[test]
+fn the_log_leaves_the_owner_out_of_a_race_from_the_fifth_level_on() {
+    let (mut replica, dpid) = (Replica::with_an_open_migration(), W);
+    replica.apply(Op::Abort { id: ID, reason: AbortReason::NoAnswer }).unwrap();
+    let race = Op::Open(MoveRequest { dpid, candidates: vec![S, T], ..Default::default() });
+    assert_eq!(replica.apply(race.clone()), Err(Refusal::AlreadyOwner { node: S, dpid }));
+    replica.apply(Op::Raise(Level::FIFTH)).unwrap();
+    replica.apply(race).unwrap();
+    assert_eq!(replica.0.migration_of(dpid).unwrap().candidates, [T]);
+}

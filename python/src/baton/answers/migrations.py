@@ -10,7 +10,7 @@ class Candidate(Answer):
 
     node: int
     probe_us: Optional[int]
-    """Time from the source's start to this candidate's answer, if it came before the hand-over."""
+    """Time from this candidate's invitation to its answer, if it came before the hand-over."""
 
 
 class Phases(Answer):
@@ -27,6 +27,13 @@ class Phases(Answer):
     window_us: int
     """How long the target held packet-ins back."""
     total_us: int
+    """From the request to the target's finish."""
+    open_us: int
+    """From the request until a party read of it in the log."""
+    prepare_us: int
+    """From there until the source invited the winner, which had to get in step first."""
+    transit_us: int
+    """The source's last message on its way to the target."""
 
 
 class Mark(Answer):

@@ -65,7 +65,7 @@ impl Sample {
             waited: migrated.waited_us?,
             shell: migrated.shell_us,
             floor: None,
-            total: phases.total_us,
+            total: phases.hand_over_us(),
             window: phases.window_us,
             invite: phases.invite_us,
             drain: phases.drain_us,

@@ -221,7 +221,10 @@ async fn follow(mut updates: Streaming<Migration>, deadline: Instant) -> Outcome
 fn so_far(record: &Migration) -> Outcome {
     let &Migration { id, source, winner, token, .. } = record;
     match (record.state.as_str(), winner) {
-        ("committed" | "done", Some(winner)) => Outcome::Committed { id, source, winner, token },
+        // The commit stands if the switch then leaves all nodes.
+        ("committed" | "done" | "aborted", Some(winner)) => {
+            Outcome::Committed { id, source, winner, token }
+        }
         ("aborted", _) => Outcome::Aborted { id },
         (state, _) => Outcome::Unknown { id: Some(id), why: state.to_owned() },
     }

@@ -64,6 +64,8 @@ enum Event {
 }
 
 const MS: u64 = 1_000_000;
+/// The standbys of a switch, as a cluster has by default.
+const STANDBYS: usize = 2;
 const TICK: u64 = Balancer::CHECK_EVERY_MS * MS;
 /// The packet-ins a second of a node that has no capacity.
 const USUAL_CAPACITY: u32 = 200_000;
@@ -100,6 +102,12 @@ impl<'a> Simulation<'a> {
         };
         let switch = |(at, &owner)| Switch {
             owner,
+            standbys: setting
+                .nodes()
+                .filter(|node| *node > owner)
+                .chain(1..owner)
+                .take(STANDBYS)
+                .collect(),
             moved: None,
             hops: setting.nodes().map(|node| hop(at, node)).collect(),
             ledger: Ledger::new(usize::MAX),
@@ -258,7 +266,10 @@ impl<'a> Simulation<'a> {
     fn give(&mut self, switch: usize, to: u64) {
         self.hold(switch, to);
         self.switches[switch].held_by = None;
-        if std::mem::replace(&mut self.switches[switch].owner, to) != to {
+        let from = std::mem::replace(&mut self.switches[switch].owner, to);
+        if from != to {
+            let standbys = self.switches[switch].standbys.iter_mut();
+            standbys.filter(|node| **node == to).for_each(|node| *node = from);
             self.observed.owners.push((self.time(), switch, to));
         }
         self.line_up(switch);

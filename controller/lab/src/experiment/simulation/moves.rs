@@ -42,8 +42,8 @@ pub(super) enum Stage {
 struct Hops<'a> {
     simulation: &'a Simulation<'a>,
     order: &'a Order,
-    /// What the first message to a party waits for: a candidate hesitates, and the source finishes what it has begun.
-    waits: BTreeMap<(virtual_time::Place, NodeId), u64>,
+    /// What the switch's first message to the source waits for: the source finishes what it has begun.
+    begun: u64,
 }
 
 /// The work that a source has begun for a switch with a backlog.
@@ -94,22 +94,25 @@ impl Simulation<'_> {
         }
         let (report, winner) =
             virtual_time::run(order.protocol, source, &candidates, &mut self.hops(&order))?;
+        let opened = self.commit_time(source.0);
         let migration::report::Phases {
+            open_us,
+            prepare_us,
+            transit_us,
             invite_us,
             drain_us,
             take_over_us,
             commit_us,
             window_us,
             total_us,
-        } = report.phases(source, winner);
+        } = report.phases(source, winner).opened_after(opened / 1_000);
         let released_us = report.at(winner, What::Released)?;
         let cut_us = report
             .at(source, What::Got(Message::MarkerIn))
             .unwrap_or(released_us - window_us)
             .min(released_us);
         self.moves.last_id += 1;
-        let (id, opened, over_us) =
-            (self.moves.last_id, self.commit_time(source.0), total_us.max(released_us));
+        let (id, over_us) = (self.moves.last_id, (total_us - open_us).max(released_us));
         self.plan(opened + 1_000 * cut_us, Event::Reached(id, Stage::Cut));
         self.plan(opened + 1_000 * released_us, Event::Reached(id, Stage::Released));
         self.plan(
@@ -130,6 +133,9 @@ impl Simulation<'_> {
             reason: order.reason.clone(),
             started_at_ms: self.now / MS,
             phases: Some(Phases {
+                open_us,
+                prepare_us,
+                transit_us,
                 invite_us,
                 drain_us,
                 take_over_us,
@@ -150,20 +156,21 @@ impl Simulation<'_> {
 
     fn hops<'a>(&'a self, order: &'a Order) -> Hops<'a> {
         let switch = &self.switches[order.switch];
-        let (source, node) = (NodeId(switch.owner), self.node(switch.owner));
+        let node = self.node(switch.owner);
         let begun = switch.queue.len().min((BEGUN / node.service.max(1)).max(2) as usize);
         let turns: usize =
             node.turns.iter().map(|it| self.switches[*it].queue.len().min(begun)).sum();
-        let mut waits =
-            BTreeMap::from([((virtual_time::Place::Switch, source), turns as u64 * node.service)]);
-        for (id, _) in order.candidates.iter().filter(|_| order.candidates.len() > 1) {
-            let waited =
-                self.node(*id).turns.iter().map(|it| self.switches[*it].waited(self.now)).max();
-            let hesitation =
-                migration::seat::hesitation(Duration::from_nanos(waited.unwrap_or_default()));
-            waits.insert((virtual_time::Place::Node(source), NodeId(*id)), ns(hesitation));
-        }
-        Hops { simulation: self, order, waits }
+        Hops { simulation: self, order, begun: turns as u64 * node.service }
+    }
+
+    /// Returns the longest wait of a packet-in at a node.
+    fn waiting_at(&self, node: u64) -> u64 {
+        self.node(node)
+            .turns
+            .iter()
+            .map(|it| self.switches[*it].waited(self.now))
+            .max()
+            .unwrap_or_default()
     }
 
     /// Takes a migration a step further. It is aborted if a party has failed before the cut, or the winner before the release.
@@ -225,13 +232,27 @@ impl Medium for Hops<'_> {
         if let virtual_time::Place::Node(node) = to {
             let factor =
                 self.order.candidates.iter().find(|(it, _)| *it == node.0).map_or(1.0, |it| it.1);
-            delay = delay.mul_f64(factor)
-                + Duration::from_nanos(self.waits.remove(&(from, node)).unwrap_or_default());
+            delay = delay.mul_f64(factor);
+            if from == virtual_time::Place::Switch
+                && node.0 == self.simulation.switches[switch].owner
+            {
+                delay += Duration::from_nanos(std::mem::take(&mut self.begun));
+            }
         }
         now_us + (delay + setting.overheads.message.0).as_micros() as u64
     }
 
     fn commit_us(&self, by: NodeId) -> u64 {
         self.simulation.commit_time(by.0) / 1_000
+    }
+
+    fn is_standby(&self, node: NodeId) -> bool {
+        self.simulation.switches[self.order.switch].standbys.contains(&node.0)
+    }
+
+    fn hesitation_us(&self, node: NodeId) -> u64 {
+        let waits = self.order.candidates.iter().map(|(id, _)| self.simulation.waiting_at(*id));
+        let excess = self.simulation.waiting_at(node.0) - waits.min().unwrap_or_default();
+        migration::seat::hesitation(Duration::from_nanos(excess)).as_micros() as u64
     }
 }

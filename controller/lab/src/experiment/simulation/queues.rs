@@ -7,6 +7,8 @@ use std::collections::VecDeque;
 /// A switch, and what its owner knows of it. Times are nanoseconds.
 pub(super) struct Switch {
     pub(super) owner: u64,
+    /// The nodes that need not get in step for a move.
+    pub(super) standbys: Vec<u64>,
     pub(super) moved: Option<Moved>,
     /// The time of a message to each node.
     pub(super) hops: Vec<u64>,

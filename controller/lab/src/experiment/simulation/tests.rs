@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::experiment::Experiment;
-use crate::experiment::results::Results;
+use crate::experiment::results::{Results, quantile_ms, sorted};
 use proptest::prelude::*;
 
 const IDEAL: &str = "overheads: {message: 0, commit: 0, answer: 0}";
@@ -75,6 +75,28 @@ fn a_backlog_that_grows_to_the_end_is_in_the_verdict() {
         run("topology: ring,3\ncapacity: 10\ncompare: {policy: none}").doubts[0].word,
         "unsettled"
     );
+}
+
+#[test]
+fn more_candidates_do_not_lengthen_the_slowest_moves_of_the_example_bursts() {
+    let p99_ms = ["1", "2", "3", "4"].map(|candidates| {
+        let example = include_str!("../examples/bursts.yaml");
+        let results = run(&example.replace("[1, 2, 4]", candidates).replace("20s", "1m"));
+        quantile_ms(&sorted(results.migrations.iter().filter_map(|row| row.total_us)), 0.99)
+            .unwrap()
+    });
+    assert!(p99_ms.is_sorted_by(|fewer, more| more <= fewer), "{p99_ms:?}");
+}
+
+#[test]
+fn the_time_of_a_move_includes_its_request_and_the_time_to_get_in_step() {
+    let results = run(&format!(
+        "topology: ring,1\nnodes: 5\ndelays: [{{delay: 10ms}}]\ndelay_log: false\n{}",
+        IDEAL.replace("commit: 0", "commit: 1ms")
+    ));
+    let mut totals_us = sorted(results.migrations.iter().filter_map(|row| row.total_us));
+    totals_us.dedup();
+    assert_eq!(totals_us, [81_000, 132_000]);
 }
 
 proptest! {

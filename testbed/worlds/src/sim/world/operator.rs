@@ -225,7 +225,7 @@ impl World {
         self.tally.migrations += 1;
         let Some(migration) = self.log.truth.migrations().get(&id).cloned() else { return };
         let protocol = self.tally.protocols.entry(migration.protocol.name()).or_default();
-        match &migration.state {
+        match &migration.outcome() {
             State::Done => {
                 protocol.done += 1;
                 self.tally.longest_us = self.tally.longest_us.max(took);
