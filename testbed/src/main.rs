@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 use serde::Serialize;
 use std::process::ExitCode;
-use testbed::bench::fleet::{drain, failover, idle, policy, pool, ranking};
+use testbed::bench::fleet::{drain, failover, idle, policy, pool, race, ranking};
 use testbed::harness::{Failure, Form};
 use testbed::verbs::{
     bench, controllers, demo, faults, flood, load, model, restart, sim, switches,
@@ -62,6 +62,11 @@ async fn main() -> ExitCode {
             interruptible(pool::run(&options)).await,
             pool::Outcome::is_good,
         ),
+        Verb::Bench(bench::Verb::Race(options)) => {
+            finish(options.common.output, interruptible(race::run(&options)).await, |rows| {
+                rows.iter().all(race::Row::holds)
+            })
+        }
         Verb::Bench(bench::Verb::Ranking(options)) => {
             finish(options.common.output, interruptible(ranking::run(&options)).await, |_| true)
         }

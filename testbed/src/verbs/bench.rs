@@ -1,7 +1,7 @@
 //! `testbed bench`: experiments.
 
 use crate::bench::environment::{self, Environment};
-use crate::bench::fleet::{drain, failover, idle, policy, pool, ranking};
+use crate::bench::fleet::{drain, failover, idle, policy, pool, race, ranking};
 use crate::bench::handover::cell::{self, Conditions, Delays, Glitch, Stall};
 use crate::bench::handover::study::{self, Study, Wanted};
 use crate::bench::handover::{Cell, Outcome, Request, figure, table};
@@ -33,6 +33,8 @@ pub enum Verb {
     Policy(policy::Options),
     /// Compares ranked candidates with random ones, while one node has bursts
     Ranking(ranking::Options),
+    /// Compare races that have a far, frozen or overloaded loser with moves to their winners alone
+    Race(race::Options),
 }
 
 /// Measures hand-over protocols side by side in one run: real processes, real sockets, chosen delays.

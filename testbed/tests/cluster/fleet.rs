@@ -1,7 +1,7 @@
 //! The experiments with many switches, each in a short form.
 
 use super::common::*;
-use testbed::bench::fleet::{Common, drain, idle, policy, pool, ranking};
+use testbed::bench::fleet::{Common, drain, idle, policy, pool, race, ranking};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
@@ -88,4 +88,19 @@ async fn stays_healthy(nodes: u64, switches: u64, seconds: u64) {
     let options = pool::Options { nodes, switches, controllers, seconds, long_leases, common };
     let outcome = pool::run(&options).await.unwrap();
     assert!(outcome.is_good(), "{outcome:?}");
+}
+
+/// The short form is `races.rs` of the crate `worlds`.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: judges timing on three clusters"]
+async fn a_far_frozen_or_overloaded_loser_delays_no_race() {
+    admit_alone().await;
+    let options = race::Options {
+        nodes: vec![3, 5, 9],
+        migrations: 15,
+        rule: Default::default(),
+        common: Common::default(),
+    };
+    let rows = race::run(&options).await.unwrap();
+    assert!(rows.len() == 15 && rows.iter().all(race::Row::holds), "{rows:?}");
 }

@@ -5,6 +5,7 @@ pub mod failover;
 pub mod idle;
 pub mod policy;
 pub mod pool;
+pub mod race;
 pub mod ranking;
 
 use crate::harness::{Failure, Form, Lab, cluster};
