@@ -98,7 +98,7 @@ pub enum Body {
     /// Standby to owner, outside of migrations: the switch has just answered me, and you confirm none of its packet-ins. From the
     /// fourth level of the cluster on.
     Unconfirmed,
-    /// Between the candidates of a race, if one of them is busy. From the fifth level of the cluster on.
+    /// Between the candidates of a race, if one of them is busy or not in step. From the fifth level of the cluster on.
     Waiting {
         /// How long packet-ins wait at the sender; the greatest value if it has declined.
         wait_ms: u32,

@@ -139,3 +139,11 @@ fn the_figures_of_a_move_begin_at_its_request() {
         }
     }
 }
+
+#[test]
+fn an_overloaded_standby_also_loses_where_all_nodes_are_far_apart() {
+    let (standby, other) = pairs(5)[1];
+    let both = [(other, Handicap(40, 0)), (standby, Handicap(40, OVERLOADED.1))];
+    let [alone, raced] = alone_and_raced(5, both, Protocol::Erc, Rule::First);
+    assert_eq!(raced, alone);
+}

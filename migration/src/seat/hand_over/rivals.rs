@@ -2,7 +2,8 @@
 //!
 //! A marker does not wait behind packet-ins, and would win the switch for a node that answers late. A busy candidate therefore tells
 //! its rivals how long packet-ins wait at it, and they reply with their own figure. It starts later by its excess over the
-//! shortest wait, so the best candidate starts at once. Candidates that are not busy send nothing unasked.
+//! shortest wait, so the best candidate starts at once. A candidate that must get in step also tells its figure, because
+//! its marker comes late. Idle standbys send nothing unasked.
 
 use crate::ownership::{Level, State};
 use crate::seat::cx::Cx;
@@ -28,16 +29,16 @@ pub(super) struct Rivals {
 const SHORT_WAIT: Duration = Duration::from_millis(20);
 /// The longest delay of a candidate, well within the time that a source waits for an answer.
 const MAX_HESITATION: Duration = Duration::from_millis(500);
-/// A rival that has not replied may be far or frozen. It gets this fraction of the lead that an idle one has.
+/// A rival that has not replied may be far or frozen. It gets the time for a reply, or this fraction of an idle one's lead.
 const SILENT_DIVISOR: u32 = 10;
 
 impl Rivals {
-    /// Sends the rivals this node's figure, if it is a busy candidate of the running race.
+    /// Sends the rivals this node's figure, if it is a busy or late candidate of the running race.
     pub(super) fn announce(&mut self, cx: &mut Cx<'_, impl Io>) {
         let Some((id, migration)) = &cx.view.log.running else { return };
         if migration.candidates.contains(&cx.out.me())
             && self.enter(cx.out, *id)
-            && !self.delay_behind(0).is_zero()
+            && (cx.view.log.is_catching_up || !self.delay_behind(0).is_zero())
         {
             for rival in rivals_in(cx, *id).into_iter().flatten() {
                 self.inform(cx, rival);
@@ -45,7 +46,7 @@ impl Rivals {
         }
     }
 
-    /// Takes in a rival's figure, and replies; returns whether this node may be waiting for it.
+    /// Takes in a rival's figure, and replies if that is busy; returns whether this node may be waiting for it.
     pub(super) fn handle_wait(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
@@ -57,7 +58,9 @@ impl Rivals {
             return false;
         }
         self.others_ms.insert(from, wait_ms);
-        self.inform(cx, from);
+        if Duration::from_millis(wait_ms.into()) >= SHORT_WAIT {
+            self.inform(cx, from);
+        }
         self.ready_at.is_some()
     }
 
@@ -77,7 +80,7 @@ impl Rivals {
         }
         // Older releases never reply.
         let divisor = if cx.view.log.level < Level::FIFTH { 1 } else { SILENT_DIVISOR };
-        let silent = self.delay_behind(0) / divisor;
+        let silent = reply_time(cx, id).clamp(self.delay_behind(0) / divisor, self.delay_behind(0));
         let behind = |rival| self.others_ms.get(rival).map_or(silent, |ms| self.delay_behind(*ms));
         let delay = match &rivals_in(cx, id) {
             Some(rivals) => rivals.iter().map(behind).max().unwrap_or_default(),
@@ -114,6 +117,15 @@ impl Rivals {
             cx.tell(rival, self.race, Body::Waiting { wait_ms: self.own_ms });
         }
     }
+}
+
+/// Returns about one round trip between nodes: half the time in which the request has come here through the log.
+fn reply_time(cx: &Cx<'_, impl Io>, id: MigrationId) -> Duration {
+    let running = cx.view.log.running.as_ref().filter(|(running, _)| *running == id);
+    running.map_or(Duration::ZERO, |(_, migration)| {
+        let read_at = Duration::from_micros(cx.view.running_since_us);
+        read_at.saturating_sub(Duration::from_millis(migration.started_at_ms)) / 2
+    })
 }
 
 /// Returns the other candidates that can still win, or `None` if this node has yet to read of the migration.
