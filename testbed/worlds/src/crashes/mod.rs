@@ -186,8 +186,8 @@ impl World {
         for (place, node) in nodes.enumerate() {
             world.switch.connect(connection(place), &mut Vec::new());
             world.nodes.push(Arc::new(Node::new(node, Arc::clone(&world.log), false)));
-            world.settle();
         }
+        world.settle();
         world.step(0, |seat, io| seat.handle_timer(io, Timer::Tick));
         world.settle();
         // The first owner has had nothing to replay from.
