@@ -22,6 +22,8 @@ pub(super) struct View {
     /// Whether this node was not the owner at some time since this session began. An owner whose session begins anew
     /// may face a switch that has restarted.
     pub(super) stood_by: bool,
+    /// Whether a replay has continued the last owner's answers. Some session has then lasted, so the switch has not restarted.
+    pub(super) has_continued: bool,
     /// When this node learnt of the running migration, by [`Io::leader_us`].
     pub(super) running_since_us: u64,
     pub(super) ports: PortTable,
@@ -79,6 +81,7 @@ impl View {
             status: SwitchStatus::of(&info),
             log: LogView::default(),
             stood_by: false,
+            has_continued: false,
             running_since_us: 0,
             ports: PortTable::new(info.ports, out.now()),
             topology: out.topology(),
@@ -122,7 +125,7 @@ impl View {
             dpid: self.dpid,
             now,
             ports: &self.ports,
-            probed: self.stood_by && self.log.probed,
+            probed: (self.stood_by || self.has_continued) && self.log.probed,
             topology: &self.topology,
             // While any node is too old to tell of its hosts, none does.
             directory: self.directory.as_deref().filter(|_| self.topology.has_segments()),

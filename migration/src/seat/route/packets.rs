@@ -321,6 +321,7 @@ impl<A: App> Seat<A> {
             *released = packets;
         }
         self.show_delivery(out);
+        self.view.has_continued |= replay.has_position;
         replay.has_position
     }
 
