@@ -147,6 +147,9 @@ impl Switch {
         }
         for (&to, connection) in &self.connections {
             let Some(version) = connection.end.version() else { continue };
+            if !self.sends_slaves_packet_ins && self.is_slave(to) {
+                continue;
+            }
             let message = Message::PacketIn(PacketIn {
                 buffer_id,
                 total_len: u16::try_from(packet.data.len()).unwrap_or(u16::MAX),

@@ -79,6 +79,8 @@ pub struct Switch {
     tells_controllers: bool,
     /// Whether it has the name, the tables and the actions of Open vSwitch.
     has_extensions: bool,
+    /// Whether a slave gets the packet-ins that its masks ask for.
+    sends_slaves_packet_ins: bool,
     quirks: Quirks,
 }
 
@@ -137,6 +139,7 @@ impl Switch {
             config: SwitchConfig { flags: 0, miss_send_len: DEFAULT_MISS_SEND_LEN },
             tells_controllers: false,
             has_extensions: false,
+            sends_slaves_packet_ins: true,
             quirks: Quirks::default(),
         }
     }
@@ -181,6 +184,11 @@ impl Switch {
     /// Changes the switch's quirks from now on.
     pub fn set_quirks(&mut self, quirks: Quirks) {
         self.quirks = quirks;
+    }
+
+    /// Sends slaves no packet-ins from now on, although it accepts and reports their masks, as BOFUSS does.
+    pub fn withhold_packet_ins_from_slaves(&mut self) {
+        self.sends_slaves_packet_ins = false;
     }
 
     /// Deletes all flows, as somebody does who types `ovs-ofctl del-flows`.

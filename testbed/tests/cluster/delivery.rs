@@ -2,6 +2,7 @@
 
 use super::common::*;
 use serde_json::Value;
+use testbed::harness::switches::{Moment, What};
 use vswitch::Quirks;
 
 const RATE: u64 = 300;
@@ -29,6 +30,44 @@ async fn a_killed_owner_loses_and_repeats_nothing_with_bundles() {
     once_and_in_order(&lab).await;
     let delivery = &expect(&lab.cluster, "switch show s1", DONE).await.json["delivery"];
     assert!(delivery["replayed"].as_u64() > Some(0) && delivery["gaps"] == 0, "{delivery}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_owner_that_returns_in_a_new_session_replays_what_its_standbys_hold() {
+    // Long leases keep the owner from being replaced when the log goes on.
+    let lab = start_with(1, Options { proxied: true, ..long_leases() }).await;
+    let switch = &lab.switches[0];
+    for (delivery, most_repeats) in [("at-least-once", 32), ("exactly-once", 0)] {
+        expect(&lab.cluster, &format!("cluster set --delivery {delivery}"), DONE).await;
+        until_in_force(&lab, delivery).await;
+        switch.record_all();
+        lab.set_rate(RATE);
+        lab.answers(50).await.unwrap();
+        let owner = lab.owner(switch).await.unwrap();
+
+        lab.cluster.ids().for_each(|node| lab.cluster.isolate(node).unwrap());
+        // Only the standbys get these packet-ins.
+        switch.mute(owner, true);
+        (0..50).for_each(|_| switch.raise());
+        let cut_at = switch.now();
+        switch.cut(owner);
+        until("the owner's new session", async || {
+            let asks = |moment: &Moment| moment.by == owner && matches!(moment.what, What::Role(_));
+            let moments = switch.moments();
+            ensure(
+                moments.iter().any(|moment| moment.at > cut_at && asks(moment)),
+                "no role request",
+            )
+        })
+        .await;
+        lab.cluster.heal();
+
+        lab.answers(200).await.unwrap();
+        let report = lab.report(LONG).await;
+        assert_eq!((report.lost, report.reordered), (0, 0), "{delivery}: {report:?}");
+        assert!(report.twice <= most_repeats, "{delivery}: {report:?}");
+        assert_eq!(switch.master(), Some(owner), "another node has replayed");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

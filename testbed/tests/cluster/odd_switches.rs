@@ -186,3 +186,54 @@ async fn a_refused_table_miss_flow_is_a_problem_until_the_switch_takes_it() {
         until("health", async || Ok(lab.cluster.call(&["status"]).await?)).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_three_nodes() {
+    move_and_crash_without_copies(3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_switch_that_sends_slaves_nothing_gets_no_promise_from_five_nodes() {
+    move_and_crash_without_copies(5).await;
+}
+
+/// Moves a switch like BOFUSS to every node, so that each has had packet-ins, and kills its owner.
+async fn move_and_crash_without_copies(nodes: u64) {
+    let mut lab = Lab::new(prepare_cluster(Options { nodes, ..long_leases() }).await);
+    let habits = Quirks { demotes_silently: true, has_no_bundles: true, ..Quirks::default() };
+    lab.add_switch(|switch| switches::Options { habits, versions: vec![Version::V1_3], ..switch });
+    let switch = &lab.switches[0];
+    switch.withhold_packet_ins_from_slaves();
+    lab.cluster.form().await.unwrap();
+    lab.settled().await.unwrap();
+    until_status(&lab.cluster, "the newest level", has_newest_level).await;
+
+    let mut owner = lab.owner(switch).await.unwrap();
+    switch.set_rate(200);
+    for _ in 0..nodes {
+        owner = lab.another(owner);
+        place(&lab, switch, owner).await;
+        for _ in 0..3 {
+            gaps_without_promise(&lab.cluster, owner).await;
+            switch.answers(20).await.unwrap();
+        }
+    }
+    once_and_in_order(&lab).await;
+    assert_eq!(gaps_without_promise(&lab.cluster, owner).await, 0, "a move leaves no gap");
+
+    lab.cluster.pause(owner).unwrap();
+    switch.raise();
+    lab.cluster.kill(owner).await.unwrap();
+    let successor = master_but(switch, owner).await;
+    switch.ready(LONG).await.unwrap();
+    assert!(gaps_without_promise(&lab.cluster, successor).await > 0, "{:?}", switch.tally());
+}
+
+/// Returns the gaps that `switch show` counts at `node`, and checks that it promises only best effort.
+async fn gaps_without_promise(cluster: &Cluster, node: u64) -> u64 {
+    let shown = cluster.baton_at(node, &["switch", "show", "s1"]).await.unwrap().json;
+    assert_eq!(shown["delivery"]["in_force"], "best-effort", "{shown}");
+    shown["delivery"]["gaps"].as_u64().unwrap()
+}

@@ -84,6 +84,19 @@ impl Lab {
         self.wait_for_all("log and switches to agree", SwitchState::check_owner).await
     }
 
+    /// Waits until `switch show` says for every switch that the wanted delivery is in force.
+    pub async fn in_step(&self) -> Result<(), Failure> {
+        wait_until("the wanted delivery at every switch", LONG, async || {
+            for dpid in self.switches.iter().map(|switch| switch.dpid().to_string()) {
+                let shown = self.cluster.call(&["switch", "show", &dpid]).await?["delivery"].take();
+                let is_in_force = shown.get("in_force") == Some(&shown["wanted"]);
+                ensure(is_in_force, format_args!("switch {dpid}: {shown}"))?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
     /// Waits until `check` accepts every switch, together with its state in the log.
     pub async fn wait_for_all(
         &self,

@@ -368,7 +368,7 @@ mod tests {
         }
         ledger.answered(0, 10, 1);
         ledger.answered(3, 10, 1);
-        assert_eq!((ledger.open.len(), ledger.missing(9)), (2, vec![2]));
+        assert_eq!((ledger.open.packets().len(), ledger.missing(9)), (2, vec![2]));
         let report = report(&ledger);
         assert_eq!((report.raised, report.lost, report.answered, report.stray), (4, 3, 1, 1));
     }

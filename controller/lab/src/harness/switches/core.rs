@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 use vswitch::traffic::Numbered;
-use vswitch::{Change, ConnectionId, Output, Quirks, Switch};
+use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output, Quirks, Switch};
 
 /// Everything that the tasks of one virtual switch share.
 #[derive(Debug)]
@@ -169,7 +169,8 @@ impl Core {
         if recipients == Recipients::default() && !self.records_all {
             self.ledger.unheard();
         } else {
-            self.ledger.raise_to(now.as_micros() as u64, recipients);
+            // A foreign controller keeps no copies for the cluster.
+            self.ledger.raise_to(now.as_micros() as u64, recipients.without(FOREIGN_MASTER.0));
         }
         self.carry_out(outputs, now);
     }
@@ -239,6 +240,10 @@ impl Core {
 
     pub(super) fn set_quirks(&mut self, quirks: Quirks) {
         self.switch.set_quirks(quirks);
+    }
+
+    pub(super) fn withhold_packet_ins_from_slaves(&mut self) {
+        self.switch.withhold_packet_ins_from_slaves();
     }
 
     pub(super) fn restart(&mut self, now: Duration) {

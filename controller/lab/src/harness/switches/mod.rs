@@ -182,6 +182,11 @@ impl VirtualSwitch {
         self.shared.now()
     }
 
+    /// Returns when that clock has started.
+    pub fn started(&self) -> Instant {
+        self.shared.started
+    }
+
     /// Returns how many packet-ins wait for their first answer.
     pub fn waiting(&self) -> u64 {
         self.shared.lock().ledger().waiting()
@@ -251,6 +256,11 @@ impl VirtualSwitch {
     /// Changes the switch's habits from now on.
     pub fn set_quirks(&self, quirks: Quirks) {
         self.shared.lock().set_quirks(quirks);
+    }
+
+    /// Sends slaves no packet-ins from now on, whatever their masks say.
+    pub fn withhold_packet_ins_from_slaves(&self) {
+        self.shared.lock().withhold_packet_ins_from_slaves();
     }
 
     /// Queues all messages to a controller until it is unmuted or [cut](Self::cut). Its requests are still handled.
