@@ -10,7 +10,9 @@
 
 use super::plan::{Case, Fault, Victim};
 use crate::harness::proxy::Mode;
-use crate::harness::{Cluster, Failure, Lab, Migrated, SwitchState, cluster, ensure, wait_until};
+use crate::harness::{
+    Cluster, Context, Failure, Lab, Migrated, SwitchState, cluster, ensure, wait_until,
+};
 use migration::ownership::Protocol;
 use openflow::{Match, PortNo, key};
 use std::path::PathBuf;
@@ -49,6 +51,17 @@ impl Assignment {
         Self { source, winner, loser, leader, victim, observer: observer.unwrap_or(leader) }
     }
 
+    fn swap_candidates(&mut self) {
+        let (winner, loser) = (self.winner, self.loser);
+        let swap = |node| match node {
+            node if node == winner => loser,
+            node if node == loser => winner,
+            node => node,
+        };
+        (self.winner, self.loser) = (loser, winner);
+        (self.victim, self.observer) = (self.victim.map(swap), swap(self.observer));
+    }
+
     fn delay(&self, node: u64) -> Mode {
         let millis = match node {
             node if node == self.winner => 20,
@@ -70,7 +83,7 @@ pub(crate) async fn start(baton: Option<PathBuf>, extra: &str) -> Result<Lab, Fa
 /// Assigns the parts of `case`, and gives each node the role and the delay of its part.
 pub(super) async fn prepare(lab: &Lab, case: &Case, turn: u64) -> Result<Assignment, Failure> {
     lab.links[0].iter().for_each(|link| link.set(Mode::Forward));
-    let parts = Assignment::new(case, lab.cluster.leader().await?, turn);
+    let mut parts = Assignment::new(case, lab.cluster.leader().await?, turn);
     let place = async |node, protocol| {
         lab.place(&lab.switches[0], node, protocol).await?;
         agrees(lab).await
@@ -87,6 +100,13 @@ pub(super) async fn prepare(lab: &Lab, case: &Case, turn: u64) -> Result<Assignm
         place(parts.source, Protocol::ErcM2eS2m).await?;
     } else {
         place(parts.source, Protocol::Erc).await?;
+    }
+    lab.in_step().await?;
+    // A race does not wait for a candidate that must first get in step. Of any two nodes, at least one is a standby.
+    let shown = lab.cluster.call(&["switch", "show", &DPID.to_string()]).await?;
+    let standbys = shown["switch"]["standbys"].as_array().ok_or("no standbys").context(&shown)?;
+    if super::fits(case.protocol, Victim::Loser) && !standbys.contains(&parts.winner.into()) {
+        parts.swap_candidates();
     }
     heal(lab, &parts);
     Ok(parts)
