@@ -2,7 +2,7 @@
 
 pub mod chaos;
 pub mod handover;
-mod responsible;
+mod record;
 pub mod restart;
 pub mod storage;
 pub mod storm;

@@ -64,7 +64,7 @@ async fn if_any_party_is_frozen_the_migration_ends_and_nothing_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: judges timing"]
-async fn a_network_fault_costs_no_more_than_what_only_the_victim_was_sent() {
+async fn a_network_fault_loses_nothing_and_a_restart_of_the_switch_reports_its_gap() {
     run_cases(&[
         case(Protocol::Erc, Victim::Source, Fault::Channel, "drain"),
         case(Protocol::Elasticon, Victim::Winner, Fault::Channel, "marker"),

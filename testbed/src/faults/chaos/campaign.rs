@@ -3,7 +3,7 @@
 use super::Kind;
 use super::check::packets::Verdict;
 use super::history::Event;
-use super::injector::{Injected, Injector};
+use super::injector::Injector;
 use super::lease_watch::{LeaseWatch, TimingChanges};
 use super::schedule::Schedule;
 use super::sites::{Conditions, Sites};
@@ -148,15 +148,13 @@ impl Campaign {
 
     async fn batch(&mut self, schedule: &mut Schedule, plan: &Plan) -> Result<(), Failure> {
         self.workload.start_traffic().await?;
-        let first_faults = self.workload.clocks();
         self.change_conditions(plan)?;
         let injector = Injector::new(&mut self.workload);
-        let Injected { affected, begun } = injector.inject(&schedule.batch(plan.at_once)).await?;
+        let begun = injector.inject(&schedule.batch(plan.at_once)).await?;
         for (kind, times) in begun {
             *self.outcome.faults.entry(kind).or_default() += times;
         }
-        let Settled { took_ms, verdict, .. } =
-            self.workload.settle(&affected, Some(&first_faults)).await?;
+        let Settled { took_ms, verdict, .. } = self.workload.settle().await?;
         self.calm_ms.push(took_ms);
         let batch = self.outcome.batches;
         self.workload.history.note(Event::Calm { batch, took_ms });
@@ -174,6 +172,7 @@ impl Campaign {
         self.phase = (number + 1, Instant::now());
         let sites = sites_of(plan, self.conditions, number + 1);
         self.workload.history.note(Event::Fault { fault: sites.to_string(), begins: true });
+        self.workload.record.add(sites.harms_of_jump(), None, Instant::now());
         self.workload.sites = sites;
         self.workload.sites.apply(&self.workload.lab.cluster)
     }

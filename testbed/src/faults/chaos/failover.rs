@@ -6,6 +6,8 @@ use crate::harness::{Failure, Percentiles};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use tokio::time::Instant;
+use vswitch::oracle::Harm;
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
@@ -90,18 +92,19 @@ async fn once(
     let owner = workload.lab.switches[0].master().ok_or_else(|| Failure("no master".to_owned()))?;
     let led = workload.operator.leader().await == Some(owner);
     let before = observed(workload, owner).await;
-    let (process, killed_at) = (workload.lab.cluster.process(owner)?, workload.clocks());
+    let (process, killed_at) = (workload.lab.cluster.process(owner)?, Instant::now());
     process.kill();
     workload.lab.cluster.kill(owner).await?;
-    let us = workload.lab.switches[0].recovery_us(killed_at[0]).await?;
+    let switch = &workload.lab.switches[0];
+    let us = switch.recovery_us(killed_at - switch.started()).await?;
     for (name, (n, sum)) in observed(workload, owner).await {
         let (n_before, sum_before) = before.get(&name).copied().unwrap_or_default();
         let total = stages.entry(name).or_default();
         *total = (total.0 + n.saturating_sub(n_before), total.1 + sum - sum_before);
     }
     workload.lab.cluster.run(owner)?;
-    let affected = [[owner].into_iter().collect()];
-    let verdict = workload.settle(&affected, Some(&killed_at)).await?.verdict;
+    workload.record.add([Harm::Forgets(owner)], None, killed_at);
+    let verdict = workload.settle().await?.verdict;
     outcome.verdict.add(verdict);
     Ok((us, led))
 }

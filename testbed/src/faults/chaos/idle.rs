@@ -93,14 +93,14 @@ pub async fn run(plan: &Plan, say: impl Fn(String)) -> Result<Outcome, Failure> 
     let mut workload = Workload::start(options).await?;
     let spinning = if plan.is_busy { available_parallelism().map_or(1, usize::from) } else { 0 };
     let mut outcome = Outcome { nodes, seed, spinning, ..Outcome::default() };
-    let mut boots = workload.settle(&[], None).await?.boots;
+    let mut boots = workload.settle().await?.boots;
     let started = Instant::now();
     while started.elapsed() < plan.lasts {
         let busy = Spinning::start(spinning);
         workload.start_traffic().await?;
         sleep(LOOK_EVERY.min(plan.lasts.saturating_sub(started.elapsed()))).await;
         drop(busy);
-        let settled = workload.settle(&[], None).await?;
+        let settled = workload.settle().await?;
         let Settled { verdict, own_changes, boots: now, .. } = settled;
         let died = now.iter().filter(|(node, boot)| boots.get(node) != Some(boot));
         outcome.evictions += died.count() as u64;

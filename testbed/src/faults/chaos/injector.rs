@@ -6,15 +6,16 @@ use super::Kind;
 use super::history::{Event, History};
 use super::network::{Delivery, NetworkFault, delivery};
 use super::operator::Operator;
-use super::schedule::{PlannedFault, short_ms};
+use super::schedule::PlannedFault;
 use super::sites::{Conditions, Sites, Span};
 use super::workload::Workload;
+use crate::faults::record::Record;
 use crate::harness::proxy::Mode;
-use crate::harness::{Cluster, Failure, Lab, Proxy, Recipients, SmallDisk, VirtualSwitch};
+use crate::harness::{Cluster, Failure, Lab, Proxy, SmallDisk, VirtualSwitch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
-use vswitch::FOREIGN_MASTER;
+use vswitch::oracle::Harm;
 use worlds::seeded::Seeded;
 
 /// Injects one batch of faults.
@@ -30,8 +31,7 @@ pub(super) struct Injector<'a> {
     sites: &'a Sites,
     rng: Seeded,
     active: Vec<Active>,
-    /// The affected nodes, for each switch.
-    affected: Vec<Recipients>,
+    record: &'a mut Record,
     /// How often each kind has begun.
     begun: BTreeMap<Kind, u64>,
 }
@@ -39,6 +39,7 @@ pub(super) struct Injector<'a> {
 /// A fault that lasts.
 #[derive(Debug)]
 struct Active {
+    began: Instant,
     ends: Instant,
     what: What,
     description: String,
@@ -59,21 +60,11 @@ enum What {
     Slow(Sites),
 }
 
-/// What has happened in a batch.
-#[derive(Debug)]
-pub(super) struct Injected {
-    /// The affected nodes, for each switch.
-    pub(super) affected: Vec<Recipients>,
-    /// How often each kind has begun.
-    pub(super) begun: BTreeMap<Kind, u64>,
-}
-
 impl<'a> Injector<'a> {
     /// Returns an injector without active faults.
     pub(super) fn new(workload: &'a mut Workload) -> Self {
-        let Workload { lab, operator, history, small_disk, sites, .. } = workload;
+        let Workload { lab, operator, history, record, small_disk, sites, .. } = workload;
         let (Lab { cluster, switches, links, .. }, small_disk) = (lab, small_disk.as_ref());
-        let affected = vec![Recipients::default(); switches.len()];
         let (active, begun) = (vec![], BTreeMap::new());
         let rng = Seeded::new(0);
         Self {
@@ -86,13 +77,16 @@ impl<'a> Injector<'a> {
             sites,
             rng,
             active,
-            affected,
+            record,
             begun,
         }
     }
 
-    /// Begins and ends each of `faults` on time, then heals the cluster.
-    pub(super) async fn inject(mut self, faults: &[PlannedFault]) -> Result<Injected, Failure> {
+    /// Begins and ends each of `faults` on time, then heals the cluster. Returns how often each kind has begun.
+    pub(super) async fn inject(
+        mut self,
+        faults: &[PlannedFault],
+    ) -> Result<BTreeMap<Kind, u64>, Failure> {
         let start = Instant::now();
         let mut coming = faults.iter().copied().peekable();
         loop {
@@ -118,12 +112,14 @@ impl<'a> Injector<'a> {
         self.cluster.heal();
         self.sites.apply(self.cluster)?;
         self.cluster.run_all()?;
-        Ok(Injected { affected: self.affected, begun: self.begun })
+        Ok(self.begun)
     }
 
     async fn begin(&mut self, fault: PlannedFault) -> Result<(), Failure> {
         self.rng = Seeded::new(fault.dice);
-        let Some(what) = self.what(fault).await? else { return Ok(()) };
+        let victim = self.victim(fault.kind).await;
+        let began = Instant::now();
+        let Some(what) = self.what(fault, victim).await? else { return Ok(()) };
         let description = match &what {
             What::Down(nodes) => format!("{} {nodes:?}", fault.kind),
             What::Frozen(node) => format!("{} {node} for {} ms", fault.kind, fault.lasts_ms),
@@ -138,23 +134,29 @@ impl<'a> Injector<'a> {
             }
         };
         *self.begun.entry(fault.kind).or_default() += 1;
-        self.mark(&what, fault);
         self.history.note(Event::Fault { fault: description.clone(), begins: true });
         let ends = Instant::now() + Duration::from_millis(fault.lasts_ms);
-        self.active.push(Active { ends, what, description });
+        self.active.push(Active { began, ends, what, description });
         self.apply_network()
     }
 
-    /// Chooses a victim and injects the fault, unless it is a network fault. Returns `None` if no victim is left.
-    async fn what(&mut self, fault: PlannedFault) -> Result<Option<What>, Failure> {
-        let nodes: Vec<u64> = self.cluster.ids().collect();
+    /// Chooses a running node.
+    async fn victim(&mut self, kind: Kind) -> Option<u64> {
         let running = self.running();
-        let leads = matches!(fault.kind, Kind::KillLeader | Kind::StopLeader)
-            || matches!(fault.kind, Kind::MinorityLeader | Kind::MajorityLeader);
+        let leads = matches!(kind, Kind::KillLeader | Kind::StopLeader)
+            || matches!(kind, Kind::MinorityLeader | Kind::MajorityLeader);
         let leader = if leads { self.operator.leader().await } else { None };
-        let leader = leader.filter(|leader| running.contains(leader));
         let any = self.pick(&running);
-        let one = leader.or(any);
+        leader.filter(|leader| running.contains(leader)).or(any)
+    }
+
+    /// Injects the fault, unless it is a network fault. Returns `None` if no victim is left.
+    async fn what(
+        &mut self,
+        fault: PlannedFault,
+        one: Option<u64>,
+    ) -> Result<Option<What>, Failure> {
+        let nodes: Vec<u64> = self.cluster.ids().collect();
         Ok(match (fault.kind, one) {
             (Kind::KillAll, _) => {
                 // All of them first, as the power goes at once.
@@ -187,12 +189,7 @@ impl<'a> Injector<'a> {
             }
             (Kind::SwitchRestart | Kind::FlowsDeleted | Kind::Usurper, _) => {
                 let place = self.rng.below(self.switches.len());
-                let switch = &self.switches[place];
-                match fault.kind {
-                    Kind::SwitchRestart => switch.restart(),
-                    Kind::FlowsDeleted => switch.delete_flows(),
-                    _ => switch.connect_foreign_master(),
-                }
+                self.disturb_switch(fault.kind, &self.switches[place]);
                 Some(What::Switch(place))
             }
             (Kind::DiskFull, _) => {
@@ -206,10 +203,30 @@ impl<'a> Injector<'a> {
                     Kind::Distance => Conditions { round_trip_ms: FAR, ..Conditions::default() },
                     _ => Conditions { sync_ms: SLOW, ..Conditions::default() },
                 };
-                Some(What::Slow(Sites::draw(nodes.len() as u64, conditions, &mut self.rng)))
+                let sites = Sites::draw(nodes.len() as u64, conditions, &mut self.rng);
+                self.record.add(sites.harms_of_jump(), None, Instant::now());
+                Some(What::Slow(sites))
             }
             (kind, one) => self.network(kind, one, nodes).map(What::NetworkFault),
         })
+    }
+
+    /// Injects and records a fault of a switch, which takes only a moment.
+    fn disturb_switch(&mut self, kind: Kind, switch: &VirtualSwitch) {
+        let (began, dpid, master) = (Instant::now(), Some(switch.dpid()), switch.master());
+        match kind {
+            Kind::SwitchRestart => {
+                switch.restart();
+                self.record.add(self.cluster.ids().map(Harm::Forgets), dpid, began);
+            }
+            Kind::FlowsDeleted => switch.delete_flows(),
+            _ => {
+                switch.connect_foreign_master();
+                // The switch refuses the owner's answers until it is master again, and replays.
+                let owner = master.filter(|&node| node != vswitch::FOREIGN_MASTER.0);
+                self.record.add(owner.map(Harm::Silences), dpid, began);
+            }
+        }
     }
 
     fn network(
@@ -255,33 +272,29 @@ impl<'a> Injector<'a> {
         (!nodes.is_empty()).then(|| nodes[self.rng.below(nodes.len())])
     }
 
-    /// Records the affected nodes.
-    fn mark(&mut self, what: &What, fault: PlannedFault) {
-        let nodes = match what {
-            What::Down(nodes) => nodes.clone(),
-            What::Frozen(_) if fault.lasts_ms <= short_ms() => vec![],
-            // The cluster must work under these conditions.
-            What::Slow(_) => vec![],
-            What::Frozen(node) | What::Full(node) => vec![*node],
-            What::NetworkFault(network) => network.strikes(self.cluster.ids().count() as u64),
+    /// Records a fault that ends now.
+    fn book(&mut self, what: &What, began: Instant) {
+        match what {
+            What::Down(nodes) => {
+                self.record.add(nodes.iter().copied().map(Harm::Forgets), None, began)
+            }
+            What::Frozen(node) => self.record.add_freeze(*node, began),
+            What::Full(node) => self.record.add([Harm::Silences(*node)], None, began),
+            What::NetworkFault(network) => {
+                let nodes = network.strikes(self.cluster.ids().count() as u64);
+                self.record.add(nodes.into_iter().map(Harm::Silences), None, began);
+            }
             What::Channel { switch, node } => {
-                self.affected[*switch] = self.affected[*switch].with(*node);
-                return;
+                self.record.add([Harm::Forgets(*node)], Some(self.switches[*switch].dpid()), began);
             }
-            What::Switch(_) if fault.kind == Kind::FlowsDeleted => vec![],
-            // Whatever it had sent can be answered no more, and the usurper answers nothing.
-            What::Switch(switch) => {
-                let all = self.cluster.ids().chain([FOREIGN_MASTER.0]);
-                self.affected[*switch] = all.fold(self.affected[*switch], Recipients::with);
-                return;
-            }
-        };
-        for affected in &mut self.affected {
-            *affected = nodes.iter().fold(*affected, |affected, &node| affected.with(node));
+            // A node that has failed needs several writes to return.
+            What::Slow(_) => self.record.add([Harm::StopsLog], None, began),
+            What::Switch(_) => {}
         }
     }
 
-    fn end(&mut self, Active { what, description, .. }: Active) -> Result<(), Failure> {
+    fn end(&mut self, Active { began, what, description, .. }: Active) -> Result<(), Failure> {
+        self.book(&what, began);
         match what {
             What::Down(nodes) => {
                 for node in nodes {

@@ -9,11 +9,12 @@ use super::churn::{self, Changes, Cordon};
 use super::history::Event;
 use super::operator::Operator;
 use super::workload::{self, Settled, Workload};
-use crate::harness::{Failure, LONG, Percentiles, Recipients, wait_until};
+use crate::harness::{Failure, LONG, Percentiles, wait_until};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
+use vswitch::oracle::Harm;
 use worlds::seeded::Seeded;
 
 /// The parameters of a run.
@@ -113,41 +114,40 @@ impl Run {
     /// Kills leaders while one node joins and another leaves, and waits for recovery.
     async fn round(&mut self, kills: u64, took_us: &mut Vec<u64>) -> Result<Settled, Failure> {
         self.workload.start_traffic().await?;
-        let first_faults = self.workload.clocks();
-        let mut affected = Recipients::default();
         let newcomer = self.newcomer;
         self.newcomer += 1;
         let host = self.workload.lab.cluster.ids().next().unwrap_or(1);
         self.workload.lab.cluster.run_joining(newcomer, host, None)?;
         for _ in 0..kills.div_ceil(2) {
-            affected = affected.with(self.kill_leader(None, took_us).await?);
+            self.kill_leader(None, took_us).await?;
         }
         churn::joined(&self.workload.operator, newcomer).await?;
         self.changes.joined += 1;
 
         let leaver = self.workload.lab.cluster.ids().next().unwrap_or(1);
-        let leaving = churn::remove(self.workload.operator.clone(), leaver);
+        let removal = churn::remove(self.workload.operator.clone(), leaver);
+        let leaving = async { removal.await.map(|()| Instant::now()) };
         let killing = async {
             for _ in 0..kills / 2 {
-                affected = affected.with(self.kill_leader(Some(leaver), took_us).await?);
+                self.kill_leader(Some(leaver), took_us).await?;
             }
             Ok(())
         };
-        tokio::try_join!(leaving, killing)?;
+        let (left_at, ()) = tokio::try_join!(leaving, killing)?;
         self.changes.left += 1;
         self.workload.lab.cluster.forget(leaver)?;
         // It may have ended already, as it is told to when it starts again.
         let _ = self.workload.lab.cluster.kill(leaver).await;
-        let affected = vec![affected; self.workload.lab.switches.len()];
-        self.workload.settle(&affected, Some(&first_faults)).await
+        self.workload.record.add([Harm::Forgets(leaver)], None, left_at);
+        self.workload.settle().await
     }
 
-    /// Kills the leader while a cordon is asked for, starts it again, and returns which it was.
+    /// Kills the leader while a cordon is asked for, and starts it again.
     async fn kill_leader(
         &mut self,
         leaver: Option<u64>,
         took_us: &mut Vec<u64>,
-    ) -> Result<u64, Failure> {
+    ) -> Result<(), Failure> {
         let Self { workload, rng, .. } = self;
         let leader = wait_until("a leader", LONG, async || {
             workload.operator.leader().await.ok_or_else(|| "none".to_owned())
@@ -167,11 +167,12 @@ impl Run {
             .await?;
         took_us.push(killed_at.elapsed().as_micros() as u64);
         workload.lab.cluster.run(leader)?;
+        workload.record.add([Harm::Forgets(leader), Harm::StopsLog], None, killed_at);
         if Some(leader) != leaver {
             follows(&workload.operator, leader).await?;
         }
         self.wrong.extend(cordon.check(&workload.operator, &mut self.changes).await?);
-        Ok(leader)
+        Ok(())
     }
 
     /// Adds to an outcome what clients were told, and keeps everything if something is wrong.

@@ -54,11 +54,14 @@ impl NetworkFault {
         if vanishes { Delivery::Vanishes } else { Delivery::Arrives }
     }
 
-    /// Returns the nodes, of this many, that may find themselves without a majority by it.
+    /// Returns the nodes, of this many, that it may cut off from a leader with a majority.
     pub fn strikes(&self, nodes: u64) -> Vec<u64> {
         match self {
             Self::Halves(side) => side.iter().copied().collect(),
-            _ => (1..=nodes).collect(),
+            Self::OneWay(from, to) => vec![*from, *to],
+            Self::Mute(node) | Self::Deaf(node) => vec![*node],
+            Self::Bridge(bridge, _) => (1..=nodes).filter(|node| node != bridge).collect(),
+            Self::Ring(_) | Self::Delay | Self::Reset => (1..=nodes).collect(),
         }
     }
 }

@@ -61,7 +61,7 @@ const CHAOS: u64 = 0xc405;
 const WITHIN_MS: usize = 2_500;
 
 /// Returns a time that is less than a lease by so much that a busy machine makes no more of it.
-pub(super) fn short_ms() -> u64 {
+fn short_ms() -> u64 {
     consensus::Timing::default().lease.as_millis() as u64 / 2
 }
 

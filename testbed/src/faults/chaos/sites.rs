@@ -2,10 +2,11 @@
 
 use crate::harness::proxy::Mode;
 use crate::harness::{Cluster, Failure};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
+use vswitch::oracle::Harm;
 use worlds::seeded::Seeded;
 
 /// The ranges from which a run draws its round trips and syncs, again and again.
@@ -58,6 +59,14 @@ impl Sites {
                 Mode::Jitter { least: most * 7 / 10, most }
             }
         }
+    }
+
+    /// Returns what a sudden change to these round trips does. `docs/failover.md`: "If they jump, leases may lapse for a second or
+    /// two". After that, they permit nothing.
+    pub(super) fn harms_of_jump(&self) -> Vec<Harm> {
+        let far = self.round_trips.iter().filter(|(_, ms)| **ms > 0);
+        let nodes: BTreeSet<u64> = far.flat_map(|(&pair, _)| <[u64; 2]>::from(pair)).collect();
+        nodes.into_iter().map(Harm::Silences).collect()
     }
 
     /// Sets all links and disks of `cluster`.

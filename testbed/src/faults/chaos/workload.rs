@@ -8,15 +8,14 @@ use super::history::{self, Event, History};
 use super::operator::Operator;
 use super::recovery::{self, Recovered};
 use super::sites::Sites;
-use crate::faults::responsible::{Commit, Parties};
-use crate::harness::{
-    Cluster, Context, Failure, Lab, Recipients, SmallDisk, VirtualSwitch, cluster,
-};
+use crate::faults::record::Record;
+use crate::harness::{Cluster, Context, Failure, Lab, SmallDisk, VirtualSwitch, cluster};
 use openflow::Dpid;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::time::Instant;
+use vswitch::oracle::Case;
 
 /// The parameters of a workload.
 #[derive(Clone, Debug)]
@@ -62,6 +61,8 @@ pub(super) struct Workload {
     pub(super) lab: Lab,
     pub(super) operator: Operator,
     pub(super) history: History,
+    /// The faults since the traffic has started.
+    pub(super) record: Record,
     trails: BTreeMap<Dpid, Trail>,
     rate: u64,
     /// Round trips and syncs while no fault is active.
@@ -118,33 +119,25 @@ impl Workload {
         let dpids: Vec<Dpid> = lab.switches.iter().map(VirtualSwitch::dpid).collect();
         let clients = Clients::start(&operator, &history, nodes + joiners, &dpids, clients, seed);
         let trails = dpids.iter().map(|&dpid| (dpid, Trail::default())).collect();
+        let record = Record::start(&lab).await?;
         let mut workload =
-            Self { clients, lab, operator, history, trails, rate, sites, small_disk };
-        match workload.settle(&[], None).await?.verdict.wrong {
+            Self { clients, lab, operator, history, record, trails, rate, sites, small_disk };
+        match workload.settle().await?.verdict.wrong {
             wrong if wrong.is_empty() => Ok(workload),
             wrong => Err(Failure(format!("wrong from the start: {}", wrong.join("; ")))),
         }
     }
 
-    /// Resets the ledgers, starts the traffic, and waits for answers at each switch.
-    pub(super) async fn start_traffic(&self) -> Result<(), Failure> {
+    /// Resets the ledgers and the record, starts the traffic, and waits for answers at each switch.
+    pub(super) async fn start_traffic(&mut self) -> Result<(), Failure> {
+        self.record = Record::start(&self.lab).await?;
         self.lab.switches.iter().for_each(|switch| drop(switch.reset_ledger()));
         self.lab.set_rate(self.rate);
         self.lab.answers(self.rate * 3 / 2).await
     }
 
-    /// Returns the time on each switch's clock.
-    pub(super) fn clocks(&self) -> Vec<Duration> {
-        self.lab.switches.iter().map(VirtualSwitch::now).collect()
-    }
-
-    /// Waits for recovery and runs all checks. For each switch, `affected` has the failed nodes and `first_faults` the time of
-    /// the first fault.
-    pub(super) async fn settle(
-        &mut self,
-        affected: &[Recipients],
-        first_faults: Option<&[Duration]>,
-    ) -> Result<Settled, Failure> {
+    /// Waits for recovery and runs all checks.
+    pub(super) async fn settle(&mut self) -> Result<Settled, Failure> {
         let healed = Instant::now();
         let _paused = self.clients.pause().await;
         let recovery =
@@ -152,13 +145,14 @@ impl Workload {
         let Recovered { histories, boots, as_of_us, wrong } = recovery;
         let took_ms = healed.elapsed().as_millis() as u64;
         self.lab.settled().await?;
+        self.lab.in_step().await?;
         self.lab.report(QUIET).await;
         let mut settled = Settled {
             took_ms,
-            verdict: Verdict { wrong, ..Verdict::default() },
+            verdict: Verdict { wrong, stalls: self.record.stalls(), ..Verdict::default() },
             ..Settled::default()
         };
-        for (place, switch) in self.lab.switches.iter().enumerate() {
+        for switch in &self.lab.switches {
             let dpid = switch.dpid();
             let reported = histories.get(&dpid).cloned().unwrap_or_default();
             let trail = self.trails.entry(dpid).or_default();
@@ -166,13 +160,7 @@ impl Workload {
             let own = reported.iter().filter(is_new).filter(|change| change.cause != "migrated");
             let own: Vec<Change> = own.cloned().collect();
             settled.verdict.wrong.extend(trail.merge(reported));
-            // A node cannot answer its packet-ins once the cluster has taken the switch from it.
-            let affected = affected.get(place).copied().unwrap_or_default();
-            let affected =
-                own.iter().filter_map(|change| change.from).fold(affected, Recipients::with);
-            let first_fault = first_faults.and_then(|times| times.get(place)).copied();
-            let nodes = self.lab.links[place].len() as u64;
-            settled.verdict.add(judge(switch, nodes, trail, affected, first_fault));
+            settled.verdict.add(judge(switch, trail, &self.record.case(&self.lab, switch).await?));
             settled.own_changes.extend(own);
         }
         // A migration of unknown outcome may still take effect and be read. The next check covers those reads.
@@ -213,35 +201,13 @@ impl Workload {
 }
 
 /// Judges what a switch has seen since its ledger were opened.
-fn judge(
-    switch: &VirtualSwitch,
-    nodes: u64,
-    trail: &Trail,
-    affected: Recipients,
-    first_fault: Option<Duration>,
-) -> Verdict {
-    let (ledger, moments, deeds) = (switch.ledger(), switch.moments(), switch.write_log());
-
-    let named = &named(trail, switch.now());
-    let (ledger, moments, deeds) = (&ledger, &moments, &deeds);
-    let batch = Batch { ledger, moments, deeds, nodes, named, struck: affected, first_fault };
-    let mut verdict = packets::check(batch);
-    verdict.wrong.extend(writers::check(deeds, trail));
+fn judge(switch: &VirtualSwitch, trail: &Trail, case: &Case) -> Verdict {
+    let mut verdict = packets::check(Batch { ledger: &switch.ledger(), case });
+    verdict.wrong.extend(writers::check(&switch.write_log(), trail));
     for what in &mut verdict.wrong {
         *what = format!("switch {}: {what}", switch.dpid());
     }
     verdict
-}
-
-/// Returns when the log named the winners of hand-overs, on the clock of a switch that shows `now`.
-fn named(trail: &Trail, now: Duration) -> Vec<Commit> {
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let named = trail.changes().filter(|change| change.cause == "migrated").filter_map(|change| {
-        let ago = wall.saturating_sub(Duration::from_millis(change.at_ms));
-        let parties = Parties { source: change.from?, winner: change.to };
-        Some(Commit { at: now.checked_sub(ago)?, parties })
-    });
-    named.collect()
 }
 
 /// How long a cluster may take to come back: a cold start waits ten seconds for owners, and switches redial.

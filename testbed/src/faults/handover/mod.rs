@@ -12,9 +12,11 @@ pub use plan::{Case, Fault, Phase, Victim};
 pub use table::Table;
 pub use trial::{Ended, Trial};
 
+use crate::faults::record::Stalls;
 use crate::harness::{Failure, Lab};
 use migration::ownership::Protocol;
 use std::path::PathBuf;
+use trial::Lapse;
 
 /// Runs cases one after the other, on one cluster as long as it gets over them.
 #[derive(Debug)]
@@ -23,6 +25,7 @@ pub struct Campaign {
     extra: String,
     rate: u64,
     turn: u64,
+    started_over: u64,
     lab: Option<Lab>,
     /// Directories of clusters that did not get over a case.
     pub kept: Vec<PathBuf>,
@@ -33,30 +36,36 @@ impl Campaign {
     /// their configurations.
     pub fn new(baton: Option<PathBuf>, extra: &str, rate: u64, seed: u64) -> Self {
         let extra = extra.to_owned();
-        Self { baton, extra, rate, turn: seed, lab: None, kept: vec![] }
+        Self { baton, extra, rate, turn: seed, started_over: 0, lab: None, kept: vec![] }
     }
 
     /// Runs a case; after one that went wrong, the next has a new cluster.
     ///
-    /// A case starts over only if a node lost its lease before the fault was injected, as on a machine that stalls.
+    /// A case starts over once if a lease lapsed before its fault, and the harness has measured a stall of the machine.
+    /// `docs/failover.md`: "On machines that pause for hundreds of milliseconds, raise all values together".
     pub async fn run(&mut self, case: &Case) -> Result<Trial, Failure> {
-        for _ in 0..MOST_TRIES {
-            if let Some(trial) = self.try_once(case).await? {
-                return Ok(trial);
-            }
+        let stalls = Stalls::watch();
+        let mut attempt = self.try_once(case).await?;
+        if attempt.is_err() && !stalls.so_far().is_empty() {
+            self.started_over += 1;
+            attempt = self.try_once(case).await?;
         }
-        Err(Failure(format!("a lease lapsed before the fault, {MOST_TRIES} times")))
+        attempt.map_err(|Lapse(why)| Failure(format!("a lease lapsed before the fault: {why}")))
     }
 
-    async fn try_once(&mut self, case: &Case) -> Result<Option<Trial>, Failure> {
+    /// Returns how many cases have started over after a stall of the machine.
+    pub fn started_over(&self) -> u64 {
+        self.started_over
+    }
+
+    async fn try_once(&mut self, case: &Case) -> Result<Result<Trial, Lapse>, Failure> {
         let mut lab = match self.lab.take() {
             Some(lab) => lab,
             None => setup::start(self.baton.clone(), &self.extra).await?,
         };
         self.turn = self.turn.wrapping_add(1);
         let trial = trial::run(&mut lab, case, self.turn, self.rate).await;
-        let is_well = |trial: &Option<Trial>| trial.as_ref().is_some_and(|it| it.wrong.is_empty());
-        if trial.as_ref().is_ok_and(is_well) {
+        if matches!(&trial, Ok(Ok(trial)) if trial.wrong.is_empty()) {
             self.lab = Some(lab);
         } else {
             self.kept.extend(lab.cluster.keep());
@@ -82,9 +91,6 @@ impl Case {
         cases
     }
 }
-
-/// Times that a case is tried whose moment does not come.
-const MOST_TRIES: u32 = 3;
 
 /// Returns whether a protocol's hand-over has such a party.
 fn fits(protocol: Protocol, victim: Victim) -> bool {

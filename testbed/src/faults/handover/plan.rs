@@ -92,7 +92,7 @@ impl Fault {
             || matches!(self, Self::Channel | Self::Isolate)
     }
 
-    /// Returns whether it may lose the packet-ins that only its victim received.
+    /// Returns whether its victim is away for longer than a lease.
     pub fn silences(self) -> bool {
         self.has_victim() && self != Self::Blink
     }

@@ -54,7 +54,7 @@ fn line(trials: &[Trial]) -> String {
 }
 
 const HEADINGS: &str = "\
-| protocol | fault | victim | phase | ended | lost | only the victim was sent | nobody to ask | twice | recovery, ms | longest gap, ms | wrong |\n\
+| protocol | fault | victim | phase | ended | lost | lost in a permitted gap | nobody to ask | twice | recovery, ms | longest gap, ms | wrong |\n\
 |---|---|---|---|---|---:|---:|---:|---:|---:|---:|---:|\n";
 
 #[cfg(test)]
@@ -78,6 +78,7 @@ mod tests {
             reordered: 0,
             recovery_us: gap,
             longest_gap_us: gap,
+            stalls: 0,
             wrong: vec![],
         };
         let trials = [trial(Ended::Done, 1, 5_000), trial(Ended::Aborted, 2, 7_000)];

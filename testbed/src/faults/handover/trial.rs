@@ -7,12 +7,14 @@
 
 use super::plan::{Case, Fault, Party, nth};
 use super::setup::{self, Assignment, NODES};
-use crate::faults::responsible::{Parties, responsible};
+use crate::faults::chaos::check::packets::{self, Batch};
+use crate::faults::record::Record;
 use crate::harness::switches::{Moment, What};
-use crate::harness::{Context, Failure, LONG, Lab, Ledger, Migrated, Recipients, Report, ensure};
+use crate::harness::{Failure, LONG, Lab, Migrated, Report};
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
+use vswitch::oracle::Harm;
 
 /// What became of one trial.
 #[derive(Clone, Debug, Serialize)]
@@ -31,9 +33,9 @@ pub struct Trial {
     pub over_ms: u64,
     /// Packet-ins answered.
     pub answered: u64,
-    /// Packet-ins never answered, although an unaffected controller received them.
+    /// Packet-ins never answered, although the delivery promises it.
     pub lost: u64,
-    /// Packet-ins never answered that only the victim was sent, or that a restarting switch had sent.
+    /// Packet-ins never answered in a reported gap, after more failures than the standbys cover.
     pub unheard_by_survivors: u64,
     /// Packets for which the switch had no controller to ask.
     pub unheard: u64,
@@ -45,6 +47,8 @@ pub struct Trial {
     pub recovery_us: u64,
     /// Longest time between two answers, in microseconds.
     pub longest_gap_us: u64,
+    /// Stalls of the machine. Each counts as a freeze of all nodes.
+    pub stalls: u64,
     /// Violations; empty if all is well.
     pub wrong: Vec<String>,
 }
@@ -87,7 +91,10 @@ impl Ended {
     }
 }
 
-/// Runs a case. `turn` chooses the nodes. Returns `None` if a lease lapsed before the fault.
+/// A lease has lapsed before the fault, with this effect.
+pub(super) struct Lapse(pub(super) String);
+
+/// Runs a case. `turn` chooses the nodes.
 ///
 /// Fails if the trial could not be carried out, or the cluster does not get over it.
 pub(super) async fn run(
@@ -95,21 +102,29 @@ pub(super) async fn run(
     case: &Case,
     turn: u64,
     rate: u64,
-) -> Result<Option<Trial>, Failure> {
+) -> Result<Result<Trial, Lapse>, Failure> {
     let parts = match setup::prepare(lab, case, turn).await {
-        Err(failure) if is_lapse(&failure.0) => return Ok(None),
+        Err(failure) if is_lapse(&failure.0) => return Ok(Err(Lapse(failure.0))),
         prepared => prepared?,
     };
+    let mut record = Record::start(lab).await?;
     lab.switches[0].reset_ledger();
     lab.switches[0].set_rate(rate);
     lab.answers((rate / 10).max(1)).await?;
     let opened_at = Instant::now();
-    let Some((id, fault_at)) = inject(lab, case, &parts).await? else { return Ok(None) };
+    let (id, fault_at) = match inject(lab, case, &parts).await? {
+        Ok(injected) => injected,
+        Err(lapse) => return Ok(Err(lapse)),
+    };
+    let began = lab.switches[0].started() + fault_at;
 
     let limit = (DEADLINE + MARGIN).saturating_sub(opened_at.elapsed());
     let (over, ()) = tokio::join!(
         async { (setup::over(lab, &parts, id, limit).await, opened_at.elapsed()) },
-        end_fault(lab, case, &parts),
+        async {
+            end_fault(lab, case, &parts).await;
+            book(&mut record, case.fault, &parts, began);
+        },
     );
     let (over, took) = over;
     let recovered = lab.switches[0].recovery_us(fault_at).await;
@@ -118,20 +133,20 @@ pub(super) async fn run(
     let agreed = setup::agrees(lab).await;
     lab.switches[0].quiesce(QUIET).await;
 
-    let (ledger, moments) = (lab.switches[0].ledger(), lab.switches[0].moments());
+    let moments = lab.switches[0].moments();
     let failures = [agreed.as_ref().err(), over.as_ref().err(), recovered.as_ref().err()];
     let mut wrong: Vec<_> = failures.into_iter().flatten().map(Failure::to_string).collect();
     let ended = over.as_ref().map_or(Ended::Overdue, |over| Ended::of(over, &parts));
     let owner = lab.switches[0].master().unwrap_or(0);
     wrong.extend(second_writer(&moments, &parts, owner));
-    let trial = verdict(case, &parts, &ledger, &moments, rate);
+    let trial = verdict(lab, case, &record).await?;
     wrong.extend(trial.wrong);
     wrong.extend(unexpected(case, ended, &over));
     if trial.lost > 0 {
         wrong.push(dropped(lab).await);
     }
     let (over_ms, recovery_us) = (took.as_millis() as u64, recovered.unwrap_or(0));
-    Ok(Some(Trial { ended, over_ms, recovery_us, wrong, ..trial }))
+    Ok(Ok(Trial { ended, over_ms, recovery_us, wrong, ..trial }))
 }
 
 /// Opens the migration, and lets the fault begin at its moment; returns the migration and the moment, if that came.
@@ -139,7 +154,7 @@ async fn inject(
     lab: &mut Lab,
     case: &Case,
     parts: &Assignment,
-) -> Result<Option<(u64, Duration)>, Failure> {
+) -> Result<Result<(u64, Duration), Lapse>, Failure> {
     let process = parts.victim.map(|node| lab.cluster.process(node)).transpose()?;
     let fault = case.fault;
     let act = move || match (fault, process) {
@@ -159,21 +174,24 @@ async fn inject(
         Some(trap) => {
             let Ok(Ok(moment)) = timeout(TRAP_LIMIT, trap).await else {
                 let over = setup::over(lab, parts, id, LONG).await?;
-                let is_lapse = over.aborted_because.as_deref().is_some_and(is_lapse);
-                return ensure(is_lapse, over).map(|()| None).context("the phase was not reached");
+                return match over.aborted_because {
+                    Some(why) if is_lapse(&why) => Ok(Err(Lapse(why))),
+                    _ => Err(Failure(format!("the phase was not reached: {over:?}"))),
+                };
             };
             moment.at
         }
         None => {
+            let at = lab.switches[0].now();
             act();
-            lab.switches[0].now()
+            at
         }
     };
     setup::begin(lab, fault, parts, id).await?;
     if let (Fault::Kill, Some(node)) = (fault, parts.victim) {
         lab.cluster.kill(node).await?;
     }
-    Ok(Some((id, at)))
+    Ok(Ok((id, at)))
 }
 
 /// Returns whether a migration was aborted because a node lost its lease, or was evicted for that.
@@ -196,42 +214,27 @@ async fn end_fault(lab: &Lab, case: &Case, parts: &Assignment) {
     setup::heal(lab, parts);
 }
 
-/// Counts the losses. A fault that silences no node must lose nothing.
-fn verdict(
-    case: &Case,
-    parts: &Assignment,
-    ledger: &Ledger,
-    moments: &[Moment],
-    rate: u64,
-) -> Trial {
-    let report = Report::of([ledger]);
-    let failed = match (case.fault, parts.victim) {
-        (Fault::SwitchRestart, _) => Recipients::from_iter(1..=NODES),
-        (fault, Some(node)) if fault.silences() => Recipients::from_iter([node]),
-        (_, _) => Recipients::default(),
-    };
-    let parties = Some(Parties { source: parts.source, winner: parts.winner });
-    let is_responsible =
-        |(at, recipients)| responsible(moments, NODES, parties, at, recipients).outlive(failed);
-    let (lost, unheard): (Vec<_>, Vec<_>) =
-        ledger.unanswered().partition(|&silent| is_responsible(silent));
-    let mut wrong = vec![];
-    if let (Some((first, _)), Some((last, _))) = (lost.first(), lost.last()) {
-        let (first, last) = (first / 1_000, last / 1_000);
-        wrong.push(format!("{} lost, raised from {first} to {last} ms", lost.len()));
+/// Records a fault that ends now. A killed node gets no more packet-ins, so it does not matter when it returns.
+fn book(record: &mut Record, fault: Fault, parts: &Assignment, began: Instant) {
+    match fault {
+        Fault::Kill | Fault::Channel => record.add(parts.victim.map(Harm::Forgets), None, began),
+        Fault::Stop | Fault::Blink | Fault::Coma => {
+            parts.victim.into_iter().for_each(|node| record.add_freeze(node, began));
+        }
+        Fault::Isolate => record.add(parts.victim.map(Harm::Silences), None, began),
+        Fault::Sever => record.add([parts.source, parts.winner].map(Harm::Silences), None, began),
+        Fault::NoMajority => record.add((1..=NODES).map(Harm::Silences), None, began),
+        Fault::SwitchRestart => record.add((1..=NODES).map(Harm::Forgets), None, began),
+        Fault::Cancel | Fault::Nothing => {}
     }
-    let unheard = unheard.len() as u64;
-    if unheard > rate * UNHEARD.as_secs() {
-        wrong.push(format!("only the victim was sent {unheard}: another took over too late"));
-    }
-    let is_harmless = matches!(case.fault, Fault::Cancel | Fault::Nothing);
-    if is_harmless && report.twice > 0 {
-        wrong.push(format!("{} answered twice, though nothing failed", report.twice));
-    }
-    if report.stray > 0 {
-        wrong.push(format!("{} answers to nothing", report.stray));
-    }
-    Trial {
+}
+
+/// Has the oracle judge each packet-in.
+async fn verdict(lab: &Lab, case: &Case, record: &Record) -> Result<Trial, Failure> {
+    let (ledger, known) = (lab.switches[0].ledger(), record.case(lab, &lab.switches[0]).await?);
+    let verdict = packets::check(Batch { ledger: &ledger, case: &known });
+    let report = Report::of([&ledger]);
+    Ok(Trial {
         protocol: case.protocol.to_string(),
         victim: case.victim.to_string(),
         fault: case.fault.to_string(),
@@ -239,15 +242,16 @@ fn verdict(
         ended: Ended::Overdue,
         over_ms: 0,
         answered: report.answered,
-        lost: lost.len() as u64,
-        unheard_by_survivors: unheard,
+        lost: verdict.lost,
+        unheard_by_survivors: verdict.unheard_by_survivors,
         unheard: report.unheard,
         twice: report.twice,
         reordered: report.reordered,
         recovery_us: 0,
         longest_gap_us: report.longest_gap_us,
-        wrong,
-    }
+        stalls: record.stalls(),
+        wrong: verdict.wrong,
+    })
 }
 
 /// Returns the nodes' metrics of held and dropped messages, to help explain a loss.
@@ -298,8 +302,6 @@ fn unexpected(case: &Case, ended: Ended, over: &Result<Migrated, Failure>) -> Op
 const DEADLINE: Duration = Duration::from_secs(5);
 /// Detection of a death, an election before it, and the report.
 const MARGIN: Duration = Duration::from_secs(4);
-/// For how long a victim may be the only one that is asked: an election, the detection of its death, a claim.
-const UNHEARD: Duration = Duration::from_secs(4);
 const TRAP_LIMIT: Duration = Duration::from_secs(4);
 /// How long a fault lasts: longer than `timing.detect_ms` and an election.
 const HOLD: Duration = Duration::from_secs(2);
@@ -334,24 +336,5 @@ mod tests {
         assert_eq!(second_writer(&moments, &PARTS, 1), None, "it is the owner still");
         moments.push(moment(6, 1, What::Answer(2)));
         assert!(second_writer(&moments, &PARTS, 2).unwrap().contains("node 1 wrote"));
-    }
-
-    #[test]
-    fn what_only_the_victim_received_is_no_loss_unless_it_only_blinked() {
-        let phase = super::super::plan::Phase { name: "opened", heard: None };
-        let case = |fault| Case {
-            protocol: migration::ownership::Protocol::Erc,
-            victim: super::super::plan::Victim::Source,
-            fault,
-            phase,
-        };
-        let mut ledger = Ledger::default();
-        ledger.raise_to(0, Recipients::from_iter([1]));
-        let parts = Assignment { victim: Some(1), ..PARTS };
-        let killed = verdict(&case(Fault::Kill), &parts, &ledger, &[], 1);
-        assert_eq!((killed.lost, killed.unheard_by_survivors), (0, 1));
-        assert!(killed.wrong.is_empty());
-        let blinked = verdict(&case(Fault::Blink), &parts, &ledger, &[], 1);
-        assert_eq!((blinked.lost, blinked.wrong.len()), (1, 1));
     }
 }

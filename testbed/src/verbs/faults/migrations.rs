@@ -55,13 +55,15 @@ pub struct Outcome {
     pub migrations: usize,
     /// Cases that could not be carried out, or that a cluster did not get over.
     pub not_carried_out: Vec<String>,
+    /// Cases that started over, because a stall of the machine ended a lease before their fault.
+    pub started_over: u64,
     /// Cases in which something is wrong.
     pub wrong: usize,
     /// Packet-ins answered at least once.
     pub answered: u64,
-    /// Packet-ins never answered, although an unaffected controller received them.
+    /// Packet-ins never answered, although the delivery promises it.
     pub lost: u64,
-    /// Packet-ins never answered that only a victim was sent.
+    /// Packet-ins never answered in a reported gap, after more failures than the standbys cover.
     pub unheard_by_survivors: u64,
     /// Packets for which a switch had no controller to ask.
     pub unheard: u64,
@@ -109,6 +111,7 @@ pub async fn run(options: &Options) -> Result<Outcome, Failure> {
             }
         }
     }
+    outcome.started_over = campaign.started_over();
     for kept in &campaign.kept {
         form.say(format!("kept {}", kept.display()));
     }
@@ -137,7 +140,7 @@ fn summed_up(mut outcome: Outcome) -> Outcome {
 
 fn line(case: &Case, trial: &Trial) -> String {
     let text = format!(
-        "{case}: {} after {} ms; {} lost, {} only the victim was sent, {} nobody; {} twice; \
+        "{case}: {} after {} ms; {} lost, {} in a permitted gap, {} nobody; {} twice; \
          back after {} ms, gap {} ms",
         trial.ended.name(),
         trial.over_ms,
