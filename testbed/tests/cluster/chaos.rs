@@ -17,8 +17,9 @@ async fn randomised_faults_break_no_promise() {
         seed: 1,
         kinds,
         at_once: 3,
-        switches: 2,
-        rate: 100,
+        // So many that a victim owns some, and a broken replay loses their packet-ins.
+        switches: 8,
+        rate: 30,
         baton: None,
     };
     let outcome = chaos::run(&plan, |line| println!("{line}")).await.unwrap();
