@@ -55,6 +55,22 @@ pub trait Host {
     /// Records its reply, and that its writes before it have gone to the switch.
     fn guest_has_replied(&mut self) {}
 
+    /// Records that the guest has lost the packet-ins of an earlier connection.
+    fn guest_has_restarted(&mut self) {}
+
+    /// Returns whether nodes can send each other notes.
+    fn has_notes(&self) -> bool {
+        false
+    }
+
+    /// Returns whose guest had the switch before the move that is under way, if one is.
+    fn source_of_move(&self) -> Option<Say> {
+        None
+    }
+
+    /// Records that a late answer may be lost.
+    fn report_gap(&mut self) {}
+
     /// Counts one message.
     fn count(&mut self, count: Count);
 }

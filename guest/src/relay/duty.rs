@@ -290,6 +290,7 @@ impl Relay {
         // A host may repeat a frame, and a second answer is better than none.
         self.copies.remove(packet.buffer_id, &packet.data);
         self.owed.insert(&packet);
+        self.last_was_copy = false;
         self.give(host, packet, Count::Given);
         self.window.give();
         self.probe_window(host);
@@ -306,9 +307,15 @@ impl Relay {
     fn give_copy(&mut self, host: &mut impl Host, packet: PacketIn) {
         if self.liveness.is_some() {
             self.copies.insert(&packet);
+            self.last_was_copy = true;
             self.give(host, packet, Count::Copied);
         }
     }
+}
+
+/// Returns whether a message sends a packet that may be that of a packet-in.
+pub(super) fn sends_packet(message: &Message) -> bool {
+    packet_of(message).is_some() && !is_probe(message)
 }
 
 /// Returns the packet that a message makes the switch send or resume.

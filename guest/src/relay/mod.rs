@@ -7,6 +7,7 @@
 
 mod comparison;
 mod duty;
+mod late;
 mod local;
 mod peers;
 mod reports;
@@ -31,6 +32,7 @@ use crate::{Count, Host, State, TICK_EVERY, Timeouts};
 use bytes::Bytes;
 use comparison::Comparison;
 use duty::{Duty, Separator};
+use late::{Late, Poll};
 use migration::seat::{Heard, Say};
 use openflow::channel::{Received, SwitchEnd};
 use openflow::{ErrorCode, ErrorMessage, Frame, GenerationId, Message, SwitchConfig, Version, Xid};
@@ -59,6 +61,10 @@ pub struct Relay {
     waiting: VecDeque<Waiting>,
     /// Late answers that have come before this node knew that it decides, each with its time.
     early: VecDeque<(Message, Duration)>,
+    /// Answers with a packet that have waited too long to hold other requests up. They go out once a guest decides.
+    parked: Vec<Message>,
+    late: Late,
+    poll: Poll,
 
     /// What the guest believes to have at the switch.
     view: Wanted,
@@ -82,6 +88,8 @@ pub struct Relay {
     peers: Peers,
 
     duty: Duty,
+    /// Whether the guest's last packet-in was a copy.
+    last_was_copy: bool,
     separators: VecDeque<Separator>,
     /// Until then, a change may answer a copy although the drain is over.
     doubts_until: Duration,
@@ -128,6 +136,12 @@ impl Relay {
     ) -> Self {
         let (end, hello) = SwitchEnd::open(&[version]);
         host.send_to_guest(&hello);
+        if memory.has_served {
+            host.guest_has_restarted();
+        }
+        if memory.had_late {
+            host.report_gap();
+        }
         Self {
             version,
             end,
@@ -141,6 +155,9 @@ impl Relay {
             bundles: Bundles::default(),
             waiting: VecDeque::new(),
             early: VecDeque::new(),
+            parked: Vec::new(),
+            late: Late::default(),
+            poll: memory.poll,
             view: Wanted::view(version),
             comparison: Comparison::default(),
             unsent: Wanted::new(version),
@@ -156,6 +173,7 @@ impl Relay {
             tables: Tables::Unknown,
             peers: Peers::default(),
             duty: Duty::Off,
+            last_was_copy: false,
             separators: VecDeque::new(),
             doubts_until: Duration::ZERO,
             forwarded_at: Duration::ZERO,
@@ -216,6 +234,7 @@ impl Relay {
     /// Does what [`Host::say`] calls for; to be called whenever that may have changed.
     pub fn follow(&mut self, host: &mut impl Host) {
         self.follow_tenure(host);
+        self.follow_move(host);
         self.follow_duty(host);
         self.admit_early(host);
         self.take_over(host);
@@ -229,6 +248,7 @@ impl Relay {
             self.opening.tick(now, liveness.is_answered(), host.say() == Say::Ours);
         }
         self.follow(host);
+        self.tick_late(host);
         let Some(liveness) = &mut self.liveness else {
             return if now < self.opened_at + HANDSHAKE {
                 Ok(())

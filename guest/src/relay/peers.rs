@@ -11,6 +11,7 @@
 //!
 //! Any of these may be lost.
 
+use super::late::Poll;
 use super::{Relay, Tenure};
 use crate::Host;
 use crate::change::Change;
@@ -51,6 +52,8 @@ pub(super) enum InForce {
 pub struct Memory {
     pub(super) in_force: InForce,
     pub(super) has_served: bool,
+    pub(super) had_late: bool,
+    pub(super) poll: Poll,
 }
 
 /// Time between two questions of a standby whose guest writes nothing.
@@ -91,6 +94,12 @@ impl Relay {
                     self.missed.owner_changed(frame.message, now);
                 }
             }
+            GuestNote::Received(count) => self.late.handle_receipt(count),
+            GuestNote::AskLate { stamp_us } => self.answer_poll(host, from, stamp_us),
+            GuestNote::HasLate { stamp_us, age_us, has_late } => {
+                let [asked_at, age] = [stamp_us, age_us].map(Duration::from_micros);
+                self.poll.handle_reply(host, from, asked_at, age, has_late);
+            }
             _ => {}
         }
     }
@@ -101,7 +110,7 @@ impl Relay {
         // Where no owner has told its configuration, this guest's is the best guess.
         let own = || Some(self.opening.configuration(self.opened_at)).filter(|it| it.id != 0);
         let in_force = self.configuration().or_else(own).map_or(InForce::Unknown, InForce::Other);
-        Memory { in_force, has_served }
+        Memory { in_force, has_served, had_late: self.has_late(), poll: self.poll }
     }
 
     pub(super) fn ask_owner(&mut self, host: &mut impl Host) {
@@ -126,8 +135,10 @@ impl Relay {
     }
 
     pub(super) fn note_echo_reply(&mut self, host: &mut impl Host) {
+        self.count_late_echo();
         self.missed.caught_up(self.peers.echoed_at, host.now());
-        let has_answered = host.say() == Say::Ours && self.waiting.is_empty();
+        let has_answered =
+            host.say() == Say::Ours && self.waiting.is_empty() && self.parked.is_empty();
         if has_answered {
             host.guest_has_replied();
         }

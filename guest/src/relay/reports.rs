@@ -35,6 +35,7 @@ impl Relay {
             // The switch has changed hands under a write. The seat has the new owner send it again.
             Message::Error(error) if error.code == ErrorCode::BAD_REQUEST_IS_SLAVE => {
                 self.tables = Tables::Unknown;
+                self.late.handle_refusal(host);
                 // It may have been the configuration, which no node repeats after a failover.
                 if matches!(self.in_force, InForce::Own) && host.now() < self.opened_at + OPEN_FOR {
                     (self.in_force, self.is_judged) = (InForce::Unknown, false);
@@ -87,6 +88,9 @@ impl Relay {
             && inventory.hear(frame)
         {
             self.follow(host);
+            return true;
+        }
+        if self.late.handle_reply(frame.xid) {
             return true;
         }
         if self.comparison.hear(frame) {

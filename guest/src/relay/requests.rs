@@ -1,6 +1,6 @@
 //! The way from the guest to the switch. Requests keep their order, so a barrier waits behind a write that waits.
 
-use super::duty::{DRAIN_WITHIN, Need};
+use super::duty::{DRAIN_WITHIN, Need, sends_packet};
 use super::{Arrival, Duty, Relay, STALE_AFTER, Tables, Tenure};
 use crate::change::Change;
 use crate::place::is_permanent;
@@ -21,6 +21,8 @@ pub(super) struct Waiting {
     request: Request,
     at: Duration,
     is_opening: bool,
+    /// Whether it sends the packet of a packet-in that no other guest answers.
+    is_owed: bool,
     /// Whether the guest made it while another guest decided.
     pub(super) is_standbys: bool,
     /// Whether that is not known yet.
@@ -43,7 +45,22 @@ enum Route {
 /// Requests that may wait. Beyond that, the oldest is kept for later.
 const MAX_WAITING: usize = 16_384;
 
+impl Waiting {
+    fn late(message: Message, at: Duration) -> Self {
+        let (is_owed, request) = (sends_packet(&message), Request { xid: None, message });
+        Self { request, at, is_opening: false, is_owed, is_standbys: false, is_doubtful: false }
+    }
+}
+
 impl Relay {
+    /// As [`Self::handle_late`], with a receipt for the node that has sent it.
+    pub fn handle_late_from(&mut self, host: &mut impl Host, from: NodeId, message: Message) {
+        if sends_packet(&message) {
+            self.late.note_received(from);
+        }
+        self.handle_late(host, message);
+    }
+
     /// Takes in a late answer of a former owner's guest.
     pub fn handle_late(&mut self, host: &mut impl Host, message: Message) {
         if !is_answer(&message, self.version) {
@@ -51,6 +68,7 @@ impl Relay {
         }
         if self.early.len() == MAX_WAITING {
             self.early.pop_front();
+            host.report_gap();
             host.count(Count::Forgotten);
         }
         self.early.push_back((message, host.now()));
@@ -58,39 +76,71 @@ impl Relay {
     }
 
     /// Queues the late answers, unless this node still takes itself for a standby, or its guest still writes its configuration.
-    pub(super) fn admit_early(&mut self, host: &impl Host) {
+    pub(super) fn admit_early(&mut self, host: &mut impl Host) {
         let must_wait = match host.say() {
             Say::Theirs(_) => self.duty == Duty::Off,
             Say::Ours | Say::Undecided | Say::Vacant => self.awaits_opening(),
         };
-        while self.early.pop_front_if(|(_, at)| host.now() >= *at + STALE_AFTER).is_some() {}
-        while let Some((message, at)) = self.early.pop_front_if(|_| !must_wait) {
-            let request = Request { xid: None, message };
-            self.waiting.push_back(Waiting {
-                request,
-                at,
-                is_opening: false,
-                is_standbys: false,
-                is_doubtful: false,
-            });
+        let now = host.now();
+        while let Some((message, _)) = self.early.pop_front_if(|(_, at)| now >= *at + STALE_AFTER) {
+            if sends_packet(&message) {
+                self.park(host, message);
+            }
         }
+        if !self.parked.is_empty()
+            && !self.awaits_opening()
+            && matches!(host.say(), Say::Ours | Say::Theirs(_))
+        {
+            for message in self.parked.drain(..).rev() {
+                self.waiting.push_front(Waiting::late(message, now));
+            }
+        }
+        while let Some((message, at)) = self.early.pop_front_if(|_| !must_wait) {
+            self.waiting.push_back(Waiting::late(message, at));
+        }
+    }
+
+    pub(super) fn has_waiting_packet(&self) -> bool {
+        self.waiting.iter().any(|waiting| waiting.is_owed)
+    }
+
+    pub(super) fn holds_late_packet(&self) -> bool {
+        !self.parked.is_empty()
+            || self.early.iter().any(|(message, _)| sends_packet(message))
+            || self.waiting.iter().any(|waiting| waiting.is_owed && waiting.request.xid.is_none())
+    }
+
+    fn park(&mut self, host: &mut impl Host, message: Message) {
+        if self.parked.len() < MAX_WAITING {
+            return self.parked.push(message);
+        }
+        host.count(Count::Forgotten);
+        host.report_gap();
+    }
+
+    fn forward(&mut self, host: &mut impl Host, owner: NodeId, message: &Message) {
+        if sends_packet(message) {
+            self.late.note_forwarded();
+        }
+        host.send_to_owner(owner, message);
+        host.count(Count::Forwarded);
     }
 
     pub(super) fn submit(&mut self, host: &mut impl Host, mut request: Request) {
         self.follow_tenure(host);
-        match (self.judge(host, &request.message), host.say()) {
+        let need = self.judge(host, &request.message);
+        match (need, host.say()) {
             (Some(Need::Needless), _) => {
                 host.count(Count::Suppressed);
                 return self.follow(host);
             }
             (Some(Need::Needed), Say::Theirs(owner)) => {
-                host.send_to_owner(owner, &request.message);
-                return host.count(Count::Forwarded);
+                return self.forward(host, owner, &request.message);
             }
             (Some(Need::Needed | Need::Unknown) | None, _) => {}
         }
         let is_opening = self.opening.note(&request, host.now());
-        let mut is_standbys = self.is_standby() || self.awaits_opening();
+        let mut is_standbys = self.is_standby(is_opening) || self.awaits_opening();
         match &mut request.message {
             Message::FlowMod(flow)
                 if flow.buffer_id != BufferId::NO_BUFFER
@@ -122,6 +172,7 @@ impl Relay {
                 || matches!(request.message, Message::BundleControl(_) | Message::BundleAdd(_)));
         let is_doubtful = is_change && !is_standbys && self.doubt(host);
         self.waiting.push_back(Waiting {
+            is_owed: need == Some(Need::Needed) && sends_packet(&request.message),
             request,
             at: host.now(),
             is_opening,
@@ -143,6 +194,14 @@ impl Relay {
                 self.duty = Duty::Off;
             }
             let is_done = match (request.message.changes_switch(), self.route(host, &waiting)) {
+                (true, Some(Route::Later)) if waiting.is_owed => {
+                    self.park(host, request.message.clone());
+                    true
+                }
+                (true, Some(Route::Switch)) if waiting.is_owed => {
+                    self.late.note_written(request.xid.is_some());
+                    self.write(host, request, Route::Switch)
+                }
                 (true, Some(route)) => self.write(host, request, route),
                 (true, None) => false,
                 // The owner's guest must see the effect of its suppressed writes.
@@ -164,13 +223,16 @@ impl Relay {
     }
 
     /// Returns whether a write that comes now is about an event at which another guest had the say.
-    fn is_standby(&self) -> bool {
+    fn is_standby(&self, is_opening: bool) -> bool {
         match self.tenure {
             Tenure::Standby { .. } => self.answers_copies(),
-            Tenure::Owner(Arrival::Move | Arrival::Failover) => {
-                self.separators.front().is_some_and(|first| first.follows_copies)
-            }
-            Tenure::Owner(Arrival::First) | Tenure::Nobody => false,
+            Tenure::Nobody => false,
+            Tenure::Owner(Arrival::First) if is_opening => false,
+            // The guest also gets copies between two owners, and then no separator follows them.
+            Tenure::Owner(_) => self
+                .separators
+                .front()
+                .map_or(self.duty == Duty::Off && self.last_was_copy, |first| first.follows_copies),
         }
     }
 
@@ -179,7 +241,7 @@ impl Relay {
         let standby = if is_settled { Route::Nowhere } else { Route::Standby };
         match (host.say(), &self.tables) {
             _ if waiting.is_standbys => Some(standby),
-            (Say::Theirs(_), _) if self.duty == Duty::Off => Some(standby),
+            (Say::Theirs(_), _) if self.duty == Duty::Off && !waiting.is_owed => Some(standby),
             (Say::Theirs(owner), _) => Some(Route::Owner(owner)),
             _ if self.waiting.len() >= MAX_WAITING && !matches!(self.tables, Tables::InLine) => {
                 Some(Route::Later)
@@ -241,8 +303,7 @@ impl Relay {
         let now = host.now();
         match route {
             Route::Owner(owner) if is_answer(&write.message, self.version) => {
-                host.send_to_owner(owner, &write.message);
-                host.count(Count::Forwarded);
+                self.forward(host, owner, &write.message);
             }
             _ => {
                 host.count(Count::Suppressed);

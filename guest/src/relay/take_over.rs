@@ -125,7 +125,7 @@ impl Relay {
 
     /// Sends the difference; returns whether the fence lets all of it through.
     fn bring_in_line(&mut self, host: &mut impl Host, inventory: &Inventory) -> bool {
-        let old = self.superseded(inventory);
+        let old = self.superseded(host, inventory);
         let news = old.as_ref().and_then(|old| self.opening.news(old, &self.view, inventory));
         let has_reconfigured = news.is_some() && self.opening.claims();
         let missed = if has_reconfigured {
@@ -150,7 +150,7 @@ impl Relay {
     }
 
     /// Returns the configuration that this guest's is newer than, if it is. An empty one stands for one that is not known.
-    fn superseded(&self, inventory: &Inventory) -> Option<Configuration> {
+    fn superseded(&self, host: &impl Host, inventory: &Inventory) -> Option<Configuration> {
         let has_failed_over = self.tenure == Tenure::Owner(Arrival::Failover);
         let is_bare = inventory.is_whole() && inventory.flows_of_guests().next().is_none();
         if self.tenure == Tenure::Owner(Arrival::First) {
@@ -171,6 +171,10 @@ impl Relay {
             _ if self.is_judged => None,
             InForce::Other(old) => old.precedes(self.opened_at, margin).then(|| old.clone()),
             InForce::Own => None,
+            // The owner has had no time to tell its configuration. What guests have learnt since is no sign of a new one.
+            InForce::Unknown if host.has_notes() && !self.opening.is_missing_from(inventory) => {
+                None
+            }
             InForce::Unknown => {
                 let before = self.opened_at.checked_sub(TOGETHER);
                 let is_older = |found| before.is_some_and(|time| inventory.had_at(found, time));

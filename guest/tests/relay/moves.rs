@@ -107,6 +107,37 @@ fn a_flow_for_a_copy_stays_out_though_the_guest_has_answered_echoes_out_of_turn(
 }
 
 #[test]
+fn an_answer_to_a_copy_stays_out_though_no_other_guest_has_decided_since() {
+    for first in [Say::Ours, STANDBY] {
+        let mut rig = Rig::started(first);
+        rig.other_writes(flow(1));
+        rig.node.switch.receive(PortNo(1), vec![2; 60].into(), rig.node.now, &mut vec![]);
+        rig.turn(Say::Ours);
+        rig.turn(Say::Undecided);
+        assert_eq!(
+            [rig.hear(Heard::Copy, 1), rig.pass(4)].concat(),
+            [Message::PacketIn(packet(1))]
+        );
+        rig.write(flow(1).with_actions([]));
+        rig.turn(Say::Ours);
+        assert_eq!(rig.writes(), []);
+    }
+}
+
+#[test]
+fn the_answer_to_a_packet_in_outlasts_a_long_wait() {
+    for next in [Say::Ours, STANDBY] {
+        let mut rig = Rig::started(Say::Ours);
+        rig.hear(Heard::Own, 1);
+        rig.turn(Say::Undecided);
+        rig.send(answer(1));
+        rig.pass(4);
+        rig.turn(next);
+        assert_eq!([rig.writes(), rig.node.to_owner].concat(), [answer(1)]);
+    }
+}
+
+#[test]
 fn a_new_owner_sends_late_answers_but_not_its_own_to_copies() {
     let mut rig = Rig::started(STANDBY);
     rig.hear(Heard::Copy, 1);

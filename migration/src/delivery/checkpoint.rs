@@ -83,7 +83,7 @@ impl From<Name> for u32 {
 
 impl Position {
     /// Stands for the position of a packet-in that came before a session's first checkpoint.
-    pub(super) const NONE: Self = Self { after: Name(0), count: u32::MAX, digest: 0 };
+    pub(crate) const NONE: Self = Self { after: Name(0), count: u32::MAX, digest: 0 };
 
     /// Returns the position of a checkpoint itself.
     pub fn at(name: Name) -> Self {

@@ -69,6 +69,8 @@ pub enum Gap {
     BundleRefused,
     /// This node has taken over without the last changes of the applications' state.
     StaleState,
+    /// A node or a guest has failed while it may have had a late answer from before a move.
+    LateAnswer,
 }
 
 impl Delivery {
@@ -114,12 +116,13 @@ impl fmt::Display for Limitation {
 
 impl Gap {
     /// All reasons.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::Mismatch,
         Self::Overflow,
         Self::UnknownPosition,
         Self::BundleRefused,
         Self::StaleState,
+        Self::LateAnswer,
     ];
 
     /// Returns the name that logs and metrics use.
@@ -130,6 +133,7 @@ impl Gap {
             Self::UnknownPosition => "unknown-position",
             Self::BundleRefused => "bundle-refused",
             Self::StaleState => "stale-state",
+            Self::LateAnswer => "late-answer",
         }
     }
 }

@@ -4,9 +4,12 @@
 //! of [`Seat::take_heard`](super::Seat::take_heard) once: to be answered if the gate lets it through, and as a copy if another node answers it.
 
 use super::view::LogView;
-use super::{Io, Marker, Reading, SwitchStatus};
+use super::{Io, Marker, Reading, Seat, SeatEvent, SwitchStatus};
+use crate::delivery::Gap;
 use crate::gate::Mode;
+use crate::ownership::Level;
 use crate::{MigrationId, NodeId};
+use network::App;
 use openflow::{PacketIn, Role};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -71,6 +74,22 @@ pub enum GuestNote {
     Configuration(GuestConfiguration),
     /// Owner to standbys: its guest's deletions, modifications, groups and meters, as a stream of OpenFlow messages.
     Changed(Vec<u8>),
+    /// To a node that has forwarded late packet-outs: so many more have come.
+    Received(u64),
+    /// After a move, to its source and to each later owner: tell whether you still have late answers.
+    AskLate {
+        /// The sender's clock.
+        stamp_us: u64,
+    },
+    /// The reply.
+    HasLate {
+        /// That of the question.
+        stamp_us: u64,
+        /// Time since the guest connected.
+        age_us: u64,
+        /// Whether a failure of the node or its guest could lose one.
+        has_late: bool,
+    },
 }
 
 /// The writes with which a guest has started.
@@ -84,6 +103,42 @@ pub struct GuestConfiguration {
     pub writes: Vec<u64>,
     /// A digest of the place of each flow, and of the number of each group and meter.
     pub objects: Vec<u64>,
+}
+
+impl<A: App> Seat<A> {
+    /// Returns whose guest had the switch before the move that is under way, if one is.
+    pub fn source_of_move(&self, out: &impl Io) -> Option<Writer> {
+        let (_, migration) =
+            self.view.log.running.as_ref().filter(|_| self.counts_late_answers())?;
+        Some(if migration.source == out.me() {
+            Writer::Ours
+        } else {
+            Writer::Theirs(migration.source)
+        })
+    }
+
+    /// Reports that a guest's late answer may be lost.
+    pub fn report_late_answer(&self, out: &mut impl Io) {
+        if self.counts_late_answers() {
+            out.report(SeatEvent::Gap(Gap::LateAnswer));
+        }
+    }
+
+    fn counts_late_answers(&self) -> bool {
+        self.delivery.is_on() && self.view.log.level >= Level::FIFTH
+    }
+}
+
+impl GuestNote {
+    /// Returns the level from which every node can read it.
+    pub fn level(&self) -> Level {
+        match self {
+            Self::Ask { .. } | Self::Confirm { .. } | Self::Configuration(_) | Self::Changed(_) => {
+                Level::THIRD
+            }
+            Self::Received(_) | Self::AskLate { .. } | Self::HasLate { .. } => Level::FIFTH,
+        }
+    }
 }
 
 impl Guest {

@@ -116,7 +116,7 @@ impl Host for GuestDriver<'_, '_> {
     }
 
     fn send_note(&mut self, to: NodeId, note: GuestNote) {
-        self.tell(to, Level::THIRD, Body::Guest(note));
+        self.tell(to, note.level(), Body::Guest(note));
     }
 
     fn send_to_standbys(&mut self, message: &Message) {
@@ -162,6 +162,22 @@ impl Host for GuestDriver<'_, '_> {
 
     fn guest_has_replied(&mut self) {
         self.ctx.seat.guest_has_replied(&mut self.ctx.driver);
+    }
+
+    fn guest_has_restarted(&mut self) {
+        self.ctx.seat.guest_has_restarted(&mut self.ctx.driver);
+    }
+
+    fn has_notes(&self) -> bool {
+        self.ctx.driver.read(Ownership::level) >= Level::THIRD
+    }
+
+    fn source_of_move(&self) -> Option<Writer> {
+        self.ctx.seat.source_of_move(&self.ctx.driver)
+    }
+
+    fn report_gap(&mut self) {
+        self.ctx.seat.report_late_answer(&mut self.ctx.driver);
     }
 
     fn count(&mut self, count: Count) {

@@ -99,7 +99,7 @@ impl GuestSession {
         self.with_relay(ctx, |relay, host| match message.body {
             Body::Late(bytes) => {
                 for frame in Frames::of(bytes.into()).flatten() {
-                    relay.handle_late(host, frame.message);
+                    relay.handle_late_from(host, message.from, frame.message);
                 }
             }
             Body::Guest(note) => relay.handle_note(host, message.from, note),

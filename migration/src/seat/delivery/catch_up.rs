@@ -144,7 +144,7 @@ impl Checkpoints {
         match note {
             CopiesNote::Gather(name) => self.handle_gather(cx, from, name),
             CopiesNote::Offer(name, piece) => return self.handle_offer(cx, from, name, piece),
-            CopiesNote::Want(_) if !is_in_step => {
+            CopiesNote::Want(_) if !is_in_step || self.given.is_ahead() => {
                 send_note(cx, from, CopiesNote::NotInStep);
             }
             CopiesNote::Want(first) => {
@@ -167,7 +167,8 @@ impl Checkpoints {
     pub(super) fn share_copies(&mut self, cx: &mut Cx<'_, impl Io>) {
         let version = cx.exit.version;
         self.askers.retain(|&node, &mut first| {
-            let Some(excerpt) = self.copies.excerpt(first) else {
+            let Some(excerpt) = self.copies.excerpt(first).filter(|_| !self.given.is_ahead())
+            else {
                 return !cx.view.log.standbys.contains(&node)
                     && cx.view.log.followers.contains(&node);
             };

@@ -132,7 +132,11 @@ impl Checkpoints {
         // The switch may yet refuse the last answers of a former owner.
         let is_doubtful =
             self.has_own_position() && (self.unreturned.is_some() || self.unconfirmed > 0);
-        let certainty = if is_doubtful { Certainty::Unknown } else { self.certainty() };
+        let certainty = if is_doubtful || self.given.is_ahead() {
+            Certainty::Unknown
+        } else {
+            self.certainty()
+        };
         let state = if certainty > Certainty::Unknown { state() } else { Vec::new() };
         for piece in Piece::of(&Offer { certainty, copies, has_cursor: self.has_cursor, state }) {
             send_note(cx, node, CopiesNote::Offer(name, Some(piece)));

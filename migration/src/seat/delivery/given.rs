@@ -1,7 +1,9 @@
 //! How far a guest has answered. Its writes do not name their packet-ins, so a packet-in counts as answered when the guest has
 //! replied to two later echo requests, or has sent [`STEP`] later packets on.
 
+use super::Checkpoints;
 use crate::delivery::{Position, Stamp};
+use crate::seat::packets::Held;
 use bytes::Bytes;
 use std::collections::VecDeque;
 
@@ -14,18 +16,48 @@ pub(super) struct Given {
     waiting: VecDeque<(Stamp, Bytes)>,
     /// That packet. Further packet-outs with it belong to the same answer.
     last_sent: Bytes,
-    /// The packet-in that ended the last step, and the packets sent on since.
-    step: (Option<Stamp>, u32),
+    /// The unconfirmed ones that were sent on, or left to the guest of a former owner. A crash repeats them.
+    sent: VecDeque<Stamp>,
+    /// Whether this node has opened its gate since another one answered.
+    is_owner: bool,
     /// The number of the last confirmed packet-in. Standbys cannot go back.
     confirmed: u64,
 }
 
 /// Packets that a guest sends on between two checkpoints. A crash repeats two steps at most.
-const STEP: u32 = super::MAX_UNCONFIRMED / 2;
+const STEP: usize = super::MAX_UNCONFIRMED as usize / 2;
 /// Packet-ins that are remembered: as many as a guest has at once.
 const MAX_WAITING: usize = 4_096;
 /// The oldest of them, with which a packet-out is compared.
 const MAX_COMPARED: usize = 256;
+
+impl Checkpoints {
+    /// Takes in that the guest has lost its packet-ins; returns whether the next release replays them.
+    pub(crate) fn lose_guest(&mut self) -> bool {
+        let has_lost = self.given.is_owner && !self.given.waiting.is_empty();
+        self.is_interrupted |= has_lost;
+        has_lost
+    }
+
+    /// Takes in what the gate releases to a guest. After a move, the copies before that are the former guest's.
+    pub(crate) fn guest_takes_over(&mut self, released: &VecDeque<Held>, is_replay: bool) {
+        if is_replay && self.copies.own_stamp().is_none() {
+            self.given = Given { is_owner: true, ..Given::default() };
+            return;
+        }
+        let stamps = || self.copies.unanswered().map(|(stamp, _)| stamp);
+        let earlier = match released.iter().find(|held| held.packet().is_some()) {
+            None => Some(usize::MAX),
+            Some(Held::Handed(_, first)) => {
+                stamps().position(|stamp| Some(stamp.position) == *first)
+            }
+            Some(first) => stamps().position(|stamp| Some(stamp) == first.stamp()),
+        };
+        self.given.inherit(
+            stamps().take(earlier.unwrap_or(0)).filter(|stamp| stamp.position != Position::NONE),
+        );
+    }
+}
 
 impl Given {
     pub(super) fn give(&mut self, stamp: Stamp, data: &Bytes) {
@@ -53,15 +85,40 @@ impl Given {
         }
         let place = self.waiting.iter().take(MAX_COMPARED).position(|(_, it)| it == data)?;
         let (stamp, data) = self.waiting.drain(..=place).next_back()?;
-        (self.last_sent, self.step.1) = (data, self.step.1 + 1);
-        if self.step.1 < STEP {
-            return None;
+        self.last_sent = data;
+        self.sent.push_back(stamp);
+        let surplus = self.sent.len().checked_sub(2 * STEP)?;
+        self.confirm(self.sent[surplus + STEP - 1])
+    }
+
+    /// Takes in that the gate opens, and the unconfirmed packet-ins before those that it releases.
+    pub(super) fn inherit(&mut self, earlier: impl Iterator<Item = Stamp>) {
+        if !std::mem::replace(&mut self.is_owner, true) {
+            let known = self.sent.back().map(|stamp| stamp.number);
+            self.sent.extend(earlier.filter(|stamp| Some(stamp.number) > known));
         }
-        let (answered, _) = std::mem::replace(&mut self.step, (Some(stamp), 0));
-        self.confirm(answered?)
+    }
+
+    /// Takes in that another node answers. The switch may return before that has confirmed anything.
+    pub(super) fn disown(&mut self) {
+        let Self { mut sent, waiting, .. } = std::mem::take(self);
+        sent.extend(waiting.into_iter().map(|(stamp, _)| stamp));
+        self.sent = sent;
+    }
+
+    /// Takes in what another node has confirmed; returns that packet-in if it is one of these.
+    pub(super) fn follow(&mut self, position: Position) -> Option<Stamp> {
+        let oldest = || self.sent.pop_front().or_else(|| Some(self.waiting.pop_front()?.0));
+        std::iter::from_fn(oldest).find(|stamp| stamp.position.is_at(position))
+    }
+
+    /// Returns whether this node has dropped the copies of packet-ins that no checkpoint has confirmed.
+    pub(super) fn is_ahead(&self) -> bool {
+        !self.sent.is_empty() || !self.waiting.is_empty()
     }
 
     fn confirm(&mut self, Stamp { number, position }: Stamp) -> Option<Position> {
+        while self.sent.pop_front_if(|stamp| stamp.number <= number).is_some() {}
         while self.waiting.pop_front_if(|(stamp, _)| stamp.number <= number).is_some() {}
         let is_news = number >= self.confirmed;
         self.confirmed = self.confirmed.max(number);
@@ -88,6 +145,16 @@ mod tests {
         let confirmed: Vec<_> = (2..=100).step_by(2).filter_map(confirms).collect();
         assert_eq!(confirmed, [(64, packet(32).0.position), (96, packet(64).0.position)]);
         assert_eq!([given.handle_reply(), given.handle_reply()], [None, None]);
+    }
+
+    #[test]
+    fn what_a_former_owner_has_left_unconfirmed_counts_towards_the_limit() {
+        let mut given = Given::default();
+        given.inherit((1..=40).map(|n| packet(n).0));
+        given.follow(packet(10).0.position);
+        (41..=42).map(packet).for_each(|(stamp, data)| given.give(stamp, &data));
+        let confirmed = [41, 42].map(|n| given.handle_packet_out(&packet(n).1));
+        assert_eq!(confirmed, [None, Some(packet(26).0.position)]);
     }
 
     #[test]

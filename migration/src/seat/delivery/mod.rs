@@ -267,7 +267,7 @@ impl Checkpoints {
 
     /// Takes in that another node answers for the switch from now on.
     pub(super) fn disown(&mut self) {
-        self.given = Given::default();
+        self.given.disown();
     }
 
     pub(super) fn guest_was_asked(&mut self) {
@@ -288,7 +288,9 @@ impl Checkpoints {
     }
 
     pub(super) fn guest_sends(&mut self, cx: &mut Cx<'_, impl Io>, message: &Message) {
-        if let Message::PacketOut(packet) = message {
+        if let Message::PacketOut(packet) = message
+            && cx.gate.may_write(cx.out)
+        {
             let answered = self.given.handle_packet_out(&packet.data);
             self.confirm_guest(cx, answered);
         }
@@ -411,7 +413,9 @@ impl Checkpoints {
         let mut result = Ok(());
         if let Some(position) = checkpoint.answered {
             self.has_cursor = checkpoint.is_bundled;
-            if !is_own && !answers {
+            // A new owner may confirm less than this node has given to its guest.
+            let given = if is_own { None } else { self.given.follow(position) };
+            if !is_own && !answers && !self.is_answered(given) {
                 result = self.copies.confirm(position);
             }
         }

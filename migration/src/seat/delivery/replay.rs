@@ -173,7 +173,8 @@ impl Checkpoints {
     fn own_certainty(&self) -> Certainty {
         let was_refused =
             self.is_interrupted && self.has_own_position() && self.unreturned.is_some();
-        self.certainty().min(if was_refused { Certainty::Unproven } else { Certainty::Proven })
+        let is_doubtful = was_refused || (self.is_interrupted && self.given.is_ahead());
+        self.certainty().min(if is_doubtful { Certainty::Unproven } else { Certainty::Proven })
     }
 
     /// Takes in a checkpoint of this node; returns whether it was the last thing that the replay needed from the switch.

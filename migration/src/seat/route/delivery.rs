@@ -53,6 +53,15 @@ impl<A: App> Seat<A> {
         self.delivery.guest_has_replied(cx!(self, out));
     }
 
+    /// Takes in that the guest has connected anew. An owner that has kept the switch replays what the guest held.
+    pub fn guest_has_restarted(&mut self, out: &mut impl Io) {
+        let replays = self.view.log.level >= Level::FIFTH && self.delivery.lose_guest();
+        if replays && self.gate.is_open() && !self.hand_over.is(Side::Source) {
+            self.order(out, Order::Shadow);
+            self.order(out, Order::Release);
+        }
+    }
+
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
         self.delivery.follow_log(cx!(self, out));
         self.cuts.successor.take_if(|_| self.delivery.is_on());

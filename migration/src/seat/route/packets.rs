@@ -286,6 +286,9 @@ impl<A: App> Seat<A> {
         if has_position && (!self.delivery.has_own_position() || self.hand_over.has_rest()) {
             refused.clear();
         }
+        if self.exit.has_guest {
+            self.delivery.guest_takes_over(&unanswered, replays);
+        }
         self.delivery.adopt(&mut unanswered);
         // What the switch refused was answered before all that is held.
         for command in refused {

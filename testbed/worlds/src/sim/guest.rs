@@ -29,6 +29,17 @@ pub(super) struct Guest {
     reads: VecDeque<Xid>,
 }
 
+/// What happens to a guest.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum GuestEvent {
+    /// It gets a new connection.
+    Connected,
+    /// This packet-in is on its way to it, for an answer.
+    Queued(u64),
+    /// It gets that packet-in.
+    Given(u64),
+}
+
 /// The priority of the flow that takes all numbered packets, and so is in use. Each guest adds it for its first packet.
 pub(super) const IN_USE: u16 = 5;
 /// A guest answers every so many packets with a flow that no packet matches.

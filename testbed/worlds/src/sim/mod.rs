@@ -32,13 +32,13 @@
 //! | A2 | each answer rests on the state that all earlier packet-ins have left | with bundles, while the copies cover the faults |
 //! | A3 | an event's changes take effect together, in all applications | the same |
 //! | A4 | in the end every standby has the owner's state, and the other nodes have none | the same |
-//! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch | as P9 for at least once, but for packet-ins that a move has left to a former owner |
+//! | G1 | each packet-in is given to one guest, whose answer and flow reach the switch, and no gap is reported | a late answer may be lost with a node on its way, in a reported gap |
 //! | G2 | a move changes no flow: no standby's choice, no deletion, no second configuration | not asserted |
 //! | G3 | flows in use stay | the same |
 //! | G4 | a guest's requests for flows are answered, it gets no error, and it neither sees nor deletes declared flows | the same |
 //! | G5 | | a node whose guest has died or hangs may not serve |
 //!
-//! Guests may answer twice and out of order, so P2 and P3 do not hold for them. The virtual switch does not run the pipeline, so
+//! `world::guest_delivery` has the exceptions to P2 and P3 for late answers. The virtual switch does not run the pipeline, so
 //! that workload has no packet-ins. [`Scripted`] runs the same sessions without faults, for tests that look at single steps.
 
 mod apps;

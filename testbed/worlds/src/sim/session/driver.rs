@@ -35,10 +35,6 @@ pub(super) struct DriverState {
     pub(super) config: Config,
     /// How the applications serve, as the seat was last told.
     pub(super) apps: Vec<Presence>,
-    /// Whether no other guest has shown that it serves the switch, since this node's guest connected.
-    pub(super) is_direct: bool,
-    /// Whether its last question named a configuration in force. Without one, the owner's guest may be in the middle of its own.
-    pub(super) knows_configuration: bool,
     target: Builder,
     last_xid: u32,
     /// Commands that the switch may yet refuse, the oldest first.
@@ -81,8 +77,6 @@ impl DriverState {
             heard: None,
             config,
             apps: Vec::new(),
-            is_direct: false,
-            knows_configuration: false,
             target: Builder::default(),
             last_xid: 0,
             written: VecDeque::new(),
@@ -119,7 +113,7 @@ impl Driver<'_, '_> {
         let kind = if message.changes_switch() { kind } else { Kind::Other };
         let token = self.kept.party_token.unwrap_or(self.kept.owner_token);
         let frame = Frame { version, xid, message: message.clone() };
-        self.io.out.push(write(&frame, Stamp { kind, token, is_direct: self.kept.is_direct }));
+        self.io.out.push(write(&frame, Stamp { kind, token }));
         xid
     }
 
@@ -323,7 +317,7 @@ impl seat::Io for Driver<'_, '_> {
             }
             SeatEvent::Shed(count) => self.io.out.extend((0..count).map(|_| Effect::Overflowed)),
             SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
-            SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
+            SeatEvent::Gap(Gap::UnknownPosition | Gap::LateAnswer) => self.io.out.push(Effect::Gap),
             SeatEvent::Gap(Gap::Overflow | Gap::Mismatch) => self.io.out.push(Effect::Overflowed),
             SeatEvent::Gap(Gap::StaleState) => self.io.out.push(Effect::StaleState),
             SeatEvent::AppFailed(app, why) => {

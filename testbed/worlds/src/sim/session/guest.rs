@@ -5,13 +5,13 @@ use super::{Effect, Timer};
 use crate::numbered::Numbered;
 use crate::seeded::Seeded;
 use crate::sim::event_queue::Micros;
-use crate::sim::guest::Guest;
+use crate::sim::guest::{Guest, GuestEvent};
 use crate::sim::link::Link;
 use crate::sim::workload::Activity;
 use bytes::Bytes;
 use guest::{Count, Host, Memory, Relay, State, TICK_EVERY, Timeouts};
 use migration::ownership::Level;
-use migration::seat::{Body, GuestNote, HandOver, Io, Seat, Writer};
+use migration::seat::{Body, GuestNote, GuestPacket, HandOver, Io, Seat, Writer};
 use migration::{MigrationId, NodeId};
 use network::Forwarding;
 use network::declared::Target;
@@ -29,6 +29,8 @@ pub(super) struct GuestSession {
     memory: Memory,
     /// How the guest serves, as of the last tick.
     pub(super) state: State,
+    /// Whether the node is neither owner nor standby, so that packet-ins come only for the guest.
+    pub(super) overhears: bool,
     declared: Arc<Target>,
     rng: Seeded,
 }
@@ -71,7 +73,7 @@ impl GuestSession {
     pub(super) fn new(driver: &mut Driver<'_, '_>, seed: u64) -> Self {
         driver.wake_at(Timer::Guest(GuestTimer::Dial), driver.io.now);
         let (memory, declared, rng) = (Memory::default(), driver.declared(), Seeded::new(seed));
-        Self { connection: None, memory, state: State::Starting, declared, rng }
+        Self { connection: None, memory, state: State::Starting, overhears: true, declared, rng }
     }
 
     /// Returns whether a request of the guest has no reply.
@@ -84,13 +86,26 @@ impl GuestSession {
         self.connection.as_ref().is_some_and(|(_, process)| process.guest.is_young())
     }
 
+    /// Returns whether the relay still looks after late answers.
+    pub(super) fn is_unsettled(&self) -> bool {
+        self.connection.as_ref().is_some_and(|(relay, _)| !relay.is_settled())
+    }
+
     /// Passes on what the seat has decided; it follows every call of the seat.
     pub(super) fn follow_seat(&mut self, seat: &mut Seat<Forwarding>, driver: &mut Driver<'_, '_>) {
         let (relay, now) = (self.connection.as_ref(), driver.now());
         let (room, is_answering) =
             relay.map_or((0, false), |(it, _)| (it.room(now), it.is_answering(now)));
         seat.follow_guest(driver, room, is_answering, self.state == State::Behind);
+        self.overhears = !seat.follows();
         let heard = seat.take_heard();
+        for packet in &heard {
+            if let GuestPacket::Own(packet) = packet
+                && let Some(Numbered { number, .. }) = Numbered::decode(&packet.data)
+            {
+                driver.io.out.push(Effect::Guest(GuestEvent::Queued(number)));
+            }
+        }
         self.with_relay(seat, driver, |relay, host| {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
             relay.follow(host);
@@ -114,15 +129,10 @@ impl GuestSession {
         driver: &mut Driver<'_, '_>,
         message: HandOver,
     ) {
-        driver.kept.is_direct &= match message.body {
-            Body::Guest(GuestNote::Configuration(_)) => false,
-            Body::Guest(GuestNote::Confirm { .. }) => !driver.kept.knows_configuration,
-            _ => true,
-        };
         self.with_relay(seat, driver, |relay, host| match message.body {
             Body::Late(bytes) => {
                 for frame in Frames::of(bytes.into()).flatten() {
-                    relay.handle_late(host, frame.message);
+                    relay.handle_late_from(host, message.from, frame.message);
                 }
             }
             Body::Guest(note) => relay.handle_note(host, message.from, note),
@@ -179,7 +189,7 @@ impl GuestSession {
             return self.close(driver);
         }
         let version = driver.kept.config.version;
-        driver.kept.is_direct = true;
+        driver.io.out.push(Effect::Guest(GuestEvent::Connected));
         let mut process = Process {
             guest: Guest::new(driver.io.me, version),
             link: Link::new(Link::draw_mean(&mut self.rng)),
@@ -306,10 +316,7 @@ impl Host for GuestDriver<'_, '_, '_> {
     }
 
     fn send_note(&mut self, to: NodeId, note: GuestNote) {
-        if let GuestNote::Ask { configuration, .. } = &note {
-            self.driver.kept.knows_configuration = configuration.is_some();
-        }
-        self.tell(to, Level::THIRD, Body::Guest(note));
+        self.tell(to, note.level(), Body::Guest(note));
     }
 
     fn send_to_standbys(&mut self, message: &Message) {
@@ -339,9 +346,25 @@ impl Host for GuestDriver<'_, '_, '_> {
         self.seat.guest_has_replied(self.driver);
     }
 
+    fn guest_has_restarted(&mut self) {
+        self.seat.guest_has_restarted(self.driver);
+    }
+
+    fn has_notes(&self) -> bool {
+        self.driver.io.log.level() >= Level::THIRD
+    }
+
+    fn source_of_move(&self) -> Option<Writer> {
+        self.seat.source_of_move(self.driver)
+    }
+
+    fn report_gap(&mut self) {
+        self.seat.report_late_answer(self.driver);
+    }
+
     fn count(&mut self, count: Count) {
         self.driver.io.out.extend(match count {
-            Count::Given => self.process.last_packet.map(Effect::Given),
+            Count::Given => self.process.last_packet.map(GuestEvent::Given).map(Effect::Guest),
             Count::Copied => Some(Effect::Count(Activity::GuestCopied)),
             Count::Suppressed => Some(Effect::Count(Activity::GuestSuppressed)),
             Count::Forwarded => Some(Effect::Count(Activity::GuestForwarded)),

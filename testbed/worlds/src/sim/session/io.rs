@@ -3,6 +3,7 @@
 use crate::sim::apps::Process;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Boundary;
+use crate::sim::guest::GuestEvent;
 use crate::sim::mutant::Mutant;
 use crate::sim::workload::Activity;
 use baton_app::protocol::Input;
@@ -85,8 +86,7 @@ pub(in crate::sim) enum Effect {
     },
     /// A packet-in should have been held back, and there was no room.
     Overflowed,
-    /// The guest gets this packet-in to answer.
-    Given(u64),
+    Guest(GuestEvent),
     /// Sends an input to one run of an application.
     AskApp {
         app: usize,
@@ -118,8 +118,6 @@ pub(in crate::sim) struct Stamp {
     pub(in crate::sim) kind: Kind,
     /// Token under which the writer answers for the switch.
     pub(in crate::sim) token: Token,
-    /// Whether its guest has known no other one that serves, so that it writes as if it were connected directly.
-    pub(in crate::sim) is_direct: bool,
 }
 
 /// What a written message is.

@@ -118,11 +118,6 @@ impl Session {
             .any(|any| on_seat!(any, seat => seat.status().role) == openflow::Role::Equal)
     }
 
-    /// Returns whether its guest may write as if it were connected directly.
-    pub(super) fn is_direct(&self) -> bool {
-        self.kept.is_direct
-    }
-
     pub(super) fn readiness(&self) -> Readiness {
         self.readiness
     }
@@ -157,6 +152,8 @@ impl Session {
             "packet-ins may wait for its guest".to_owned()
         } else if self.guest.as_ref().is_some_and(|guest| guest.lacks_reply()) {
             "its guest's request for flows has no reply".to_owned()
+        } else if self.guest.as_ref().is_some_and(|guest| guest.is_unsettled()) {
+            "late answers may be on their way".to_owned()
         } else {
             return None;
         };
@@ -237,6 +234,11 @@ impl Session {
                 seat.take_replies(app, vec![reply]);
             });
         });
+    }
+
+    /// Returns whether it gets packet-ins only for its guest. `docs/delivery.md` says of standbys: "Only they get copies".
+    pub(super) fn overhears(&self) -> bool {
+        self.guest.as_ref().is_some_and(|guest| guest.overhears)
     }
 
     /// The guest dies, or hangs until some time.

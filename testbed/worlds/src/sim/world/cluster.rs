@@ -92,8 +92,8 @@ impl World {
             }
             _ => None,
         };
-        self.book_move(&command.op);
         let applied = self.log.append(command);
+        self.book_moves();
         self.tally.retimed = self.log.truth.timing().version;
         self.trace.mix(&[now, self.log.entries.len() as u64, u64::from(applied.result.is_ok())]);
         self.trace.say(now, || format!("log: {line} of {by}: {:?}", applied.result));

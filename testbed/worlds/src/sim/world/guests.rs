@@ -1,25 +1,27 @@
 //! The workload of guests: what `docs/guests.md` promises, seen from the switch and from the log.
 
+use super::guest_delivery::{GuestDelivery, Move};
 use super::{Event, World};
 use crate::sim::declared::is_declared;
 use crate::sim::event_queue::Micros;
 use crate::sim::faults::Fault;
-use crate::sim::guest::{self, FLOW_EVERY, IN_USE};
+use crate::sim::guest::{self, FLOW_EVERY, GuestEvent, IN_USE};
 use crate::sim::switch::Switch;
-use crate::sim::workload::{Activity, Workload};
+use crate::sim::workload::Activity;
 use migration::NodeId;
-use migration::ownership::Op;
 use openflow::{FlowMod, FlowModCommand};
 use std::collections::{BTreeMap, BTreeSet};
 use vswitch::Flow;
+use vswitch::oracle::Span;
 
 /// What is known of the guests' work at one switch.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct GuestWatch {
     /// The nodes whose guests were given each packet-in to answer.
     given: BTreeMap<u64, Vec<NodeId>>,
-    /// The packet-ins that had no answer when a move was committed or finished.
-    moved: BTreeSet<u64>,
+    /// When each node's guest has last connected.
+    connected_at: BTreeMap<NodeId, Micros>,
+    pub(super) delivery: GuestDelivery,
     /// The flows after the last flow-mod.
     pub(super) flows: Summary,
 }
@@ -76,45 +78,68 @@ impl World {
         }
     }
 
-    /// Records that the guest of `node` was given a packet-in to answer.
-    pub(super) fn book_given(&mut self, switch: usize, node: NodeId, number: u64) {
-        self.trace.say(self.queue.now(), || {
-            format!("node {node}: its guest gets packet-in {number} of switch {}", switch + 1)
+    /// Records what happens to the guest of `node`.
+    pub(super) fn book_guest(&mut self, switch: usize, node: NodeId, event: GuestEvent) {
+        let (now, guests) = (self.queue.now(), &mut self.switches[switch].guests);
+        match event {
+            GuestEvent::Connected => _ = guests.connected_at.insert(node, now),
+            GuestEvent::Queued(number) => {
+                guests.delivery.queued.entry(number).or_default().push((node, now))
+            }
+            GuestEvent::Given(number) => guests.given.entry(number).or_default().push(node),
+        }
+        self.trace.say(now, || {
+            let what = match event {
+                GuestEvent::Connected => "connects to".to_owned(),
+                GuestEvent::Queued(number) => format!("is to get packet-in {number} of"),
+                GuestEvent::Given(number) => format!("gets packet-in {number} of"),
+            };
+            format!("node {node}: its guest {what} switch {}", switch + 1)
         });
-        self.switches[switch].guests.given.entry(number).or_default().push(node);
     }
 
-    /// Records the packet-ins that an entry of the log leaves to the guest of a former owner.
-    pub(super) fn book_move(&mut self, op: &Op) {
-        let (Op::Commit { id, .. } | Op::Finish { id, .. } | Op::FinishWithBacklog { id, .. }) = op
-        else {
-            return;
-        };
-        let migration = self.log.truth.migrations().get(id);
-        if let Some(migration) = migration.filter(|_| self.scenario.workload == Workload::Guest) {
-            let switch = self.switch_of(migration.dpid);
-            let Switch { ledger, guests, .. } = &mut self.switches[switch];
-            guests.moved.extend(ledger.unanswered());
+    /// Records the moves that the last entry of the log has committed or ended.
+    pub(super) fn book_moves(&mut self) {
+        let (now, log) = (self.queue.now(), &self.log.truth);
+        for switch in &mut self.switches {
+            let Some(record) = log.switches().get(&switch.dpid()) else { continue };
+            let moves = &mut switch.guests.delivery.moves;
+            for (_, ended) in moves.iter_mut().filter(|(id, _)| Some(**id) != record.migration) {
+                ended.span.until = ended.span.until.min(now);
+            }
+            let (Some(id), Some(winner)) = (record.migration, record.owner) else { continue };
+            let source = log.migrations().get(&id).map(|migration| migration.source);
+            if let Some(source) = source.filter(|source| *source != winner) {
+                let span = Span { from: now, until: Micros::MAX };
+                moves.entry(id).or_insert(Move { source, owners: BTreeMap::new(), span });
+            }
+            if let Some(running) = moves.get_mut(&id) {
+                running.owners.entry(winner).or_insert(now);
+            }
         }
     }
 
-    /// Returns the packet-ins that a take-over should have replayed. No node keeps a copy of those that a move has left behind.
-    pub(super) fn lost_by_guests(&self, switch: usize) -> Vec<u64> {
-        let Switch { ledger, guests, .. } = &self.switches[switch];
-        ledger.unanswered().filter(|number| !guests.moved.contains(number)).collect()
+    /// Records that a switch has granted `node` a role.
+    pub(super) fn book_role(&mut self, switch: usize, node: NodeId) {
+        self.switches[switch].guests.delivery.roles.push((node, self.queue.now()));
     }
 
-    /// Looks at a switch that has just carried out a flow-mod. A guest that `is_direct` may start anew.
-    pub(super) fn watch_guests(&mut self, switch: usize, change: &FlowMod, is_direct: bool) {
-        let (is_faultless, dpid) = (self.is_faultless(), self.switches[switch].dpid());
-        // The winner of a move repeats the source's refused writes.
-        let is_direct = is_direct
-            || guest::origin(change.cookie).is_some_and(|(node, _)| {
-                self.node(node)
-                    .sessions
-                    .values()
-                    .any(|it| it.dpid() == Some(dpid) && it.is_direct())
-            });
+    /// Returns whether the guest of `node` may start anew. If "no guest served the switch when its guest connected", a node sends
+    /// "all that its guest has written, as if it were connected directly". That ends with another guest's first answer.
+    fn is_direct(&self, switch: usize, node: NodeId) -> bool {
+        let Switch { ledger, guests, .. } = &self.switches[switch];
+        let is_answered =
+            |number| ledger.history.get(number).is_some_and(|packet| packet.first.is_some());
+        guests.connected_at.get(&node).is_some_and(|&at| {
+            let mut since = guests.given.range(ledger.history.first_after(at)..);
+            !since.any(|(&number, nodes)| !nodes.contains(&node) && is_answered(number))
+        })
+    }
+
+    /// Looks at a switch that has just carried out a flow-mod from `sender`.
+    pub(super) fn watch_guests(&mut self, switch: usize, sender: NodeId, change: &FlowMod) {
+        let author = guest::origin(change.cookie).map_or(sender, |(node, _)| node);
+        let (is_faultless, is_direct) = (self.is_faultless(), self.is_direct(switch, author));
         let Switch { inner, guests, .. } = &mut self.switches[switch];
         let in_use = inner
             .flows()
@@ -177,6 +202,8 @@ impl World {
                 nodes => Some(format!("packet-in {number} was given to the guests of {nodes:?}")),
             }
         });
+        let wrong =
+            wrong.or_else(|| (!ledger.reports.is_empty()).then(|| "a gap is reported".to_owned()));
         if let Some(what) = wrong {
             self.violate_if_exact(format!("G1: switch {}: {what}", switch + 1));
         }

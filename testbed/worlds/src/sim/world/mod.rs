@@ -13,6 +13,7 @@
 mod apps;
 mod cluster;
 mod distance;
+mod guest_delivery;
 mod guests;
 mod inject;
 mod operator;

@@ -9,7 +9,7 @@ use migration::ownership::{Level, Op};
 use network::declared::cookie;
 use openflow::Role;
 use vswitch::ConnectionId;
-use vswitch::oracle::{Case, Mode, Promise, Wrong};
+use vswitch::oracle::{Case, Mode, Promise};
 
 /// Time that the world may take to come to rest.
 const REST_LIMIT: Micros = 40_000_000;
@@ -239,12 +239,11 @@ impl World {
     }
 
     fn judge_delivery(&mut self, switch: usize) {
-        let mut violations = self.case(switch).judge(&self.switches[switch].ledger.history);
-        if self.scenario.workload == Workload::Guest {
-            let lost = self.lost_by_guests(switch);
-            violations.iter_mut().for_each(|it| it.packets.retain(|number| lost.contains(number)));
-            violations.retain(|it| !it.packets.is_empty() && it.wrong != Wrong::OutOfOrder);
-        }
+        let (case, history) = (self.case(switch), &self.switches[switch].ledger.history);
+        let violations = match self.scenario.workload {
+            Workload::Guest => self.switches[switch].guests.delivery.judge(&case, history),
+            _ => case.judge(history),
+        };
         for violation in violations {
             self.violate_if_exact(format!("P2/P3: switch {}: {violation}", switch + 1));
         }

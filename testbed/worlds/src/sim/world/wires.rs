@@ -167,6 +167,7 @@ impl World {
         let (now, node) = (self.now(), self.connection(by).node);
         self.trace.mix(&[now, by.0, stamp.token.0]);
         if let Change::Role(role, generation) = what {
+            self.book_role(switch, node);
             self.trace.say(now, || {
                 format!("switch {}: node {node} is {role:?} ({generation:?})", switch + 1)
             });
@@ -182,7 +183,7 @@ impl World {
             });
             match self.scenario.workload {
                 Workload::Pipeline => self.watch_rules(switch, node, flow.cookie),
-                Workload::Guest => self.watch_guests(switch, flow, stamp.is_direct),
+                Workload::Guest => self.watch_guests(switch, node, flow),
                 Workload::Answers | Workload::Apps => {}
             }
         }
@@ -276,7 +277,13 @@ impl World {
     pub(super) fn raise(&mut self, switch: usize) {
         let (now, mut out) = (self.now(), Vec::new());
         let asked = self.switches[switch].raise(now, &mut out);
-        let ours = asked.iter().filter(|by| **by != FOREIGN_MASTER).map(|by| self.connection(*by));
+        let overhears = |by| {
+            self.node(self.connection(by).node).sessions.get(&by).is_some_and(Session::overhears)
+        };
+        let ours = asked
+            .iter()
+            .filter(|by| **by != FOREIGN_MASTER && !overhears(**by))
+            .map(|by| self.connection(*by));
         let recipients: Recipients = ours.filter(|it| it.has_masks).map(|it| it.node.0).collect();
         let ledger = &mut self.switches[switch].ledger;
         if asked.is_empty() {
@@ -420,8 +427,8 @@ impl World {
                 let switch = self.connection(by).switch;
                 self.switches[switch].ledger.reports.push(Span::at(self.queue.now()));
             }
-            (Effect::Given(number), Some(by)) => {
-                self.book_given(self.connection(by).switch, node, number);
+            (Effect::Guest(event), Some(by)) => {
+                self.book_guest(self.connection(by).switch, node, event);
             }
             (Effect::AskApp { app, connection, input }, _) => {
                 self.send_to_app(AppRun { node, app, connection }, input);

@@ -1,0 +1,185 @@
+//! What `docs/guests.md` permits for a packet-in beyond the [oracle](vswitch::oracle). Each rule quotes its sentence.
+
+use crate::sim::event_queue::Micros;
+use migration::{MigrationId, NodeId};
+use std::collections::BTreeMap;
+use vswitch::oracle::{
+    Answer, Case, Fault, Harm, History, MAX_REPEATS, Mode, Span, Violation, Wrong,
+};
+
+/// Which guest had to answer which packet-in of one switch.
+#[derive(Debug, Default)]
+pub(super) struct GuestDelivery {
+    /// The nodes that have queued each packet-in for their guests, and when.
+    pub(super) queued: BTreeMap<u64, Vec<(NodeId, Micros)>>,
+    pub(super) moves: BTreeMap<MigrationId, Move>,
+    /// When the switch has granted roles, and to whom.
+    pub(super) roles: Vec<(NodeId, Micros)>,
+}
+
+/// A move that has changed the owner.
+#[derive(Debug)]
+pub(super) struct Move {
+    pub(super) source: NodeId,
+    /// The winner and its heirs, each with the time when it became the owner.
+    pub(super) owners: BTreeMap<NodeId, Micros>,
+    /// From that change to its end.
+    pub(super) span: Span,
+}
+
+/// "A late packet-out is passed on for at least 3 s".
+const LATE_FOR: Micros = 3_000_000;
+/// The time after a failure in which its gap must be reported: 3 s of silence, and a few ticks.
+const REPORTED_WITHIN: Micros = 4_000_000;
+
+impl GuestDelivery {
+    pub(super) fn judge(&self, case: &Case, history: &History) -> Vec<Violation> {
+        let mut found = BTreeMap::<Wrong, Vec<u64>>::new();
+        let repeats = self.charge_repeats(case, history, &mut found);
+        for Violation { wrong, packets } in case.judge(&self.rebuild(history, repeats)) {
+            for number in packets {
+                let wrong = match history.get(number).and_then(|packet| packet.first) {
+                    None => self.judge_loss(case, number, wrong),
+                    // "Later ones are forwarded, and can follow those of the new guest."
+                    Some(first) if wrong == Wrong::OutOfOrder && self.is_late(number, first) => {
+                        None
+                    }
+                    Some(_) => Some(wrong),
+                };
+                if let Some(wrong) = wrong {
+                    found.entry(wrong).or_default().push(number);
+                }
+            }
+        }
+        found.into_iter().map(|(wrong, packets)| Violation { wrong, packets }).collect()
+    }
+
+    /// "They are lost if the former owner's guest, or a node on the way of its late answer, fails at that moment. The nodes count
+    /// that as the gap `late-answer`."
+    fn judge_loss(&self, case: &Case, number: u64, wrong: Wrong) -> Option<Wrong> {
+        let Some(&(node, from)) = self.queued(number).last() else { return Some(wrong) };
+        let Some(first) = self.move_after(node, from) else { return Some(wrong) };
+        let mut way = Span { from, until: first.span.until.saturating_add(LATE_FOR) };
+        // An answer waits while the switch moves on.
+        way.until = self.moves_in(way).map(|next| next.span.until).fold(way.until, Micros::max);
+        let Some(failed_until) = self.faults_in(case, number, way, 0).map(|(_, at)| at.until).max()
+        else {
+            return Some(wrong);
+        };
+        let due = Span { from, until: way.until.max(failed_until).saturating_add(REPORTED_WITHIN) };
+        (!is_reported(case, due)).then_some(Wrong::Unreported)
+    }
+
+    /// Returns whether the switch has moved away from a guest before its answer came.
+    fn is_late(&self, number: u64, answer: Answer) -> bool {
+        let mut moves = self.queued(number).filter_map(|&(node, at)| self.move_after(node, at));
+        moves.any(|next| next.span.from <= answer.at)
+    }
+
+    /// "A crash repeats at most 32 packets that the guest has sent on unchanged". A new owner also confirms the former guest's
+    /// answers, so its failure may repeat those. Charges each repeat to such a failure; returns the repeats that have none.
+    fn charge_repeats(
+        &self,
+        case: &Case,
+        history: &History,
+        found: &mut BTreeMap<Wrong, Vec<u64>>,
+    ) -> Vec<(u64, Answer)> {
+        let mut repeats = Vec::new();
+        for (number, packet) in history.packets() {
+            let is_replayed = packet.repeats.len() < self.queued(number).count();
+            for (&before, &repeat) in
+                packet.first.iter().chain(&packet.repeats).zip(&packet.repeats)
+            {
+                if !(is_replayed && self.was_held(number, before, repeat)) {
+                    repeats.push((number, repeat));
+                }
+            }
+        }
+        repeats.sort_by_key(|(_, repeat)| repeat.at);
+        let mut left = vec![MAX_REPEATS; case.faults.len()];
+        repeats.retain(|&(number, repeat)| {
+            let life = Span { until: repeat.at, ..history.life(number) };
+            let causes = || {
+                self.faults_in(case, number, life, case.promise.recovery_us).map(|(fault, _)| fault)
+            };
+            if case.promise.mode == Mode::BestEffort || causes().next().is_none() {
+                return true;
+            }
+            match causes().find(|&fault| left[fault] > 0) {
+                Some(fault) => left[fault] -= 1,
+                None if case.exceeds_cover(life) && is_reported(case, life) => {}
+                None => found.entry(Wrong::RepeatedBeyondLimit).or_default().push(number),
+            }
+            false
+        });
+        repeats
+    }
+
+    /// Returns the history with only these repeats. A node keeps no copy of what it has left to its guest.
+    fn rebuild(&self, history: &History, repeats: Vec<(u64, Answer)>) -> History {
+        let (mut rebuilt, mut firsts) = (History::default(), Vec::new());
+        for (number, packet) in history.packets() {
+            let losers = self.queued(number).filter(|_| packet.first.is_none());
+            rebuilt.raise(
+                packet.raised_at,
+                losers.fold(packet.recipients, |holders, (node, _)| holders.without(node.0)),
+            );
+            firsts.extend(packet.first.map(|first| (packet.is_out_of_order, (number, first))));
+        }
+        firsts.sort_by_key(|&(is_out_of_order, _)| is_out_of_order);
+        for (number, answer) in firsts.into_iter().map(|(_, first)| first).chain(repeats) {
+            rebuilt.answer(number, answer);
+        }
+        rebuilt
+    }
+
+    /// "A replay also repeats the packet-ins whose answers were late. These do not count towards the limit of 32." Returns whether
+    /// even the first of two answers has come through a node that took its role after the former guest had the packet-in.
+    fn was_held(&self, number: u64, before: Answer, repeat: Answer) -> bool {
+        let times: Vec<_> =
+            self.queued(number).map(|&(_, at)| at).filter(|at| *at <= repeat.at).collect();
+        let [.., former, _] = times[..] else { return false };
+        self.roles
+            .iter()
+            .any(|&(node, at)| node.0 == before.by && (former..=before.at).contains(&at))
+    }
+
+    /// Returns the faults within `span` of the nodes that had a packet-in for their guests, or have got the switch meanwhile.
+    /// Each has its index, and lasts `recovery` longer.
+    fn faults_in(
+        &self,
+        case: &Case,
+        number: u64,
+        span: Span,
+        recovery: Micros,
+    ) -> impl Iterator<Item = (usize, Span)> {
+        case.faults.iter().enumerate().filter_map(move |(index, &Fault { harm, span: lasts })| {
+            let lasts = Span { until: lasts.until.saturating_add(recovery), ..lasts };
+            let (Harm::Forgets(failed) | Harm::Silences(failed)) = harm else { return None };
+            let parties = self
+                .moves_in(span)
+                .flat_map(|next| next.owners.keys().copied().chain([next.source]));
+            let mut nodes = self.queued(number).map(|&(node, _)| node).chain(parties);
+            (lasts.overlaps(span) && nodes.any(|node| node.0 == failed)).then_some((index, lasts))
+        })
+    }
+
+    fn queued(&self, number: u64) -> impl Iterator<Item = &(NodeId, Micros)> {
+        self.queued.get(&number).into_iter().flatten()
+    }
+
+    /// Returns the move that has ended the time as owner which `node` had at `at`.
+    fn move_after(&self, node: NodeId, at: Micros) -> Option<&Move> {
+        let is_arrival = |next: &Move| next.owners.get(&node).is_some_and(|since| *since <= at);
+        let next = self.moves.values().find(|next| next.span.until >= at && !is_arrival(next));
+        next.filter(|next| next.source == node)
+    }
+
+    fn moves_in(&self, span: Span) -> impl Iterator<Item = &Move> {
+        self.moves.values().filter(move |next| next.span.overlaps(span))
+    }
+}
+
+fn is_reported(case: &Case, span: Span) -> bool {
+    case.reports.iter().any(|report| report.overlaps(span))
+}
