@@ -66,6 +66,13 @@ impl Relay {
     pub(super) fn follow_tenure(&mut self, host: &mut impl Host) {
         self.tenure = match (host.say(), self.tenure) {
             (Say::Theirs(owner), before) => {
+                // The switch may have left before the configuration has reached it.
+                if before == Tenure::Owner(Arrival::First)
+                    && self.opening.is_writing()
+                    && host.has_notes()
+                {
+                    (self.in_force, self.is_judged) = (InForce::Unknown, false);
+                }
                 if !matches!(before, Tenure::Standby { owner: known, .. } if known == owner) {
                     (self.unsent, self.has_reconfigured) = (Wanted::new(self.version), false);
                     self.peers.owner_changed();

@@ -21,6 +21,7 @@ pub(super) struct GuestDelivery {
 #[derive(Debug)]
 pub(super) struct Move {
     pub(super) source: NodeId,
+    pub(super) candidates: Vec<NodeId>,
     /// The winner and its heirs, each with the time when it became the owner.
     pub(super) owners: BTreeMap<NodeId, Micros>,
     /// From that change to its end.
@@ -62,7 +63,8 @@ impl GuestDelivery {
         let mut way = Span { from, until: first.span.until.saturating_add(LATE_FOR) };
         // An answer waits while the switch moves on.
         way.until = self.moves_in(way).map(|next| next.span.until).fold(way.until, Micros::max);
-        let Some(failed_until) = self.faults_in(case, number, way, 0).map(|(_, at)| at.until).max()
+        let Some(failed_until) =
+            self.faults_in(case, number, way, Wrong::Lost).map(|(_, at)| at.until).max()
         else {
             return Some(wrong);
         };
@@ -99,9 +101,8 @@ impl GuestDelivery {
         let mut left = vec![MAX_REPEATS; case.faults.len()];
         repeats.retain(|&(number, repeat)| {
             let life = Span { until: repeat.at, ..history.life(number) };
-            let causes = || {
-                self.faults_in(case, number, life, case.promise.recovery_us).map(|(fault, _)| fault)
-            };
+            let causes =
+                || self.faults_in(case, number, life, Wrong::Repeated).map(|(fault, _)| fault);
             if case.promise.mode == Mode::BestEffort || causes().next().is_none() {
                 return true;
             }
@@ -145,21 +146,29 @@ impl GuestDelivery {
     }
 
     /// Returns the faults within `span` of the nodes that had a packet-in for their guests, or have got the switch meanwhile.
-    /// Each has its index, and lasts `recovery` longer.
+    /// Each has its index. The failure of a move's candidate also leads to a replay, and so does one that the log hears of late.
     fn faults_in(
         &self,
         case: &Case,
         number: u64,
         span: Span,
-        recovery: Micros,
+        wrong: Wrong,
     ) -> impl Iterator<Item = (usize, Span)> {
+        let is_repeat = wrong == Wrong::Repeated;
+        let recovery = if is_repeat { case.promise.recovery_us } else { 0 };
         case.faults.iter().enumerate().filter_map(move |(index, &Fault { harm, span: lasts })| {
             let lasts = Span { until: lasts.until.saturating_add(recovery), ..lasts };
             let (Harm::Forgets(failed) | Harm::Silences(failed)) = harm else { return None };
             let parties = self
                 .moves_in(span)
                 .flat_map(|next| next.owners.keys().copied().chain([next.source]));
-            let mut nodes = self.queued(number).map(|&(node, _)| node).chain(parties);
+            let candidates =
+                self.moves_in(span).filter(|_| is_repeat).flat_map(|next| &next.candidates);
+            let mut nodes = self
+                .queued(number)
+                .map(|&(node, _)| node)
+                .chain(parties)
+                .chain(candidates.copied());
             (lasts.overlaps(span) && nodes.any(|node| node.0 == failed)).then_some((index, lasts))
         })
     }

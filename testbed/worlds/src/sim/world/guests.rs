@@ -21,6 +21,8 @@ pub(in crate::sim) struct GuestWatch {
     given: BTreeMap<u64, Vec<NodeId>>,
     /// When each node's guest has last connected.
     connected_at: BTreeMap<NodeId, Micros>,
+    /// When guests have not served after a fault.
+    failures: Vec<(NodeId, Span)>,
     pub(super) delivery: GuestDelivery,
     /// The flows after the last flow-mod.
     pub(super) flows: Summary,
@@ -39,11 +41,15 @@ pub(super) struct Summary {
 
 /// Time in which a node must have left the switches of a guest that has failed: the guest's timeout, a tick, and the log.
 const LEAVES_WITHIN: Micros = 1_200_000;
+/// Time in which a guest that is back serves again: a second of timely answers, and a tick.
+const SERVES_WITHIN: Micros = 1_200_000;
 
 impl World {
     /// A node's guest dies or hangs, and is back at `until`.
     pub(super) fn fail_guest(&mut self, node: NodeId, until: Micros) {
         let hangs_until = self.rng.one_in(2).then_some(until);
+        let span = Span { from: self.now(), until: until + SERVES_WITHIN };
+        self.switches.iter_mut().for_each(|switch| switch.guests.failures.push((node, span)));
         let record = self.node_mut(node);
         record.guest_away_until = record.guest_away_until.max(until);
         self.queue.after(0, Event::FailGuest { node, hangs_until });
@@ -108,10 +114,16 @@ impl World {
                 ended.span.until = ended.span.until.min(now);
             }
             let (Some(id), Some(winner)) = (record.migration, record.owner) else { continue };
-            let source = log.migrations().get(&id).map(|migration| migration.source);
-            if let Some(source) = source.filter(|source| *source != winner) {
+            if let Some(migration) = log.migrations().get(&id).filter(|open| open.source != winner)
+            {
+                let (source, candidates) = (migration.source, migration.candidates.clone());
                 let span = Span { from: now, until: Micros::MAX };
-                moves.entry(id).or_insert(Move { source, owners: BTreeMap::new(), span });
+                moves.entry(id).or_insert(Move {
+                    source,
+                    candidates,
+                    owners: BTreeMap::new(),
+                    span,
+                });
             }
             if let Some(running) = moves.get_mut(&id) {
                 running.owners.entry(winner).or_insert(now);
@@ -126,13 +138,21 @@ impl World {
 
     /// Returns whether the guest of `node` may start anew. If "no guest served the switch when its guest connected", a node sends
     /// "all that its guest has written, as if it were connected directly". That ends with another guest's first answer.
+    /// A guest that has hung answers again before it serves.
     fn is_direct(&self, switch: usize, node: NodeId) -> bool {
         let Switch { ledger, guests, .. } = &self.switches[switch];
         let is_answered =
             |number| ledger.history.get(number).is_some_and(|packet| packet.first.is_some());
         guests.connected_at.get(&node).is_some_and(|&at| {
+            let serves = |other: &NodeId| {
+                *other != node
+                    && !guests
+                        .failures
+                        .iter()
+                        .any(|(failed, span)| failed == other && span.overlaps(Span::at(at)))
+            };
             let mut since = guests.given.range(ledger.history.first_after(at)..);
-            !since.any(|(&number, nodes)| !nodes.contains(&node) && is_answered(number))
+            !since.any(|(&number, nodes)| nodes.iter().all(serves) && is_answered(number))
         })
     }
 
