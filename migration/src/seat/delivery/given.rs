@@ -20,6 +20,8 @@ pub(super) struct Given {
     sent: VecDeque<Stamp>,
     /// Whether this node has opened its gate since another one answered.
     is_owner: bool,
+    /// Whether the guest has lost those that wait.
+    pub(super) is_lost: bool,
     /// The number of the last confirmed packet-in. Standbys cannot go back.
     confirmed: u64,
 }
@@ -36,12 +38,13 @@ impl Checkpoints {
     pub(crate) fn lose_guest(&mut self) -> bool {
         let has_lost = self.given.is_owner && !self.given.waiting.is_empty();
         self.is_interrupted |= has_lost;
+        self.given.is_lost |= has_lost;
         has_lost
     }
 
     /// Takes in what the gate releases to a guest. After a move, the copies before that are the former guest's.
     pub(crate) fn guest_takes_over(&mut self, released: &VecDeque<Held>, is_replay: bool) {
-        if is_replay && self.copies.own_stamp().is_none() {
+        if is_replay && (self.given.is_lost || self.copies.own_stamp().is_none()) {
             self.given = Given { is_owner: true, ..Given::default() };
             return;
         }

@@ -173,7 +173,7 @@ impl Checkpoints {
     fn own_certainty(&self) -> Certainty {
         let was_refused =
             self.is_interrupted && self.has_own_position() && self.unreturned.is_some();
-        let is_doubtful = was_refused || (self.is_interrupted && self.given.is_ahead());
+        let is_doubtful = was_refused || self.given.is_lost;
         self.certainty().min(if is_doubtful { Certainty::Unproven } else { Certainty::Proven })
     }
 

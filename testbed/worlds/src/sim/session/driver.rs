@@ -317,8 +317,10 @@ impl seat::Io for Driver<'_, '_> {
             }
             SeatEvent::Shed(count) => self.io.out.extend((0..count).map(|_| Effect::Overflowed)),
             SeatEvent::Replayed(count) => self.io.out.push(Effect::Replayed(count)),
-            SeatEvent::Gap(Gap::UnknownPosition | Gap::LateAnswer) => self.io.out.push(Effect::Gap),
-            SeatEvent::Gap(Gap::Overflow | Gap::Mismatch) => self.io.out.push(Effect::Overflowed),
+            SeatEvent::Gap(Gap::UnknownPosition) => self.io.out.push(Effect::Gap),
+            SeatEvent::Gap(Gap::Overflow | Gap::Mismatch | Gap::LateAnswer) => {
+                self.io.out.push(Effect::Overflowed)
+            }
             SeatEvent::Gap(Gap::StaleState) => self.io.out.push(Effect::StaleState),
             SeatEvent::AppFailed(app, why) => {
                 let what = format!("an event of application {app} has no effect: {why}");
