@@ -138,10 +138,24 @@ impl Checkpoint {
     /// Returns the checkpoint that `packet` is, if it is one.
     #[inline]
     pub fn read(packet: &PacketIn) -> Option<Self> {
-        let mut rest = packet.data.get(..FRAME_BYTES)?.strip_prefix(HEADER)?;
-        if packet.in_port() != Some(PortNo::CONTROLLER) {
+        Self::decode(&packet.data).filter(|_| packet.in_port() == Some(PortNo::CONTROLLER))
+    }
+
+    /// Returns the checkpoint that `command` makes the switch send, and what it carries.
+    pub fn sent_by(command: &Message) -> Option<(Self, &[u8])> {
+        let Message::PacketOut(PacketOut { in_port: PortNo::CONTROLLER, actions, data, .. }) =
+            command
+        else {
             return None;
-        }
+        };
+        let checkpoint =
+            Self::decode(data).filter(|_| actions[..] == [Action::output(PortNo::CONTROLLER)])?;
+        Some((checkpoint, &data[FRAME_BYTES..]))
+    }
+
+    #[inline]
+    fn decode(frame: &[u8]) -> Option<Self> {
+        let mut rest = frame.get(..FRAME_BYTES)?.strip_prefix(HEADER)?;
         let by = NodeId(rest.get_u64());
         let [name, flags, after, count, digest] = std::array::from_fn(|_| rest.get_u32());
         let position = Position { after: after.into(), count, digest };

@@ -68,7 +68,6 @@ impl Checkpoints {
         self.evidence.is_slave = role == Role::Slave;
         self.evidence.slave_until = self.copies.last_number();
         if self.evidence.is_slave {
-            self.note_demotion(cx);
             self.ask_owner(cx);
         }
         true

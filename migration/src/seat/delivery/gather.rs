@@ -137,8 +137,10 @@ impl Checkpoints {
         } else {
             self.certainty()
         };
+        // The position of its own answers may lie beyond the cursor.
+        let has_cursor = self.has_cursor && !self.has_own_position();
         let state = if certainty > Certainty::Unknown { state() } else { Vec::new() };
-        for piece in Piece::of(&Offer { certainty, copies, has_cursor: self.has_cursor, state }) {
+        for piece in Piece::of(&Offer { certainty, copies, has_cursor, state }) {
             send_note(cx, node, CopiesNote::Offer(name, Some(piece)));
         }
     }

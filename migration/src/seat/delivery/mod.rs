@@ -317,7 +317,11 @@ impl Checkpoints {
         let last = entry.pop().map(|piece| piece.encode()).unwrap_or_default();
         for piece in entry {
             let message = self.next_checkpoint(out).carrying(&piece.encode());
-            out.send(&if is_bundled { bundles.add(message) } else { message });
+            if is_bundled {
+                out.send(&bundles.add(message));
+            } else {
+                out.send_command(&message);
+            }
         }
         // A guest may not have answered yet: a later checkpoint tells.
         let answered = self.copies.own_position().filter(|_| !cx.exit.has_guest);
@@ -334,8 +338,17 @@ impl Checkpoints {
             }
             return bundles.commit(|commit| out.send(commit));
         }
-        out.send(&checkpoint.carrying(&last));
+        out.send_command(&checkpoint.carrying(&last));
         self.try_bundle(cx);
+    }
+
+    /// Returns a refused command as this node sends it again. The checkpoints between such commands keep a crash from repeating
+    /// all of them, and become this node's own.
+    pub(super) fn adopt_command(&mut self, out: &impl Io, command: Message) -> Message {
+        let Some((Checkpoint { answered, .. }, piece)) = Checkpoint::sent_by(&command) else {
+            return command;
+        };
+        Checkpoint { answered, ..self.next_checkpoint(out) }.carrying(piece)
     }
 
     /// Sends a checkpoint in a bundle, if the switch has yet to show that it carries bundles out.

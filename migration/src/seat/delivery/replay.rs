@@ -9,14 +9,14 @@ use super::gather::{Gathering, rank};
 use super::{Checkpoints, Packed};
 use crate::apps::replica::Piece;
 use crate::delivery::{Delivery, Gap, Name, cursor};
-use crate::gate::{Mode, Order};
+use crate::gate::Order;
 use crate::ownership::Level;
 use crate::seat::cx::Cx;
 use crate::seat::packets::Held;
 use crate::seat::requests::Request;
 use crate::seat::{Io, SeatEvent, Timer};
 use crate::{MigrationId, NodeId, Token};
-use openflow::{FlowStats, Role};
+use openflow::FlowStats;
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -80,11 +80,9 @@ impl Checkpoints {
         self.is_interrupted &= order != Order::Drop;
     }
 
-    /// Takes in that this node has become a slave. Another node may answer before it is master again.
-    pub(super) fn note_demotion(&mut self, cx: &Cx<'_, impl Io>) {
-        let had_role = matches!(cx.gate.mode(), Mode::Process | Mode::Shadow)
-            || cx.view.status.role == Role::Master;
-        if had_role && cx.gate.mode() != Mode::Discard && cx.view.log.level >= Level::FIFTH {
+    /// Takes in that this node has lost the role in which it answers. Another node may answer before it is master again.
+    pub(crate) fn note_demotion(&mut self, cx: &Cx<'_, impl Io>) {
+        if cx.view.log.level >= Level::FIFTH {
             (self.is_interrupted, self.recovery) = (self.is_on(), None);
         }
     }

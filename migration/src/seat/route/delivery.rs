@@ -3,7 +3,7 @@
 use crate::NodeId;
 use crate::delivery::{Checkpoint, Gap};
 use crate::engine::Side;
-use crate::gate::Order;
+use crate::gate::{Mode, Order};
 use crate::ownership::Level;
 use crate::seat::cx::cx;
 use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Timer, Unconfirmed};
@@ -109,9 +109,19 @@ impl<A: App> Seat<A> {
             return;
         }
         self.show_delivery(out);
-        if self.delivery.awaits_role() && self.gate.is_open() && !self.hand_over.is(Side::Source) {
+        // A candidate may still hear of the role that it lost in the move before.
+        let answers = matches!(self.gate.mode(), Mode::Process | Mode::Shadow)
+            || self.gate.is_suspended()
+            || self.party().is_some_and(|party| party.engine().role() == Role::Master);
+        if role == Role::Slave && answers {
+            self.delivery.note_demotion(cx!(self, out));
+        }
+        if self.delivery.awaits_role() && self.gate.is_open() {
             self.order(out, Order::Shadow);
-            self.order(out, Order::Release);
+            // The engine of a source decides when it goes on.
+            if !self.hand_over.is(Side::Source) {
+                self.order(out, Order::Release);
+            }
         } else if has_waited && self.gate.is_suspended() {
             out.set_timer(Timer::Lease, Duration::ZERO);
         }

@@ -2,6 +2,7 @@
 
 use crate::engine::{self, PeerMessage, Side, SwitchEvent};
 use crate::gate::{Mode, Order};
+use crate::protocol::Fact;
 use crate::reconcile::{self, Wanted};
 use crate::seat::cx::cx;
 use crate::seat::hand_over::{Action, earlier_packets};
@@ -157,8 +158,9 @@ impl<A: App> Seat<A> {
     }
 
     fn tell_party(&mut self, out: &mut impl Io, to: NodeId, message: PeerMessage) {
-        // Another master has ended this node's stream before the marker, so the winner must replay.
-        let is_cut_short = self.delivery.awaits_role() && self.cut().is_none();
+        // Another master has ended this node's stream, perhaps before the marker, so the winner must replay.
+        let is_cut_short = self.delivery.awaits_role()
+            && self.party().is_some_and(|it| it.engine().knows(Fact::Demoted));
         let message = if is_cut_short && message == PeerMessage::End {
             PeerMessage::Nothing
         } else {

@@ -292,6 +292,7 @@ impl<A: App> Seat<A> {
         self.delivery.adopt(&mut unanswered);
         // What the switch refused was answered before all that is held.
         for command in refused {
+            let command = self.delivery.adopt_command(out, command);
             out.look_at_clock();
             // The next hand-over may come while it is on its way.
             if !self.sending(out).command(&command) {

@@ -1,7 +1,8 @@
 //! Routes the messages of the switch. A reply or an error goes to the part that sent the request.
 
-use crate::delivery::Gap;
+use crate::delivery::{Checkpoint, Gap};
 use crate::engine::{Side, SwitchEvent};
+use crate::ownership::Level;
 use crate::reconcile::Event;
 use crate::seat::cx::cx;
 use crate::seat::requests::Request;
@@ -209,6 +210,11 @@ impl<A: App> Seat<A> {
         let Some(command) = out.take_back(xid).map(bundle::unwrap) else {
             return out.report(SeatEvent::Refused(Refused::Other, code));
         };
+        if Checkpoint::sent_by(&command).is_some() {
+            let is_passed_on = is_deposed && self.view.log.level >= Level::FIFTH;
+            self.hand_over.keep_refused(is_passed_on.then_some(command));
+            return out.report(SeatEvent::Refused(Refused::Other, code));
+        }
         if let Some(apps) = &mut self.apps {
             apps.report_refused(cx!(self, out), &command, code);
         }
