@@ -24,11 +24,13 @@ macro_rules! short_and_full {
 }
 
 short_and_full! {
+    one_broken_connection_or_kill_loses_nothing,
+    what_a_low_limit_loses_is_reported,
     a_seed_decides_everything,
     without_a_fault_each_packet_in_is_answered_once_and_in_order,
     with_faults_everything_ends_and_no_node_drops_what_it_received,
     a_barrier_that_is_late_or_refused_doubles_nothing,
-    more_faults_at_once_lose_nothing_either,
+    more_faults_at_once_lose_only_what_no_node_has,
     naive_loses_under_load_and_the_simulator_sees_it,
     a_changing_timing_never_allows_two_writers,
     with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing,
@@ -73,7 +75,9 @@ fn without_a_fault_each_packet_in_is_answered_once_and_in_order(scale: u64) {
 }
 
 fn with_faults_everything_ends_and_no_node_drops_what_it_received(scale: u64) {
-    let outcome = run(Options { runs: 50 * scale, everyday: true, ..Options::default() });
+    let options = Options { runs: 50 * scale, everyday: true, ..Options::default() };
+    assert_faultless(&run(Options { delivery: Delivery::BestEffort, ..options.clone() }));
+    let outcome = run(options);
     assert_faultless(&outcome);
     assert!(outcome.tally.faults > 100 * scale, "hardly anything failed: {:?}", outcome.struck);
     let unseen: Vec<_> = outcome.struck.iter().filter(|(_, count)| **count == 0).collect();
@@ -82,12 +86,11 @@ fn with_faults_everything_ends_and_no_node_drops_what_it_received(scale: u64) {
 
 fn with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing(scale: u64) {
     let options = Options { seed: 21, runs: 20 * scale, power_cuts: true, ..Options::default() };
-    let without = run(options.clone()).tally;
+    let without = run(Options { delivery: Delivery::BestEffort, ..options.clone() }).tally;
     assert!(without.lost > 0 && without.twice > 0, "{without:?}");
     for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
         let outcome = run(Options { delivery, ..options.clone() });
         assert_faultless(&outcome);
-        // A gap excuses its run.
         let tally = outcome.tally;
         assert!(tally.replayed > 0 && tally.gaps * 5 < tally.faults, "{tally:?}");
         assert_faultless(&run(Options { delivery, faults: 0, ..options.clone() }));
@@ -96,6 +99,33 @@ fn with_copies_a_crash_loses_nothing_and_with_bundles_repeats_nothing(scale: u64
 
 fn only(fault: Fault) -> Options {
     Options { runs: 100, faults: 1, only: Some(fault), ..Options::default() }
+}
+
+/// In the first run of each kind, the owner returns before it is replaced.
+fn one_broken_connection_or_kill_loses_nothing(scale: u64) {
+    for (fault, seed) in [(Fault::ChannelLost, 282), (Fault::Kill, 857)] {
+        for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
+            let (runs, protocol) = (30 * scale, Some(Protocol::Erc));
+            let outcome =
+                run(Options { seed, runs, migrations: 1, protocol, delivery, ..only(fault) });
+            assert_faultless(&outcome);
+            let tally = outcome.tally;
+            assert!(tally.replayed > 0 && (tally.lost, tally.gaps) == (0, 0), "{tally:?}");
+        }
+    }
+}
+
+fn what_a_low_limit_loses_is_reported(scale: u64) {
+    for (delivery, limit) in [(Delivery::BestEffort, 12), (Delivery::AtLeastOnce, 44)] {
+        let outcome = run(Options {
+            runs: 8 * scale,
+            held_packets: Some(limit),
+            delivery,
+            ..Options::default()
+        });
+        assert_faultless(&outcome);
+        assert!(outcome.tally.lost > 0, "{:?}", outcome.tally);
+    }
 }
 
 fn a_barrier_that_is_late_or_refused_doubles_nothing(scale: u64) {
@@ -118,16 +148,21 @@ fn what_others_do_to_a_switch_ends_no_migration_badly_from_the_second_level_on()
     }
 }
 
-fn more_faults_at_once_lose_nothing_either(scale: u64) {
+fn more_faults_at_once_lose_only_what_no_node_has(scale: u64) {
     let outcome = run(Options { seed: 500_000, runs: 30 * scale, faults: 3, ..Options::default() });
     assert_faultless(&outcome);
     assert!(outcome.tally.faults > 100 * scale, "hardly anything failed: {:?}", outcome.struck);
 }
 
 fn naive_loses_under_load_and_the_simulator_sees_it(scale: u64) {
-    let naive = Some(Protocol::Naive);
-    let outcome =
-        run(Options { runs: 5 * scale, faults: 0, protocol: naive, ..Options::default() });
+    let (naive, delivery) = (Some(Protocol::Naive), Delivery::BestEffort);
+    let outcome = run(Options {
+        runs: 5 * scale,
+        faults: 0,
+        protocol: naive,
+        delivery,
+        ..Options::default()
+    });
     assert_faultless(&outcome);
     assert!(outcome.tally.lost > 5 * scale, "{:?}", outcome.tally);
 }

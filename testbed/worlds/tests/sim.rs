@@ -20,9 +20,14 @@ fn every_owner_keeps_its_switch_as_declared() {
 #[test]
 #[ignore = "test-all: slow"]
 fn what_is_broken_on_purpose_is_detected() {
-    // The fence is a second line: gate and lease stop everything before it does.
-    let second_lines = [Mutant::NoFence];
-    for &mutant in Mutant::value_variants().iter().filter(|mutant| !second_lines.contains(mutant)) {
+    // Copies would make up for most of these.
+    let delivery = Delivery::BestEffort;
+    for &mutant in Mutant::value_variants() {
+        // Only a guest's writes come at any time, so that the fence alone stops them.
+        let (workload, delivery) = match mutant {
+            Mutant::NoFence => (Workload::Guest, Delivery::default()),
+            _ => (Workload::Answers, delivery),
+        };
         // This one does harm only to a winner that an earlier move has left EQUAL.
         let is_rare = mutant == Mutant::CommitMakesAnHeir;
         let migrations = if is_rare { 60 } else { Scenario::default().migrations };
@@ -42,6 +47,8 @@ fn what_is_broken_on_purpose_is_detected() {
                 everyday,
                 only,
                 mutant,
+                workload,
+                delivery,
                 ..Scenario::default()
             };
             (1..=1_000).find_map(|seed| {
@@ -63,6 +70,7 @@ fn what_is_broken_on_purpose_is_detected() {
 fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
     let outcome = sim::run(&Scenario {
         seed: 500_082,
+        delivery: Delivery::BestEffort,
         protocol: Some(Protocol::Erc),
         level: Level::THIRD,
         faults: 3,
@@ -82,6 +90,7 @@ fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
     let scenario = Scenario {
         seed: 158,
+        delivery: Delivery::BestEffort,
         migrations: 30,
         protocol: Some(Protocol::ErcE2sS2e),
         faults: 0,
@@ -171,13 +180,14 @@ fn with_copies_crashes_neither_lose_nor_double_the_state_of_applications(scale: 
     for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce] {
         let tally = campaign(&Scenario { delivery, ..apps.clone() }, 12 * scale);
         assert!(tally.faults > 15 * scale && tally.replayed > 100 * scale, "{tally:?}");
-        // A gap excuses the packet-ins before it.
+        // The state is not checked for the time before more nodes failed than the standbys cover.
         assert_exercised(
             &tally,
             &[(Activity::StateChecked, tally.raised / 2), (Activity::ProgramFailed, 1)],
         );
     }
-    let without = campaign(&Scenario { everyday: true, ..apps }, 2 * scale);
+    let without =
+        campaign(&Scenario { everyday: true, delivery: Delivery::BestEffort, ..apps }, 2 * scale);
     assert!(without.faults > 2 * scale, "{without:?}");
 }
 
@@ -233,7 +243,7 @@ fn two_standbys_among_many_nodes_lose_nothing(scale: u64) {
         let pool = Scenario { more_nodes: 2, workload, delivery, ..Scenario::default() };
         let moves = campaign(&Scenario { faults: 0, ..pool.clone() }, scale);
         assert_eq!((moves.lost, moves.gaps), (0, 0), "{moves:?}");
-        // A gap would excuse losses. Only a restart of the switch, or several faults at once, may cause one.
+        // Only a restart of the switch, or several faults at once, may cause a gap.
         let faults = campaign(&pool, 3 * scale);
         assert!(faults.replayed > 0 && faults.gaps * 5 <= faults.faults, "{faults:?}");
     }

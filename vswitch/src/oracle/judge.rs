@@ -58,6 +58,8 @@ pub enum Harm {
     Forgets(u64),
     /// This node keeps its memory, but does not work or cannot be reached.
     Silences(u64),
+    /// This node tells the switch that it wants no more copies, as a standby does that is replaced. That is no failure.
+    Dismisses(u64),
     /// The log stands still. That permits nothing, but no failed node recovers meanwhile.
     StopsLog,
 }
@@ -123,7 +125,9 @@ impl Case {
     /// Returns whether a node may have had to keep more packet-ins within `life` than its limit allows. It also keeps those whose
     /// answers no checkpoint has confirmed yet.
     pub fn exceeds_limit(&self, history: &History, life: Span) -> bool {
-        let room = self.promise.held_limit.saturating_sub(MAX_REPEATS);
+        // A backlog sheds beyond three quarters of the limit.
+        let limit = self.promise.held_limit;
+        let room = limit.saturating_sub(MAX_REPEATS.max(limit / 4));
         let Some(oldest) = history.first_after(life.until).checked_sub(room + 1) else {
             return false;
         };
@@ -174,8 +178,8 @@ impl Judge<'_> {
         if packet.is_out_of_order {
             wrong.extend(self.disorder(life(first)).err());
         }
-        for (before, again) in [&first].into_iter().chain(&packet.repeats).zip(&packet.repeats) {
-            wrong.extend(self.repeat(life(*again), [before.by, again.by]).err());
+        for again in &packet.repeats {
+            wrong.extend(self.repeat(life(*again)).err());
         }
         wrong
     }
@@ -202,18 +206,19 @@ impl Judge<'_> {
     /// Returns whether a recipient still has its copy at the end of `life`. A standby that is replaced gets no later
     /// packet-ins, and its successor has its copies.
     fn keeps(&self, node: u64, number: u64, life: Span) -> bool {
-        let forgets =
-            |fault: &Fault| fault.harm == Harm::Forgets(node) && fault.span.overlaps(life);
+        let forgets = |fault: &Fault| {
+            [Harm::Forgets(node), Harm::Dismisses(node)].contains(&fault.harm)
+                && fault.span.overlaps(life)
+        };
         let later = number..self.history.first_after(life.until);
         let mut later = later.filter_map(|number| self.history.get(number));
         !self.case.faults.iter().any(forgets) && later.all(|it| it.recipients.contains(node))
     }
 
-    /// Judges the repeat of an answer. The node that gave the answer or the repeat must have failed.
-    fn repeat(&mut self, life: Span, by: [u64; 2]) -> Result<(), Wrong> {
+    /// Judges the repeat of an answer. Each counts against the limit of one failure.
+    fn repeat(&mut self, life: Span) -> Result<(), Wrong> {
         let lately = Span { from: life.from.saturating_sub(HAND_OVER_WAIT_US), ..life };
-        let is_cause =
-            |failure: &Failure| by.contains(&failure.node) && failure.span.overlaps(lately);
+        let is_cause = |failure: &Failure| failure.span.overlaps(lately);
         match self.case.promise.mode {
             Mode::BestEffort if failed(&self.failures, lately).count() > 0 => Ok(()),
             Mode::AtLeastOnce if self.failures.iter().any(is_cause) => {

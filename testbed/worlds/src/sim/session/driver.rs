@@ -11,7 +11,7 @@ use crate::sim::workload::Workload;
 use baton_app::protocol::Input;
 use bytes::Bytes;
 use migration::apps::chain::Presence;
-use migration::delivery::Gap;
+use migration::delivery::{Checkpoint, Gap};
 use migration::engine::{self, Engine, Outcome, Side, Standing, Terms};
 use migration::ownership::{AbortReason, Op, Ownership, State};
 use migration::seat::{
@@ -219,10 +219,11 @@ impl seat::Io for Driver<'_, '_> {
     }
 
     fn send_command(&mut self, message: &Message) -> Xid {
-        if message.changes_switch() {
+        let kind = if Checkpoint::sent_by(message).is_some() { Kind::Step } else { Kind::Answer };
+        if message.changes_switch() && kind == Kind::Answer {
             self.io.cross(Boundary::Answer);
         }
-        let xid = self.send_as(message, Kind::Answer);
+        let xid = self.send_as(message, kind);
         let written = &mut self.kept.written;
         if written.len() == MAX_WRITTEN {
             written.pop_front();

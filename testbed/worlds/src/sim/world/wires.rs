@@ -12,8 +12,8 @@ use crate::sim::switch::{BarrierFault, Switch};
 use bytes::Bytes;
 use migration::NodeId;
 use migration::seat::HandOver;
-use openflow::{Dpid, ErrorCode, ErrorMessage, Frame, Message};
-use vswitch::oracle::{Recipients, Span};
+use openflow::{AsyncKind, Dpid, ErrorCode, ErrorMessage, Frame, Message};
+use vswitch::oracle::{self, Harm, Recipients, Span};
 use vswitch::{Change, ConnectionId, FOREIGN_MASTER, Output};
 
 /// How long another controller than ours may be the only one that answers.
@@ -254,7 +254,12 @@ impl World {
         }
         match self.switches[switch].barrier.take() {
             None => 0,
-            Some(BarrierFault::Late(late)) => late,
+            Some(BarrierFault::Late(late)) => {
+                // It delays hand-overs and new standbys as a log does that stands still.
+                self.log.outage += late / 2;
+                self.book_fault(Harm::StopsLog, self.now() + late);
+                late
+            }
             Some(BarrierFault::Refused) => {
                 let code = ErrorCode::BAD_REQUEST_TYPE;
                 frame.message = Message::Error(ErrorMessage { code, data: Bytes::new() });
@@ -458,6 +463,13 @@ impl World {
             self.violate_if_exact(format!("P1: node {node} changes a switch without a lease"));
         }
         let at = self.connections[by.0 as usize].to_switch.arrival(now, &mut self.rng);
+        if stamp.kind == Kind::Other && declines_copies(&bytes) {
+            let (switch, span) = (self.connection(by).switch, Span { from: now, until: at });
+            self.switches[switch]
+                .ledger
+                .faults
+                .push(oracle::Fault { harm: Harm::Dismisses(node.0), span });
+        }
         self.queue.at(at, Event::ToSwitch { by, bytes, stamp });
     }
 
@@ -518,4 +530,12 @@ impl World {
     fn io<'a>(&'a self, node: NodeId, out: &'a mut Vec<Effect>) -> Io<'a> {
         self.node(node).io(self.now(), self.scenario.mutant, out)
     }
+}
+
+/// Returns whether a message tells the switch to send a slave no packet-ins.
+fn declines_copies(bytes: &Bytes) -> bool {
+    let Ok(Frame { message: Message::SetAsync(masks), .. }) = Frame::decode(bytes) else {
+        return false;
+    };
+    masks.get(AsyncKind::PACKET_IN_SLAVE) == Some(0)
 }
