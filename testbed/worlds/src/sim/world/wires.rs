@@ -537,5 +537,5 @@ fn declines_copies(bytes: &Bytes) -> bool {
     let Ok(Frame { message: Message::SetAsync(masks), .. }) = Frame::decode(bytes) else {
         return false;
     };
-    masks.get(AsyncKind::PACKET_IN_SLAVE) == Some(0)
+    masks.mask(AsyncKind::PACKET_IN_SLAVE) == Some(0)
 }
