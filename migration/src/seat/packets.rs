@@ -113,6 +113,10 @@ impl PacketGate {
         &mut self.backlog
     }
 
+    pub(super) fn kept(&self) -> impl Iterator<Item = &Held> {
+        self.gate.kept()
+    }
+
     pub(super) fn marker_waits(&self) -> bool {
         self.gate.kept().any(|held| matches!(held, Held::Marker(_)))
     }

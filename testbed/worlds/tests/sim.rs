@@ -110,6 +110,21 @@ fn a_restarted_owner_leaves_the_switch_to_a_node_that_has_the_state() {
     assert_eq!(outcome.violations, [""; 0]);
 }
 
+/// In these a crash or another master meets a direct move, or a former owner is asked for copies that it has dropped.
+#[test]
+fn rare_take_overs_keep_the_promises() {
+    let (usual, delivery) = (Scenario::default, Delivery::ExactlyOnce);
+    for scenario in [
+        Scenario { seed: 2_028, faults: 3, power_cuts: true, ..usual() },
+        Scenario { seed: 3_976, faults: 3, power_cuts: true, ..usual() },
+        Scenario { seed: 3_369, everyday: true, delivery, ..usual() },
+        Scenario { seed: 3_108, workload: Workload::Apps, power_cuts: true, ..usual() },
+        Scenario { seed: 38, workload: Workload::Guest, faults: 0, ..usual() },
+    ] {
+        assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
+    }
+}
+
 /// Makes a short test and a longer one from each of these functions, which take a factor for their numbers of seeds.
 macro_rules! short_and_full {
     ($($test:ident,)*) => {$(

@@ -140,11 +140,12 @@ impl Checkpoints {
         from: NodeId,
         note: CopiesNote,
     ) -> bool {
-        let (is_in_step, progress) = (self.is_in_step(), &mut self.catch_up);
+        let (is_in_step, is_ahead) = (self.is_in_step(), self.is_ahead());
+        let progress = &mut self.catch_up;
         match note {
             CopiesNote::Gather(name) => self.handle_gather(cx, from, name),
             CopiesNote::Offer(name, piece) => return self.handle_offer(cx, from, name, piece),
-            CopiesNote::Want(_) if !is_in_step || self.given.is_ahead() => {
+            CopiesNote::Want(_) if !is_in_step || is_ahead || self.given.is_ahead() => {
                 send_note(cx, from, CopiesNote::NotInStep);
             }
             CopiesNote::Want(first) => {
@@ -165,6 +166,9 @@ impl Checkpoints {
 
     /// Sends the copies to the nodes whose first checkpoint has come here too.
     pub(super) fn share_copies(&mut self, cx: &mut Cx<'_, impl Io>) {
+        if self.is_ahead() {
+            return;
+        }
         let version = cx.exit.version;
         self.askers.retain(|&node, &mut first| {
             let Some(excerpt) = self.copies.excerpt(first).filter(|_| !self.given.is_ahead())

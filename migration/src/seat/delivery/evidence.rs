@@ -60,6 +60,12 @@ impl Checkpoints {
         self.certainty() == Certainty::Proven
     }
 
+    /// Returns whether this node has dropped the copies of its own answers, which the switch has not confirmed and may never get.
+    pub(super) fn is_ahead(&self) -> bool {
+        let is_unconfirmed = self.unreturned.is_some() || self.unconfirmed > 0;
+        (self.has_own_position() && is_unconfirmed) || self.given.is_ahead()
+    }
+
     /// Takes in the role that the switch has told; returns whether this node has become a slave, or is one no longer.
     pub(crate) fn follow_role(&mut self, cx: &mut Cx<'_, impl Io>, role: Role) -> bool {
         if self.evidence.is_slave == (role == Role::Slave) {

@@ -129,14 +129,7 @@ impl Checkpoints {
         let Some(copies) = copies else {
             return send_note(cx, node, CopiesNote::Offer(name, None));
         };
-        // The switch may yet refuse the last answers of a former owner.
-        let is_doubtful =
-            self.has_own_position() && (self.unreturned.is_some() || self.unconfirmed > 0);
-        let certainty = if is_doubtful || self.given.is_ahead() {
-            Certainty::Unknown
-        } else {
-            self.certainty()
-        };
+        let certainty = if self.is_ahead() { Certainty::Unknown } else { self.certainty() };
         // The position of its own answers may lie beyond the cursor.
         let has_cursor = self.has_cursor && !self.has_own_position();
         let state = if certainty > Certainty::Unknown { state() } else { Vec::new() };

@@ -140,6 +140,15 @@ impl HandOvers {
         self.is(Side::Target) && self.party().is_some_and(lacks)
     }
 
+    /// Returns whether another master has come between a source that cuts by its role and this target.
+    pub(super) fn follows_stranger(&self) -> bool {
+        self.is(Side::Target)
+            && self.party().is_some_and(|Party { engine, .. }| {
+                engine.terms().protocol.table().needs_role_status()
+                    && engine.token() != engine.terms().token
+            })
+    }
+
     pub(super) fn cut_of_source(&self) -> Option<Cut> {
         self.party()?.cut_of_source
     }

@@ -1,6 +1,7 @@
 //! What parties tell each other: the engine's messages, with the state and the packet-ins that they carry.
 
 use super::{Action, HandOvers, Party, restart};
+use crate::delivery::Delivery;
 use crate::engine::{Event, PeerMessage, Side, Timer};
 use crate::ownership::Level;
 use crate::protocol::Fact;
@@ -162,7 +163,11 @@ impl HandOvers {
                 peer.send_state(party, app);
                 let (gate, is_old) = (peer.cx.gate, peer.cx.view.log.level < Level::FOURTH);
                 let backlog = gate.backlog().iter().take_while(|_| is_old).filter_map(Held::packet);
-                let held = backlog.chain(gate.since_cut()).cloned().map(Message::PacketIn);
+                let is_backlog = peer.holds_backlog(party);
+                let held = backlog
+                    .chain(gate.since_cut().take_while(|_| !is_backlog))
+                    .cloned()
+                    .map(Message::PacketIn);
                 peer.send_frames(party.refused.iter().cloned().chain(held), Body::Kept);
                 peer.send_backlog(party, cut, true)
             }
@@ -229,6 +234,14 @@ impl<O: Io> Peer<'_, '_, O> {
         sent
     }
 
+    /// Returns whether what a deposed source holds back belongs to its backlog. The winner's checkpoints need the positions.
+    fn holds_backlog(&self, party: &Party) -> bool {
+        let view = self.cx.view;
+        party.engine.side() == Side::Source
+            && view.log.level >= Level::FIFTH
+            && view.status.delivery == Delivery::AtLeastOnce
+    }
+
     /// Sends the source's backlog; returns its last word.
     fn send_backlog(&mut self, party: &Party, cut: Cut, is_rest: bool) -> Body {
         let (gate, version) = (self.cx.gate, self.cx.exit.version);
@@ -236,10 +249,12 @@ impl<O: Io> Peer<'_, '_, O> {
         if self.cx.view.log.level < Level::FOURTH {
             return if is_rest { Body::Rest(account) } else { Body::End(account) };
         }
-        let packets = gate.backlog().iter().filter_map(|held| {
-            let frame = encode(version, Message::PacketIn(held.packet()?.clone()))?;
-            Some((frame, held.stamp().map(|stamp| stamp.position)))
-        });
+        let with_held = is_rest && self.holds_backlog(party);
+        let packets =
+            gate.backlog().iter().chain(gate.kept().take_while(|_| with_held)).filter_map(|held| {
+                let frame = encode(version, Message::PacketIn(held.packet()?.clone()))?;
+                Some((frame, held.stamp().map(|stamp| stamp.position)))
+            });
         let body = |first, packets| Body::Backlog { first, packets };
         let backlog = self.send_chunks(packets, |(frame, _)| frame.len(), body);
         let waited_ms = gate.backlog().describe(self.cx.out.now()).waited.as_millis() as u64;

@@ -263,7 +263,11 @@ impl<A: App> Seat<A> {
             return self.gate.await_lease(out, order);
         }
         // Without the last word of its source, a target lacks the backlog.
-        let release = if self.hand_over.lacks_ending() { Order::ReleaseAll } else { order };
+        let release = if self.hand_over.follows_stranger() || self.hand_over.lacks_ending() {
+            Order::ReleaseAll
+        } else {
+            order
+        };
         let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
         let has_state = self.app_state().map(Replica::has_missed_nothing);
         if replays && self.delivery.awaits_replay(cx!(self, out), has_state) {

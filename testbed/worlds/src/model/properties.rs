@@ -23,7 +23,8 @@ pub(super) const PROPERTIES: [(&str, Holds); 7] = [
 
 /// No state change is accepted out of token order, and no two nodes answer that the switch would listen to.
 ///
-/// In a group without a master the lease is the only fence, which is not in the model.
+/// In a group without a master the lease is the only fence, which is not in the model. `docs/protocols.md`: "No master fences S;
+/// only its lease does". The simulator has leases, and checks this case.
 fn one_writer(scenario: &Scenario, world: &World) -> bool {
     if scenario.table().exchange.target_is_equal && !world.exact {
         return true;
@@ -43,7 +44,8 @@ fn nothing_lost(scenario: &Scenario, world: &World) -> bool {
         let missing = world.ended && numbered().any(|(packet, _)| lost(packet));
         return !twice && !missing;
     }
-    // Two failures together are more than is promised. What a switch that restarts or leaves had raised went with it,
+    // The model has no copies, and without them `docs/protocols.md` promises delivery only "with one failure".
+    // What a switch that restarts or leaves had raised went with it,
     // and another master than ours has what it was sent.
     let foreign = world.restarted || world.gone || world.usurped;
     if !world.ended || scenario.faults > 1 || foreign {
