@@ -97,6 +97,8 @@ impl Given {
     /// Takes in that the gate opens, and the unconfirmed packet-ins before those that it releases.
     pub(super) fn inherit(&mut self, earlier: impl Iterator<Item = Stamp>) {
         if !std::mem::replace(&mut self.is_owner, true) {
+            // Another owner may have confirmed more since these requests.
+            self.before_echoes = [None; 2];
             let known = self.sent.back().map(|stamp| stamp.number);
             self.sent.extend(earlier.filter(|stamp| Some(stamp.number) > known));
         }
