@@ -549,7 +549,7 @@ async fn candidates_race_and_auto_selects_them() {
     let (_, stdout, _) = cluster.baton(&["migration", "show", "1"]).await;
     assert!(stdout.contains("protocol   erc, rule ready-first, token 2\n"), "{stdout}");
     assert!(stdout.contains("|  no answer in time\n"), "{stdout}");
-    assert!(stdout.contains("* node 2 asked too: no answer before"), "{stdout}");
+    assert!(stdout.contains("* node 2 not asked: it was not in step in time"), "{stdout}");
     assert!(stdout.contains("|<----- marker of node 3 -----|"), "{stdout}");
 }
 

@@ -279,7 +279,21 @@ fn holds(found: &Value, wanted: &Value) -> bool {
             // These two depend on when and where the question was asked.
             let mut lasting =
                 wanted.iter().filter(|(key, _)| *key != "answered_by" && *key != "applied");
-            lasting.all(|(key, value)| found.get(key).is_some_and(|it| holds(it, value)))
+            let is_race = wanted.get("candidates").is_some_and(|it| items(it).count() > 1);
+            lasting.all(|(key, value)| match (key.as_str(), found.get(key)) {
+                (_, None) => false,
+                // Earlier releases left out the time before the invitation, and the messages of losers.
+                ("total_us", Some(total)) => {
+                    let parts = [value, &found["open_us"], &found["prepare_us"]];
+                    total.as_u64() == parts.into_iter().map(Value::as_u64).sum()
+                }
+                ("messages", Some(counts)) if is_race => value
+                    .as_object()
+                    .unwrap()
+                    .iter()
+                    .all(|(kind, count)| counts[kind].as_u64() >= count.as_u64()),
+                (_, Some(it)) => holds(it, value),
+            })
         }
         (Value::Array(found), Value::Array(wanted)) => {
             found.len() == wanted.len() && found.iter().zip(wanted).all(|(a, b)| holds(a, b))
