@@ -4,12 +4,10 @@
 //! of [`Seat::take_heard`](super::Seat::take_heard) once: to be answered if the gate lets it through, and as a copy if another node answers it.
 
 use super::view::LogView;
-use super::{Io, Marker, Reading, Seat, SeatEvent, SwitchStatus};
-use crate::delivery::Gap;
+use super::{Io, Marker, Reading, SwitchStatus};
 use crate::gate::Mode;
 use crate::ownership::Level;
 use crate::{MigrationId, NodeId};
-use network::App;
 use openflow::{PacketIn, Role};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -103,30 +101,6 @@ pub struct GuestConfiguration {
     pub writes: Vec<u64>,
     /// A digest of the place of each flow, and of the number of each group and meter.
     pub objects: Vec<u64>,
-}
-
-impl<A: App> Seat<A> {
-    /// Returns whose guest had the switch before the move that is under way, if one is.
-    pub fn source_of_move(&self, out: &impl Io) -> Option<Writer> {
-        let (_, migration) =
-            self.view.log.running.as_ref().filter(|_| self.counts_late_answers())?;
-        Some(if migration.source == out.me() {
-            Writer::Ours
-        } else {
-            Writer::Theirs(migration.source)
-        })
-    }
-
-    /// Reports that a guest's late answer may be lost.
-    pub fn report_late_answer(&self, out: &mut impl Io) {
-        if self.counts_late_answers() {
-            out.report(SeatEvent::Gap(Gap::LateAnswer));
-        }
-    }
-
-    fn counts_late_answers(&self) -> bool {
-        self.delivery.is_on() && self.view.log.level >= Level::FIFTH
-    }
 }
 
 impl GuestNote {

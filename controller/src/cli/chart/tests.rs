@@ -305,12 +305,8 @@ fn every_message_fits_its_arrow() {
 
 #[test]
 fn time_counts_from_the_request_and_a_late_candidate_is_not_asked() {
-    let marks = [Mark {
-        at_us: 9_000,
-        node: NodeId(S),
-        what: What::Sent(Message::Start),
-        peer: Some(NodeId(T)),
-    }];
+    let marks =
+        [Mark { at_us: 9_000, node: NodeId(S), what: Sent(M::Start), peer: Some(NodeId(T)) }];
     let chart = draw(&parties(T, &[T, 7]), &marks, 700);
     for part in [" 0  * the move is requested", " 700  |---", "node 7 not asked"] {
         assert!(chart.contains(part), "{chart}");

@@ -137,7 +137,7 @@ mod tests {
     use crate::delivery::Name;
 
     fn packet(number: u8) -> (Stamp, Bytes) {
-        let position = Position::at(Name::default()).then(&[number; 60]);
+        let position = Position { count: number.into(), ..Position::at(Name::default()) };
         (Stamp { number: number.into(), position }, vec![number].into())
     }
 

@@ -6,7 +6,7 @@ use crate::engine::Side;
 use crate::gate::{Mode, Order};
 use crate::ownership::Level;
 use crate::seat::cx::cx;
-use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Timer, Unconfirmed};
+use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Timer, Unconfirmed, Writer};
 use network::App;
 use openflow::{FlowStats, Role};
 use std::time::Duration;
@@ -62,6 +62,28 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Returns whose guest had the switch before the move that is under way, if one is.
+    pub fn source_of_move(&self, out: &impl Io) -> Option<Writer> {
+        let (_, migration) =
+            self.view.log.running.as_ref().filter(|_| self.counts_late_answers())?;
+        Some(if migration.source == out.me() {
+            Writer::Ours
+        } else {
+            Writer::Theirs(migration.source)
+        })
+    }
+
+    /// Reports that a guest's late answer may be lost.
+    pub fn report_late_answer(&self, out: &mut impl Io) {
+        if self.counts_late_answers() {
+            out.report(SeatEvent::Gap(Gap::LateAnswer));
+        }
+    }
+
+    fn counts_late_answers(&self) -> bool {
+        self.delivery.is_on() && self.view.log.level >= Level::FIFTH
+    }
+
     pub(super) fn follow_delivery(&mut self, out: &mut impl Io) {
         self.delivery.follow_log(cx!(self, out));
         self.cuts.successor.take_if(|_| self.delivery.is_on());
@@ -114,7 +136,7 @@ impl<A: App> Seat<A> {
             || self.gate.is_suspended()
             || self.party().is_some_and(|party| party.engine().role() == Role::Master);
         if role == Role::Slave && answers {
-            self.delivery.note_demotion(cx!(self, out));
+            self.delivery.note_demotion(&*cx!(self, out));
         }
         if self.delivery.awaits_role() && self.gate.is_open() {
             self.order(out, Order::Shadow);

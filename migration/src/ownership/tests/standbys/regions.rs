@@ -149,7 +149,7 @@ enum Step {
     Cordon(NodeId),
     /// Takes the next step of a move of `W`, or opens one to this node.
     Move(NodeId),
-    InStep(NodeId),
+    CatchUp(NodeId),
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -162,7 +162,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => node().prop_map(Step::Disconnect),
         1 => node().prop_map(Step::Cordon),
         6 => node().prop_map(Step::Move),
-        8 => node().prop_map(Step::InStep),
+        8 => node().prop_map(Step::CatchUp),
     ]
 }
 
@@ -175,7 +175,7 @@ fn take(replica: &mut Replica, step: Step) {
         Step::Die(node) => _ = replica.apply(Op::NodesDown { nodes: vec![(node, BOOT)] }),
         Step::Disconnect(node) => _ = replica.sessions(node, &[], &[W]),
         Step::Cordon(node) => _ = replica.apply(Op::Cordon { node, reason: String::new() }),
-        Step::InStep(node) => (0..SWITCHES).for_each(|n| replica.in_step(node, Dpid(W.0 + n))),
+        Step::CatchUp(node) => (0..SWITCHES).for_each(|n| replica.in_step(node, Dpid(W.0 + n))),
         Step::Move(node) => {
             let Some(id) = replica.0.switches[&W].migration else {
                 return drop(replica.open(&[node]));
