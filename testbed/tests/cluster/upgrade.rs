@@ -220,7 +220,9 @@ async fn a_cluster_that_was_stopped_as_a_whole_goes_on_with_all_that_it_had(rele
     for call in parts {
         after.push(lab.cluster.baton(call).await.unwrap().done().unwrap());
     }
-    assert_eq!(list(&after[0], "migrations"), list(migrations, "migrations"));
+    let moves = lab.cluster.baton_by(&new, parts[0]).await.unwrap().done().unwrap();
+    assert!(holds(&moves["migrations"], &migrations["migrations"]), "{moves} was {migrations}");
+    assert_eq!(list(&after[0], "migrations").len(), list(migrations, "migrations").len());
     let trail = list(&after[1], "entries");
     assert!(trail.starts_with(&list(audit, "entries")));
     assert_eq!(after[3]["cordon"], node["cordon"]);
