@@ -15,8 +15,8 @@ cd "$(mktemp -d)"
 edits= most=2.3
 if [ "${1-}" = --short ]; then
     edits='s/^repetitions: .*/repetitions: 1/; s/^duration: 30s/duration: 12s/; s/^duration: 8s/duration: 4s/
-        s/delay: 10ms/delay: 50ms/; s/share: 0.1/share: 0.25/; s/rate: [0-9]*/rate: 50/'
-    # With that share, the seed makes four of the first 13 moves slow. The percentile is the time of one of them.
+        s/delay: 10ms/delay: 50ms/; s/rate: [0-9]*/rate: 50/'
+    # Of so few moves, the percentile is nearly the slowest, whose target may also have to get in step first.
     most=3
 fi
 
