@@ -89,7 +89,7 @@ fn a_backup_that_inherits_still_has_what_it_sent_to_the_first_heir() {
 #[ignore = "test-all: slow"]
 fn a_migration_whose_marker_the_source_has_passed_ends_at_once() {
     let scenario = Scenario {
-        seed: 158,
+        seed: 168,
         delivery: Delivery::BestEffort,
         migrations: 30,
         protocol: Some(Protocol::ErcE2sS2e),
