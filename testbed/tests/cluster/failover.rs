@@ -72,7 +72,18 @@ async fn a_newcomer_that_takes_a_switch_over_answers_all_that_it_is_sent() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn two_nodes_that_die_together_make_one_change_of_each_switch() {
+async fn two_nodes_that_fall_silent_together_make_one_change_of_each_switch() {
+    lose_two_nodes(|cluster, node| cluster.pause(node), 1).await;
+}
+
+/// docs/failover.md: the switches of a process that ends move "at once". Two processes close their ports one after the other.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn two_nodes_that_are_killed_together_make_at_most_one_change_each() {
+    lose_two_nodes(|cluster, node| cluster.kill_at_once(node), 2).await;
+}
+
+async fn lose_two_nodes(strike: fn(&mut Cluster, u64) -> Result<(), Failure>, most_changes: usize) {
     let mut lab = start_with(8, Options { nodes: 5, ..Default::default() }).await;
     let leader = lab.cluster.leader().await.unwrap();
     let before = owners(&lab).await;
@@ -81,7 +92,7 @@ async fn two_nodes_that_die_together_make_one_change_of_each_switch() {
     assert!(before.keys().any(orphaned), "switches are spread over all nodes: {before:?}");
 
     for &victim in &victims {
-        lab.cluster.kill_at_once(victim).unwrap();
+        strike(&mut lab.cluster, victim).unwrap();
     }
     for switch in &lab.switches {
         let is_live = || switch.master().is_some_and(|master| !victims.contains(&master));
@@ -89,8 +100,9 @@ async fn two_nodes_that_die_together_make_one_change_of_each_switch() {
         lab.agrees().await.unwrap();
     }
     for (dpid, (owner, changes)) in owners(&lab).await {
-        let expected = before[&dpid].1 + usize::from(orphaned(&dpid));
-        assert_eq!(changes, expected, "{dpid} went to one that was dead as well, or for nothing");
+        let expected = if orphaned(&dpid) { 1..=most_changes } else { 0..=0 };
+        let changes = changes - before[&dpid].1;
+        assert!(expected.contains(&changes), "{dpid} has changed hands {changes} times");
         assert!(!victims.contains(&owner) && (orphaned(&dpid) || owner == before[&dpid].0));
     }
     for victim in victims {
