@@ -107,6 +107,7 @@ impl Connection {
             }
             stream.write_all(&std::mem::take(&mut self.out)).await?;
             tokio::select! {
+                biased;
                 changed = behaviours.changed() => changed.map_err(io::Error::other)?,
                 read = stream.read_buf(&mut inbox), if behaviour != Behaviour::Hung => if read? == 0 {
                     return Ok(());
