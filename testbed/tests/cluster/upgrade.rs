@@ -284,10 +284,15 @@ fn holds(found: &Value, wanted: &Value) -> bool {
             let is_race = wanted.get("candidates").is_some_and(|it| items(it).count() > 1);
             lasting.all(|(key, value)| match (key.as_str(), found.get(key)) {
                 (_, None) => false,
-                // Earlier releases left out the time before the invitation, and the messages of losers.
+                // Earlier releases left out the time before the invitation, a winner's wait after its first proposal, and the
+                // messages of losers. Where two clocks disagreed, they took the transit for negative.
+                ("take_over_us", Some(took)) => took.as_u64() >= value.as_u64(),
                 ("total_us", Some(total)) => {
-                    let parts = [value, &found["open_us"], &found["prepare_us"]];
-                    total.as_u64() == parts.into_iter().map(Value::as_u64).sum()
+                    let us = |time: &Value| time.as_i64().unwrap();
+                    let waited = us(&found["take_over_us"]) - us(&wanted["take_over_us"]);
+                    let whole =
+                        us(value) + us(&found["open_us"]) + us(&found["prepare_us"]) + waited;
+                    us(total) == whole || (found["transit_us"] == 0 && us(total) > whole)
                 }
                 ("messages", Some(counts)) if is_race => value
                     .as_object()
