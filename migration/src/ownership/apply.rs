@@ -88,6 +88,19 @@ impl Ownership {
         }
     }
 
+    /// Returns the `candidates` with which a race begins. It leaves out the owner, which the node that was asked may not know, and
+    /// nodes that are down or have no session, unless no other remains.
+    pub fn starters(&self, dpid: Dpid, candidates: &[NodeId]) -> Vec<NodeId> {
+        let mut starters = candidates.to_vec();
+        if candidates.len() > 1 && self.level() >= super::Level::FIFTH {
+            starters.retain(|node| Some(*node) != self.owner_of(dpid));
+            if starters.iter().any(|node| self.can_serve(*node, dpid)) {
+                starters.retain(|it| self.can_serve(*it, dpid) || !self.nodes.contains_key(it));
+            }
+        }
+        starters
+    }
+
     /// Returns the node that should own `dpid`: of its heirs, the best that takes switches, or any live one.
     fn best_owner(&self, dpid: Dpid, served: &Loads) -> Option<NodeId> {
         let heirs = self.heirs(dpid);
@@ -486,10 +499,7 @@ impl Entry<'_> {
 
     pub(super) fn open(&mut self, mut request: MoveRequest) -> Result<MigrationId, Refusal> {
         let dpid = request.dpid;
-        if request.candidates.len() > 1 && self.state.level() >= super::Level::FIFTH {
-            // The node that was asked may not know the newest owner.
-            request.candidates.retain(|node| Some(*node) != self.state.owner_of(dpid));
-        }
+        request.candidates = self.state.starters(dpid, &request.candidates);
         self.state.check_open(dpid, &request.candidates, request.protocol)?;
         let id = MigrationId(self.state.last_migration.0 + 1);
         let switch = self.state.switches.get_mut(&dpid).ok_or(Refusal::UnknownSwitch(dpid))?;

@@ -35,7 +35,8 @@ impl Ownership {
         let free = switch.migration.is_none();
         let committed =
             self.handles_interference() && self.migration_of(dpid).is_some_and(committed);
-        (free || committed) && switch.token.is_behind(seen)
+        let is_far_behind = self.level() >= Level::FIFTH && switch.token.is_far_behind(seen);
+        (free || committed) && (switch.token.is_behind(seen) || is_far_behind)
     }
 }
 

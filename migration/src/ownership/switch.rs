@@ -27,6 +27,11 @@ impl Token {
     pub(super) fn is_behind(self, seen: GenerationId) -> bool {
         seen.0 <= u64::MAX / 2 && self < Self(seen.0)
     }
+
+    /// The same for a token that other controllers have taken so far that the upper half is newer, up to the last 2^32 ids.
+    pub(super) fn is_far_behind(self, seen: GenerationId) -> bool {
+        (self.0..u64::MAX << 32).contains(&seen.0) && GenerationId::from(self).is_older_than(seen)
+    }
 }
 
 impl fmt::Display for Token {

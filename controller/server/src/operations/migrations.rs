@@ -258,11 +258,13 @@ impl Operations {
         self.catch_up().await?;
         let planned = self
             .lookup(|state| {
+                let candidates = state.starters(requested.dpid, &requested.candidates);
+                let requested = MoveRequest { candidates, ..requested.clone() };
                 state.check_open(requested.dpid, &requested.candidates, requested.protocol)?;
                 let switch = &state.switches()[&requested.dpid];
                 let source = switch.owner.ok_or(Refusal::NoOwner(requested.dpid))?;
                 let token = switch.token.next();
-                Ok(Migration::open(requested.clone(), source, token, actor.clone(), 0))
+                Ok(Migration::open(requested, source, token, actor.clone(), 0))
             })
             .await?;
         let mut record = self

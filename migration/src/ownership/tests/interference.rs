@@ -88,3 +88,26 @@ fn a_newer_election_is_followed_once_the_switch_is_the_winners() {
     assert_eq!(first.sightings(U, vec![seen], &[]), Ok(Done::Applied));
     assert_eq!(first.owner_and_token(W), (Some(T), Token(2)));
 }
+
+#[test]
+fn a_race_leaves_a_dead_candidate_out_unless_no_other_remains() {
+    let mut replica = Replica::with_an_owner();
+    replica.apply(Op::Raise(Level::FIFTH)).unwrap();
+    replica.die(&[T]);
+    assert_eq!(replica.open(&[T, S]), Err(Refusal::NotUp(T)));
+    assert_eq!(replica.open(&[NodeId(9), U]), Err(Refusal::UnknownNode(NodeId(9))));
+    replica.open(&[T, U]).unwrap();
+    assert_eq!(replica.migration().candidates, [U]);
+}
+
+#[test]
+fn the_token_follows_other_masters_into_the_upper_half_of_the_ids() {
+    let mut replica = Replica::with_an_owner();
+    replica.apply(Op::Raise(Level::FIFTH)).unwrap();
+    let (below, above) = ((1 << 63) - 3, (1 << 63) + 5);
+    let tokens = [above, below, above, u64::MAX].map(|seen| {
+        replica.sessions(T, &[(W, GenerationId(seen))], &[]).unwrap();
+        replica.owner_and_token(W).1.0
+    });
+    assert_eq!(tokens, [1, below, above, above]);
+}
