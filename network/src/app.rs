@@ -219,6 +219,9 @@ pub trait App: Send {
     /// Another node owns the switch now.
     fn disowned(&mut self);
 
+    /// So many packet-ins follow at once that have waited for this node. No rate limit is to take them for a burst.
+    fn expect_held(&mut self, _packets: usize) {}
+
     /// Returns whether the switch's ports have been probed for long enough, so that flooding is safe.
     fn has_probed(&self) -> bool;
 

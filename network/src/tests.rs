@@ -1,6 +1,7 @@
 //! The default application, one switch at a time; whole networks of it are in `networks`.
 
 mod directory;
+mod floods;
 mod network;
 mod networks;
 mod paths;
@@ -10,8 +11,8 @@ use super::*;
 use crate::discovery::keyring::tests::Plain;
 use crate::discovery::keyring::{self, Reach};
 use crate::discovery::{broadcast::BroadcastProbe, lldp};
+use crate::forwarding::FAILOVER;
 use crate::forwarding::probes::{HOLD_DOWN, LINK_AGE};
-use crate::forwarding::{FAILOVER, FLOOD_BURST};
 use crate::hosts::table::HOST_AGE;
 use crate::packet::ethernet::{self, EXPERIMENTAL};
 use bytes::Bytes;
@@ -361,18 +362,6 @@ fn what_must_not_be_forwarded_is_dropped_and_counted() {
     }
     assert_eq!(packet_outs(&bench.broadcast(1, 1)), Vec::<&PacketOut>::new());
     assert_eq!(bench.dropped(DropReason::Nowhere), 1);
-}
-
-#[test]
-fn floods_beyond_the_rate_limit_are_refused() {
-    let mut bench = Bench::settled();
-    for _ in 0..FLOOD_BURST {
-        assert_eq!(packet_outs(&bench.broadcast(1, 1)).len(), 1);
-    }
-    assert_eq!(bench.broadcast(1, 1), []);
-    assert_eq!(bench.dropped(DropReason::OverBudget), 1);
-    bench.pass(Duration::from_millis(1));
-    assert_eq!(packet_outs(&bench.broadcast(1, 1)).len(), 1);
 }
 
 #[test]

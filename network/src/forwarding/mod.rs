@@ -137,6 +137,8 @@ pub struct Forwarding {
     /// When a topology change last flushed addresses, and how often the flush was repeated.
     flush: Option<(Duration, usize)>,
     floods: TokenBucket,
+    /// Floods beyond that limit for the packet-ins that were last held back.
+    spare_floods: usize,
     /// Ports that are blocked for a loop, as last reported.
     loops: Vec<Loop>,
     stats: Stats,
@@ -179,6 +181,7 @@ impl Forwarding {
             answered: Some(Answered::new(seed)),
             flush: None,
             floods: TokenBucket::new(FLOODS_PER_SECOND, FLOOD_BURST),
+            spare_floods: 0,
             loops: Vec::new(),
             stats: Stats::default(),
             sent: SentFlows::default(),
@@ -365,6 +368,10 @@ impl App for Forwarding {
             (self.floods.clone(), self.stats, self.vlans_followed);
         let answered = self.answered.as_ref().map(|_| Answered::new(self.seed));
         *self = Self { floods, stats, answered, vlans_followed, ..Self::new(self.seed) };
+    }
+
+    fn expect_held(&mut self, packets: usize) {
+        self.spare_floods = self.spare_floods.max(packets);
     }
 
     /// Covers the ports that were up at take-over, whichever owner probed them.
@@ -622,7 +629,7 @@ impl Forwarding {
         out: &mut dyn Out,
     ) -> Result<(), DropReason> {
         if !self.floods.spend(self.now) {
-            return Err(DropReason::OverBudget);
+            self.spare_floods = self.spare_floods.checked_sub(1).ok_or(DropReason::OverBudget)?;
         }
         let snooped =
             self.pipeline.is_switched().then(|| Datagram::of(header, &packet.data)).flatten();
