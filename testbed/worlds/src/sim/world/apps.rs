@@ -105,7 +105,10 @@ impl World {
                 .packets()
                 .map(|(number, _)| history.life(number))
                 .find(|it| it.overlaps(**report));
-            let span = waiting.unwrap_or(**report);
+            // A switch that has restarted raises nothing until it is served.
+            let answers = history.packets().filter_map(|(_, packet)| Some(packet.first?.at));
+            let served_at = answers.filter(|at| *at < report.from).max().unwrap_or(report.from);
+            let span = waiting.unwrap_or(Span { from: served_at, ..**report });
             case.exceeds_cover(span) || case.exceeds_limit(history, span)
         };
         let first = if self.scenario.delivery == Delivery::BestEffort && !self.is_faultless() {

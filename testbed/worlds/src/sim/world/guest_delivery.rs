@@ -2,7 +2,7 @@
 
 use crate::sim::event_queue::Micros;
 use migration::{MigrationId, NodeId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use vswitch::oracle::{
     Answer, Case, Fault, Harm, History, MAX_REPEATS, Mode, Span, Violation, Wrong,
 };
@@ -58,7 +58,19 @@ impl GuestDelivery {
     /// "They are lost if the former owner's guest, or a node on the way of its late answer, fails at that moment. The nodes count
     /// that as the gap `late-answer`."
     fn judge_loss(&self, case: &Case, number: u64, wrong: Wrong) -> Option<Wrong> {
-        let Some(&(node, from)) = self.queued(number).last() else { return Some(wrong) };
+        let verdicts =
+            self.queued(number).map(|&queued| self.judge_late_loss(case, number, queued, wrong));
+        verdicts.min().unwrap_or(Some(wrong))
+    }
+
+    /// The same for one of the guests that had the packet-in.
+    fn judge_late_loss(
+        &self,
+        case: &Case,
+        number: u64,
+        (node, from): (NodeId, Micros),
+        wrong: Wrong,
+    ) -> Option<Wrong> {
         let Some(first) = self.move_after(node, from) else { return Some(wrong) };
         let mut way = Span { from, until: first.span.until.saturating_add(LATE_FOR) };
         // An answer waits while the switch moves on.
@@ -88,7 +100,8 @@ impl GuestDelivery {
     ) -> Vec<(u64, Answer)> {
         let mut repeats = Vec::new();
         for (number, packet) in history.packets() {
-            let is_replayed = packet.repeats.len() < self.queued(number).count();
+            // "A slow one may answer a few packet-ins twice around a move": as a copy, and as its own.
+            let is_replayed = packet.repeats.len() <= self.queued(number).count();
             for (&before, &repeat) in
                 packet.first.iter().chain(&packet.repeats).zip(&packet.repeats)
             {
@@ -98,7 +111,7 @@ impl GuestDelivery {
             }
         }
         repeats.sort_by_key(|(_, repeat)| repeat.at);
-        let mut left = vec![MAX_REPEATS; case.faults.len()];
+        let mut charged = vec![Vec::new(); case.faults.len()];
         repeats.retain(|&(number, repeat)| {
             let life = Span { until: repeat.at, ..history.life(number) };
             let causes =
@@ -106,10 +119,9 @@ impl GuestDelivery {
             if case.promise.mode == Mode::BestEffort || causes().next().is_none() {
                 return true;
             }
-            match causes().find(|&fault| left[fault] > 0) {
-                Some(fault) => left[fault] -= 1,
-                None if case.exceeds_cover(life) && is_reported(case, life) => {}
-                None => found.entry(Wrong::RepeatedBeyondLimit).or_default().push(number),
+            let is_gap = || case.exceeds_cover(life) && is_reported(case, life);
+            if !charge(&mut charged, causes().collect(), &mut BTreeSet::new()) && !is_gap() {
+                found.entry(Wrong::RepeatedBeyondLimit).or_default().push(number);
             }
             false
         });
@@ -135,14 +147,13 @@ impl GuestDelivery {
     }
 
     /// "A replay also repeats the packet-ins whose answers were late. These do not count towards the limit of 32." Returns whether
-    /// even the first of two answers has come through a node that took its role after the former guest had the packet-in.
+    /// even the first of two answers has come through another node, or one that took its role anew after the former guest had the packet-in.
     fn was_held(&self, number: u64, before: Answer, repeat: Answer) -> bool {
-        let times: Vec<_> =
-            self.queued(number).map(|&(_, at)| at).filter(|at| *at <= repeat.at).collect();
-        let [.., former, _] = times[..] else { return false };
-        self.roles
-            .iter()
-            .any(|&(node, at)| node.0 == before.by && (former..=before.at).contains(&at))
+        let queued: Vec<_> = self.queued(number).filter(|(_, at)| *at <= repeat.at).collect();
+        let [.., &(former, since), _] = queued[..] else { return false };
+        let is_later =
+            |&(node, at): &(NodeId, Micros)| node == former && (since..=before.at).contains(&at);
+        before.by != former.0 || self.roles.iter().any(is_later)
     }
 
     /// Returns the faults within `span` of the nodes that had a packet-in for their guests, or have got the switch meanwhile.
@@ -158,6 +169,10 @@ impl GuestDelivery {
         let recovery = if is_repeat { case.promise.recovery_us } else { 0 };
         case.faults.iter().enumerate().filter_map(move |(index, &Fault { harm, span: lasts })| {
             let lasts = Span { until: lasts.until.saturating_add(recovery), ..lasts };
+            // An owner whose lease has lapsed meanwhile may be replaced like a failed one.
+            if is_repeat && harm == Harm::StopsLog && self.queued(number).count() > 1 {
+                return lasts.overlaps(span).then_some((index, lasts));
+            }
             let (Harm::Forgets(failed) | Harm::Silences(failed)) = harm else { return None };
             let parties = self
                 .moves_in(span)
@@ -187,6 +202,33 @@ impl GuestDelivery {
     fn moves_in(&self, span: Span) -> impl Iterator<Item = &Move> {
         self.moves.values().filter(move |next| next.span.overlaps(span))
     }
+}
+
+/// Charges a repeat to one of its `causes`; returns whether one has room. Each fault has the causes of the repeats that are `charged`
+/// to it, and makes room by passing one on to another cause.
+fn charge(
+    charged: &mut [Vec<Vec<usize>>],
+    causes: Vec<usize>,
+    tried: &mut BTreeSet<usize>,
+) -> bool {
+    for &fault in &causes {
+        if !tried.insert(fault) {
+            continue;
+        }
+        let count = charged[fault].len();
+        if (count as u64) < MAX_REPEATS {
+            charged[fault].push(causes);
+            return true;
+        }
+        for place in 0..count {
+            let other = charged[fault][place].clone();
+            if charge(charged, other, tried) {
+                charged[fault][place] = causes;
+                return true;
+            }
+        }
+    }
+    false
 }
 
 fn is_reported(case: &Case, span: Span) -> bool {

@@ -119,6 +119,10 @@ impl World {
     /// A node does not work from now until `until`.
     fn harm(&mut self, node: NodeId, until: Micros) {
         self.book_fault(Harm::Silences(node.0), until);
+        // It is no standby until the log has it back. The switch does not show that, because its guest still hears everything.
+        if self.scenario.workload == Workload::Guest {
+            self.book_fault(Harm::Dismisses(node.0), until + CONVALESCENCE);
+        }
         self.release_from_debts(node, until);
     }
 
@@ -260,6 +264,11 @@ impl World {
             let Switch { ledger, away_until, .. } = &mut self.switches[switch];
             let span = Span { from: until, until: until.max(*away_until) };
             ledger.faults.push(oracle::Fault { harm: Harm::Forgets(node.0), span });
+            // A new session is no standby until it has the state, or its guest serves.
+            if matches!(self.scenario.workload, Workload::Apps | Workload::Guest) {
+                let span = Span { until: span.until + CONVALESCENCE, ..span };
+                ledger.faults.push(oracle::Fault { harm: Harm::Dismisses(node.0), span });
+            }
         }
         let restarted = &mut self.switches[switch];
         restarted.inner.restart();
