@@ -93,6 +93,13 @@ impl Liveness {
         self.unanswered = None;
     }
 
+    /// Ends the warm-up of a guest that has got the switch. Its node would otherwise give that up again.
+    pub(crate) fn end_warm_up(&mut self) {
+        if self.state == State::Starting {
+            self.state = State::Connected;
+        }
+    }
+
     /// Returns whether an echo request is to be sent. A guest that `is_needed` has no time to warm up, or to finish
     /// the configuration that it `is_writing`.
     pub(crate) fn tick(&mut self, is_needed: bool, is_writing: bool) -> bool {

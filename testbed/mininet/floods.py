@@ -52,6 +52,9 @@ def flood(cluster):
     offered = (flooding.frames - offered) / seconds
     assert rate < 2 * RATE < offered, f"{rate} a second of {offered}"
     flooding.stop()
+    counted = lambda: metric(cluster, owner, 'baton_packet_ins_shed_total{reason="meter"}')
+    wait_until("the meter's drops in the metrics", lambda: f"\n0: packet_count:{counted():.0f} " in ofctl("meter-stats", BRIDGE))
+    assert counted() > 0
     cluster.processes[owner].kill()
     wait_until("another owner", lambda: cluster.owners().get(DPID) not in (None, owner))
     assert meters(), "the meter of the dead is still there"

@@ -256,7 +256,12 @@ impl Relay {
                 Err(Violation::HandshakeTimeout)
             };
         };
-        if liveness.tick(matches!(host.say(), Say::Ours | Say::Vacant), self.opening.is_writing()) {
+        let is_needed = match host.say() {
+            Say::Ours | Say::Vacant => true,
+            Say::Undecided => host.source_of_move().is_some(),
+            Say::Theirs(_) => false,
+        };
+        if liveness.tick(is_needed, self.opening.is_writing()) {
             self.ask_for_echo(host);
         }
         self.window.tick();

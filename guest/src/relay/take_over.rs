@@ -17,6 +17,7 @@
 use super::Relay;
 use super::peers::InForce;
 use crate::inventory::{Found, Inventory};
+use crate::liveness::Liveness;
 use crate::opening::{Configuration, OPEN_FOR};
 use crate::reserved::{Reach, reach};
 use crate::wanted::{Difference, Request, Wanted};
@@ -82,11 +83,18 @@ impl Relay {
             (Say::Vacant, Tenure::Standby { owner, .. }) => {
                 Tenure::Standby { owner, has_failed: true }
             }
+            // The session has begun anew in a move that this node has won. The source's guest has served until now.
+            (Say::Undecided, Tenure::Nobody)
+                if let Some(Say::Theirs(owner)) = host.source_of_move() =>
+            {
+                Tenure::Standby { owner, has_failed: true }
+            }
             (Say::Ours, Tenure::Nobody) => {
                 (self.in_force, self.is_judged) = (InForce::Own, true);
                 Tenure::Owner(Arrival::First)
             }
             (Say::Ours, Tenure::Standby { owner, has_failed }) => {
+                self.liveness.iter_mut().for_each(Liveness::end_warm_up);
                 self.comparison.note_change(host.now());
                 if has_failed || !host.serves(owner) {
                     Tenure::Owner(Arrival::Failover)

@@ -13,6 +13,7 @@ pub mod errand;
 pub(crate) mod journal;
 pub mod replica;
 mod table;
+mod undo;
 
 use replica::{Piece, Version};
 use serde::{Deserialize, Serialize};

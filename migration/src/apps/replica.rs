@@ -1,5 +1,6 @@
 //! One node's copy of the applications' state of one switch.
 
+use super::undo::Undo;
 use crate::Token;
 use baton_app::{Change, State};
 use serde::de::DeserializeOwned;
@@ -46,8 +47,11 @@ pub struct Replica {
     waiting: VecDeque<Entry>,
     /// A whole copy. It counts once an entry follows it: until then its last changes may not have reached the switch.
     offered: Option<(Version, States)>,
+    /// What such a copy has replaced, while no entry has shown that the switch got its last changes.
+    confirmed: Option<Box<Replica>>,
     /// The version that a hand-over has named.
     wanted: Option<Version>,
+    undo: Option<Undo>,
     /// The least count of the next version.
     least_count: u64,
     entry: Assembly,
@@ -115,7 +119,13 @@ impl Replica {
         let mut replica = Self { least_count: unix_us, ..Self::default() };
         copy.into_iter().for_each(|piece| replica.take_copy(piece));
         replica.take_offered();
+        replica.confirmed = None;
         replica.is_current.then_some(replica)
+    }
+
+    /// Has further versions count from the time, above those that an earlier process may have made under the same token.
+    pub(crate) fn count_from(&mut self, unix_us: u64) {
+        self.least_count = unix_us;
     }
 
     /// Returns the state of an application.
@@ -128,6 +138,11 @@ impl Replica {
         self.version
     }
 
+    /// Returns whether an owner with a later token has made this version.
+    pub(crate) fn is_after(&self, token: Token) -> bool {
+        self.version.is_some_and(|version| version.token > token)
+    }
+
     /// Returns whether this is the owner's newest state, as far as this node knows.
     pub fn is_current(&self) -> bool {
         self.is_current && !self.awaits()
@@ -136,6 +151,26 @@ impl Replica {
     /// Returns whether it has all changes that have come, even if a hand-over has named a later version.
     pub(crate) fn has_missed_nothing(&self) -> bool {
         self.is_current
+    }
+
+    /// Returns the state that belongs to the last checkpoint, if this node has it.
+    pub(crate) fn confirmed(&self) -> Option<&Self> {
+        Some(self.confirmed.as_deref().unwrap_or(self))
+            .filter(|it| it.is_current && self.is_current)
+    }
+
+    /// Returns to that state, because a replay makes the later changes again.
+    pub(crate) fn revert(&mut self) {
+        match self.confirmed.take() {
+            Some(it) if it.is_current => (self.version, self.states) = (it.version, it.states),
+            Some(_) => self.doubt(),
+            None => {}
+        }
+    }
+
+    /// Returns whether an owner's very first entry has just come, and no copy before it.
+    pub(crate) fn lacks_first_copy(&self) -> bool {
+        self.waiting.back().is_some_and(|entry| entry.from.count == 0)
     }
 
     /// Records that changes may have been missed.
@@ -163,6 +198,7 @@ impl Replica {
         }
         (self.is_current, self.wanted, self.offered) = (true, None, None);
         self.waiting.clear();
+        self.confirmed = None;
         was_current
     }
 
@@ -171,11 +207,43 @@ impl Replica {
         if changes.is_empty() && self.state(app).is_none_or(|state| state.version == version) {
             return;
         }
+        if let Some(undo) = &mut self.undo {
+            undo.note(
+                self.version,
+                app,
+                self.states.get(app).unwrap_or(&State::default()),
+                &changes,
+            );
+        }
         apply(&mut self.states, app, version, &changes);
         self.unsent_bytes += app.len() + changes.iter().map(Change::bytes).sum::<usize>();
         let unsent = self.unsent.entry(app.to_owned()).or_default();
         unsent.0 = version;
         unsent.1.extend(changes);
+    }
+
+    /// Lets [`Self::end_undo`] take all further changes back.
+    pub(crate) fn keep_undo(&mut self) {
+        self.undo = self.version.filter(|_| self.unsent_bytes == 0).map(Undo::new);
+    }
+
+    /// Takes in a piece of this node's own entry that has come back through the switch. Its changes stay.
+    pub(crate) fn confirm_undo(&mut self, piece: Piece) {
+        // A bundle has all pieces of its entry, and the first begins with the two versions.
+        if let Some(undo) = self.undo.as_mut().filter(|_| piece.index == 0)
+            && let Ok(([_, to], _)) = postcard::take_from_bytes::<[Version; 2]>(&piece.bytes)
+        {
+            undo.confirm(to);
+        }
+    }
+
+    /// Takes the other changes back if they `are_refused`.
+    pub(crate) fn end_undo(&mut self, are_refused: bool) {
+        match self.undo.take() {
+            _ if !are_refused => {}
+            Some(undo) => self.version = Some(undo.apply(&mut self.states)),
+            None => self.doubt(),
+        }
     }
 
     /// Returns the bytes of the changes since the last entry.
@@ -200,7 +268,12 @@ impl Replica {
 
     /// Takes in a piece of another node's entry.
     pub fn take_entry(&mut self, piece: Piece) {
-        let Some(entry) = self.entry.add(piece) else { return };
+        let Some(entry) = self.entry.add::<Entry>(piece) else { return };
+        self.confirmed.iter_mut().for_each(|confirmed| confirmed.follow(entry.clone()));
+        self.follow(entry);
+    }
+
+    fn follow(&mut self, entry: Entry) {
         if self.waiting.len() == MAX_WAITING {
             self.waiting.pop_front();
         }
@@ -221,9 +294,19 @@ impl Replica {
         if let Some((version, states)) =
             self.offered.take().filter(|(it, _)| Some(*it) > self.version)
         {
-            (self.version, self.states, self.is_current) = (Some(version), states, true);
+            self.replace(version, states);
             self.catch_up();
         }
+    }
+
+    fn replace(&mut self, version: Version, states: States) {
+        let before = Self {
+            version: self.version.replace(version),
+            states: std::mem::replace(&mut self.states, states),
+            is_current: std::mem::replace(&mut self.is_current, true),
+            ..Self::default()
+        };
+        self.confirmed.get_or_insert(Box::new(before));
     }
 
     fn catch_up(&mut self) {
@@ -231,8 +314,10 @@ impl Replica {
             Some(*version) == self.wanted || self.waiting.iter().any(|entry| entry.from == *version)
         };
         if let Some((version, states)) = self.offered.take_if(counts) {
-            (self.version, self.states, self.is_current) = (Some(version), states, true);
+            self.replace(version, states);
         }
+        let proves = |entry: &Entry| [Some(entry.from), Some(entry.to)].contains(&self.version);
+        self.confirmed.take_if(|_| self.waiting.iter().any(proves));
         while let Some(next) =
             self.waiting.iter().position(|entry| Some(entry.from) == self.version)
         {

@@ -3,7 +3,7 @@
 use super::{Gap, Name, Position};
 use crate::gate::Limit;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Copies of the packet-ins that may be unanswered.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
@@ -17,7 +17,9 @@ pub struct Copies<P> {
     /// The number of the last entry that was dropped for lack of room.
     dropped: u64,
     /// The entries after `answered`, with their memory; checkpoints have no packet.
-    queue: VecDeque<(Stamp, Option<P>, usize)>,
+    queue: Entries<P>,
+    /// The last answer that the switch has confirmed, and the entries from there to `answered`, while this node keeps those.
+    doubtful: Option<Box<(Stamp, Entries<P>)>>,
     /// The packet-ins among them. An application's every answer may have a checkpoint, so those count only by their bytes.
     packets: usize,
     bytes: usize,
@@ -25,6 +27,8 @@ pub struct Copies<P> {
     unknown: Option<Position>,
     limit: Limit,
 }
+
+type Entries<P> = VecDeque<(Stamp, Option<P>, usize)>;
 
 /// An entry of the stream.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
@@ -57,6 +61,8 @@ impl<P> Excerpt<P> {
     }
 }
 
+/// Answered entries that wait for their checkpoints: a tenth of a second of a fast application.
+const MAX_DOUBTFUL: usize = 4_096;
 /// The numbers below it are for a backlog that is older than the session.
 const FIRST_NUMBER: u64 = 1 << 32;
 
@@ -70,6 +76,7 @@ impl<P> Copies<P> {
             is_own: false,
             dropped: FIRST_NUMBER,
             queue,
+            doubtful: None,
             packets: 0,
             bytes: 0,
             unknown: None,
@@ -146,6 +153,14 @@ impl<P> Copies<P> {
         }
     }
 
+    /// The same for a position among the entries, or right before a backlog that this node has adopted.
+    pub(crate) fn answer_up_to(&mut self, position: Position) {
+        self.skip_to(position);
+        if let Some(answered) = &mut self.answered {
+            (answered.position, self.is_own) = (position, true);
+        }
+    }
+
     /// Records that this node has answered the entries that it keeps, if they are only checkpoints.
     pub(crate) fn answer_checkpoints(&mut self) {
         if let Some(&(last, ..)) = self.queue.back().filter(|_| self.unanswered().next().is_none())
@@ -197,20 +212,59 @@ impl<P> Copies<P> {
 
     /// As [`Self::confirm`] for the cursor, which has no digest, and lies before answers that the switch refused this node.
     pub fn follow_cursor(&mut self, position: Position) {
-        match self.find(position) {
-            Some(stamp) if self.is_answered(stamp) => {}
-            Some(stamp) => {
-                self.advance(stamp);
-                self.is_own = false;
-            }
-            None if self.is_own => {}
-            None => self.answered = None,
+        if !self.skip_to(position) && !self.is_own {
+            self.answered = None;
         }
+    }
+
+    /// Returns whether `position` is that of an entry before `next`.
+    pub(crate) fn lies_before(&self, position: Position, next: Option<Stamp>) -> bool {
+        next.is_some_and(|next| self.find(position).is_some_and(|it| it.number < next.number))
+    }
+
+    /// Drops the entries up to another node's answer; returns whether its position is known here.
+    pub(crate) fn skip_to(&mut self, position: Position) -> bool {
+        let found = self.find(position);
+        if let Some(stamp) = found.filter(|stamp| !self.is_answered(*stamp)) {
+            self.advance(stamp);
+            self.is_own = false;
+        }
+        found.is_some()
     }
 
     /// Forgets what is answered, because the switch has refused this node's answers.
     pub fn doubt_own(&mut self) {
         self.answered.take_if(|_| self.is_own);
+    }
+
+    /// Keeps the entries that this node answers from now on, until [`Self::confirm_answered`] names them.
+    pub(crate) fn keep_answered(&mut self) {
+        self.doubtful = self.answered.map(|stamp| Box::new((stamp, VecDeque::new())));
+    }
+
+    pub(crate) fn keeps_answered(&self) -> bool {
+        self.doubtful.is_some()
+    }
+
+    pub(crate) fn confirm_answered(&mut self, position: Position) {
+        let Some((confirmed, entries)) = self.doubtful.as_deref_mut() else { return };
+        if let Some(place) = entries.iter().position(|(stamp, ..)| stamp.position == position) {
+            *confirmed = entries[place].0;
+            entries.drain(..=place);
+        }
+    }
+
+    /// Stops keeping them. If they `are_refused`, the unconfirmed ones are unanswered again; returns whether they are.
+    pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
+        let Some(doubtful) = self.doubtful.take().filter(|_| are_refused) else { return false };
+        let (confirmed, entries) = *doubtful;
+        for entry in entries.into_iter().rev() {
+            (self.packets, self.bytes) =
+                (self.packets + usize::from(entry.1.is_some()), self.bytes + entry.2);
+            self.queue.push_front(entry);
+        }
+        (self.answered, self.is_own) = (Some(confirmed), false);
+        true
     }
 
     /// Forgets what is answered.
@@ -251,6 +305,15 @@ impl<P> Copies<P> {
     /// Returns whether these copies have all that comes after `excerpt`.
     pub(crate) fn continues(&self, excerpt: &Excerpt<P>) -> bool {
         self.end_of(excerpt).is_some()
+    }
+
+    /// Returns whether `excerpt` has other packet-ins between two checkpoints than this session has received.
+    pub(crate) fn contradicts(&self, excerpt: &Excerpt<P>) -> bool {
+        let own = self.answered.iter().chain(self.queue.iter().map(|(stamp, ..)| stamp));
+        let own = ends(own.map(|stamp| stamp.position));
+        let theirs = excerpt.entries.iter().map(|(position, _)| *position);
+        let theirs = ends([excerpt.answered].into_iter().chain(theirs));
+        own.iter().any(|(name, end)| theirs.get(name).is_some_and(|theirs| theirs != end))
     }
 
     /// Puts `excerpt` before the entries that continue it. All of them get new numbers.
@@ -311,14 +374,31 @@ impl<P> Copies<P> {
     }
 
     fn advance(&mut self, to: Stamp) {
-        while let Some((_, packet, bytes)) =
+        while let Some((stamp, packet, bytes)) =
             self.queue.pop_front_if(|(stamp, ..)| stamp.number <= to.number)
         {
             self.packets -= usize::from(packet.is_some());
             self.bytes -= bytes;
+            self.doubtful.take_if(|doubtful| doubtful.1.len() == MAX_DOUBTFUL);
+            if let Some(doubtful) = &mut self.doubtful {
+                doubtful.1.push_back((stamp, packet, bytes));
+            }
         }
         self.answered = Some(to);
     }
+}
+
+/// Returns the last position after each checkpoint that another one follows.
+fn ends(stream: impl Iterator<Item = Position> + Clone) -> BTreeMap<u32, Position> {
+    let is_end = |(last, next): &(Position, Position)| {
+        *last != Position::NONE && *next == Position::at(next.after) && last.after != next.after
+    };
+    stream
+        .clone()
+        .zip(stream.skip(1))
+        .filter(is_end)
+        .map(|(last, _)| (last.after.into(), last))
+        .collect()
 }
 
 #[cfg(test)]
@@ -366,6 +446,21 @@ mod tests {
         let stamp = copies.stamp_checkpoint(9.into());
         assert_eq!(copies.keep(stamp, None, 0).and(copies.confirm(stamp.position)), Ok(()));
         assert_eq!((unanswered(&copies), copies.is_in_step()), (vec![], true));
+    }
+
+    #[test]
+    fn other_packet_ins_between_two_checkpoints_contradict() {
+        let stream = |frames: &[u8], answered: &[u8]| {
+            let (mut copies, _) = standby(frames);
+            checkpoint(&mut copies, 8, answered);
+            copies
+        };
+        let own = stream(&[1, 2], &[1, 2]);
+        let contradicts = |frames: &[u8]| {
+            let excerpt = stream(frames, &[]).up_to(8.into()).unwrap().try_map(|it| Some(*it));
+            own.contradicts(&excerpt.unwrap())
+        };
+        assert_eq!([&[1, 2][..], &[3, 4], &[1], &[]].map(contradicts), [false, true, true, true]);
     }
 
     fn checkpoint(copies: &mut Copies<u8>, name: u32, answered: &[u8]) {

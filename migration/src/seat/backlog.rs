@@ -37,6 +37,8 @@ pub(super) struct Queue {
     allowed: Option<usize>,
     /// Whether answers pause, so that a source reaches its marker sooner.
     reads_ahead: bool,
+    /// Whether that pause lasts until the ports are probed.
+    pub(super) awaits_probes: bool,
     /// The room since the backlog began to shed, until it is empty.
     reduced: Option<Room>,
 }
@@ -69,6 +71,7 @@ impl Queue {
             limit,
             allowed: None,
             reads_ahead: false,
+            awaits_probes: false,
             reduced: None,
         }
     }
@@ -122,6 +125,7 @@ impl Queue {
 
     pub(super) fn read_ahead(&mut self, reads_ahead: bool) {
         self.reads_ahead = reads_ahead;
+        self.awaits_probes &= reads_ahead;
     }
 
     pub(super) fn push(&mut self, held: Held, now: Duration) {

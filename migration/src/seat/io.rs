@@ -295,6 +295,8 @@ pub enum SeatEvent<'a> {
     StateLost(usize),
     /// So many packet-ins that this node had to answer are dropped, because the backlog or the gate had no room.
     Shed(usize),
+    /// The overload meter has dropped so many further packets at the switch.
+    MeterDropped(u64),
 }
 
 /// How a packet-in was handled.

@@ -96,6 +96,7 @@ pub struct Seat<A> {
     gate: PacketGate,
     cuts: Cuts,
     relief: Relief,
+    rewind: route::Rewind,
     roles: Roles,
     hand_over: HandOvers,
     delivery: Checkpoints,
@@ -154,6 +155,7 @@ impl<A: App> Seat<A> {
             gate: PacketGate::new(settings.held),
             cuts: Cuts::new(),
             relief: Relief::default(),
+            rewind: route::Rewind::Off,
             roles: Roles::new(&info),
             hand_over: HandOvers::new(running),
             delivery: Checkpoints::new(
@@ -249,6 +251,11 @@ impl<A: App> Seat<A> {
             && self.view.log.is_served;
         match Writer::of(out, self.gate.mode(), &self.view.log) {
             Writer::Ours if is_leaving => Writer::Undecided,
+            // A source's new session has answered nothing, and its new guest must not take itself for the first.
+            Writer::Undecided if self.hand_over.has_begun_anew() && self.view.log.is_served => {
+                let other = self.view.log.owner.filter(|owner| *owner != out.me());
+                other.map_or(Writer::Undecided, Writer::Theirs)
+            }
             writer => writer,
         }
     }

@@ -19,6 +19,8 @@ pub(super) struct Overload {
     calm_for: Duration,
     /// Whether the switch had the meter at the last look.
     was_set: bool,
+    /// What the meter had dropped at the last reading. What came before the first one is an earlier owner's to count.
+    dropped: Option<u64>,
 }
 
 /// How long packet-ins must have been shed.
@@ -34,6 +36,12 @@ impl Overload {
     /// Returns whether no time is being counted: there is no meter, and nothing was shed of late.
     pub(super) fn is_calm(&self) -> bool {
         !self.was_set && self.over_for.is_zero()
+    }
+
+    /// Takes in a reading of the meter; returns what it has dropped since the last one.
+    pub(super) fn count(&mut self, dropped: u64) -> u64 {
+        // Some switches count anew when the meter changes.
+        self.dropped.replace(dropped).map_or(0, |last| dropped.checked_sub(last).unwrap_or(dropped))
     }
 
     /// Looks after `elapsed` at how many packet-ins were shed so far, and how many a second there may be.
@@ -56,7 +64,10 @@ impl Overload {
         let (flags, rate) = (meter.flags?, ceiling?.max(LEAST));
         match meter.rate {
             _ if !over || self.over_for < AFTER => None,
-            None => Some(MeterChange::Set(rate, flags)),
+            None => {
+                self.dropped = Some(0);
+                Some(MeterChange::Set(rate, flags))
+            }
             // A ceiling varies by less than this.
             Some(last) if last > rate + rate / 4 || last == 0 => {
                 Some(MeterChange::Change(rate, flags))

@@ -224,9 +224,4 @@ impl PacketGate {
     pub(super) fn take_unsent(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.unsent)
     }
-
-    /// Forgets the commands that this node owes the switch, because another node answers for it.
-    pub(super) fn disown(&mut self) {
-        self.unsent.clear();
-    }
 }

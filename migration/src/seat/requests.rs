@@ -38,6 +38,8 @@ pub(super) enum Request {
     Checkpoint,
     /// A node waits for that checkpoint, to offer its copies.
     Offer,
+    /// The owner reads the overload meter.
+    Meter,
 }
 
 impl Requests {
@@ -80,7 +82,8 @@ impl Request {
             | Self::Cursor
             | Self::Feed
             | Self::Checkpoint
-            | Self::Offer => 1,
+            | Self::Offer
+            | Self::Meter => 1,
         }
     }
 }

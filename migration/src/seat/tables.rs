@@ -3,13 +3,16 @@
 use super::cx::Cx;
 use super::exit::Sending;
 use super::overload::Overload;
+use super::requests::Request;
 use super::rest::{REST, TICK_EVERY};
 use super::view::View;
 use super::{Excess, Io, Right, SeatEvent, Settings};
 use crate::ownership::Op;
 use network::AppEvent;
 use network::declared::{Kind, Reconciler, Sender, Setup, State, Status, Target};
-use openflow::{FlowMod, Message, TableId, Version, Xid};
+use openflow::{
+    FlowMod, Message, MeterStats, MultipartRequest, MultipartRequestBody, TableId, Version, Xid,
+};
 use std::sync::Arc;
 use std::time::Duration;
 use tables::{Claim, Needs, Pipeline, PipelineUse, Report};
@@ -135,6 +138,25 @@ impl Tables {
         if let Some(change) = overload.look(TICK_EVERY, shed, ceiling, meter) {
             out.report(SeatEvent::MeterChanged(change));
             self.reconciler.change_meter(change);
+        }
+    }
+
+    /// Asks what the overload meter has dropped, if the switch has one.
+    pub(super) fn read_meter(&self, cx: &mut Cx<'_, impl Io>) {
+        if self.overload.is_some() && self.reconciler.report().meter.rate.is_some() {
+            let body = MultipartRequestBody::Meter(tables::layout::meters::OVERLOAD);
+            cx.request(Request::Meter, &Message::MultipartRequest(MultipartRequest::new(body)));
+        }
+    }
+
+    pub(super) fn handle_meter(&mut self, out: &mut impl Io, meters: &[MeterStats]) {
+        let band = meters.first().and_then(|meter| meter.band_stats.first());
+        if let Some((overload, band)) = self.overload.as_mut().zip(band)
+            // All ones mean that the switch does not count (OpenFlow 1.3.5 §5.8).
+            && band.packet_count != u64::MAX
+            && let dropped @ 1.. = overload.count(band.packet_count)
+        {
+            out.report(SeatEvent::MeterDropped(dropped));
         }
     }
 

@@ -72,6 +72,29 @@ async fn an_owner_that_returns_in_a_new_session_replays_what_its_standbys_hold()
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
+async fn copies_without_a_position_are_answered_once_the_ports_are_probed() {
+    let lab = start_with(1, Options { proxied: true, ..long_leases() }).await;
+    let switch = &lab.switches[0];
+    until_in_force(&lab, "at-least-once").await;
+    let owner = lab.owner(switch).await.unwrap();
+    switch.record_all();
+    lab.cluster.ids().for_each(|node| lab.cluster.isolate(node).unwrap());
+    let cut_at = switch.now();
+    lab.cluster.ids().for_each(|node| switch.cut(node));
+    until("the owner's new session", async || {
+        let asks =
+            |it: &Moment| it.at > cut_at && it.by == owner && matches!(it.what, What::Role(_));
+        ensure(switch.moments().iter().any(asks), "no role request")
+    })
+    .await;
+    (0..50).for_each(|_| switch.raise());
+    lab.cluster.heal();
+    let report = lab.report(LONG).await;
+    assert!(report.lost == 0 && report.answered >= 50, "{report:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn a_switch_without_bundles_gets_at_least_once_and_says_why() {
     let mut lab = start_with(1, Options::default()).await;
     lab.switches[0].set_quirks(Quirks { has_no_bundles: true, ..Quirks::default() });

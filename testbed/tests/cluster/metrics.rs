@@ -47,6 +47,30 @@ async fn a_migration_shows_in_the_metrics_of_its_winner() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
+async fn the_move_of_a_switch_that_leaves_counts_once_as_aborted() {
+    let mut lab = start(1).await;
+    let source = lab.owner(&lab.switches[0]).await.unwrap();
+    lab.switches[0].set_barriers(switches::Barriers::Late);
+    expect(&lab.cluster, &format!("migrate s1 --to {} --no-wait", lab.another(source)), DONE).await;
+    until_status(&lab.cluster, "the commit", |it| it["migrations"][0]["state"] == "committed")
+        .await;
+    lab.switches.clear();
+    let aborted = async |lab: &Lab| {
+        value(&scrape(lab, source).await, "baton_migrations_total{", &["aborted"])
+    };
+    until("the count", async || ensure(aborted(&lab).await == Some(1.0), "none")).await;
+
+    lab.cluster.kill(source).await.unwrap();
+    lab.cluster.run(source).unwrap();
+    until("a ready node", async || {
+        ensure(lab.cluster.http(source, "/readyz").await?.0 == 200, "not yet")
+    })
+    .await;
+    assert_eq!(aborted(&lab).await, Some(0.0), "a new process has counted an old entry");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
 async fn liveness_and_readiness_are_accurate() {
     let mut lab = start(1).await;
     for node in lab.cluster.ids() {

@@ -125,6 +125,30 @@ fn rare_take_overs_keep_the_promises() {
     }
 }
 
+/// In these the switch refuses answers, a state runs ahead of its checkpoint, or a guest's session begins in the midst of a move.
+#[test]
+fn refused_and_unconfirmed_answers_keep_the_promises() {
+    let crashes = Scenario { power_cuts: true, ..Scenario::default() };
+    let everyday = Scenario { everyday: true, ..crashes.clone() };
+    let exact = Scenario { delivery: Delivery::ExactlyOnce, overload: true, ..crashes.clone() };
+    for (scenario, workload, seeds) in [
+        (&everyday, Workload::Answers, &[2_100_631, 2_100_676, 2_101_162][..]),
+        (
+            &everyday,
+            Workload::Apps,
+            &[3_010_956, 3_011_109, 3_011_309, 4_010_562, 4_011_132, 4_012_199],
+        ),
+        (&exact, Workload::Apps, &[3_030_112, 3_030_306, 3_030_943]),
+        (&everyday, Workload::Guest, &[3_020_195, 3_020_308, 4_020_609, 4_020_952, 5_022_497]),
+        (&crashes, Workload::Guest, &[3_090_119, 5_092_805]),
+    ] {
+        for &seed in seeds {
+            let scenario = Scenario { seed, workload, ..scenario.clone() };
+            assert_eq!(sim::run(&scenario).violations, [""; 0], "replay: {}", scenario.command());
+        }
+    }
+}
+
 /// Makes a short test and a longer one from each of these functions, which take a factor for their numbers of seeds.
 macro_rules! short_and_full {
     ($($test:ident,)*) => {$(

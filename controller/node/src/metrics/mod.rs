@@ -239,6 +239,21 @@ impl Metrics {
         self.0.migrations.finished(migration);
     }
 
+    /// Counts those of the `changed` migrations that have ended, and that node `me` is to count. The log decides, because a
+    /// migration may end before its source has begun, or after the sessions of its parties.
+    pub(crate) fn follow_migrations<'a>(
+        &self,
+        me: NodeId,
+        changed: impl Iterator<Item = &'a Migration>,
+    ) {
+        let is_mine = |migration: &&Migration| match migration.outcome() {
+            State::Done => migration.winner == Some(me),
+            State::Aborted(_) => migration.source == me,
+            State::Open | State::Committed => false,
+        };
+        changed.filter(is_mine).for_each(|migration| self.migration_finished(migration));
+    }
+
     /// Updates how many committed entries this node has not stored, for a scrape.
     pub fn lag(&self, entries: u64) {
         self.0.timing.lag.set(entries as i64);
@@ -538,7 +553,10 @@ impl Switches {
     fn begin_at_zero(&self) {
         let reason = |reason| Reason { reason };
         at_zero(&self.refused, ["duplicate", "stranger", "dpid", "pinned"].map(reason));
-        at_zero(&self.shed, ["share", "switch", "tenant", "session", "backlog"].map(reason));
+        at_zero(
+            &self.shed,
+            ["share", "switch", "tenant", "session", "backlog", "meter"].map(reason),
+        );
         at_zero(&self.discovery_refused, DropReason::FALSE_DISCOVERY.map(|it| reason(it.name())));
         at_zero(&self.markers_forged, ["host", "controller"].map(|by| Forger { by }));
         at_zero(&self.failover, ["detection", "take-over"].map(|stage| Stage { stage }));

@@ -46,6 +46,7 @@ use crate::transport::security::Security;
 pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
 use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
+use migration::NodeId;
 use migration::ownership::Ownership;
 use network::Mode;
 pub use reload::Source;
@@ -185,8 +186,13 @@ async fn serve(
         .map_err(|(address, error)| RunError::Listen { what: "OVSDB", address, error })?;
     let warm_up = config.guest.address.map(|_| config.guest.patience.warm_up);
     let monitor = Monitor::new(warm_up.unwrap_or_default());
-    let (observer, feed) =
-        observer(Arc::clone(&registry), metrics.clone(), monitor.clone(), Arc::clone(&api));
+    let (observer, feed) = observer(
+        (config.node, clock.unix_us()),
+        Arc::clone(&registry),
+        metrics.clone(),
+        monitor.clone(),
+        Arc::clone(&api),
+    );
     let raft_config = consensus::Config {
         dial: grpc::dial(&security),
         vouch: grpc::authenticator(security.roster(), metrics.clone(), audit.clone()),
@@ -490,6 +496,7 @@ pub(crate) async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpL
 ///
 /// The observer runs in the task that applies the log, so it only forwards changes.
 fn observer(
+    (me, started_us): (NodeId, u64),
     registry: Arc<Registry>,
     metrics: Metrics,
     monitor: Monitor,
@@ -501,6 +508,12 @@ fn observer(
         audit_logger.observe(state, &change);
         match &change {
             StateChange::Applied(changes) => {
+                // An earlier process has counted the entries before this one's registration.
+                if state.nodes().get(&me).is_some_and(|node| node.boot >= started_us) {
+                    let changed = changes.migrations.iter();
+                    metrics
+                        .follow_migrations(me, changed.filter_map(|id| state.migrations().get(id)));
+                }
                 if changes.policy {
                     registry.nudge_all();
                 }

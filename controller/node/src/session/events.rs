@@ -3,9 +3,8 @@
 use super::driver::Driver;
 use crate::log_target;
 use migration::delivery::Gap;
-use migration::engine::{Outcome, Side};
-use migration::ownership::{AlarmKind, Migration, Ownership, Subject};
-use migration::seat::{Disposition, Guarantees, Io, Party, Refused, SeatEvent};
+use migration::ownership::{AlarmKind, Ownership, Subject};
+use migration::seat::{Disposition, Guarantees, Io, Refused, SeatEvent};
 use openflow::{Dpid, ErrorCode, TableId};
 use std::sync::atomic::Ordering;
 
@@ -20,6 +19,10 @@ impl Driver<'_> {
             SeatEvent::Shed(count) => {
                 self.state.shared.shed_at_seat.fetch_add(count as u64, Ordering::Relaxed);
                 metrics.packet_ins_shed("backlog", count as u64);
+                self.io.node.load.note_shedding();
+            }
+            SeatEvent::MeterDropped(count) => {
+                metrics.packet_ins_shed("meter", count);
                 self.io.node.load.note_shedding();
             }
             SeatEvent::Gate { order, released, held } => {
@@ -70,10 +73,11 @@ impl Driver<'_> {
             SeatEvent::Step(action) => {
                 tracing::trace!(target: log_target::SESSION_EVENTS, %dpid, ?action, "next step of a migration")
             }
-            SeatEvent::Left { party, outcome, record, .. } => {
+            SeatEvent::Left { party, outcome, .. } => {
                 self.state.is_party = false;
                 self.update_retention();
-                self.log_end(party, outcome, record);
+                let side = party.engine().side();
+                tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
             }
             SeatEvent::NothingKept(migration) => {
                 tracing::info!(target: log_target::SESSION_EVENTS, %dpid, %migration, "nothing is kept for the winner: the session ended in between");
@@ -110,21 +114,6 @@ impl Driver<'_> {
         let dpid = self.state.dpid;
         let last = |state: &Ownership| state.switches().get(&dpid)?.history.back()?.from;
         self.read(last).is_some()
-    }
-
-    fn log_end(&self, party: &Party, outcome: Outcome, record: Option<&Migration>) {
-        let (dpid, side) = (self.state.dpid, party.engine().side());
-        tracing::info!(target: log_target::SESSION_EVENTS, %dpid, migration = %party.id(), ?side, ?outcome, "left a migration");
-        let was_source = matches!(side, Side::Source | Side::Keeper);
-        // One node counts each migration: the winner, or the source if nothing moved.
-        let counts = match outcome {
-            Outcome::Done => !was_source,
-            Outcome::Aborted => was_source,
-            _ => false,
-        };
-        if let Some(migration) = record.filter(|_| counts) {
-            self.io.node.metrics.migration_finished(migration);
-        }
     }
 
     fn check_miss_flow(&self, taken: Result<(), (TableId, ErrorCode)>) {

@@ -87,6 +87,10 @@ impl GuestSession {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
             relay.follow(host);
         });
+        let serves = self.relay.as_ref().is_some_and(|relay| relay.state() == State::Connected);
+        if serves && self.view.state != State::Connected {
+            self.publish(ctx, State::Connected, String::new());
+        }
     }
 
     /// Handles a message from the switch; returns whether it concerns only the guest.

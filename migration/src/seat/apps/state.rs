@@ -27,6 +27,8 @@ pub(super) struct Peers {
     /// Whether the owner has said that it runs no application.
     owner_has_none: bool,
     search: Option<Search>,
+    /// When a take-over has got the state with another node's copies.
+    gathered_at: Option<Duration>,
     /// Whether a copy has gone out since the last entry, and the digest of the entry after it.
     has_copied: bool,
     pub(super) pinning: Option<u64>,
@@ -134,10 +136,14 @@ impl Apps {
             && !self.leads
             && !self.replica.awaits()
             && may_lead
+            && !self.is_outdated(cx)
             && !self.searches(cx)
         {
             self.peers.search = None;
             (self.leads, self.owes_entry, self.awaited) = (true, true, None);
+            if self.replica.version().is_none() && !cx.view.stood_by {
+                self.replica.count_from(cx.out.unix_us());
+            }
             // An owner whose session begins anew has missed nothing.
             let (is_lost, was_current) =
                 (self.replica.version().is_none(), self.replica.lead(log.token));
@@ -162,7 +168,10 @@ impl Apps {
         self.is_admitted |= self.replica.is_current()
             || log.level < Level::THIRD
             || (owner.is_none() && log.is_alone);
-        if self.replica.is_current() || mode != Mode::Discard || !has_feed {
+        // A candidate is a standby too, until its source names the last version.
+        let stands_by = mode == Mode::Discard
+            || (mode == Mode::Buffer && !self.replica.awaits() && log.level >= Level::FIFTH);
+        if self.replica.is_current() || !stands_by || !has_feed {
             self.asked = None;
         } else if let Some(owner) = owner.filter(|owner| self.asked.replace(*owner) != Some(*owner))
         {
@@ -170,6 +179,12 @@ impl Apps {
             send_note(cx, owner, AppNote::Want(self.replica.version()));
         }
         if is_stale { Err(Gap::StaleState) } else { Ok(()) }
+    }
+
+    /// Returns whether a gathered state is that of a later owner than the log here knows. Changes to it would count as that one's.
+    fn is_outdated(&self, cx: &Cx<'_, impl Io>) -> bool {
+        let is_recent = |at| cx.out.now() < at + TICK_EVERY * MAX_WAIT.into();
+        self.peers.gathered_at.is_some_and(is_recent) && self.replica.is_after(cx.view.log.token)
     }
 
     /// Returns whether an owner without a state still waits for one. The first call asks all nodes.
@@ -211,6 +226,8 @@ impl Apps {
         }
         let before = self.replica.version();
         self.replica.take_entry(piece);
+        // The question may have come before the owner had its session.
+        self.asked.take_if(|_| self.replica.lacks_first_copy());
         if self.leads && (self.replica.version() != before || !self.replica.is_current()) {
             self.stop_leading(cx);
         }
@@ -270,7 +287,7 @@ impl Apps {
     pub(crate) fn adopt_state(&mut self, cx: &mut Cx<'_, impl Io>, copy: Vec<Piece>) {
         if let Some(replica) = Replica::resume(copy, cx.out.unix_us()) {
             self.stop_leading(cx);
-            self.replica = replica;
+            (self.replica, self.peers.gathered_at) = (replica, Some(cx.out.now()));
         }
     }
 
@@ -280,8 +297,22 @@ impl Apps {
             self.replica.want(None);
             if is_stale {
                 self.replica.doubt();
+            } else {
+                self.replica.revert();
             }
         }
+    }
+
+    pub(crate) fn keep_undo(&mut self) {
+        self.replica.keep_undo();
+    }
+
+    pub(crate) fn confirm_undo(&mut self, piece: &[u8]) {
+        Piece::decode(piece).into_iter().for_each(|piece| self.replica.confirm_undo(piece));
+    }
+
+    pub(crate) fn end_undo(&mut self, are_refused: bool) {
+        self.replica.end_undo(are_refused);
     }
 
     /// Returns whether so much has changed that it must be published before the next event.

@@ -1,13 +1,42 @@
 //! Keeps the copies in step with the backlog.
 
 use super::{Checkpoints, Packed};
+use crate::delivery::{Checkpoint, Name};
 use crate::seat::packets::Held;
+use openflow::Message;
 use std::collections::VecDeque;
 
 impl Checkpoints {
     /// Takes in that the backlog is answered, and with it the checkpoints that came meanwhile.
     pub(crate) fn end_backlog(&mut self) {
         self.copies.answer_checkpoints();
+    }
+
+    /// Keeps the copies of further answers until their checkpoints return; returns the earlier checkpoint that is on its way.
+    pub(crate) fn keep_answered(&mut self) -> Option<Name> {
+        self.copies.keep_answered();
+        self.unreturned
+    }
+
+    pub(crate) fn keeps_answered(&self) -> bool {
+        self.copies.keeps_answered()
+    }
+
+    pub(crate) fn confirm_answered(&mut self, own: Checkpoint) {
+        own.answered.into_iter().for_each(|position| self.copies.confirm_answered(position));
+    }
+
+    /// Stops keeping them; returns whether the unconfirmed ones count as unanswered again, because they `are_refused`.
+    pub(crate) fn end_keeping(&mut self, are_refused: bool) -> bool {
+        self.copies.end_keeping(are_refused)
+    }
+
+    /// Counts the answers that the switch has `refused` the source as this node's own, because it sends them again.
+    pub(crate) fn adopt_answers(&mut self, refused: &[Message]) {
+        let last = refused.iter().rev().find_map(|it| Checkpoint::sent_by(it)?.0.answered);
+        if let Some(position) = last.filter(|_| !self.has_own_position()) {
+            self.copies.answer_up_to(position);
+        }
     }
 
     /// Makes the source's backlog at the front of `released` a part of this node's stream, so that its checkpoints can name those

@@ -121,15 +121,27 @@ impl Checkpoints {
         self.gatherer.is_some_and(|(_, name)| self.copies.has_checkpoint(name))
     }
 
-    /// Answers the take-over that waits, with the applications' `state`.
-    pub(crate) fn offer(&mut self, cx: &mut Cx<'_, impl Io>, state: impl FnOnce() -> Vec<Piece>) {
+    /// Answers the take-over that waits, with the applications' `state`. `has_refused` says whether the switch has refused
+    /// this node's commands in a hand-over.
+    pub(crate) fn offer(
+        &mut self,
+        cx: &mut Cx<'_, impl Io>,
+        has_refused: bool,
+        state: impl FnOnce() -> Vec<Piece>,
+    ) {
         let Some((node, name)) = self.gatherer.take() else { return };
         let version = cx.exit.version;
         let copies = self.copies.up_to(name).and_then(|it| it.try_map(|it| encode(version, it)));
         let Some(copies) = copies else {
             return send_note(cx, node, CopiesNote::Offer(name, None));
         };
-        let certainty = if self.is_ahead() { Certainty::Unknown } else { self.certainty() };
+        // A former owner's guest still answers what it was given.
+        let is_left_to_guest = cx.exit.has_guest && !has_refused && !self.given.is_lost;
+        let certainty = match self.is_ahead() {
+            true if is_left_to_guest => self.certainty().min(Certainty::Unproven),
+            true => Certainty::Unknown,
+            false => self.certainty(),
+        };
         // The position of its own answers may lie beyond the cursor.
         let has_cursor = self.has_cursor && !self.has_own_position();
         let state = if certainty > Certainty::Unknown { state() } else { Vec::new() };

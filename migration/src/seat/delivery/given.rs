@@ -117,6 +117,11 @@ impl Given {
         std::iter::from_fn(oldest).find(|stamp| stamp.position.is_at(position))
     }
 
+    /// Returns whether the guest has lost packet-ins, or its answers had to go through another owner that has confirmed none.
+    pub(super) fn is_doubtful(&self) -> bool {
+        self.is_lost || (!self.is_owner && self.is_ahead())
+    }
+
     /// Returns whether this node has dropped the copies of packet-ins that no checkpoint has confirmed.
     pub(super) fn is_ahead(&self) -> bool {
         !self.sent.is_empty() || !self.waiting.is_empty()

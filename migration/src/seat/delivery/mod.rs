@@ -15,7 +15,7 @@ pub(super) use gather::Offer;
 
 use super::cx::Cx;
 use super::exit::Exit;
-use super::packets::PACKET_OVERHEAD;
+use super::packets::{Held, PACKET_OVERHEAD};
 use super::rest::TICK_EVERY;
 use super::{Body, Io, Right, SeatEvent, SwitchStatus};
 use crate::apps::replica::Piece;
@@ -348,6 +348,7 @@ impl Checkpoints {
         let Some((Checkpoint { answered, .. }, piece)) = Checkpoint::sent_by(&command) else {
             return command;
         };
+        self.unreturned = Some(self.next);
         Checkpoint { answered, ..self.next_checkpoint(out) }.carrying(piece)
     }
 
@@ -395,6 +396,11 @@ impl Checkpoints {
         stamp.map_or(Ok(()), |stamp| self.copies.keep(stamp, Some(Packed::of(packet)), bytes))
     }
 
+    /// Returns whether this session has yet to receive its first checkpoint.
+    pub(super) fn lacks_positions(&self) -> bool {
+        self.copies.unplaced().is_some()
+    }
+
     /// Returns the stamp for the copy of a packet-in that has no position. The owner may fail before its next checkpoint.
     pub(super) fn unplaced(&self, packet: &PacketIn) -> Option<Stamp> {
         let counts = self.is_on() && self.feed != Feed::Off && !network::is_discovery(&packet.data);
@@ -430,12 +436,20 @@ impl Checkpoints {
             let given = if is_own { None } else { self.given.follow(position) };
             if !is_own && !answers && !self.is_answered(given) {
                 result = self.copies.confirm(position);
+            } else if !is_own
+                && answers
+                && self.copies.lies_before(position, cx.gate.backlog().iter().find_map(Held::stamp))
+            {
+                // The source's last word has overtaken its last checkpoint.
+                self.copies.skip_to(position);
             }
         }
-        if answers && cx.gate.backlog().is_empty() {
-            self.copies.answer(stamp);
-        } else {
+        let is_answered = answers && cx.gate.backlog().is_empty();
+        if !is_answered || self.copies.keeps_answered() {
             result = result.and(self.copies.keep(stamp, None, PACKET_OVERHEAD));
+        }
+        if is_answered {
+            self.copies.answer(stamp);
         }
         if let Some(gap) = result.err().filter(|_| was_in_step) {
             cx.out.report(SeatEvent::Gap(gap));

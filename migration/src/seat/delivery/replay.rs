@@ -87,6 +87,10 @@ impl Checkpoints {
         }
     }
 
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.is_interrupted
+    }
+
     /// Returns whether this node must get its role back before it answers again.
     pub(crate) fn awaits_role(&self) -> bool {
         self.is_on() && self.is_interrupted && self.evidence.is_slave
@@ -160,7 +164,7 @@ impl Checkpoints {
         cx.view.log.level >= Level::FIFTH && self.is_on() && !self.is_first_owner(cx)
     }
 
-    fn is_first_owner(&self, cx: &Cx<'_, impl Io>) -> bool {
+    pub(crate) fn is_first_owner(&self, cx: &Cx<'_, impl Io>) -> bool {
         cx.view.stood_by
             && cx.view.log.token == Token(1)
             && !self.had_first_owner
@@ -171,7 +175,7 @@ impl Checkpoints {
     fn own_certainty(&self) -> Certainty {
         let was_refused =
             self.is_interrupted && self.has_own_position() && self.unreturned.is_some();
-        let is_doubtful = was_refused || self.given.is_lost;
+        let is_doubtful = was_refused || self.given.is_doubtful();
         self.certainty().min(if is_doubtful { Certainty::Unproven } else { Certainty::Proven })
     }
 
@@ -223,19 +227,24 @@ impl Checkpoints {
         !self.copies.is_in_step() || self.copies.unanswered().count() < waiting
     }
 
-    /// Ends the wait of a take-over, and reports a gap unless some node was in step.
+    /// Ends the wait of a take-over, and reports a gap unless some node was in step. `has_own_state` says whether the applications'
+    /// state has the changes of this node's last answers.
     pub(crate) fn replay(
         &mut self,
         cx: &mut Cx<'_, impl Io>,
         released: &VecDeque<Held>,
         migration: Option<MigrationId>,
+        has_own_state: bool,
     ) -> Replay {
         let recovery = self.recovery.take().filter(|it| it.checkpoint().is_some());
         let (has_returned, mut certainty, mut state) =
             (recovery.is_some(), self.own_certainty(), Vec::new());
         let offer = recovery
             .and_then(|it| it.gathering?.into_best())
-            .filter(|it| self.copies.continues(&it.copies));
+            .filter(|it| self.copies.continues(&it.copies))
+            .filter(|it| !(has_own_state && it.state.is_empty()))
+            // The position of this node's answers means nothing in another stream, as under a rate limit of the switch.
+            .filter(|it| !(self.is_interrupted && self.copies.contradicts(&it.copies)));
         let numbered_to = self.copies.last_number();
         if let Some(offer) = offer {
             (certainty, self.has_cursor, state) = (offer.certainty, offer.has_cursor, offer.state);
@@ -251,6 +260,8 @@ impl Checkpoints {
         self.is_interrupted = false;
         let gate_knows_more = match certainty {
             Certainty::Proven => false,
+            // Only the fate of earlier answers is in doubt.
+            Certainty::Unproven if self.is_in_step() => false,
             Certainty::Unproven if released.iter().all(|it| it.stamp().is_some()) => false,
             _ => !has_returned || released.len() > self.copies.unanswered().count(),
         };

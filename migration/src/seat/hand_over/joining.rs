@@ -111,7 +111,8 @@ impl HandOvers {
     ) -> Option<AbortReason> {
         let (me, status) = (cx.out.me(), &cx.view.status);
         // Another controller has taken the switch, which tells this node nothing more.
-        let is_demoted = cx.gate.is_open() && status.role == Role::Slave;
+        let is_demoted =
+            (cx.gate.is_open() || cx.gate.is_suspended()) && status.role == Role::Slave;
         // What an earlier session held is lost, and it may have asked for the commit.
         if is_demoted || self.is_undecided(&cx.view.log, me) {
             return Some(AbortReason::ChannelLost(me));

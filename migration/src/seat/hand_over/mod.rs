@@ -106,9 +106,9 @@ impl HandOvers {
         self.party.is_some() && self.began_in == self.id()
     }
 
-    /// Returns whether another party has handed over what it could not finish.
-    pub(super) fn has_rest(&self) -> bool {
-        self.party().is_some_and(Party::has_rest)
+    /// Returns whether another party has handed over what it could not finish, and this one has yet to answer it.
+    pub(super) fn has_unanswered_rest(&self) -> bool {
+        self.party().is_some_and(|party| party.has_rest() && !party.has_released)
     }
 
     /// Returns whether a replay takes the place of that rest.
@@ -211,6 +211,7 @@ impl HandOvers {
                 released.iter().filter(|it| matches!(it, Held::Handed(..))).count() as u64;
             party.report.buffered = released.len() as u64 - party.moved;
             party.barriers = finish::Barriers::default();
+            party.has_released = true;
         }
     }
 

@@ -46,6 +46,8 @@ pub struct Party {
     pub(super) copy: Option<Vec<u8>>,
     /// Whether another party has handed over packet-ins that it could not finish.
     has_rest: bool,
+    /// Whether this party has begun to answer as the winner.
+    pub(super) has_released: bool,
     /// Whether this party answers them anew from its copies, once it has decided that.
     pub(super) replays_rest: Option<bool>,
     pub(super) barriers: Barriers,
@@ -83,6 +85,7 @@ impl Party {
             state_told: false,
             copy: None,
             has_rest: false,
+            has_released: false,
             replays_rest: None,
             barriers: Barriers::default(),
             poll: Duration::MAX,

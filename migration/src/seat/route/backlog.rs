@@ -61,6 +61,14 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Lets packet-ins wait while forwarding would drop them, because it has yet to probe their ports.
+    pub(super) fn await_probes(&mut self) {
+        if !self.exit.has_guest && !self.app.has_probed() {
+            self.gate.backlog_mut().read_ahead(true);
+            self.gate.backlog_mut().awaits_probes = true;
+        }
+    }
+
     #[inline]
     fn answers_at_once(&self) -> bool {
         self.apps.is_none() && !self.gate.backlog().is_paced()
@@ -111,6 +119,7 @@ impl<A: App> Seat<A> {
         if !out.had_lease() {
             return self.pause_answers(out);
         }
+        self.prepare_rewind(out);
         if let Some(has_stepped) = self.step_event(out, right) {
             return has_stepped;
         }
@@ -203,7 +212,17 @@ impl<A: App> Seat<A> {
 
     /// Ends a pause of answers that has reached no marker, and lets a hand-over wait for a source that makes progress.
     pub(super) fn tick_backlog(&mut self, out: &mut impl Io) {
-        if self.gate.is_open() {
+        let awaits_probes = self.gate.backlog().awaits_probes;
+        if awaits_probes {
+            self.app.expect_held(self.gate.backlog().len());
+        }
+        // No hand-over waits for the probes.
+        let ends = if awaits_probes {
+            self.app.has_probed() || !self.gate.is_open()
+        } else {
+            self.gate.is_open()
+        };
+        if ends {
             self.gate.backlog_mut().read_ahead(false);
             self.answer_backlog(out);
         }

@@ -4,11 +4,11 @@ use crate::NodeId;
 use crate::delivery::{Checkpoint, Gap};
 use crate::engine::Side;
 use crate::gate::{Mode, Order};
-use crate::ownership::Level;
+use crate::ownership::{Level, Migration, State};
 use crate::seat::cx::cx;
 use crate::seat::{CopiesNote, Io, Seat, SeatEvent, Timer, Unconfirmed, Writer};
 use network::App;
-use openflow::{FlowStats, Role};
+use openflow::{FlowStats, Message, Role};
 use std::time::Duration;
 
 impl<A: App> Seat<A> {
@@ -64,8 +64,7 @@ impl<A: App> Seat<A> {
 
     /// Returns whose guest had the switch before the move that is under way, if one is.
     pub fn source_of_move(&self, out: &impl Io) -> Option<Writer> {
-        let (_, migration) =
-            self.view.log.running.as_ref().filter(|_| self.counts_late_answers())?;
+        let (_, migration) = self.view.log.running.as_ref().filter(|_| self.recovers())?;
         Some(if migration.source == out.me() {
             Writer::Ours
         } else {
@@ -75,12 +74,20 @@ impl<A: App> Seat<A> {
 
     /// Reports that a guest's late answer may be lost.
     pub fn report_late_answer(&self, out: &mut impl Io) {
-        if self.counts_late_answers() {
+        if self.recovers() {
             out.report(SeatEvent::Gap(Gap::LateAnswer));
         }
     }
 
-    fn counts_late_answers(&self) -> bool {
+    /// Takes in that a replay stands in for `refused` commands. It does not cover the late answers among those of a guest.
+    pub(super) fn abandon(&self, out: &mut impl Io, refused: &[Message]) {
+        if self.exit.has_guest && !refused.is_empty() {
+            self.report_late_answer(out);
+        }
+    }
+
+    /// Returns whether nodes keep copies, and all of them know how to recover from more than a crash.
+    fn recovers(&self) -> bool {
         self.delivery.is_on() && self.view.log.level >= Level::FIFTH
     }
 
@@ -119,9 +126,12 @@ impl<A: App> Seat<A> {
     }
 
     pub(super) fn offer_copies(&mut self, out: &mut impl Io) {
-        let replica = self.apps.as_ref().map(|apps| apps.replica());
-        let replica = replica.filter(|it| it.has_missed_nothing() && it.unsent_bytes() == 0);
-        self.delivery.offer(cx!(self, out), || replica.map(|it| it.copy(None)).unwrap_or_default());
+        let replica = self.apps.as_ref().and_then(|apps| apps.replica().confirmed());
+        let replica = replica.filter(|it| it.unsent_bytes() == 0);
+        let has_refused = self.party().is_some_and(|party| !party.refused().is_empty());
+        self.delivery.offer(cx!(self, out), has_refused, || {
+            replica.map(|it| it.copy(None)).unwrap_or_default()
+        });
     }
 
     /// Takes in the role that the switch has told. An owner that another master has displaced stops, and later replays.
@@ -149,10 +159,41 @@ impl<A: App> Seat<A> {
         }
     }
 
+    /// Stops an owner that reads of another master in the log before the switch tells it. Answers after its new claim would
+    /// overtake the refused ones, and their checkpoint would confirm those too.
+    pub(super) fn follow_election(&mut self, out: &mut impl Io) {
+        let (dpid, token) = (self.view.dpid, self.view.log.token);
+        let explains = |it: &Migration| {
+            (it.dpid, it.token) == (dpid, token) && matches!(it.state, State::Aborted(_))
+        };
+        if self.gate.is_open()
+            && self.view.status.role == Role::Master
+            && self.recovers()
+            && !self.hand_over.is(Side::Source)
+            && !out.read(|state| state.migrations().values().any(explains))
+        {
+            self.order(out, Order::Shadow);
+            self.delivery.note_demotion(&*cx!(self, out));
+            self.gate.suspend(Order::Release);
+            out.set_timer(Timer::Lease, Duration::ZERO);
+        }
+    }
+
+    /// Keeps commands that the switch has refused a slave. They are sent again unless a replay takes their place.
+    pub(super) fn keep_refused(&mut self, commands: impl IntoIterator<Item = Message>) {
+        if self.party().is_some() {
+            self.hand_over.keep_refused(commands);
+        } else if self.delivery.is_interrupted() {
+            self.gate.add_unsent(commands);
+        }
+    }
+
     /// Sends a checkpoint if one is due and this node answers.
     pub(super) fn send_due_checkpoint(&mut self, out: &mut impl Io) {
         self.flush(out);
-        if self.delivery.is_due_now(self.exit.has_guest) {
+        // The position would be ahead of the state that the standbys have.
+        let lacks_state = self.app_state().is_some_and(|state| state.awaits());
+        if self.delivery.is_due_now(self.exit.has_guest) && !lacks_state {
             out.look_at_clock();
             if self.gate.may_write(out) {
                 self.send_checkpoint(out);

@@ -142,7 +142,10 @@ impl<A: App> Seat<A> {
                 }
                 Action::Tell(to, message) => self.tell_party(out, to, message),
                 Action::Resend(commands) => self.gate.add_unsent(commands),
-                Action::DoubtAnswers => self.delivery.doubt_own(),
+                Action::DoubtAnswers => {
+                    self.end_rewind(out, true);
+                    self.delivery.doubt_own();
+                }
                 Action::Won(role) => self.roles.assume(role, self.view.log.token),
                 Action::Lost => self.disown(out),
             }
@@ -162,6 +165,7 @@ impl<A: App> Seat<A> {
         let is_cut_short = self.delivery.awaits_role()
             && self.party().is_some_and(|it| it.engine().knows(Fact::Demoted));
         let message = if is_cut_short && message == PeerMessage::End {
+            self.abandon(out, self.party().map_or(&[], |party| party.refused()));
             PeerMessage::Nothing
         } else {
             message

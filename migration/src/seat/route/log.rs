@@ -11,8 +11,12 @@ use network::App;
 impl<A: App> Seat<A> {
     /// Looks at what the log says now, and follows.
     pub fn follow_log(&mut self, out: &mut impl Io) {
+        let (owner, token) = (self.view.log.owner, self.view.log.token);
         self.view.follow_log(out, self.hand_over.id());
         let owns = self.view.log.owner == Some(out.me());
+        if owns && owner == self.view.log.owner && token != self.view.log.token {
+            self.follow_election(out);
+        }
         self.follow_delivery(out);
         self.tables.follow_log(cx!(self, out));
         if let Some(apps) = &mut self.apps {
@@ -47,7 +51,8 @@ impl<A: App> Seat<A> {
             if self.gate.mode() != Mode::Discard {
                 self.disown(out);
             }
-            self.gate.disown();
+            let unsent = self.gate.take_unsent();
+            self.abandon(out, &unsent);
             self.order(out, Order::Drop);
             return self.reconcile(out, Event::Wanted(equal.unwrap_or(Wanted::Slave(token))));
         }

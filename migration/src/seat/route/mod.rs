@@ -9,7 +9,11 @@ mod delivery;
 mod hand_over;
 mod log;
 mod packets;
+mod release;
+mod rewind;
 mod shedding;
 mod switch;
 mod tables;
 mod timers;
+
+pub(super) use rewind::Rewind;

@@ -1,6 +1,6 @@
 //! The way of a packet-in: gate, application, fence. What the gate releases later takes the same way.
 
-use crate::apps::replica::Replica;
+use super::Rewind;
 use crate::delivery::{Checkpoint, Stamp};
 use crate::engine;
 use crate::gate::Order;
@@ -25,7 +25,11 @@ enum Origin {
 impl<A: App> Seat<A> {
     pub(super) fn handle_packet_in(&mut self, out: &mut impl Io, packet: &PacketIn) {
         if let Some(checkpoint) = Checkpoint::read(packet) {
-            if checkpoint.by != out.me() {
+            if self.rewind != Rewind::Off {
+                self.follow_rewind(out, checkpoint, Checkpoint::piece(packet));
+            }
+            // A winner that has yet to lead sends only the changes that the switch has refused its source.
+            if checkpoint.by != out.me() || self.app_state().is_some_and(|state| state.awaits()) {
                 self.follow_entry(out, packet);
             } else if let Some(apps) = &mut self.apps {
                 apps.hear_own_checkpoint(&*cx!(self, out), Checkpoint::piece(packet));
@@ -242,7 +246,7 @@ impl<A: App> Seat<A> {
         }
     }
 
-    fn switch_gate(&mut self, out: &mut impl Io, order: Order) -> VecDeque<Held> {
+    pub(super) fn switch_gate(&mut self, out: &mut impl Io, order: Order) -> VecDeque<Held> {
         if self.exit.has_guest {
             self.guest.copy(self.gate.dropped_by(order));
         }
@@ -253,84 +257,6 @@ impl<A: App> Seat<A> {
         self.view.show(out, |status| status.gate = self.gate.mode());
         out.report(SeatEvent::Gate { order, released: released.len(), held });
         released
-    }
-
-    /// Opens the gate, once this node has a lease and knows what the last owner has answered.
-    fn release(&mut self, out: &mut impl Io, order: Order) {
-        if !out.has_lease() {
-            // The party may be over by the time that the lease is back.
-            self.gate.add_unsent(self.hand_over.take_refused());
-            return self.gate.await_lease(out, order);
-        }
-        // Without the last word of its source, a target lacks the backlog.
-        let release = if self.hand_over.follows_stranger() || self.hand_over.lacks_ending() {
-            Order::ReleaseAll
-        } else {
-            order
-        };
-        let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
-        let has_state = self.app_state().map(Replica::has_missed_nothing);
-        if replays && self.delivery.awaits_replay(cx!(self, out), has_state) {
-            return self.gate.suspend(order);
-        }
-        let released = self.switch_gate(out, order);
-        self.wake(out);
-        self.hand_over.note_release(&released);
-        let mut refused = self.gate.take_unsent();
-        refused.extend(self.hand_over.take_refused());
-        self.gate.backlog_mut().read_ahead(false);
-        let mut unanswered = VecDeque::new();
-        if replays {
-            unanswered = self.gate.backlog_mut().take_all();
-            self.apps.iter_mut().for_each(|apps| apps.restart());
-        }
-        unanswered.extend(released);
-        let has_position = replays && self.replay(out, &mut unanswered);
-        // The replay answers anew what the switch has refused another node.
-        if has_position && (!self.delivery.has_own_position() || self.hand_over.has_rest()) {
-            refused.clear();
-        }
-        if self.exit.has_guest {
-            self.delivery.guest_takes_over(&unanswered, replays);
-        }
-        self.delivery.adopt(&mut unanswered);
-        // What the switch refused was answered before all that is held.
-        for command in refused {
-            let command = self.delivery.adopt_command(out, command);
-            out.look_at_clock();
-            // The next hand-over may come while it is on its way.
-            if !self.sending(out).command(&command) {
-                self.gate.add_unsent([command]);
-            }
-        }
-        // A session that began in the midst of it may be that of a switch that has restarted.
-        if order == Order::ReleaseAll || self.hand_over.has_begun_anew() {
-            self.refill_tables(out);
-        }
-        self.pass_all(out, unanswered);
-        self.gate.backlog_mut().backdate(self.hand_over.moved_backlog());
-        self.inherit_room();
-        self.send_due_checkpoint(out);
-    }
-
-    /// Puts the copies in the place of what the gate has released; returns whether they begin right after the last confirmed answer.
-    fn replay(&mut self, out: &mut impl Io, released: &mut VecDeque<Held>) -> bool {
-        let replay = self.delivery.replay(cx!(self, out), released, self.hand_over.id());
-        if let Some(apps) = &mut self.apps {
-            apps.adopt_state(cx!(self, out), replay.state);
-            apps.replay_state(replay.is_stale);
-        }
-        for held in released.iter().filter(|_| !replay.has_markers) {
-            if let Held::Marker(marker) = held {
-                self.hand_over.pass(*marker);
-            }
-        }
-        if let Some(packets) = replay.packets {
-            *released = packets;
-        }
-        self.show_delivery(out);
-        self.view.has_continued |= replay.has_position;
-        replay.has_position
     }
 
     /// Processes what was let out, as far as lease and gate go: the lease may lapse at any instruction, and a marker

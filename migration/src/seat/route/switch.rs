@@ -61,6 +61,9 @@ impl<A: App> Seat<A> {
                 (MultipartReplyBody::Flow(flows), Some(Request::Cursor)) => {
                     self.handle_cursor(out, flows)
                 }
+                (MultipartReplyBody::Meter(meters), Some(Request::Meter)) => {
+                    self.tables.handle_meter(out, meters)
+                }
                 (MultipartReplyBody::Desc(desc), _) => self.handle_description(out, desc),
                 _ => _ = self.handle_tables(out, xid, message),
             },
@@ -193,6 +196,7 @@ impl<A: App> Seat<A> {
                 }
             }
             Some(Request::Cursor) => self.handle_cursor(out, &[]),
+            Some(Request::Meter) => {}
             None => self.handle_refused_command(out, xid, code),
         }
     }
@@ -212,15 +216,15 @@ impl<A: App> Seat<A> {
         };
         if Checkpoint::sent_by(&command).is_some() {
             let is_passed_on = is_deposed && self.view.log.level >= Level::FIFTH;
-            self.hand_over.keep_refused(is_passed_on.then_some(command));
+            self.keep_refused(is_passed_on.then_some(command));
             return out.report(SeatEvent::Refused(Refused::Other, code));
         }
         if let Some(apps) = &mut self.apps {
             apps.report_refused(cx!(self, out), &command, code);
         }
         out.report(SeatEvent::Refused(Refused::Command, code));
-        if self.party().is_some() {
-            self.hand_over.keep_refused([command]);
+        if self.party().is_some() || is_deposed {
+            self.keep_refused([command]);
         } else if let Some(answer) = refused::without_flow(command) {
             // A full table is no reason to leave the packet where it is.
             self.sending(out).write(&answer);
@@ -231,7 +235,7 @@ impl<A: App> Seat<A> {
         let commands = commands.into_iter().filter_map(|xid| out.take_back(xid));
         let commands: Vec<Message> = commands.map(bundle::unwrap).collect();
         if is_deposed || (self.party().is_some() && !self.gate.is_open()) {
-            self.hand_over.keep_refused(commands);
+            self.keep_refused(commands);
         } else if !commands.is_empty() {
             self.note_gap(out, Err(Gap::BundleRefused));
             out.look_at_clock();

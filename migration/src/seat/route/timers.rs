@@ -69,6 +69,7 @@ impl<A: App> Seat<A> {
             }
             self.with_app(out, |app, cx, commands| app.tick(cx, commands));
             self.show_probed(out);
+            self.tables.read_meter(cx!(self, out));
             if self.party().is_none() {
                 self.tables.watch_load(out);
             }

@@ -110,6 +110,9 @@ impl GuestSession {
             heard.into_iter().for_each(|heard| relay.handle_heard(host, heard));
             relay.follow(host);
         });
+        if self.connection.as_ref().is_some_and(|(relay, _)| relay.state() == State::Connected) {
+            self.state = State::Connected;
+        }
     }
 
     /// Takes in a message of the switch; returns whether it concerns only the guest.

@@ -1,0 +1,125 @@
+//! Opens the gate: what a node waits for before it answers, and what it answers first.
+
+use crate::apps::replica::Piece;
+use crate::delivery::Checkpoint;
+use crate::gate::{Mode, Order};
+use crate::seat::cx::cx;
+use crate::seat::packets::Held;
+use crate::seat::rest::TICK_EVERY;
+use crate::seat::{Io, Seat, Timer};
+use network::App;
+use openflow::Message;
+use std::collections::VecDeque;
+
+impl<A: App> Seat<A> {
+    /// Opens the gate, once this node has a lease and knows what the last owner has answered.
+    pub(super) fn release(&mut self, out: &mut impl Io, order: Order) {
+        if !out.has_lease() {
+            // The party may be over by the time that the lease is back.
+            self.gate.add_unsent(self.hand_over.take_refused());
+            return self.gate.await_lease(out, order);
+        }
+        // This node is giving the switch up, and the next master would not fence it.
+        let is_leaving =
+            self.party().is_none() && self.app_obstacle().is_some() && !self.view.log.is_alone;
+        if is_leaving && self.view.log.equals.contains(&out.me()) {
+            out.set_timer(Timer::Lease, TICK_EVERY);
+            return self.gate.suspend(order);
+        }
+        // Without the last word of its source, a target lacks the backlog.
+        let release = if self.hand_over.follows_stranger() || self.hand_over.lacks_ending() {
+            Order::ReleaseAll
+        } else {
+            order
+        };
+        let replays = self.delivery.needs_replay(release) || self.hand_over.replays_rest();
+        let has_state = self.app_state().map(|state| state.confirmed().is_some());
+        if replays && self.delivery.awaits_replay(cx!(self, out), has_state) {
+            return self.gate.suspend(order);
+        }
+        if replays || self.gate.mode() == Mode::Buffer {
+            self.end_rewind(out, false);
+        }
+        let released = self.switch_gate(out, order);
+        self.wake(out);
+        let has_rest = self.hand_over.has_unanswered_rest();
+        self.hand_over.note_release(&released);
+        let mut refused = self.gate.take_unsent();
+        refused.extend(self.hand_over.take_refused());
+        self.gate.backlog_mut().read_ahead(false);
+        let mut unanswered = VecDeque::new();
+        if replays {
+            unanswered = self.gate.backlog_mut().take_all();
+            self.apps.iter_mut().for_each(|apps| apps.restart());
+        }
+        unanswered.extend(released);
+        let is_first = self.delivery.is_first_owner(&*cx!(self, out));
+        let has_position = replays && self.replay(out, &mut unanswered);
+        // The replay answers anew what the switch has refused another node.
+        if has_position && (!self.delivery.has_own_position() || has_rest) {
+            self.abandon(out, &std::mem::take(&mut refused));
+        }
+        if self.exit.has_guest {
+            self.delivery.guest_takes_over(&unanswered, replays);
+        }
+        self.delivery.adopt(&mut unanswered);
+        self.send_again(out, refused, replays);
+        // A session that began in the midst of it may be that of a switch that has restarted.
+        if order == Order::ReleaseAll || self.hand_over.has_begun_anew() {
+            // No checkpoint can confirm a packet-in that comes before the first one.
+            if self.delivery.lacks_positions() {
+                self.send_due_checkpoint(out);
+            }
+            self.refill_tables(out);
+        }
+        self.app.expect_held(unanswered.len());
+        if replays && !has_position && !is_first && !unanswered.is_empty() {
+            self.await_probes();
+        }
+        self.pass_all(out, unanswered);
+        self.gate.backlog_mut().backdate(self.hand_over.moved_backlog());
+        self.inherit_room();
+        self.send_due_checkpoint(out);
+    }
+
+    /// Sends the commands that the switch has refused. They answer packet-ins before all that are held.
+    fn send_again(&mut self, out: &mut impl Io, refused: Vec<Message>, replays: bool) {
+        self.delivery.adopt_answers(&refused);
+        for command in refused {
+            // After a replay, this node leads before the source's changes have come back.
+            if let Some(apps) = self.apps.as_mut().filter(|apps| replays && !apps.leads())
+                && let Some(piece) =
+                    Checkpoint::sent_by(&command).and_then(|(_, it)| Piece::decode(it))
+            {
+                apps.follow_checkpoint(cx!(self, out), piece);
+            }
+            let command = self.delivery.adopt_command(out, command);
+            out.look_at_clock();
+            // The next hand-over may come while it is on its way.
+            if !self.sending(out).command(&command) {
+                self.gate.add_unsent([command]);
+            }
+        }
+    }
+
+    /// Puts the copies in the place of what the gate has released; returns whether they begin right after the last confirmed answer.
+    fn replay(&mut self, out: &mut impl Io, released: &mut VecDeque<Held>) -> bool {
+        let leads = self.apps.as_ref().is_some_and(|apps| apps.leads());
+        let replay = self.delivery.replay(cx!(self, out), released, self.hand_over.id(), leads);
+        if let Some(apps) = &mut self.apps {
+            apps.adopt_state(cx!(self, out), replay.state);
+            apps.replay_state(replay.is_stale);
+        }
+        for held in released.iter().filter(|_| !replay.has_markers) {
+            if let Held::Marker(marker) = held {
+                self.hand_over.pass(*marker);
+            }
+        }
+        if let Some(packets) = replay.packets {
+            *released = packets;
+        }
+        self.show_delivery(out);
+        self.view.has_continued |= replay.has_position;
+        replay.has_position
+    }
+}
