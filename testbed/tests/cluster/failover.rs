@@ -97,16 +97,16 @@ async fn lose_two_nodes(strike: fn(&mut Cluster, u64) -> Result<(), Failure>, mo
     for switch in &lab.switches {
         let is_live = || switch.master().is_some_and(|master| !victims.contains(&master));
         until("a live master", async || ensure(is_live(), switch.master())).await;
-        lab.agrees().await.unwrap();
     }
+    for &victim in &victims {
+        lab.cluster.kill(victim).await.unwrap();
+    }
+    lab.agrees().await.unwrap();
     for (dpid, (owner, changes)) in owners(&lab).await {
         let expected = if orphaned(&dpid) { 1..=most_changes } else { 0..=0 };
         let changes = changes - before[&dpid].1;
         assert!(expected.contains(&changes), "{dpid} has changed hands {changes} times");
         assert!(!victims.contains(&owner) && (orphaned(&dpid) || owner == before[&dpid].0));
-    }
-    for victim in victims {
-        lab.cluster.kill(victim).await.unwrap();
     }
 }
 
