@@ -327,3 +327,24 @@ impl World {
 fn connection(node: usize) -> ConnectionId {
     ConnectionId(node as _)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use vswitch::oracle::MAX_REPEATS;
+
+    #[test]
+    fn a_crash_after_any_number_of_answers_repeats_32_at_most() {
+        let mut world = World::new(Delivery::AtLeastOnce, 3);
+        for raised in 1..=100 {
+            world.take(Move::Raise);
+            world.settle();
+            let mut crashed = world.clone();
+            crashed.take(Move::Crash(0));
+            crashed.take(Move::FailOver(0));
+            crashed.settle();
+            let repeats = crashed.answered.len() as u64 - raised;
+            assert!(repeats <= MAX_REPEATS, "{repeats} of {raised} are repeated");
+        }
+    }
+}
