@@ -20,7 +20,7 @@ pub struct Copies<P> {
     queue: Entries<P>,
     /// The last answer that the switch has confirmed, and the entries from there to `answered`, while this node keeps those.
     doubtful: Option<Box<(Stamp, Entries<P>)>>,
-    /// The packet-ins among them. An application's every answer may have a checkpoint, so those count only by their bytes.
+    /// The packet-ins in `queue`. An application's every answer may have a checkpoint, so those count only by their bytes.
     packets: usize,
     bytes: usize,
     /// The last position that a checkpoint has confirmed and that is not among the entries.

@@ -48,7 +48,7 @@ pub struct Party {
     has_rest: bool,
     /// Whether this party has begun to answer as the winner.
     pub(super) has_released: bool,
-    /// Whether this party answers them anew from its copies, once it has decided that.
+    /// Whether this party answers the rest anew from its copies, once it has decided that.
     pub(super) replays_rest: Option<bool>,
     pub(super) barriers: Barriers,
     /// How long a source that chooses by score waits for a better answer than those it has.
