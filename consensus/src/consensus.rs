@@ -14,7 +14,7 @@ use crate::proto::consensus_server::ConsensusServer;
 use crate::status::{Leader, Status};
 use crate::store::{
     Archive, DataLevel, DirLock, Identity, IdentityError, Observer, Origin, Space, Store,
-    StoreError, WriterThread,
+    StoreError, WriterThread, aside,
 };
 use crate::support::Support;
 use crate::tasks::Tasks;
@@ -64,7 +64,7 @@ impl Consensus {
         let openraft_config = config.for_openraft().map_err(StartError::openraft)?;
         // Refuse the data of a newer release before changing anything.
         DataLevel::open(&config.data_dir)?;
-        let lock = DirLock::take(&config.data_dir)?;
+        let lock = aside::lock_and_settle(&config.data_dir)?;
         let identity = Arc::new(Identity::open(&config)?);
         let metrics = Arc::new(Metrics::default());
         let (dir, counted, tasks) =

@@ -76,8 +76,8 @@ pub use propose::{MAX_COMMAND_BYTES, ProposeError};
 pub use status::{Leader, Member, Status};
 pub use store::{
     Archive, ArchiveError, Damage, Flaw, IdentityError, Observer, Origin, RESERVE_BYTES,
-    RestoreError, Revision, StateChange, StoreError, check_members, check_restore, free_bytes,
-    restore,
+    Replacement, RestoreError, Revision, StateChange, StoreError, check_members, check_restore,
+    free_bytes, restore, set_aside_in,
 };
 pub use tasks::Tasks;
 pub use wire::Newcomer;

@@ -1,12 +1,12 @@
 //! The data directory of a node that is configured by name, before its log is opened.
 
 use crate::consensus::StartError;
-use crate::store::{DataLevel, DirLock, Identity, IdentityError, file};
+use crate::store::{DataLevel, DirLock, Identity, IdentityError, aside, file};
 use migration::NodeId;
 use migration::ownership::Naming;
 use serde::{Deserialize, Serialize};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 /// A locked data directory, and what it says about its node.
 #[derive(Debug)]
@@ -37,9 +37,7 @@ impl NamedDir {
     /// Opens a directory. One that has no name yet takes `fresh`.
     pub fn open(dir: &Path, fresh: Naming) -> Result<Self, StartError> {
         DataLevel::open(dir)?;
-        let _lock = DirLock::take(dir)?;
-        delete_if_given_up(dir)
-            .map_err(|source| IdentityError::Io { path: dir.to_owned(), source })?;
+        let _lock = aside::lock_and_settle(dir)?;
         let number = Identity::member_in(dir)?;
         let path = dir.join(FILE);
         let stored =
@@ -55,9 +53,9 @@ impl NamedDir {
         Ok(Self { dir: dir.to_owned(), record, number, _lock })
     }
 
-    /// Makes the next [`Self::open`] delete the node's data. That is safe only after the cluster has retired its number.
+    /// Makes the next [`Self::open`] set the node's data aside. That is safe only once its number is retired, or its cluster replaced.
     pub fn give_up(dir: &Path) -> io::Result<()> {
-        file::replace(&dir.join(GIVEN_UP), &[])
+        aside::give_up(dir)
     }
 
     /// Returns the name and the disk.
@@ -107,28 +105,13 @@ impl NameRecord {
     }
 }
 
-/// Deletes the mark last, so that the next start completes an interrupted deletion. Backups and other files stay.
-fn delete_if_given_up(dir: &Path) -> io::Result<()> {
-    if !dir.join(GIVEN_UP).try_exists()? {
-        return Ok(());
-    }
-    for name in ["log", "log.mark", "snapshot", "identity", FILE, GIVEN_UP] {
-        let path = dir.join(name);
-        match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => file::sync_dir(dir)?,
-        }
-    }
-    Ok(())
-}
-
 const FILE: &str = "name";
-const GIVEN_UP: &str = "removed";
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::store::tests::assert_damage_is_refused;
+    use std::fs;
 
     #[test]
     fn a_directory_that_was_given_up_is_a_new_disk_once_and_keeps_other_files() {
@@ -142,6 +125,7 @@ mod tests {
         assert_eq!(open(2).number(), None);
         assert_eq!(open(3).naming().disk, 2);
         assert_eq!(folders.map(|folder| folder.exists()), [false, true]);
+        assert_eq!(aside::set_aside_in(dir.path()), [(dir.path().join("set-aside/1-removed"), 9)]);
     }
 
     #[test]

@@ -13,6 +13,12 @@ use openraft::EntryPayload;
 use std::path::Path;
 
 impl Consensus {
+    /// Returns the term and the index of the last entry that [`Self::local_archive`] would show.
+    pub fn last_entry(&self) -> (u64, u64) {
+        let applied = self.core.state.read().upto;
+        self.core.log.last_id().max(applied).map_or((0, 0), |id| (id.leader_id.term, id.index))
+    }
+
     /// Returns a backup of all that this node has, without asking any other; `None` if it has nothing.
     pub fn local_archive(&self, saved_at_ms: u64) -> Option<Archive> {
         let applied = self.core.state.read();

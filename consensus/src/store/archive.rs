@@ -16,6 +16,7 @@ use crate::digest::crc64;
 use migration::ownership::{Level, Ownership};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::io::Read;
 
 /// A state, and where it comes from.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -37,6 +38,17 @@ pub struct Origin {
     pub term: u64,
     /// Wall clock when it was saved, in milliseconds since 1970.
     pub saved_at_ms: u64,
+}
+
+impl Origin {
+    /// Reads only the description of an archive; `None` if that is damaged, or of a later release.
+    pub fn read(mut file: impl Read) -> Option<Self> {
+        let (mut start, mut header) = ([0; MAGIC.len() + 4], Vec::new());
+        file.read_exact(&mut start).ok()?;
+        let header_len = u32::from_be_bytes(start.strip_prefix(MAGIC)?.try_into().ok()?);
+        file.take(header_len.into()).read_to_end(&mut header).ok()?;
+        Some(with_rest::<0>(&header).ok()?.0.origin)
+    }
 }
 
 /// What is in front of the state.

@@ -8,6 +8,7 @@
 //! DATA_DIR/log/           vote, log and marks, in sled           (disk, written by one thread: writer)
 //! DATA_DIR/log.mark       how far sled is known to have got      (mark)
 //! DATA_DIR/snapshot       the state machine as of one log entry  (snapshot)
+//! DATA_DIR/set-aside/     the data of former memberships         (aside)
 //! ```
 //!
 //! The log in use is also held in memory, so that reads never touch the disk and appended entries can be
@@ -15,6 +16,7 @@
 //! plus the entries after it.
 
 mod archive;
+pub(crate) mod aside;
 mod disk;
 pub(crate) mod file;
 mod identity;
@@ -31,6 +33,7 @@ pub(crate) mod tests;
 mod writer;
 
 pub use archive::{Archive, ArchiveError, Origin};
+pub use aside::{Replacement, set_aside_in};
 pub(crate) use disk::{Disk, LogData};
 pub use identity::IdentityError;
 pub(crate) use identity::{DirLock, Identity};

@@ -1,53 +1,55 @@
-//! Snapshot files: how one is written, and the task that saves them periodically.
+//! Snapshot files: the task that saves them periodically, and which of them it deletes.
 
 use crate::alarms::Alarms;
 use crate::clock::{moment, unix_ms};
 use crate::config::Backup;
 use crate::log_target;
-use consensus::{Archive, Consensus};
+use consensus::{Archive, Consensus, Origin};
 use migration::NodeId;
 use migration::ownership::{AlarmKind, Subject};
-use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-/// Replaces `file` with `bytes`, durably and all at once. Only its owner can read it, because it holds the whole state.
-pub fn write(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let temporary = file.with_added_extension("part");
-    let written = create_private(&temporary).and_then(|mut part| {
-        part.write_all(bytes)?;
-        part.sync_all()?;
-        fs::rename(&temporary, file)
-    });
-    if written.is_err() {
-        // The file may not exist.
-        let _ = fs::remove_file(&temporary);
-    }
-    written?;
-    let parent = file.parent().filter(|path| !path.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+pub use crate::private_file::write;
+
+/// Returns the snapshots in `dir`, the oldest first, each with the id of its cluster; that is 0 for an unreadable file.
+pub(crate) fn found_in(dir: &Path) -> Vec<(PathBuf, u64)> {
+    let files = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let files = files.filter(|file| file.to_string_lossy().ends_with(SUFFIX) && file.is_file());
+    let mut found = Vec::from_iter(files.map(|file| (origin(&file), file)));
+    found.sort_by_key(|(origin, _)| origin.as_ref().map(|origin| origin.saved_at_ms));
+    found
+        .into_iter()
+        .map(|(origin, file)| (file, origin.map_or(0, |origin| origin.cluster)))
+        .collect()
 }
 
-/// Creates a file that only its owner can read and write, regardless of an existing file and of the umask.
-fn create_private(path: &Path) -> io::Result<File> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
+fn origin(file: &Path) -> Option<Origin> {
+    Origin::read(File::open(file).ok()?)
+}
+
+/// Takes a node's existing files out of the rotation, before it starts with an empty disk. Clusters that are founded by the same
+/// numbers at the same addresses have the same id, so only this tells their files apart.
+pub(crate) fn keep_former(node: NodeId, backup: &Backup) {
+    let folder = Folder::of(node, backup.clone());
+    for file in folder.files().unwrap_or_default() {
+        let kept = file.with_extension(format!("former{SUFFIX}"));
+        // A file that cannot be renamed cannot be deleted either.
+        if fs::rename(&file, &kept).is_ok() {
+            tracing::info!(target: log_target::BACKUP, file = %kept.display(), "keeping a snapshot from before this node's data");
+        }
     }
-    let file = OpenOptions::new().write(true).create_new(true).mode(PRIVATE_MODE).open(path)?;
-    file.set_permissions(Permissions::from_mode(PRIVATE_MODE))?;
-    Ok(file)
 }
 
 /// Saves a snapshot at each interval. Without a majority it saves none, so the last good ones stay.
 pub(crate) async fn run(node: NodeId, backup: Backup, consensus: Consensus, alarms: Alarms) {
-    let folder = Folder { prefix: format!("baton-node{node}-"), backup };
+    let folder = Folder::of(node, backup);
     // A restart neither delays the next snapshot, nor displaces an old one.
-    let mut pause = folder.backup.interval.saturating_sub(folder.newest_age());
+    let mut pause = folder.backup.interval.saturating_sub(folder.newest_age(consensus.cluster()));
     loop {
         sleep(pause).await;
         pause = folder.backup.interval.min(RETRY_INTERVAL);
@@ -77,14 +79,25 @@ struct Folder {
 }
 
 impl Folder {
-    /// Saves `archive`, and then removes the oldest files.
+    fn of(node: NodeId, backup: Backup) -> Self {
+        Self { prefix: format!("baton-node{node}-"), backup }
+    }
+
+    /// Saves `archive`, and then removes the oldest files of its cluster.
     fn save(&self, archive: &Archive) -> io::Result<PathBuf> {
         let time = moment(archive.origin.saved_at_ms).replace([':', '-'], "");
         let file = self.backup.dir.join(format!("{}{time}{SUFFIX}", self.prefix));
         fs::create_dir_all(&self.backup.dir)?;
         write(&file, &archive.to_bytes().map_err(io::Error::other)?)?;
-        surplus(self.files()?, &file, self.backup.keep).try_for_each(fs::remove_file)?;
+        let own = self.files_of(archive.origin.cluster)?.collect();
+        surplus(own, &file, self.backup.keep).try_for_each(fs::remove_file)?;
         Ok(file)
+    }
+
+    fn files_of(&self, cluster: u64) -> io::Result<impl DoubleEndedIterator<Item = PathBuf>> {
+        let is_own =
+            move |file: &PathBuf| origin(file).is_some_and(|origin| origin.cluster == cluster);
+        Ok(self.files()?.into_iter().filter(is_own))
     }
 
     /// Returns this node's files, oldest first.
@@ -103,8 +116,18 @@ impl Folder {
     }
 
     /// Returns the age of the newest file; the maximum if it is unknown.
-    fn newest_age(&self) -> Duration {
-        let age = || self.files().ok()?.pop()?.metadata().ok()?.modified().ok()?.elapsed().ok();
+    fn newest_age(&self, cluster: u64) -> Duration {
+        let age = || {
+            self.files_of(cluster)
+                .ok()?
+                .next_back()?
+                .metadata()
+                .ok()?
+                .modified()
+                .ok()?
+                .elapsed()
+                .ok()
+        };
         age().unwrap_or(Duration::MAX)
     }
 }
@@ -116,14 +139,25 @@ fn surplus(mut files: Vec<PathBuf>, newest: &Path, keep: usize) -> impl Iterator
 }
 
 const SUFFIX: &str = ".snapshot";
-/// Permissions of a file that only its owner can read and write.
-const PRIVATE_MODE: u32 = 0o600;
 /// Time after a failure until the next attempt.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_files_of_the_own_cluster_are_rotated() {
+        let dir = tempfile::tempdir().unwrap();
+        let backup = Backup { dir: dir.path().to_owned(), interval: Duration::ZERO, keep: 2 };
+        let folder = Folder::of(NodeId(1), backup);
+        for (saved_at_ms, cluster) in (1..).zip([7, 7, 7, 8, 8, 8]) {
+            let origin = Origin { cluster, applied: 1, term: 1, saved_at_ms };
+            folder.save(&Archive { origin, state: Default::default() }).unwrap();
+        }
+        let left = found_in(dir.path()).into_iter().map(|(_, cluster)| cluster);
+        assert_eq!(Vec::from_iter(left), [7, 7, 8, 8]);
+    }
 
     #[test]
     fn snapshots_from_the_future_go_first() {

@@ -20,6 +20,7 @@ pub mod logging;
 pub mod metrics;
 pub mod node;
 mod ovsdb;
+mod private_file;
 pub mod registry;
 pub mod session;
 pub mod tasks;

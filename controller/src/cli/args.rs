@@ -43,7 +43,7 @@ pub(super) use pki::{IssueOptions, PkiIssue, PkiRevoke, PkiRotate, PkiVerb, Revo
 pub(super) use policy::{Forwarding, RuleVerb};
 pub(super) use run::Run;
 pub(super) use schedule::{ScheduleVerb, Simulate};
-pub(super) use snapshot::{Restore, Save, SnapshotVerb};
+pub(super) use snapshot::{Recover, Restore, Save, SnapshotVerb};
 pub(super) use switch::{SwitchForget, SwitchLabel, SwitchPin, SwitchVerb};
 pub(super) use values::ADMIN_PORT;
 pub(super) use values::{DPID_FORMS, Switch, admin};

@@ -79,6 +79,13 @@ pub(super) fn run(args: Run, program: crate::Builder) -> Result<(), Failure> {
             let why = disk::start_anew();
             Err(failed(format!("{shortage}; and it could not wait for free space: {why}")))
         }
+        Err(RunError::Restart(why)) => {
+            tracing::warn!("{why}: the node starts again");
+            Err(failed(format!(
+                "{why}; start it again, which it could not do itself: {}",
+                disk::start_anew()
+            )))
+        }
         Err(RunError::Consensus(error)) if error.is_denied() => {
             let (dir, user) = (config.data_dir.display(), rustix::process::getuid().as_raw());
             Err(failed(error.to_string())

@@ -2,6 +2,7 @@
 //!
 //! `save` needs a node or its data directory; `verify` and `restore` need only the file.
 
+mod recover;
 mod save;
 
 pub(super) use save::RECOVERY;
@@ -11,6 +12,7 @@ use super::args::{Common, Restore, SnapshotVerb};
 use super::exit::{Exit, Failure};
 use super::out::{self, moment};
 use baton_node::audit::restored::Restored;
+use baton_node::cluster::succession::{lineage_after, write_lineage};
 use baton_node::config::Config;
 use baton_pki::utc::unix_ms;
 use consensus::{Archive, RestoreError, check_members, check_restore, restore};
@@ -27,6 +29,7 @@ pub(super) fn execute(common: &Common, verb: SnapshotVerb) -> Result<(), Failure
             out::show(common.output, &Summary::of(&file, &archive), Summary::text)
         }
         SnapshotVerb::Restore(args) => make_directory(common, &args),
+        SnapshotVerb::Recover(args) => recover::recover(common, &args),
     }
 }
 
@@ -60,7 +63,7 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
         config.node = archive.state.number_of(&own.name).ok_or_else(|| {
             let why = format!("the snapshot has no node with the name {}", own.name);
             Failure::new(Exit::Refused, "nothing was restored", why)
-                .hint("restore a node that it has; this one then joins with an empty disk")
+                .hint("use baton snapshot recover on one machine; the others then join it")
         })?;
         if args.members.is_empty() {
             let nodes = archive.state.nodes().iter();
@@ -82,9 +85,14 @@ fn make_directory(common: &Common, args: &Restore) -> Result<(), Failure> {
         from: format!("{}, digest {}", file_name(&args.file), record.snapshot.digest),
         reason: args.reason.clone(),
     };
+    let lineage = lineage_after(&archive, &[]);
     let done = match args.dry_run {
         true => check_restore(&config).and_then(|()| check_members(&config, &archive)),
-        false => restore(&config, archive, &args.label),
+        false => restore(&config, archive, &args.label).and_then(|()| {
+            let path = config.data_dir.clone();
+            write_lineage(&path, &lineage)
+                .map_err(|error| RestoreError::Unfinished { path, why: error.to_string() })
+        }),
     };
     done.map_err(|error| {
         let exit = if error.is_guard() { Exit::Refused } else { Exit::Failed };

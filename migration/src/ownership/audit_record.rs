@@ -195,6 +195,7 @@ impl Op {
             Self::Finish { id, .. } | Self::FinishWithBacklog { id, .. } => {
                 ("finish", format!("migration {id}"), "")
             }
+            Self::Descend(_) => ("descend", String::new(), ""),
             Self::Retime(_) => ("retime", String::new(), ""),
             Self::Links(_) => ("links", String::new(), ""),
             Self::EndDrain { node, .. } => ("end drain", format!("node {node}"), ""),

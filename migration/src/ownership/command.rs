@@ -367,6 +367,8 @@ pub enum Op {
     SetEntries(super::Piece),
     /// A switch has confirmed that it floods nothing by these links.
     Spares(Dpid, std::collections::BTreeSet<openflow::PortNo>),
+    /// A restored cluster records which clusters it replaces.
+    Descend(super::Lineage),
 }
 
 /// A request to move a switch.

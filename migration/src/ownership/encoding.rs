@@ -23,6 +23,8 @@ use std::sync::Arc;
 pub(super) struct Later {
     pub(super) level: Level,
     pub(super) names: BTreeMap<super::NodeId, super::Naming>,
+    pub(super) absent: BTreeMap<super::NodeId, super::absent::Absent>,
+    pub(super) lineage: super::Lineage,
     pub(super) timing: super::LeaseTiming,
     pub(super) alarms: BTreeMap<super::Alarm, super::Details>,
     /// The newest token of each switch that was forgotten.
@@ -96,6 +98,8 @@ const ENTRIES: u32 = 21;
 const INTERFACES: u32 = 22;
 const SPARES: u32 = 23;
 const RELIEFS: u32 = 30;
+const ABSENT: u32 = 40;
+const LINEAGE: u32 = 41;
 
 impl Later {
     fn sections(&self) -> Result<Sections, postcard::Error> {
@@ -109,6 +113,8 @@ impl Later {
         put(&mut sections, CONSTRAINTS, &self.constraints)?;
         put(&mut sections, GROUPS, &self.groups)?;
         put(&mut sections, NAMES, &self.names)?;
+        put(&mut sections, ABSENT, &self.absent)?;
+        put(&mut sections, LINEAGE, &self.lineage)?;
         put(&mut sections, RELIEFS, &self.reliefs)?;
         put(&mut sections, TIMING, &self.timing)?;
         put(&mut sections, TIMEOUTS, &timeouts::section(&self.declared))?;
@@ -142,6 +148,8 @@ impl Later {
             constraints: take(&mut sections, CONSTRAINTS)?,
             groups: take(&mut sections, GROUPS)?,
             names: take(&mut sections, NAMES)?,
+            absent: take(&mut sections, ABSENT)?,
+            lineage: take(&mut sections, LINEAGE)?,
             reliefs: take(&mut sections, RELIEFS)?,
             timing: take(&mut sections, TIMING)?,
             policy: Arc::new(network::Policy {
@@ -272,6 +280,8 @@ mod tests {
             .with::<super::super::Balancer>("balancer")
             .with::<super::super::LeaseTiming>("timing")
             .with::<super::super::Naming>("naming")
+            .with::<super::super::absent::Absent>("absent")
+            .with::<super::super::Lineage>("lineage")
             .with::<super::super::relief::Reliefs>("reliefs")
             .with::<BTreeMap<Dpid, BTreeSet<openflow::PortNo>>>("spares")
             .with::<network::Policy>("policy")

@@ -111,6 +111,7 @@ impl Op {
             | Self::GiveBack { .. }
             | Self::Suspect(_)
             | Self::AssignAll(_) => Level::FOURTH,
+            Self::Descend(_) => Level::FIFTH,
             Self::Alarms(change) => change.level(),
         }
     }

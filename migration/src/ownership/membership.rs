@@ -39,7 +39,8 @@ impl Entry<'_> {
             return Ok(Done::Applied);
         }
         let restarted = known.is_none_or(|known| known.boot != boot);
-        let cordon = known.and_then(|known| known.cordon.clone());
+        let inherited = self.state.later.absent.remove(&node).and_then(|absent| absent.cordon);
+        let cordon = known.and_then(|known| known.cordon.clone()).or(inherited);
         // What a process wanted for its end is over with it.
         let outlives = |drain: &Drain| !restarted || drain.occasion == Occasion::Maintenance;
         let drain = known.and_then(|known| known.drain.clone()).filter(outlives);
@@ -208,8 +209,7 @@ impl Entry<'_> {
         }
         let note = self.note(reason);
         self.state.retired.insert(node, note);
-        self.state.nodes.remove(&node);
-        self.state.later.names.remove(&node);
+        self.state.make_absent(node);
         self.changes.nodes.insert(node);
         self.bereave(&[node], Cause::OwnerLeft);
         Ok(Done::Applied)

@@ -9,6 +9,7 @@
 //! - A migration's point of no return is the entry [`Op::Commit`], a compare-and-swap on the switch's
 //!   reserved token and the migration's state `Open`.
 
+mod absent;
 mod advance;
 mod alarm;
 mod answers;
@@ -29,6 +30,7 @@ mod group;
 mod interference;
 mod ledger;
 mod level;
+mod lineage;
 mod membership;
 mod migration;
 mod naming;
@@ -54,6 +56,7 @@ mod withdrawn;
 
 pub use crate::compat::ownership::*;
 pub use crate::protocol::{Protocol, UnknownName};
+pub use absent::STOPPED_TOO_LONG;
 pub use advance::Advance;
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
@@ -81,6 +84,7 @@ pub use group::{Group, GroupId, GroupMove, GroupOrder, GroupStage, GroupTask, KE
 pub(crate) use ledger::Receipt;
 pub use ledger::{AppMarks, AppRecord, EventWrite, Stub};
 pub use level::Level;
+pub use lineage::Lineage;
 pub use migration::{AbortReason, Migration, MigrationId, Rule, State};
 pub use names::{MAX_TENANT, is_tenant};
 pub use naming::Naming;

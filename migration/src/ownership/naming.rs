@@ -1,5 +1,6 @@
 //! Lasting names of nodes. A number belongs to one disk, and a name to a machine, whichever disk it has.
 
+use super::absent::Absent;
 use super::apply::{Entry, Outcome};
 use super::{Done, Node, NodeId, Ownership, Refusal};
 use balance::Rule;
@@ -74,18 +75,26 @@ impl Entry<'_> {
         }
         let state = &*self.state;
         let used = state.nodes.keys().chain(state.retired.keys()).chain(state.names().keys());
-        let highest = used.copied().fold(above, NodeId::max);
+        let highest = used.chain(state.later.absent.keys()).copied().fold(above, NodeId::max);
         let node = NodeId(highest.0.checked_add(1).ok_or(Refusal::NoNumber)?);
-        if let Some(former) = state.number_of(&naming.name) {
+        let current = state.number_of(&naming.name);
+        let former = current.or_else(|| state.last_number_of(&naming.name));
+        if let Some(former) = current {
             self.retire(former, format!("{} has an empty disk, and is node {node}", naming.name))?;
-            self.inherit_placement(former, node);
+        }
+        if let Some(former) = former {
+            self.inherit(former, node);
         }
         self.state.later.names.insert(node, naming);
         Ok(Done::Applied)
     }
 
-    /// Gives `heir` the region and the rules of `former`.
-    fn inherit_placement(&mut self, former: NodeId, heir: NodeId) {
+    /// Gives `heir` the cordon, the region and the rules of `former`.
+    fn inherit(&mut self, former: NodeId, heir: NodeId) {
+        let absent = &mut self.state.later.absent;
+        if let Some(Absent { cordon, .. }) = absent.remove(&former) {
+            absent.insert(heir, Absent { cordon, ..Absent::default() });
+        }
         let constraints = &mut self.state.later.constraints;
         if let Some(region) = constraints.regions.remove(&former) {
             constraints.regions.insert(heir, region);
@@ -104,7 +113,7 @@ impl Entry<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ownership::{Addresses, Command, Level, Op};
+    use crate::ownership::{Addresses, Command, Level, Op, STOPPED_TOO_LONG};
     use proptest::prelude::*;
     use std::collections::BTreeSet;
 
@@ -135,8 +144,10 @@ mod tests {
         #[test]
         fn a_number_has_one_disk_for_ever_and_a_living_node_is_never_replaced(
             ops in prop::collection::vec(op(), 0..40),
+            level in 4..=Level::NEWEST.0,
         ) {
             let (mut state, mut ever) = (raised(), BTreeMap::new());
+            apply(&mut state, Op::Raise(Level(level))).unwrap();
             for op in ops {
                 let before = state.clone();
                 if apply(&mut state, op.clone()).is_err() {
@@ -153,6 +164,54 @@ mod tests {
                 }
             }
             prop_assert_eq!(Ownership::from_bytes(&state.to_bytes().unwrap()), Ok(state));
+        }
+    }
+
+    #[test]
+    fn a_name_keeps_what_an_operator_has_said_while_it_is_no_member() {
+        let join = |state: &mut Ownership, name: &str, disk| {
+            let naming = Naming { name: name.to_owned(), disk };
+            apply(state, Op::Enrol { naming, above: NodeId(0) }).unwrap();
+            let node = state.number_of(name).unwrap();
+            apply(state, Op::Register { node, boot: 1, addresses: Addresses::default() }).unwrap();
+            node
+        };
+        let placement = |node| balance::Constraints {
+            regions: [(node, "north".to_owned())].into(),
+            rules: vec![Rule::Pin { dpid: openflow::Dpid(1), node }],
+        };
+        for (level, removals, is_restored, expected) in [
+            (Level::FIFTH, &[][..], false, "placed cordoned"),
+            (Level::FIFTH, &[], true, "placed cordoned"),
+            (Level::FIFTH, &[STOPPED_TOO_LONG], false, "placed cordoned"),
+            (Level::FIFTH, &[STOPPED_TOO_LONG, "sold"], false, "placed final"),
+            (Level::FIFTH, &["sold", STOPPED_TOO_LONG], true, "placed final"),
+            // Release 0.4 must come to the same state.
+            (Level::FOURTH, &[], false, "placed"),
+            (Level::FOURTH, &[STOPPED_TOO_LONG, "sold"], false, ""),
+        ] {
+            let mut state = raised();
+            apply(&mut state, Op::Raise(level)).unwrap();
+            let node = join(&mut state, "a", 1);
+            state.later.constraints = placement(node);
+            apply(&mut state, Op::Cordon { node, reason: String::new() }).unwrap();
+            apply(&mut state, Op::Leave { node, boot: 1 }).unwrap();
+            for &reason in removals {
+                apply(&mut state, Op::Retire { node, reason: reason.to_owned() }).unwrap();
+            }
+            if is_restored {
+                state = state.restored(&BTreeSet::new());
+            }
+            let is_final = state.is_removed_for_good(node);
+            assert_ne!(join(&mut state, "b", 2), node);
+            let heir = join(&mut state, "a", 3);
+            let found = [
+                *state.constraints() == placement(heir),
+                state.nodes[&heir].cordon.is_some(),
+                is_final,
+            ];
+            let expected = ["placed", "cordoned", "final"].map(|word| expected.contains(word));
+            assert_eq!(found, expected, "{level} {removals:?} {is_restored}");
         }
     }
 

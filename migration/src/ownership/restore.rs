@@ -23,8 +23,8 @@ impl Ownership {
     /// Returns the state that a new cluster of `members` starts with.
     #[must_use]
     pub fn restored(mut self, members: &BTreeSet<NodeId>) -> Self {
-        self.nodes.retain(|node, _| members.contains(node));
-        self.later.names.retain(|node, _| members.contains(node));
+        let known: BTreeSet<_> = self.nodes.keys().chain(self.names().keys()).copied().collect();
+        known.difference(members).for_each(|&node| self.make_absent(node));
         for node in self.nodes.values_mut() {
             (node.life, node.drain) = (Life::Down, None);
         }

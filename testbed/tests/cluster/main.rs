@@ -44,6 +44,7 @@ mod private;
 mod protocols;
 mod published;
 mod records;
+mod recovery;
 mod regions;
 mod rest;
 mod restart;

@@ -142,8 +142,10 @@ async fn a_stopped_node_without_a_vote_is_removed_and_returns_with_its_old_disk(
         edit(&cluster, machine, |text| text + "remove_after_ms = 1\n");
     }
     cluster.form().await.unwrap();
+    expect(&cluster, "node cordon 1 --reason fan", DONE).await;
     cluster.stop(1).await.unwrap();
     until_names(&cluster, "2=n2 3=n3 4=n4").await;
+    assert!(expect(&cluster, "audit list", DONE).await.stdout.contains("remove_after_ms"));
     // This one keeps its vote, and so its number.
     cluster.stop(2).await.unwrap();
     cluster.run(1).unwrap();
@@ -153,10 +155,19 @@ async fn a_stopped_node_without_a_vote_is_removed_and_returns_with_its_old_disk(
     expect(&cluster, "wait --for nodes=3", DONE).await;
     cluster.form().await.unwrap();
     until_names(&cluster, "2=n2 3=n3 4=n4 5=n1").await;
+    until_json(&cluster, "node show 5", "its cordon", |it| it["cordon"]["reason"] == "fan").await;
+    assert!(cluster.data(1).join("set-aside/1-removed/log").exists());
+
+    // After an operator's removal it stays out, however often it is started.
+    expect(&cluster, "node remove 5", DONE).await;
+    assert!(!cluster.ended(1).await.unwrap());
+    cluster.run(1).unwrap();
+    assert!(!cluster.ended(1).await.unwrap());
+    assert_eq!(log_lines(&cluster, 1, "joins under a new number"), 1);
 }
 
 /// Gives a machine the name `nN`, and the first `founders` machines as its seeds.
-fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
+pub(super) fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
     let seeds: Vec<_> = (1..=founders).map(|seed| cluster.peer(seed).to_string()).collect();
     edit(cluster, machine, |text| {
         let text = text.replace(&format!("id = {machine}"), &format!("name = \"n{machine}\""));
@@ -166,7 +177,7 @@ fn configure_by_name(cluster: &Cluster, machine: u64, founders: u64) {
     });
 }
 
-async fn certify_name(cluster: &Cluster, machine: u64) {
+pub(super) async fn certify_name(cluster: &Cluster, machine: u64) {
     let name = format!("n{machine}");
     cluster.pki().unwrap().call(&["issue", "node", &name, "--host", "127.0.0.1"]).await.unwrap();
     edit(cluster, machine, |text| {
@@ -174,19 +185,19 @@ async fn certify_name(cluster: &Cluster, machine: u64) {
     });
 }
 
-fn edit(cluster: &Cluster, machine: u64, change: impl FnOnce(String) -> String) {
+pub(super) fn edit(cluster: &Cluster, machine: u64, change: impl FnOnce(String) -> String) {
     let path = cluster.configuration(machine);
     fs::write(&path, change(fs::read_to_string(&path).unwrap())).unwrap();
 }
 
-async fn lose_disk(cluster: &mut Cluster, machine: u64) {
+pub(super) async fn lose_disk(cluster: &mut Cluster, machine: u64) {
     cluster.kill(machine).await.unwrap();
     fs::remove_dir_all(cluster.data(machine)).unwrap();
     fs::remove_file(cluster.log(machine)).unwrap();
 }
 
 /// Waits until the nodes are these, each as `NUMBER=NAME`.
-async fn until_names(cluster: &Cluster, wanted: &str) {
+pub(super) async fn until_names(cluster: &Cluster, wanted: &str) {
     let named = |node: &Value| format!("{}={}", node["id"], node["name"].as_str().unwrap());
     until_json(cluster, "node list", wanted, |list| {
         items(&list["nodes"]).map(named).eq(wanted.split(' '))

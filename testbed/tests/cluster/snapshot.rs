@@ -55,15 +55,15 @@ async fn a_cluster_that_is_gone_comes_back_from_a_file() {
     lab.set_rate(200);
     lab.answers(100).await.unwrap();
 
-    // A node of the old cluster is refused.
+    // A node of the old cluster stops.
     lab.cluster.stop(3).await.unwrap();
     // It has handed over what it served.
     let token = lab.cluster.switch(dpid).await.unwrap().token;
     fs::rename(lab.cluster.data(3), backup.path().join("new3")).unwrap();
     fs::rename(old(&lab, 3), lab.cluster.data(3)).unwrap();
     lab.cluster.run(3).unwrap();
-    until_logged(&lab.cluster, 1, "refused a node of another cluster").await;
-    assert_eq!(lab.cluster.http(3, "/readyz").await.unwrap().0, 503);
+    assert!(!lab.cluster.ended(3).await.unwrap());
+    assert_eq!(log_lines(&lab.cluster, 3, "a restore has replaced"), 1);
     assert_eq!(lab.cluster.switch(dpid).await.unwrap().token, token);
 }
 

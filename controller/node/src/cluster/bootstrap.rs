@@ -6,6 +6,7 @@
 //!
 //! - If one has seen this node before, its disk was lost, and it exits.
 //! - If one belongs to a cluster without this node, it explains how to join, and exits.
+//! - If the cluster would be new, and one of them has found traces of an earlier one, it waits for an operator.
 //! - Otherwise it founds the cluster once all have answered, or a majority (itself included) after a timeout. Every member
 //!   founds the same cluster, even if it starts days later.
 //!
@@ -52,7 +53,11 @@ enum Next {
 }
 
 /// Founds the cluster once that is safe; fails if a conflicting cluster exists. `on_new` is called first, unless this is a late member.
-pub(crate) async fn found(node: &Member, on_new: impl FnOnce()) -> Result<(), String> {
+pub(crate) async fn found(
+    node: &Member,
+    objection: Option<&str>,
+    on_new: impl FnOnce(),
+) -> Result<(), String> {
     let began = Instant::now();
     let address = &node.address;
     let founder = Founder { node: node.log.id, address, founds: node.log.consensus.founds() };
@@ -64,6 +69,17 @@ pub(crate) async fn found(node: &Member, on_new: impl FnOnce()) -> Result<(), St
                     .values()
                     .filter_map(|(_, answer)| answer.as_ref().ok()?.belonging.as_ref());
                 if !belongings.any(|it| it.formed) {
+                    let theirs = answers.values().find_map(|(address, answer)| {
+                        Some(format!(
+                            "{address}, which waits for {}",
+                            answer.as_ref().ok()?.objection.as_ref()?
+                        ))
+                    });
+                    if let Some(what) = objection.or(theirs.as_deref()) {
+                        node.log.consensus.wait_for(Some(format!("waiting for {what}")));
+                        next_round(OPERATOR_INTERVAL).await;
+                        continue;
+                    }
                     on_new();
                 }
                 node.log.consensus.wait_for(None);
@@ -132,7 +148,13 @@ enum Rival {
 
 fn rival(node: &Member, answers: &Answers) -> Option<Rival> {
     let (own, here) = (node.log.consensus.cluster(), node.address.as_str());
-    rival_in(own, here, answers)
+    // The nodes of an ancestor stop, and this one stays.
+    let (ancestors, mut answers) = (node.succession.lineage(&node.log).ancestors, answers.clone());
+    answers.retain(|_, (_, answer)| {
+        let belonging = answer.as_ref().ok().and_then(|standing| standing.belonging.as_ref());
+        belonging.is_some_and(|its| !ancestors.contains(&its.cluster))
+    });
+    rival_in(own, here, &answers)
 }
 
 fn rival_in(own: u64, here: &str, answers: &Answers) -> Option<Rival> {
@@ -270,6 +292,7 @@ fn two_clusters_error(node: &Member, other: &str) -> String {
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long to wait for the remaining members once a majority has answered.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
+const OPERATOR_INTERVAL: Duration = Duration::from_millis(500);
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
@@ -280,7 +303,7 @@ mod tests {
     const NOW: Duration = Duration::ZERO;
 
     fn reply(belonging: Option<Belonging>) -> Result<StandingReply, String> {
-        Ok(StandingReply { removed: false, known: false, answered_by: 1, belonging, unix_us: None })
+        Ok(StandingReply { answered_by: 1, belonging, ..StandingReply::default() })
     }
 
     fn belongs(cluster: u64, formed: bool, address: Option<&str>) -> Result<StandingReply, String> {

@@ -20,7 +20,8 @@ use crate::log_target;
 use crate::transport::security::Security;
 use baton_proto::connector;
 use baton_proto::peer::peer_client::PeerClient;
-use baton_proto::peer::{JoinRequest, StandingReply, StandingRequest};
+use baton_proto::peer::seed_client::SeedClient;
+use baton_proto::peer::{GreetReply, GreetRequest, JoinRequest, StandingReply, StandingRequest};
 use migration::NodeId;
 use migration::ownership::{Level, Ownership};
 use std::collections::BTreeSet;
@@ -113,6 +114,11 @@ pub(crate) fn may_serve(node: &Member) -> bool {
 
 /// Asks the other nodes whether this one was removed. A removed node has no leader, so its own log cannot show that.
 pub(crate) async fn was_removed(node: &Member) -> bool {
+    removal(node).await.is_some()
+}
+
+/// Returns the answer of a node of this node's own cluster that knows of its removal, if possible one that says how.
+pub(crate) async fn removal(node: &Member) -> Option<StandingReply> {
     let mut asked = JoinSet::new();
     // In a large cluster without a leader, all would otherwise dial all.
     let mut others = Vec::from_iter(others(node));
@@ -122,12 +128,44 @@ pub(crate) async fn was_removed(node: &Member) -> bool {
         let (security, id) = (node.security.clone(), node.log.id);
         asked.spawn(async move { standing(&security, id, other, &address).await });
     }
+    let mut found = None;
     while let Some(answer) = asked.join_next().await {
-        if matches!(answer, Ok(Ok(standing)) if standing.removed) {
-            return true;
+        let Ok(Ok(standing)) = answer else { continue };
+        if is_removal_from(node.log.consensus.cluster(), &standing)
+            && found.insert(standing).for_good.is_some()
+        {
+            break;
         }
     }
-    false
+    found
+}
+
+fn is_removal_from(cluster: u64, standing: &StandingReply) -> bool {
+    // Release 0.1 does not name its cluster.
+    standing.removed && standing.belonging.as_ref().is_none_or(|its| its.cluster == cluster)
+}
+
+/// Greets all `addresses` at once.
+pub(crate) fn survey(
+    security: &Security,
+    addresses: impl IntoIterator<Item = String>,
+    request: &GreetRequest,
+) -> JoinSet<(String, Result<GreetReply, Status>)> {
+    let ask = |address: String| {
+        let (security, request) = (security.clone(), request.clone());
+        async move { (address.clone(), greet(&security, &address, request).await) }
+    };
+    addresses.into_iter().map(ask).collect()
+}
+
+/// Asks whichever node is at `address` for its cluster.
+pub(super) async fn greet(
+    security: &Security,
+    address: &str,
+    request: GreetRequest,
+) -> Result<GreetReply, Status> {
+    let channel = connect(security, None, address, CONNECT_TIMEOUT).await?;
+    Ok(SeedClient::new(channel).greet(request).await?.into_inner())
 }
 
 /// Returns the other nodes' addresses, from both the log and the configuration.
@@ -194,6 +232,7 @@ async fn request_join(node: &Member, options: &Join, address: &str) -> Result<Op
     let request = JoinRequest {
         replaces: options.replaces.map(|replaced| replaced.0),
         remembers: !node.log.consensus.is_held_back(),
+        cluster: node.log.consensus.cluster(),
         ..request(node)
     };
     let behind = send(node, address, request, REPLY_TIMEOUT).await?;
@@ -252,8 +291,8 @@ pub(super) fn is_permanent(status: &Status) -> bool {
     [FailedPrecondition, InvalidArgument, NotFound, PermissionDenied].contains(&status.code())
 }
 
-/// Nodes that are asked at once whether this one was removed.
-const MAX_ASKED: usize = 4;
+/// Nodes that are asked at once whether this one was removed, or its cluster replaced.
+pub(super) const MAX_ASKED: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for the handshakes of TCP and TLS between distant sites.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -263,6 +302,13 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_own_cluster_removes_a_node() {
+        let belonging = Some(baton_proto::peer::Belonging { cluster: 7, ..Default::default() });
+        let standing = StandingReply { removed: true, belonging, ..Default::default() };
+        assert_eq!([7, 8].map(|own| is_removal_from(own, &standing)), [true, false]);
+    }
 
     #[test]
     fn the_join_command_is_quoted_for_the_shell() {

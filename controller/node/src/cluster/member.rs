@@ -2,10 +2,12 @@
 
 use crate::cluster::log::Log;
 use crate::cluster::named::Enrolled;
+use crate::cluster::succession::Succession;
 use crate::transport::security::Security;
 use migration::NodeId;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// This node as a current or future member.
 #[derive(Clone)]
@@ -19,4 +21,5 @@ pub(crate) struct Member {
     pub(crate) data_dir: PathBuf,
     /// Set if the node is configured by name.
     pub(crate) enrolled: Option<Enrolled>,
+    pub(crate) succession: Arc<Succession>,
 }

@@ -118,7 +118,7 @@ pub async fn remove_member(
 ) -> Result<Vec<NodeId>, Status> {
     consensus.read_linearizable().await.map_err(failed)?;
     let is_member = consensus.status().members.contains_key(&node);
-    let is_retired = consensus.read(|state| {
+    let is_final = consensus.read(|state| {
         let is_retired = state.retired().contains_key(&node);
         let is_known = state.nodes().contains_key(&node) || state.names().contains_key(&node);
         if !is_member && !is_retired && !is_known {
@@ -128,10 +128,10 @@ pub async fn remove_member(
         let is_down = state.nodes().get(&node).is_some_and(|node| node.life == Life::Down);
         let dead = dead || (is_down && !is_member);
         state.check_remove(node, dead).map_err(|refusal| refused(&refusal))?;
-        Ok(is_retired)
+        Ok(state.is_removed_for_good(node))
     })?;
     let voters = consensus.remove_member(node, dry_run).await.map_err(failed)?;
-    if !dry_run && !is_retired {
+    if !dry_run && !is_final {
         retire(consensus, node, requester).await?;
     }
     Ok(voters)

@@ -16,3 +16,4 @@ pub mod proposal;
 pub mod query;
 pub(crate) mod refusals;
 pub mod releases;
+pub mod succession;

@@ -39,7 +39,7 @@ use network::HostRecord;
 use openflow::Dpid;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -61,6 +61,8 @@ pub(crate) struct Peers {
     discovery: Arc<Discovery>,
     releases: Releases,
     pub(crate) refusals: Refusals,
+    /// Why this node founds no cluster.
+    pub(crate) objection: OnceLock<String>,
     /// Runs the streams, apart from the switch sessions.
     runtime: Handle,
     itself: Weak<Self>,
@@ -109,6 +111,7 @@ impl Peers {
             discovery,
             releases: Releases::default(),
             refusals: Refusals::default(),
+            objection: OnceLock::new(),
             runtime: Handle::current(),
             itself: Weak::clone(itself),
         })
@@ -471,6 +474,10 @@ impl Peer for Inbound {
             self.0.refuse_impostor(who.as_ref(), "node join", format!("node {node}"), &why);
             return Err(Status::permission_denied(why));
         }
+        // After a restore, the seeds of a node may be in different clusters.
+        if request.name.is_some() && ![0, self.0.consensus.cluster()].contains(&request.cluster) {
+            return Err(Status::unavailable("it belongs to another cluster"));
+        }
         let level = self.0.consensus.read(Ownership::level);
         Release::from_wire(release.as_ref()).check_joins(node, level)?;
         let name = match &caller {
@@ -597,6 +604,8 @@ impl Peer for Inbound {
             removed: state.retired().contains_key(&node),
             known: state.nodes().contains_key(&node),
             answered_by: self.0.me.0,
+            for_good: Some(state.is_removed_for_good(node)),
+            objection: self.0.objection.get().filter(|_| belonging.is_none()).cloned(),
             belonging,
             unix_us: Some(self.0.registry.clock.own_us()),
         });

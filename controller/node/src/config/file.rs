@@ -153,6 +153,9 @@ pub struct ClusterSection {
     /// How long a node without a vote may be stopped before it is removed; 0 is for ever.
     #[serde(skip_serializing_if = "is_default")]
     pub remove_after_ms: u64,
+    /// Ids of clusters whose backups do not keep this node from founding a new one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub abandoned: Vec<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -52,6 +52,8 @@ pub struct Config {
     pub node: NodeId,
     /// Set if the node is configured by name.
     pub by_name: Option<ByName>,
+    /// Ids of clusters whose backups do not keep this node from founding a new one.
+    pub abandoned: Vec<u64>,
     /// Directory of all persistent data.
     pub data_dir: PathBuf,
     /// Addresses to bind.
@@ -304,6 +306,7 @@ impl TryFrom<File> for Config {
         Ok(Self {
             node,
             by_name,
+            abandoned: seeds::abandoned(&file.cluster.abandoned)?,
             data_dir: file.node.data_dir,
             ovsdb: Ovsdb::of(&file.ovsdb, &listen, &tls)?,
             listen,

@@ -61,6 +61,17 @@ impl ByName {
     }
 }
 
+/// Reads `cluster.abandoned`.
+pub(super) fn abandoned(ids: &[String]) -> Result<Vec<u64>, ConfigError> {
+    let read = |id: &String| {
+        u64::from_str_radix(id, 16).map_err(|_| {
+            let problem = format!("expected a cluster's id from the node's log, not {id:?}");
+            ConfigError::new("cluster.abandoned", problem)
+        })
+    };
+    ids.iter().map(read).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use crate::config::Config;
@@ -96,6 +107,7 @@ mod tests {
                 "cluster.remove_after_ms",
             ),
             ("= 2", "= 2\n[tls]\nkey = 'key.pem'", "tls.key"),
+            ("= 2", "= 2\nabandoned = ['all']", "cluster.abandoned"),
             ("= 2", "= 3", "cluster.founders"),
         ] {
             assert_eq!(parse(&good.replace(from, to)).unwrap_err().key, key, "{to}");

@@ -3,9 +3,11 @@
 mod api;
 mod disk_wait;
 mod number;
+mod recovery;
 mod reload;
 mod service;
 mod shutdown;
+mod traces;
 
 use crate::admission;
 use crate::alarms::{self, Alarms};
@@ -24,6 +26,7 @@ use crate::cluster::member::Member;
 use crate::cluster::named::{Enrolments, invite_seeds, removal, update_roster};
 use crate::cluster::peers::Peers;
 use crate::cluster::releases::{self, Releases};
+use crate::cluster::succession::{self, Replaced, Succession};
 use crate::config::{Config, Port};
 use crate::disk::{self, Shortage};
 use crate::guest::{self, Versions};
@@ -49,6 +52,7 @@ use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
 use migration::NodeId;
 use migration::ownership::Ownership;
 use network::Mode;
+pub use recovery::{Recovery, RecoveryError};
 pub use reload::Source;
 use service::State;
 use std::fmt;
@@ -128,6 +132,9 @@ pub enum RunError {
         /// The name in it.
         stored: String,
     },
+    /// The node is to start again, with other data.
+    #[error("{0}")]
+    Restart(String),
 }
 
 /// Runs a node until it is stopped. With `join`, it first joins a running cluster.
@@ -159,12 +166,17 @@ async fn serve(
     if !disk_wait::wait_for_space(&config, &*api, signals.next()).await? {
         return Ok(());
     }
+    tokio::select! {
+        () = recovery::finished(&config.data_dir) => {}
+        () = signals.next() => return Ok(()),
+    }
     let listen = config.listen;
     let openflow = bind("switches", listen.openflow).await?;
     let peer = bind("other nodes", listen.peer).await?;
     let enrolled = match &config.by_name {
         Some(own) => tokio::select! {
             enrolled = number::obtain(&config, own, &security, &peer, threads) => Some(enrolled?),
+            restart = recovery::requested(&config.data_dir) => return Err(restart),
             () = signals.next() => return Ok(()),
         },
         None => None,
@@ -221,6 +233,13 @@ async fn serve(
         Arc::clone(&discovery),
     );
     drop(log_runtime);
+    if let Some(settings) = config.backup.as_ref().filter(|_| !consensus.has_data()) {
+        backup::keep_former(id, settings);
+    }
+    let objection = consensus.may_found().then(|| traces::objection(&config)).flatten();
+    if let Some(objection) = &objection {
+        peers.objection.get_or_init(|| objection.clone());
+    }
     let (handover, releases) = (peers.service(), peers.releases());
     let member = Member {
         log: log.clone(),
@@ -228,6 +247,7 @@ async fn serve(
         address: config.advertised.peer.clone(),
         founders: config.members.clone(),
         enrolled,
+        succession: Arc::new(Succession::open(&config.data_dir)),
         data_dir: config.data_dir.clone(),
     };
 
@@ -368,6 +388,8 @@ async fn serve(
         "audit of a restore",
         audit::restored::report(config.data_dir.clone(), audit.clone(), consensus.clone()),
     );
+    tasks.spawn("lineage", succession::announce(member.clone()));
+    let (is_current, not_replaced) = oneshot::channel::<()>();
     let (may_serve, serves) = oneshot::channel::<()>();
     let dependencies = session::Dependencies {
         config: config.clone(),
@@ -394,7 +416,7 @@ async fn serve(
     }
     let sessions = session::listen(openflow, dependencies, threads.sessions.clone());
     threads.doors.spawn(tasks.named("switch listener", async {
-        if serves.await.is_ok() {
+        if serves.await.is_ok() && not_replaced.await.is_ok() {
             sessions.await;
         }
     }));
@@ -404,8 +426,14 @@ async fn serve(
 
     let data_dir = config.data_dir.clone();
     let runs_low = tasks.spawn("disk space", async move { disk::runs_low(&data_dir).await });
-    let mut joining =
-        Box::pin(enter_cluster(member.clone(), join, may_serve, releases, config.forwarding));
+    let mut joining = Box::pin(enter_cluster(
+        member.clone(),
+        join,
+        objection,
+        may_serve,
+        releases,
+        config.forwarding,
+    ));
     let mut end = tokio::select! {
         () = signals.next() => {
             tracing::info!(target: log_target::NODE, "stopping; a second signal stops at once");
@@ -423,6 +451,10 @@ async fn serve(
                 },
             }
             end
+        }
+        restart = recovery::requested(&config.data_dir) => Err(restart),
+        Replaced { text, rejoins } = succession::watch(&member, || _ = is_current.send(())) => {
+            Err(if rejoins { RunError::Restart(text) } else { RunError::Unwanted(text) })
         }
         rejection = &mut joining => Err(RunError::Unwanted(rejection)),
         Ok(rejection) = &mut presence => Err(RunError::Unwanted(rejection)),
@@ -544,6 +576,7 @@ fn observer(
 async fn enter_cluster(
     node: Member,
     join: Option<Join>,
+    objection: Option<String>,
     may_serve: oneshot::Sender<()>,
     releases: Releases,
     mode: Mode,
@@ -567,7 +600,7 @@ async fn enter_cluster(
         match join {
             Some(join) => joining::join(&node, &join).await,
             None if node.log.consensus.may_found() => {
-                bootstrap::found(&node, || releases.start_in(mode)).await
+                bootstrap::found(&node, objection.as_deref(), || releases.start_in(mode)).await
             }
             None => {
                 joining::wait_until_added(&node).await;

@@ -1,6 +1,8 @@
 //! Delays the start of a node that is configured by name until it has a number.
 
-use super::{MAX_PEER_CONNECTIONS, MAX_PEER_STREAMS, RunError, Threads, not_started, service};
+use super::{
+    MAX_PEER_CONNECTIONS, MAX_PEER_STREAMS, RunError, Threads, not_started, service, traces,
+};
 use crate::cluster::named::{Enrolled, Search};
 use crate::config::{ByName, Config, Port};
 use crate::log_target;
@@ -50,8 +52,9 @@ pub(super) async fn obtain(
         .serve_with_incoming_shutdown(others, pending());
     // Otherwise the service manager's start timeout would expire.
     service::notify(service::State::Ready);
+    let objection = traces::objection(config);
     let (enrolled, cluster) = tokio::select! {
-        found = search.run(by_name) => found.map_err(RunError::Unwanted)?,
+        found = search.run(by_name, objection.as_deref()) => found.map_err(RunError::Unwanted)?,
         Err(error) = server => return Err(failed(error.to_string())),
     };
     dir.assign(enrolled.node, cluster, enrolled.founders.clone())

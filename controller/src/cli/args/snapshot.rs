@@ -34,6 +34,36 @@ pub(in crate::cli) enum SnapshotVerb {
   baton snapshot restore state.snapshot --config node.toml --members 1=10.0.1.1:6654,2=10.0.1.2:6654
   baton snapshot restore state.snapshot --config node.toml --label second-try")]
     Restore(Restore),
+    /// Make this machine's node the first of a new cluster, from its own data or a snapshot; exits with 4 if a guard refuses
+    ///
+    /// Run it on one machine, as the node's user. The node may be running. Everything is checked first, and the node's former data
+    /// is set aside. The other nodes then join the new cluster.
+    #[command(after_help = "Examples:
+  baton snapshot recover --config node.toml --rejoin
+  baton snapshot recover state.snapshot --config node.toml --dry-run
+  baton snapshot recover state.snapshot --config node.toml --rejoin --force")]
+    Recover(Recover),
+}
+
+#[derive(Args, Clone, Debug)]
+pub(in crate::cli) struct Recover {
+    /// Snapshot file, a folder that was set aside, or - for standard input [default: the node's own data]
+    pub(in crate::cli) file: Option<PathBuf>,
+    /// Configuration file of the node
+    #[arg(long, short, value_name = "FILE")]
+    pub(in crate::cli) config: PathBuf,
+    /// Let the former cluster's named nodes set their data aside and join; otherwise they stop
+    #[arg(long)]
+    pub(in crate::cli) rejoin: bool,
+    /// Go on although a majority works, or a node has newer data or another cluster's
+    #[arg(long)]
+    pub(in crate::cli) force: bool,
+    /// Reason, recorded in the audit trail
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    pub(in crate::cli) reason: String,
+    /// Only run the checks
+    #[arg(long)]
+    pub(in crate::cli) dry_run: bool,
 }
 
 #[derive(Args, Clone, Debug)]

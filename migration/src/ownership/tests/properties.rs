@@ -191,6 +191,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::Uncordon { .. }
         | Op::Retire { .. }
         | Op::Name(_)
+        | Op::Descend(_)
         | Op::Enrol { .. }
         | Op::Label { .. }
         | Op::Pin { .. }

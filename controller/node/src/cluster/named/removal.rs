@@ -1,7 +1,7 @@
 //! Shrinks a pool without an operator (`cluster.remove_after_ms`).
 //!
 //! A node that is asked to stop cannot know whether it will be started again. So the leader removes it after some time. If it
-//! returns later, it gives up its data and joins under a new number.
+//! returns later, it sets its data aside and joins under a new number. A node that an operator has removed stays out.
 
 use crate::cluster::joining;
 use crate::cluster::log::Log;
@@ -11,7 +11,7 @@ use crate::cluster::proposal::Requester;
 use crate::log_target;
 use consensus::NamedDir;
 use migration::NodeId;
-use migration::ownership::Life;
+use migration::ownership::{Life, Origin, STOPPED_TOO_LONG};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -44,8 +44,10 @@ fn removable(log: &Log) -> Vec<(NodeId, u64)> {
 }
 
 async fn remove(log: &Log, node: NodeId) {
-    let reason = "it has been stopped for longer than cluster.remove_after_ms".to_owned();
-    let requester = Requester { actor: format!("node {}", log.id), reason, ..Requester::default() };
+    let (actor, reason) = (format!("node {}", log.id), STOPPED_TOO_LONG.to_owned());
+    // Only a command with an origin gets into the audit trail.
+    let origin = Some(Origin { node: log.id, ..Origin::default() });
+    let requester = Requester { actor, reason, origin, who: None };
     let (dead, dry_run) = (false, false);
     match membership::remove(&log.consensus, node, dead, dry_run, requester).await {
         Ok(()) => tracing::info!(target: log_target::JOINING, %node, "a stopped node is removed"),
@@ -55,12 +57,20 @@ async fn remove(log: &Log, node: NodeId) {
     }
 }
 
-/// Gives up this node's data if the cluster has removed it, and then returns the text for its operator.
+/// Gives up this node's data if its cluster has removed it automatically, and then returns the text for its operator.
 pub(crate) async fn prepare_return(member: &Member) -> Option<String> {
     let (id, dir) = (member.log.id, &member.data_dir);
-    let is_retired = member.log.consensus.read(|state| state.retired().contains_key(&id));
-    (is_retired || joining::was_removed(member).await).then(|| match NamedDir::give_up(dir) {
-        Ok(()) => format!("node {id} was removed; start it again, and it deletes its data and joins under a new number"),
+    let known = member
+        .log
+        .consensus
+        .read(|state| state.retired().contains_key(&id).then(|| state.is_removed_for_good(id)));
+    let is_for_good = match joining::removal(member).await {
+        // Release 0.4 lets every node return.
+        Some(standing) => standing.for_good.or(known).unwrap_or(false),
+        None => known?,
+    };
+    (!is_for_good).then(|| match NamedDir::give_up(dir) {
+        Ok(()) => format!("node {id} was removed; start it again, and it sets its data aside and joins under a new number"),
         Err(error) => format!("node {id} was removed, and cannot record that: {error}; empty {}, and start it again", dir.display()),
     })
 }

@@ -2,7 +2,7 @@
 
 use super::founding::{self, Greeting, Next};
 use super::{Enrolled, RETRY_INTERVAL, from_wire, to_wire};
-use crate::cluster::joining::{self, CONNECT_TIMEOUT, REPLY_TIMEOUT};
+use crate::cluster::joining::{self, REPLY_TIMEOUT};
 use crate::cluster::releases::Release;
 use crate::config::ByName;
 use crate::log_target;
@@ -53,8 +53,12 @@ impl Search {
         Routes::new(SeedServer::new(self.clone())).add_service(self.calls.clone())
     }
 
-    /// Returns this node's place and the id of its cluster; fails if a cluster refuses it for good.
-    pub(crate) async fn run(&self, config: &ByName) -> Result<(Enrolled, u64), String> {
+    /// Returns this node's place and the id of its cluster; fails if a cluster refuses it for good. With an `objection` it only joins.
+    pub(crate) async fn run(
+        &self,
+        config: &ByName,
+        objection: Option<&str>,
+    ) -> Result<(Enrolled, u64), String> {
         let (began, mut reported) = (Instant::now(), String::new());
         loop {
             let seeds =
@@ -62,7 +66,13 @@ impl Search {
             let greetings = self.greet_all(&seeds).await;
             let (disk, is_called) = (self.own.naming.disk, self.calls.0.load(Ordering::Relaxed));
             self.proposal.lock().clear();
-            let what = match founding::next(disk, config.founders, &greetings, is_called) {
+            let next = founding::next(disk, config.founders, &greetings, is_called);
+            let next = match (next, objection) {
+                // No founder goes on without this node's proposal.
+                (Next::Propose(_), Some(objection)) => Next::Wait(objection.to_owned()),
+                (next, _) => next,
+            };
+            let what = match next {
                 Next::Found(node, founders) => {
                     let cluster = founding::cluster_id(&founders);
                     return Ok((self.enrolled(node, founders, vec![]), cluster));
@@ -81,7 +91,7 @@ impl Search {
                     if began.elapsed() >= FIRST_CALL_TIMEOUT {
                         *self.proposal.lock() = founders;
                     }
-                    "all founders to agree; each needs the same seeds and founders".to_owned()
+                    "all founders to agree; each needs the same seeds and founders, and logs what it waits for".to_owned()
                 }
                 Next::Wait(what) => what,
             };
@@ -97,7 +107,7 @@ impl Search {
         let mut asked = JoinSet::new();
         for (position, seed) in seeds.iter().cloned().enumerate() {
             let security = self.security.clone();
-            asked.spawn(async move { (position, greet(&security, &seed, None).await) });
+            asked.spawn(async move { (position, greet(&security, &seed).await) });
         }
         let mut answers = asked.join_all().await;
         answers.sort_by_key(|(position, _)| *position);
@@ -138,13 +148,9 @@ impl Search {
     }
 }
 
-pub(super) async fn greet(security: &Security, seed: &str, leader: Option<String>) -> Greeting {
-    let asked = async {
-        let channel = joining::connect(security, None, seed, CONNECT_TIMEOUT).await?;
-        SeedClient::new(channel).greet(GreetRequest { leader }).await.map(Response::into_inner)
-    };
-    match asked.await {
-        Ok(GreetReply { applicant, founders }) => {
+async fn greet(security: &Security, seed: &str) -> Greeting {
+    match joining::greet(security, seed, GreetRequest::default()).await {
+        Ok(GreetReply { applicant, founders, .. }) => {
             let founders = founders.into_iter().map(from_wire).collect();
             match applicant {
                 Some(own) => Greeting::Empty { own: from_wire(own), proposal: founders },
@@ -167,7 +173,11 @@ impl Seed for Search {
             *self.inviter.lock() = Some(leader);
         }
         let founders = self.proposal.lock().iter().map(to_wire).collect();
-        Ok(Response::new(GreetReply { applicant: Some(to_wire(&self.own)), founders }))
+        Ok(Response::new(GreetReply {
+            applicant: Some(to_wire(&self.own)),
+            founders,
+            affiliation: None,
+        }))
     }
 
     async fn enrol(&self, _: Request<EnrolRequest>) -> Result<Response<EnrolReply>, Status> {

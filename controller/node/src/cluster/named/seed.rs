@@ -4,10 +4,10 @@ use super::search::NO_CLUSTER;
 use super::{from_wire, to_wire};
 use crate::audit::{Audit, Principal};
 use crate::cluster::member::Member;
-use crate::cluster::membership;
 use crate::cluster::peers::MAX_ADDRESS;
 use crate::cluster::proposal::{Requester, propose, unavailable};
 use crate::cluster::releases::Release;
+use crate::cluster::{membership, succession};
 use crate::config::is_host_port;
 use crate::metrics::Metrics;
 use crate::transport::grpc::Caller;
@@ -68,8 +68,14 @@ impl Enrolments {
                     "{address} is node {id}'s address; if that is gone: baton node remove {id} --force-dead"
                 )));
             }
-            let above = members.into_keys().next_back().unwrap_or_default();
-            let op = Op::Enrol { naming: naming.clone(), above };
+            let free = consensus.read(|state| {
+                state.free_number_at(&address).filter(|_| state.number_of(&naming.name).is_none())
+            });
+            let above = members.keys().next_back().copied().unwrap_or_default();
+            let op = match free.filter(|node| !members.contains_key(node)) {
+                Some(node) => Op::Name([(node, naming.clone())].into()),
+                None => Op::Enrol { naming: naming.clone(), above },
+            };
             match consensus.read(|state| state.check_level(&op).and(state.check_enrol(&naming))) {
                 Ok(Some(node)) => break node,
                 Ok(None) => drop(propose(consensus, requester.clone(), op).await?),
@@ -87,12 +93,21 @@ impl Enrolments {
 
 #[tonic::async_trait]
 impl Seed for Enrolments {
-    async fn greet(&self, _: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
+    async fn greet(&self, request: Request<GreetRequest>) -> Result<Response<GreetReply>, Status> {
         if !self.member.log.consensus.has_data() {
             return Err(Status::unavailable(NO_CLUSTER));
         }
+        let GreetRequest { node, successor, .. } = request.into_inner();
+        if let Some(address) = successor.filter(|at| at.len() <= MAX_ADDRESS && is_host_port(at)) {
+            *self.member.succession.caller.lock() = Some(address);
+        }
+        let affiliation = Some(succession::affiliation(&self.member, NodeId(node)));
         let founders = self.member.enrolled.iter().flat_map(|own| &own.founders);
-        Ok(Response::new(GreetReply { applicant: None, founders: founders.map(to_wire).collect() }))
+        Ok(Response::new(GreetReply {
+            applicant: None,
+            founders: founders.map(to_wire).collect(),
+            affiliation,
+        }))
     }
 
     async fn enrol(&self, request: Request<EnrolRequest>) -> Result<Response<EnrolReply>, Status> {
