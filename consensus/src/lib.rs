@@ -28,6 +28,7 @@ mod election;
 #[cfg(test)]
 mod formats;
 mod lease;
+mod majorities;
 mod membership;
 mod metrics;
 mod named;

@@ -17,6 +17,8 @@ pub struct Metrics {
     pub leader_changes: Counter,
     /// Renewals of this node's lease that the leader did not answer in time.
     pub renewals_missed: Counter,
+    /// Messages from nodes of another cluster.
+    pub foreign_messages: Counter,
     /// From a proposal's arrival at this node, as leader, until it was applied.
     pub commit: Histogram,
     /// One group commit: handing records to sled, its flush, and the fdatasync.

@@ -29,7 +29,7 @@ groups:
           description: >-
             No switch can get another owner, and the owners may not write to their switches. A majority of the nodes must
             run and reach each other at their peer ports. `baton status --admin HOST:6655` asks one node whom it does not
-            reach, and why.
+            reach, and why. It also names the way out if the majority is gone for good.
 
       - alert: BatonNodeWithoutLease
         expr: baton_lease_valid == 0
@@ -75,6 +75,36 @@ groups:
           description: >-
             It has been so for 15 minutes. `baton status` names the nodes and switches that are meant, and the command that
             helps.
+
+      - alert: BatonToleranceLow
+        expr: max by (cluster) (baton_cluster_conditions{kind="tolerance-low"}) > 0 and max by (cluster) (baton_cluster_tolerance) == 0
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: "The cluster survives no further failure"
+          description: >-
+            Stop no other node. `baton status` names the voter that is missing, and the command that helps.
+
+      - alert: BatonDataAtRisk
+        expr: max by (cluster, kind) (baton_cluster_conditions{kind=~"replicas-differ|other-cluster|name-in-use|majority-lost"}) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: "The cluster's data is at risk: {{ $labels.kind }}"
+          description: >-
+            Delete no disk. `baton doctor` names the nodes and switches that are meant, and the next step.
+
+      - alert: BatonWarning
+        expr: max by (cluster, kind) (baton_cluster_conditions{kind=~"two-voters|no-standby|node-undialled|releases-differ"}) > 0
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The cluster works, but has a risk: {{ $labels.kind }}"
+          description: >-
+            It has been so for an hour. `baton doctor` names the nodes and switches that are meant, and the next step.
 
       - alert: BatonFailover
         expr: sum by (cluster) (increase(baton_failover_seconds_count{stage="take-over"}[5m])) > 0

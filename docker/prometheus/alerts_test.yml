@@ -116,6 +116,40 @@ tests:
           - labels: 'ALERTS{alertname="BatonDegraded", alertstate="firing", reason="node-left", severity="ticket"}'
             value: 1
 
+  - name: BatonToleranceLow
+    interval: 15s
+    input_series:
+      - { series: 'baton_cluster_conditions{instance="node1:6656",kind="tolerance-low"}', values: "0x10 1x300" }
+      - { series: 'baton_cluster_tolerance{instance="node1:6656"}', values: "1x10 0x300" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - labels: 'ALERTS{alertname="BatonToleranceLow", alertstate="firing", severity="page"}'
+            value: 1
+
+  - name: BatonDataAtRisk
+    interval: 15s
+    input_series:
+      - { series: 'baton_cluster_conditions{instance="node1:6656",kind="replicas-differ"}', values: "0x10 1x300" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertname="BatonDataAtRisk", alertstate="firing", kind="replicas-differ", severity="page"}'
+            value: 1
+
+  - name: BatonWarning
+    interval: 15s
+    input_series:
+      - { series: 'baton_cluster_conditions{instance="node1:6656",kind="node-undialled"}', values: "0x10 1x300" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - labels: 'ALERTS{alertname="BatonWarning", alertstate="firing", kind="node-undialled", severity="ticket"}'
+            value: 1
+
   - name: BatonFailover
     interval: 15s
     input_series:

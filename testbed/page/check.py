@@ -96,6 +96,23 @@ def shows_backlogs(page, _, proxy):
     wait_until("the end of the backlog", lambda: "waiting" not in page.text("#nodes"))
 
 
+def shows_a_lost_majority(page: Browser, _: Cluster, proxy: Proxy) -> None:
+    def cut_off(path: str, data: bytes) -> bytes:
+        if not path.startswith("/v1/status"):
+            return rename(path, data)
+        status = json.loads(data)
+        nodes = [{**node, "state": "unreachable"} for node in status["nodes"]]
+        condition = {"kind": "no-leader", "severity": "unhealthy", "what": "no leader", "next": "recover"}
+        return json.dumps({**status, "quorum": False, "nodes": nodes, "conditions": [condition]}).encode()
+
+    wait_until("the tolerance", lambda: "survives 1 more failure" in page.text("#counts"))
+    proxy.rewrite = cut_off
+    wait_until("the way out", lambda: "no leader; next: recover" in page.text("#problems"))
+    assert page.text("#nodes").count("unreachable") == 3 and "leader" not in page.text("#nodes")
+    proxy.rewrite = rename
+    wait_until("the leader", lambda: "leader" in page.text("#nodes"))
+
+
 def moves_by_drag(page, cluster, _):
     target = next(node for node in (1, 2, 3) if node != owner(cluster, 2))
     drag(page, 2, target)
@@ -267,6 +284,7 @@ CHECKS = (
     sees_migrations_at_once,
     shows_graphs_traffic_and_flows,
     shows_backlogs,
+    shows_a_lost_majority,
     moves_by_drag,
     moves_by_keyboard,
     drains_a_node,

@@ -89,6 +89,10 @@ impl Service {
             let what = format!("the certificate is not of node {}", envelope.from);
             return Err(Status::permission_denied(what));
         }
+        let own = self.core.identity.cluster();
+        if own != 0 && ![0, own].contains(&envelope.cluster) {
+            self.core.metrics.foreign_messages.add_one();
+        }
         let me = self.core.node;
         if envelope.to != me.0 {
             let what = format!("this is node {me}, not node {}", envelope.to);

@@ -11,6 +11,7 @@ use crate::clock::next_round;
 use crate::cluster::log::Log;
 use crate::log_target;
 use crate::metrics::Metrics;
+use migration::NodeId;
 use migration::ownership::{
     Alarm, AlarmChange, AlarmKind, Level, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, Op, Ownership, Subject,
 };
@@ -87,6 +88,12 @@ impl Alarms {
     ) {
         self.raise(subject.clone(), kind, text);
         self.end(|(about, of)| (about, *of) == (&subject, kind), Instant::now() + time);
+    }
+
+    /// Returns a function that raises an alarm about a node, for as long as it is called every few seconds.
+    pub(crate) fn of_nodes(&self, kind: AlarmKind) -> Box<dyn Fn(NodeId, String) + Send + Sync> {
+        let alarms = self.clone();
+        Box::new(move |node, text| alarms.raise_for(Subject::Node(node), kind, text, HOLD_DOWN))
     }
 
     /// Records that the cause of an alarm has ended.
@@ -219,7 +226,6 @@ pub(crate) async fn run(log: Log, alarms: Alarms) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use migration::NodeId;
 
     const KIND: AlarmKind = AlarmKind::Loop;
 

@@ -1,9 +1,12 @@
 //! Cluster health, as one node sees it.
 
+pub mod conditions;
 mod monitor;
 mod reconnects;
+mod tolerance;
 
 pub use monitor::Monitor;
+pub use tolerance::tolerance;
 
 use crate::config::Named;
 use consensus::Consensus;
@@ -11,6 +14,9 @@ use migration::NodeId;
 use migration::ownership::{Level, Life, Ownership, Subject, Switch};
 use openflow::Dpid;
 use std::collections::BTreeMap;
+
+/// What a node without a number answers to Raft's messages.
+pub const EMPTY_DISK: &str = "the node there runs with an empty disk";
 
 /// The Raft status of one node.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -42,7 +48,7 @@ impl Health {
     pub fn of(consensus: &Consensus) -> Self {
         let status = consensus.status();
         let learners = status.members.iter().filter(|(_, member)| !member.voter);
-        Self {
+        let mut health = Self {
             leader: status.leader.node,
             is_leader: status.leader.is_me,
             term: status.leader.term,
@@ -53,13 +59,46 @@ impl Health {
             unreachable: status.unreachable,
             waits_for: status.waits_for,
             members: status.members.into_keys().collect(),
+        };
+        // Raft names a leader until it has elected another.
+        let is_silent = |node| health.unreachable.contains_key(&node);
+        if !health.lease_valid
+            && (health.leader.is_some_and(is_silent) || health.lacks_majority(is_silent))
+        {
+            (health.leader, health.is_leader) = (None, false);
         }
+        health
+    }
+
+    /// Returns whether a node without data answers at the address of this member.
+    pub fn is_emptied(&self, node: NodeId) -> bool {
+        self.unreachable.get(&node).is_some_and(|why| why.contains(EMPTY_DISK))
+    }
+
+    /// Returns whether no node can have a majority: too many voters refuse connections, or have an empty disk.
+    pub fn is_majority_absent(&self) -> bool {
+        let refuses = |node| {
+            self.unreachable
+                .get(&node)
+                .is_some_and(|why| why.to_lowercase().contains("connection refused"))
+        };
+        !self.lease_valid && self.lacks_majority(|node| refuses(node) || self.is_emptied(node))
+    }
+
+    fn voters(&self) -> impl Iterator<Item = NodeId> {
+        self.members.iter().copied().filter(|node| !self.learners.contains(node))
+    }
+
+    /// Returns whether the voters have no majority without the missing ones.
+    fn lacks_majority(&self, is_missing: impl Fn(NodeId) -> bool) -> bool {
+        let missing = self.voters().filter(|&node| is_missing(node)).count();
+        missing > 0 && 2 * missing >= self.voters().count()
     }
 
     /// Describes the missing quorum, if too few voters answer to elect a leader.
     fn missing_quorum(&self) -> Option<String> {
         let is_voter = |node: &&NodeId| !self.learners.contains(node);
-        let voters = self.members.iter().filter(is_voter).count();
+        let voters = self.voters().count();
         let silent = self.unreachable.keys().filter(is_voter).map(|node| format!("node {node}"));
         let (silent, needed) = (silent.collect::<Vec<_>>(), voters / 2 + 1);
         let waits = self.leader.is_none() && voters < needed + silent.len();
@@ -122,7 +161,7 @@ pub enum Problem {
     #[error("node {0} knows of no leader: nothing can change")]
     NoLeader(NodeId),
     /// The node may not write to its switches.
-    #[error("node {0} is out of contact with the majority: it leaves its switches alone")]
+    #[error("node {0} is out of contact with the majority: it controls no switch")]
     NoLease(NodeId),
     /// A connected switch has no working owner.
     #[error("switch {} has no owner that serves it", Named(*.0))]
@@ -178,6 +217,29 @@ pub enum Problem {
         "the cluster is about to raise its level from {0}, and refuses newer commands until then"
     )]
     LevelRises(Level),
+    /// The cluster survives fewer failures than it would with all its members.
+    #[error(
+        "failures that the cluster survives: {failures}, and it is meant to survive {intended}"
+    )]
+    ToleranceLow {
+        /// How many voters can fail now.
+        failures: u32,
+        /// How many can while all members work.
+        intended: u32,
+    },
+    /// A name has got a number, whose node is no member yet.
+    #[error("node {0} ({1}) has got its number, but has not joined yet")]
+    NotJoined(NodeId, String),
+    /// Too many voters have lost their data.
+    #[error(
+        "{emptied} of {voters} voters run with an empty disk, so the cluster cannot recover by itself"
+    )]
+    MajorityLost {
+        /// How many have.
+        emptied: usize,
+        /// How many vote.
+        voters: usize,
+    },
 }
 
 impl Problem {
@@ -186,6 +248,7 @@ impl Problem {
         match self {
             Self::Waits { .. }
             | Self::NoLeader(_)
+            | Self::MajorityLost { .. }
             | Self::NoLease(_)
             | Self::Orphan(_)
             | Self::WritesStall { .. }
@@ -198,6 +261,8 @@ impl Problem {
             | Self::NodeLeft(_)
             | Self::HalfRemoved(_)
             | Self::Learner(_)
+            | Self::ToleranceLow { .. }
+            | Self::NotJoined(..)
             | Self::NeverRegistered(_)
             | Self::BrokenRule(_)
             | Self::Alarm(..) => Verdict::Degraded,
@@ -215,6 +280,10 @@ pub fn judge(
     alarms: impl IntoIterator<Item = (Subject, String)>,
 ) -> (Verdict, Vec<Problem>) {
     let mut problems = Vec::new();
+    if !health.lease_valid && health.lacks_majority(|node| health.is_emptied(node)) {
+        let emptied = health.voters().filter(|&node| health.is_emptied(node)).count();
+        problems.push(Problem::MajorityLost { emptied, voters: health.voters().count() });
+    }
     let waits_for = health.waits_for.clone().or_else(|| health.missing_quorum());
     // A waiting node has no leader or lease, so only the cause is reported.
     let takes_part = waits_for.is_none();
@@ -238,6 +307,11 @@ pub fn judge(
     for &node in health.members.iter().filter(|member| !state.nodes().contains_key(member)) {
         let votes = !health.learners.contains(&node);
         problems.push(if votes { Problem::NeverRegistered(node) } else { Problem::Learner(node) });
+    }
+    for (node, naming) in state.names() {
+        if !health.members.contains(node) && !state.nodes().contains_key(node) {
+            problems.push(Problem::NotJoined(*node, naming.name.clone()));
+        }
     }
     problems.extend(state.broken_rules().into_iter().map(Problem::BrokenRule));
     problems.extend(alarms.into_iter().map(|(subject, text)| Problem::Alarm(subject, text)));

@@ -5,6 +5,7 @@
 //! | `/metrics` | every metric, as Prometheus' text format or as OpenMetrics: as `Accept` asks |
 //! | `/livez` | 200 while the process works |
 //! | `/readyz` | 200 while the node can serve, else 503 with one reason a line |
+//! | `/readyz?or=no-majority` | also 200 while no node can be ready, so that a load balancer still leads to an answer |
 //! | `/ui/` | the web page, read-only |
 //! | `/` | this list, as JSON |
 //!
@@ -14,7 +15,7 @@ use crate::operations::Operations;
 use crate::{HostNames, Node, page, traffic};
 use axum::Router;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use baton_node::config::Port;
@@ -134,8 +135,9 @@ async fn expose(State((node, metrics)): State<(Node, Metrics)>, headers: HeaderM
     metrics.certificates(expiry::left(&node.security.certificates()));
     let operations = Operations::new(node.clone());
     node.consensus.read(|state| {
-        let (verdict, problems) = operations.judge(&health, state, &operations.alarms(state));
-        metrics.judged(verdict, &problems, state);
+        let judged = operations.judge(&health, state, &Default::default());
+        metrics.judged(judged.verdict, &judged.problems, state);
+        metrics.conditions(&judged.conditions, judged.tolerance);
     });
     exposition(&metrics, &headers)
 }
@@ -149,8 +151,11 @@ fn exposition(metrics: &Metrics, headers: &HeaderMap) -> Response {
     (about, metrics.exposition_in(format)).into_response()
 }
 
-async fn ready(State((node, _)): State<(Node, Metrics)>) -> Response {
+async fn ready(State((node, _)): State<(Node, Metrics)>, uri: Uri) -> Response {
     let health = Health::of(&node.consensus);
+    if uri.query() == Some("or=no-majority") && health.is_majority_absent() {
+        return "no node has a majority; see: baton status\n".into_response();
+    }
     let reasons = node.consensus.read(|state| unready(&node, &health, state));
     match reasons.as_slice() {
         [] => "ok\n".into_response(),

@@ -117,6 +117,7 @@ impl Scoped for proto::StatusReply {
         self.alarms.clear();
         self.guests.clear();
         self.remedies.clear();
+        self.conditions.clear();
         self.bridges.retain(|bridge| visible(&bridge.dpid));
         self.demands.clear();
         self.orphans.retain(|dpid| visible(dpid));

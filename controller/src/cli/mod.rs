@@ -13,6 +13,7 @@ mod balance;
 mod changes;
 mod chart;
 mod completion;
+mod conditions;
 mod config;
 mod connection;
 mod context;

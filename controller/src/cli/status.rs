@@ -4,9 +4,10 @@ use super::args::Common;
 use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::out::{self, Colour, Format, or_dash};
-use super::{connect, guests, migration, node, request};
+use super::{conditions, connect, guests, migration, node, request};
 use baton_node::health::Verdict;
-use baton_proto::admin::{Node, NodeDemand, StatusReply, StatusRequest};
+use baton_node::health::conditions::WARNING;
+use baton_proto::admin::{Node, NodeDemand, StatusReply, StatusRequest, Tolerance};
 use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -114,8 +115,15 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     if !reply.digest.is_empty() {
         text += &format!("digest {} as of entry {}\n", reply.digest, reply.applied);
     }
-    for problem in &reply.problems {
-        text += &format!("! {problem}\n");
+    if let Some(Tolerance { failures, intended }) = reply.tolerance.filter(|_| reply.quorum) {
+        let plural = if failures == 1 { "" } else { "s" };
+        text += &format!("survives {failures} more failure{plural}   intended {intended}\n");
+    }
+    // Warnings are among the notes.
+    for condition in
+        conditions::listed(reply).iter().filter(|condition| condition.severity != WARNING)
+    {
+        text += &format!("! {}\n    next: {}\n", condition.what, condition.next);
     }
     for note in &reply.notes {
         text += &format!("note: {note}\n");
@@ -125,11 +133,12 @@ fn describe(reply: &StatusReply, common: &Common) -> String {
     text += &node::table(&reply.nodes, common.output);
     text += &guests::table(&reply.guests);
     text += &describe_demands(reply);
+    let known = |count: usize| if reply.quorum { count.to_string() } else { "unknown".to_owned() };
     text += &format!(
         "\nswitches {}   without an owner {}   unreachable {}   migrations under way {}\n",
         reply.switches,
-        reply.orphans.len(),
-        reply.unreachable.len(),
+        known(reply.orphans.len()),
+        known(reply.unreachable.len()),
         reply.migrations.len(),
     );
     if !reply.migrations.is_empty() {

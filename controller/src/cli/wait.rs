@@ -5,7 +5,7 @@ use super::changes::Changes;
 use super::exit::{Exit, Failure};
 use super::{connect, node, status, switch};
 use baton_node::health::Verdict;
-use baton_proto::admin::{StatusReply, Switch};
+use baton_proto::admin::{StatusReply, StatusRequest, Switch};
 use baton_proto::client::Client;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -62,7 +62,17 @@ async fn poll(
     };
     // The status comes last: a cluster that was healthy before these switches came proves nothing.
     let status = status::ask_newest(client, common).await?;
-    Ok(conditions.iter().copied().find(|condition| !holds(*condition, &status, &switches)))
+    let missing = |status: &StatusReply| {
+        conditions.iter().copied().find(|condition| !holds(*condition, status, &switches))
+    };
+    if missing(&status).is_some()
+        || !conditions.iter().any(|condition| matches!(condition, Condition::Healthy))
+    {
+        return Ok(missing(&status));
+    }
+    // The caller may have stopped a node a moment ago, and stops the next one after this answer.
+    let confirm = StatusRequest { confirm: true, ..StatusRequest::default() };
+    Ok(missing(&status::ask(client, common, confirm).await?))
 }
 
 fn holds(condition: Condition, status: &StatusReply, switches: &[Switch]) -> bool {

@@ -80,11 +80,17 @@ pub enum AlarmKind {
     ExpectationBroken,
     /// Packet-ins wait long at a node, or it sheds them.
     Overloaded,
+    /// Two nodes have different states at the same entry of the log.
+    ReplicasDiffer,
+    /// Another cluster takes a switch, or calls a node.
+    OtherCluster,
+    /// An empty node waits for the name of a node that is up.
+    NameInUse,
 }
 
 impl AlarmKind {
     /// Every kind, in the order in which they were added.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 20] = [
         Self::Loop,
         Self::PortBlocked,
         Self::MissFlowRefused,
@@ -102,6 +108,9 @@ impl AlarmKind {
         Self::AppFails,
         Self::ExpectationBroken,
         Self::Overloaded,
+        Self::ReplicasDiffer,
+        Self::OtherCluster,
+        Self::NameInUse,
     ];
 
     /// Returns the level from which the log takes it. Below that, only the node that raises it shows it.
@@ -137,6 +146,9 @@ impl AlarmKind {
             Self::AppFails => "app-fails",
             Self::ExpectationBroken => "expectation-broken",
             Self::Overloaded => "overloaded",
+            Self::ReplicasDiffer => "replicas-differ",
+            Self::OtherCluster => "other-cluster",
+            Self::NameInUse => "name-in-use",
         }
     }
 }

@@ -12,6 +12,7 @@ mod balance;
 mod bench;
 mod chaos;
 mod common;
+mod conditions;
 mod declared;
 mod delivery;
 mod disk;

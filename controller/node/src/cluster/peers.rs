@@ -23,7 +23,6 @@ use baton_proto::admin::{
     ShowAppLogsRequest, ShowAppStateRequest,
 };
 use baton_proto::connector;
-use baton_proto::peer::Busy;
 use baton_proto::peer::peer_client::PeerClient;
 use baton_proto::peer::peer_server::{Peer, PeerServer};
 use baton_proto::peer::{
@@ -31,6 +30,7 @@ use baton_proto::peer::{
     GuestRequest, JoinReply, JoinRequest, Loads, LoadsRequest, OvsdbReply, OvsdbRequest,
     SessionRequest, StandingReply, StandingRequest, SwitchAnswer, SwitchQuestion,
 };
+use baton_proto::peer::{Busy, Digests, DigestsRequest};
 use consensus::{Admitted, Consensus, Newcomer};
 use migration::NodeId;
 use migration::ownership::{Level, Ownership};
@@ -548,6 +548,11 @@ impl Peer for Inbound {
     async fn show_loads(&self, _: Request<LoadsRequest>) -> Result<Response<Loads>, Status> {
         let me = self.0.me;
         self.offload(|registry| async move { Ok(own_loads(me, &registry)) }).await
+    }
+
+    async fn show_digests(&self, _: Request<DigestsRequest>) -> Result<Response<Digests>, Status> {
+        let digests = self.0.registry.digests.recent().into_iter().collect();
+        Ok(Response::new(Digests { cluster: self.0.consensus.cluster(), digests }))
     }
 
     async fn show_guest(&self, _: Request<GuestRequest>) -> Result<Response<GuestReply>, Status> {

@@ -24,6 +24,7 @@ pub(super) struct Reconnects(BTreeMap<NodeId, Sessions>);
 struct Sessions {
     /// The node's boot id, while it is up.
     boot: Option<u64>,
+    name: Option<String>,
     connected: BTreeSet<Dpid>,
     /// Sessions that ended with an earlier run of the node.
     lost: BTreeSet<Dpid>,
@@ -40,9 +41,21 @@ impl Reconnects {
         now: Instant,
         until: Instant,
     ) {
-        self.0.retain(|node, _| state.nodes().contains_key(node));
+        // A replacement waits for the switches that its name has had.
+        let gone = self.0.keys().copied().filter(|node| !state.nodes().contains_key(node));
+        for node in gone.collect::<Vec<_>>() {
+            if let Some(mut sessions) = self.0.remove(&node)
+                && let Some(heir) = sessions.name.as_deref().and_then(|name| state.number_of(name))
+            {
+                sessions.follow_run(None, now, until);
+                self.0.insert(heir, sessions);
+            }
+        }
         for (&node, record) in state.nodes() {
             let sessions = self.0.entry(node).or_default();
+            if sessions.name.is_none() {
+                sessions.name = state.name_of(node).map(str::to_owned);
+            }
             sessions.follow_run(record.is_up().then_some(record.boot), now, until);
             match change {
                 StateChange::Applied(changes) => sessions.follow(node, &changes.switches, state),

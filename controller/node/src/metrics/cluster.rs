@@ -1,7 +1,9 @@
 //! Cluster health, as one node sees it at a scrape.
 
 use super::{ByState, Reason, at_zero};
+use crate::health::conditions::{self, PROBLEM_KINDS};
 use crate::health::{Problem, Verdict, unconnected};
+use baton_proto::admin::{Condition, Tolerance};
 use migration::ownership::Ownership;
 use parking_lot::Mutex;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeMetric, MetricEncoder};
@@ -16,6 +18,9 @@ use std::sync::Arc;
 pub(super) struct Cluster {
     verdict: Family<ByVerdict, Gauge>,
     problems: Family<Reason, Gauge>,
+    conditions: Family<ByCondition, Gauge>,
+    failures_survived: Gauge,
+    failures_intended: Gauge,
     switches: Family<ByState, Gauge>,
     pub(super) certificates: Certificates,
 }
@@ -27,13 +32,20 @@ impl Cluster {
         registry.register("cluster_verdict", help, cluster.verdict.clone());
         let help = "What is wrong in the cluster, as this node sees it";
         registry.register("cluster_problems", help, cluster.problems.clone());
+        let help = "Problems, alarms and warnings of the cluster, as this node sees them";
+        registry.register("cluster_conditions", help, cluster.conditions.clone());
+        at_zero(&cluster.conditions, conditions::kinds().map(|kind| ByCondition { kind }));
+        let help = "Voters that can fail now without the loss of the majority";
+        registry.register("cluster_tolerance", help, cluster.failures_survived.clone());
+        let help = "Voters that can fail while all members work";
+        registry.register("cluster_tolerance_intended", help, cluster.failures_intended.clone());
         let help = "Switches that the cluster knows, as this node sees them";
         registry.register("switches", help, cluster.switches.clone());
         let help = "Time until a certificate in use ends";
         let certificates = cluster.certificates.clone();
         registry.register_with_unit("certificate_remaining", help, Unit::Seconds, certificates);
         at_zero(&cluster.verdict, VERDICTS.map(|it| ByVerdict { verdict: it.name() }));
-        at_zero(&cluster.problems, REASONS.map(|reason| Reason { reason }));
+        at_zero(&cluster.problems, PROBLEM_KINDS.map(|reason| Reason { reason }));
         at_zero(
             &cluster.switches,
             ["served", "orphaned", "unreachable"].map(|state| ByState { state }),
@@ -46,8 +58,9 @@ impl Cluster {
             let is_it = one == verdict;
             self.verdict.get_or_create(&ByVerdict { verdict: one.name() }).set(is_it.into());
         }
-        for reason in REASONS {
-            let count = problems.iter().filter(|problem| name(problem) == reason).count();
+        for reason in PROBLEM_KINDS {
+            let count =
+                problems.iter().filter(|problem| conditions::kind(problem) == reason).count();
             self.problems.get_or_create(&Reason { reason }).set(gauge(count));
         }
         let (orphaned, unreachable) = (state.orphans().count(), unconnected(state).count());
@@ -60,48 +73,20 @@ impl Cluster {
     }
 }
 
-const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
-
-/// Every value that [`name`] returns.
-const REASONS: [&str; 16] = [
-    "waiting",
-    "no-answer",
-    "no-leader",
-    "no-lease",
-    "switch-orphaned",
-    "switch-unreachable",
-    "node-down",
-    "node-left",
-    "node-half-removed",
-    "node-learning",
-    "node-never-registered",
-    "broken-rule",
-    "alarm",
-    "switches-reconnecting",
-    "writes-stall",
-    "level-rises",
-];
-
-fn name(problem: &Problem) -> &'static str {
-    match problem {
-        Problem::Waits { .. } => "waiting",
-        Problem::NoAnswer { .. } => "no-answer",
-        Problem::NoLeader(_) => "no-leader",
-        Problem::NoLease(_) => "no-lease",
-        Problem::Orphan(_) => "switch-orphaned",
-        Problem::Unconnected(_) => "switch-unreachable",
-        Problem::NodeDown(_) => "node-down",
-        Problem::NodeLeft(_) => "node-left",
-        Problem::HalfRemoved(_) => "node-half-removed",
-        Problem::Learner(_) => "node-learning",
-        Problem::NeverRegistered(_) => "node-never-registered",
-        Problem::BrokenRule(_) => "broken-rule",
-        Problem::Alarm(..) => "alarm",
-        Problem::Reconnecting { .. } => "switches-reconnecting",
-        Problem::WritesStall { .. } => "writes-stall",
-        Problem::LevelRises(_) => "level-rises",
+impl super::Metrics {
+    /// Notes what needs attention, and how many failures the cluster survives.
+    pub fn conditions(&self, present: &[Condition], tolerance: Tolerance) {
+        let cluster = &self.0.cluster;
+        for kind in conditions::kinds() {
+            let count = present.iter().filter(|condition| condition.kind == kind).count();
+            cluster.conditions.get_or_create(&ByCondition { kind }).set(gauge(count));
+        }
+        cluster.failures_survived.set(tolerance.failures.into());
+        cluster.failures_intended.set(tolerance.intended.into());
     }
 }
+
+const VERDICTS: [Verdict; 3] = [Verdict::Healthy, Verdict::Degraded, Verdict::Unhealthy];
 
 fn gauge(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
@@ -131,6 +116,11 @@ impl EncodeMetric for Certificates {
     fn is_empty(&self) -> bool {
         self.0.lock().is_empty()
     }
+}
+
+#[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]
+struct ByCondition {
+    kind: &'static str,
 }
 
 #[derive(Clone, Debug, EncodeLabelSet, Eq, Hash, PartialEq)]

@@ -41,7 +41,8 @@ use crate::tasks::links::{self, Links};
 use crate::tasks::load::{self, Load};
 use crate::tasks::presence::{self, Reporter};
 use crate::tasks::{
-    drain, expiry, groups, hosts, leader_clock, reach, routes, suspicion, timeouts, topology,
+    drain, expiry, groups, hosts, leader_clock, other_cluster, reach, replicas, routes, suspicion,
+    timeouts, topology,
 };
 use crate::transport::grpc;
 use crate::transport::listener::{self, Bounds, Listener};
@@ -50,7 +51,7 @@ pub use api::{Api, Handles, Serving};
 use baton_pki::tls::MaterialError;
 use consensus::{Consensus, Failed, Observer, Revision, StateChange, Tasks};
 use migration::NodeId;
-use migration::ownership::Ownership;
+use migration::ownership::{AlarmKind, Ownership};
 use network::Mode;
 pub use recovery::{Recovery, RecoveryError};
 pub use reload::Source;
@@ -282,7 +283,12 @@ async fn serve(
     let peer_server = grpc::server(MAX_PEER_STREAMS)
         .add_service(raft)
         .add_service(handover)
-        .add_service(Enrolments::service(member.clone(), metrics.clone(), audit.clone()))
+        .add_service(Enrolments::service(
+            member.clone(),
+            metrics.clone(),
+            audit.clone(),
+            alarms.of_nodes(AlarmKind::NameInUse),
+        ))
         .serve_with_incoming(others);
     servers.spawn_on(named(&tasks, "the peer server", peer_server), &threads.log);
     let admin_server = api.serve_admin(admin_listener, handles.clone(), stopping);
@@ -373,6 +379,8 @@ async fn serve(
     tasks.spawn("certificate expiry", expiry::run(security.clone(), alarms.clone()));
     tasks.spawn("cluster level", releases::run(log.clone(), releases.clone()));
     tasks.spawn("timing alarm", crate::tasks::timing::run(log.clone(), alarms.clone()));
+    tasks.spawn("digests", replicas::run(member.clone(), Arc::clone(&registry), alarms.clone()));
+    tasks.spawn("alarm of another cluster", other_cluster::run(log.clone(), alarms.clone()));
     tasks.spawn("reach alarm", reach::run(log.clone(), alarms.clone()));
     if let Some(own) = &config.by_name {
         let (address, seeds) = (config.advertised.peer.clone(), own.seeds.clone());
@@ -563,6 +571,7 @@ fn observer(
             }
             StateChange::Anything => registry.nudge_all(),
         }
+        registry.digests.observe(state, revision.index);
         monitor.observe(state, &change, revision);
         api.observe(state, &change, revision);
         publish(change);

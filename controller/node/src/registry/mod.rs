@@ -6,6 +6,7 @@ mod busy;
 mod ceiling;
 mod databases;
 mod demand;
+mod digests;
 mod guest;
 mod hosts;
 mod leader_clock;
@@ -71,6 +72,7 @@ pub struct Registry {
     pub busy: busy::Busy,
     /// The clock by which migrations are timed.
     pub clock: LeaderClock,
+    pub(crate) digests: digests::Digests,
     /// Users' applications.
     pub apps: Apps,
     /// Where the node's guest listens.

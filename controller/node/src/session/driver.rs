@@ -28,6 +28,7 @@ pub(super) struct DriverState {
     /// What the rest of the node sees of the switch.
     pub(super) shared: Arc<SharedState>,
     pub(super) anomalies: Anomalies,
+    pub(super) demotions: super::demotions::Demotions,
     pub(super) round_trip: super::round_trip::RoundTrip,
     pub(super) apps: super::apps::AppLinks,
     /// Whether this node takes part in a hand-over.
@@ -59,6 +60,7 @@ impl DriverState {
             dpid,
             shared,
             anomalies,
+            demotions: Default::default(),
             round_trip: Default::default(),
             apps: Default::default(),
             is_party: false,

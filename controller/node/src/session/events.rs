@@ -47,7 +47,12 @@ impl Driver<'_> {
                 self.state.shared.fenced.fetch_add(1, Ordering::Relaxed);
                 metrics.fenced(kind);
             }
-            SeatEvent::Owns(token) => metrics.owned(dpid, token.is_some()),
+            SeatEvent::Owns(token) => {
+                metrics.owned(dpid, token.is_some());
+                if token.is_none() {
+                    self.state.demotions = Default::default();
+                }
+            }
             SeatEvent::Disowned => self.io.node.alarms.clear_switch(dpid),
             SeatEvent::Answers { role, token, after } => {
                 if let Some(after) = after.filter(|_| self.has_predecessor()) {

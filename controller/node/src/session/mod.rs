@@ -12,6 +12,7 @@
 mod anomalies;
 mod apps;
 mod declared;
+mod demotions;
 mod dependencies;
 mod directory;
 mod driver;

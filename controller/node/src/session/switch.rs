@@ -15,7 +15,7 @@ use network::declared::{PortNames, Status};
 use network::{App, Forwarding};
 use openflow::channel::SwitchInfo;
 use openflow::framing::Frames;
-use openflow::{Dpid, FlowMod, Frame, Message};
+use openflow::{Dpid, FlowMod, Frame, Message, RoleRequest, RoleStatus};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -118,6 +118,11 @@ impl Switch {
         io.tally.received(&io.node.metrics, frame.message.type_name());
         if let Some(ms) = self.state.round_trip.received(frame) {
             self.state.shared.round_trip_ms.store(ms, Ordering::Relaxed);
+        }
+        if let Message::RoleReply(RoleRequest { role, .. })
+        | Message::RoleStatus(RoleStatus { role, .. }) = frame.message
+        {
+            Driver { io, state: &mut self.state }.count_demotions(role);
         }
         if let Message::PortStatus(status) = &frame.message {
             self.state.shared.note_port(&status.port);

@@ -12,6 +12,7 @@
 //! | `timeouts` | at the log's leader: withdraws declared flows whose hard timeout is over |
 //! | `hosts` | keeps the directory of hosts, and tells other nodes of those at its switches |
 //! | `reach`, `expiry` | raise alarms: a member that receives no log entries, a certificate that expires soon |
+//! | `replicas`, `other_cluster` | raise alarms: a state that differs from another node's, calls from another cluster |
 //! | `timing` | raises an alarm if fixed timing is too tight for the round trips |
 //! | `leader_clock` | measures how far this node's clock is from the leader's |
 //! | `load` | measures how busy this node is with packet-ins |
@@ -25,9 +26,11 @@ pub(crate) mod leader_clock;
 pub(crate) mod links;
 pub(crate) mod load;
 mod moves;
+pub(crate) mod other_cluster;
 mod overload;
 pub(crate) mod presence;
 pub(crate) mod reach;
+pub(crate) mod replicas;
 pub mod routes;
 pub(crate) mod suspicion;
 pub(crate) mod timeouts;

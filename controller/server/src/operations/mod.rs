@@ -14,7 +14,7 @@
 //! | `policy` | the forwarding mode, rules and their counters, gateways, expectations |
 //! | `hosts`, `why` | hosts, links, paths, and packet traces |
 //! | `dump`, `foreign`, `guests`, `seats`, `loads`, `unready` | queries to other nodes |
-//! | `remedies` | what to do about problems, and where the cluster lacks redundancy |
+//! | `judgement`, `warnings` | what needs attention, and how many failures the cluster survives |
 //! | `follow`, `watch` | streams of migrations, and of all events |
 
 mod app_programs;
@@ -33,6 +33,7 @@ mod foreign;
 mod groups;
 mod guests;
 mod hosts;
+mod judgement;
 mod loads;
 mod migrations;
 mod nodes;
@@ -40,7 +41,6 @@ mod owners;
 mod placement;
 mod policy;
 mod quota;
-mod remedies;
 mod request;
 mod seats;
 mod settings;
@@ -49,6 +49,7 @@ mod status;
 mod switches;
 mod timing;
 mod unready;
+mod warnings;
 mod watch;
 mod why;
 mod written;

@@ -194,10 +194,14 @@ impl Operations {
             let release = release(id);
             let record = state.nodes().get(&id);
             let mut node = node_of(id, record);
-            // Without a majority the log cannot record a death, so this node says what it sees.
-            let is_silent = release.is_none() || health.unreachable.contains_key(&id);
-            if !health.lease_valid && is_silent && record.is_some_and(Node::is_up) {
-                "unreachable".clone_into(&mut node.state);
+            // Without a majority the log cannot record a death or a return, so this node says what it sees.
+            if let Some(record) = record.filter(|_| !health.lease_valid) {
+                node.state = match (self.hears(&health, id), record.is_up()) {
+                    _ if health.is_emptied(id) => "empty".to_owned(),
+                    (false, true) => "unreachable".to_owned(),
+                    (true, false) => "waiting".to_owned(),
+                    _ => node.state,
+                };
             }
             proto::Node {
                 awaited: self.node.monitor.awaited(id, state).len() as u64,

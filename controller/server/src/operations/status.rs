@@ -2,25 +2,25 @@
 
 use super::Operations;
 use super::balance::balancer_of;
+use super::judgement::Judgement;
 use super::migrations::records;
-use super::remedies;
 use super::unready::unready;
 use super::written::takes_all;
 use crate::convert::alarm_of;
 use baton_node::config::Named;
-use baton_node::health::{Health, Problem, Verdict, judge, unconnected};
+use baton_node::health::{Health, Problem, unconnected};
 use baton_pki::utc::unix_ms;
-use baton_proto::admin::{StatusReply, StatusRequest};
+use baton_proto::admin::{Condition, Remedy, StatusReply, StatusRequest};
 use migration::NodeId;
-use migration::ownership::{Alarm, Details, NodeState, Ownership, Subject};
-use std::cmp::Reverse;
+use migration::ownership::{Alarm, Details, NodeState, Ownership};
 use std::collections::BTreeMap;
 use tonic::Status;
 
 impl Operations {
     /// Returns the cluster's status, as this node sees it.
     pub(crate) async fn status(&self, request: StatusRequest) -> Result<StatusReply, Status> {
-        let StatusRequest { digest, ask_down, brief, bridges, try_commit } = request;
+        let StatusRequest { digest, ask_down, brief, bridges, try_commit, confirm } = request;
+        let silent = if confirm { self.call_voters().await? } else { BTreeMap::new() };
         let commit_failures = if try_commit { self.commit_failures().await } else { Vec::new() };
         let health = Health::of(&self.node.consensus);
         let minimal = StatusReply {
@@ -41,9 +41,14 @@ impl Operations {
         let bridges = if bridges { self.node.registry.databases.report() } else { Vec::new() };
         let reply = self.node.consensus.read_applied(|state, applied| {
             let alarms = self.alarms(state);
-            let (verdict, problems) = self.judge(&health, state, &alarms);
-            let risks = self.risks(&health, state);
-            let risk_notes = risks.iter().map(|it| format!("{}; {}", it.what, it.next)).collect();
+            let Judgement { verdict, problems, mut conditions, tolerance } =
+                self.judge(&health, state, &silent);
+            for (problem, condition) in problems.iter().zip(&mut conditions) {
+                condition.what += &reason(problem, &why);
+            }
+            let warnings = conditions[problems.len()..].iter();
+            let risk_notes = warnings.map(|risk| format!("{}; {}", risk.what, risk.next)).collect();
+            let conditions = shortened(conditions);
             StatusReply {
                 applied,
                 digest: if digest {
@@ -52,7 +57,10 @@ impl Operations {
                     String::new()
                 },
                 verdict: verdict.name().to_owned(),
-                problems: problems.iter().map(|problem| explained(problem, &why)).collect(),
+                problems: problems
+                    .iter()
+                    .map(|problem| problem.to_string() + &reason(problem, &why))
+                    .collect(),
                 term: health.term,
                 committed: health.committed,
                 nodes: self.nodes(state),
@@ -68,7 +76,9 @@ impl Operations {
                 at_ms: unix_ms(),
                 disk_free_bytes: Some(self.node.consensus.free_bytes()),
                 notes: [self.notes(state), guest_notes, risk_notes].concat(),
-                remedies: problems.iter().filter_map(remedies::of).chain(risks).collect(),
+                remedies: conditions.iter().map(remedy).collect(),
+                conditions,
+                tolerance: Some(tolerance),
                 balancer: balancer_of(state),
                 guests,
                 bridges,
@@ -111,31 +121,6 @@ impl Operations {
             .chain(gone)
             .chain(self.node.chronicle.history_failure())
             .collect()
-    }
-
-    /// Returns the verdict and the problems that this node sees, the worst first.
-    pub(crate) fn judge(
-        &self,
-        health: &Health,
-        state: &Ownership,
-        alarms: &BTreeMap<Alarm, Details>,
-    ) -> (Verdict, Vec<Problem>) {
-        let texts = alarms.iter().map(|(alarm, it)| (alarm.subject.clone(), it.text.clone()));
-        let (_, mut problems) = judge(self.node.id, health, state, texts);
-        for problem in &mut problems {
-            if let Problem::Unconnected(dpid) = *problem
-                && self.node.registry.waits_for_app(dpid)
-            {
-                *problem = Problem::Alarm(
-                    Subject::Switch(dpid),
-                    "it waits for a node whose applications run; next: baton app list".to_owned(),
-                );
-            }
-        }
-        problems.extend(self.obstacles(health, state));
-        problems.extend(self.node.monitor.reconnecting(state));
-        problems.sort_by_key(|problem| Reverse(problem.verdict()));
-        (Verdict::of(&problems), problems)
     }
 
     /// Returns why this node is not ready, although it has a leader and a lease.
@@ -181,12 +166,34 @@ impl Operations {
     }
 }
 
-fn explained(problem: &Problem, why: &BTreeMap<NodeId, String>) -> String {
-    match problem {
-        Problem::NodeDown(node) => {
-            let why = why.get(node).map(|why| format!(": {why}"));
-            format!("{problem}{}", why.unwrap_or_default())
-        }
-        problem => problem.to_string(),
-    }
+/// Returns what a node that is down says of itself, as the end of its problem's text.
+fn reason(problem: &Problem, why: &BTreeMap<NodeId, String>) -> String {
+    let Problem::NodeDown(node) = problem else { return String::new() };
+    why.get(node).map(|why| format!(": {why}")).unwrap_or_default()
 }
+
+/// Keeps the first conditions of each kind, and counts the others, so that the status of a large cluster fits a message.
+fn shortened(conditions: Vec<Condition>) -> Vec<Condition> {
+    let (mut kept, mut kinds) = (Vec::new(), BTreeMap::<String, (usize, usize)>::new());
+    for condition in conditions {
+        let (count, last) = kinds.entry(condition.kind.clone()).or_default();
+        *count += 1;
+        if *count <= MAX_OF_A_KIND {
+            *last = kept.len();
+            kept.push(condition);
+        } else {
+            let what =
+                format!("{} more of the kind {}", *count - MAX_OF_A_KIND + 1, condition.kind);
+            let next = "see all problems: baton status -o json".to_owned();
+            kept[*last] = Condition { what, next, ..condition };
+        }
+    }
+    kept
+}
+
+/// Returns a condition in the form that clients before 0.5 read.
+fn remedy(condition: &Condition) -> Remedy {
+    Remedy { what: condition.what.clone(), next: condition.next.clone() }
+}
+
+const MAX_OF_A_KIND: usize = 100;

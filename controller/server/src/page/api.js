@@ -71,6 +71,11 @@ export class Watch {
     this.attempt.abort();
   }
 
+  /** Reports the node as lost, and connects again at the same place in the log. */
+  reconnect() {
+    this.attempt.abort();
+  }
+
   async follow() {
     const attempt = new AbortController();
     this.attempt = attempt;

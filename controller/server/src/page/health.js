@@ -18,6 +18,7 @@ export function drawHealth(cluster) {
   const counts = [
     count(cluster.switches.size, "switch", "switches"),
     count(hosts, "host"),
+    status.quorum ? status.tolerance && `survives ${count(status.tolerance.failures, "more failure")}` : "no majority",
     status.orphans.length && `${status.orphans.length} without an owner`,
     status.unreachable.length && `${status.unreachable.length} unreachable`,
     running && `${count(running, "migration")} running`,
@@ -27,14 +28,15 @@ export function drawHealth(cluster) {
 }
 
 function drawProblems(status) {
-  // The time of an alarm is only in its own record.
-  const alarms = status.alarms.map((alarm) => ({ ...alarm, text: `${alarm.subject}: ${alarm.text}` }));
-  const isAlarm = (problem) => status.alarms.some((alarm) => problem.includes(alarm.text));
-  const rows = [
-    ...status.problems.filter((problem) => !isAlarm(problem)).map((text) => ({ kind: "problem", text })),
-    ...alarms,
-    ...status.notes.map((text) => ({ kind: "note", text })),
-  ];
+  // A node of an earlier release has only texts.
+  const conditions = status.conditions ?? status.problems.map((what) => ({ kind: "problem", what }));
+  const rows = conditions.map(({ kind, severity, what, next }) => {
+    // The time of an alarm is only in its own record.
+    const alarm = status.alarms.find((alarm) => `${alarm.subject}: ${alarm.text}`.startsWith(what));
+    return { ...alarm, kind, isNote: severity === "warning", text: next ? `${what}; next: ${next}` : what };
+  });
+  const notes = status.notes.filter((note) => !conditions.some(({ what }) => note.startsWith(what)));
+  rows.push(...notes.map((text) => ({ kind: "note", isNote: true, text })));
   part("problems").hidden = !rows.length;
   list(part("problems").firstElementChild, rows, (row) => `${row.kind} ${row.text}`, rowOf, () => {});
 }
@@ -42,7 +44,7 @@ function drawProblems(status) {
 function rowOf(row) {
   const since = row.at_ms ? `since ${time(row.at_ms)}, node ${row.node}` : "";
   const kind = html("span", { class: "kind" }, row.kind);
-  return html("li", { class: row.kind === "note" ? "note" : null }, kind, html("span", {}, row.text), html("time", {}, since));
+  return html("li", { class: row.isNote ? "note" : null }, kind, html("span", {}, row.text), html("time", {}, since));
 }
 
 /** Says that the page has lost its node since `lostAt`, or has it if that is null. */

@@ -16,8 +16,10 @@ export class Nodes {
     const loads = new Map(nodes.map((node) => [node.id, loadOf(cluster, node.id)]));
     const most = Math.max(1, ...loads.values());
     const isMixed = new Set(cluster.status?.nodes.map((node) => node.version).filter(Boolean)).size > 1;
-    list(this.list, nodes, (node) => node.id, (node) => this.card(node.id), (card, node) => {
-      const details = cluster.details(node.id);
+    list(this.list, nodes, (node) => node.id, (node) => this.card(node.id), (card, logged) => {
+      const details = cluster.details(logged.id);
+      // Without a majority the log records no failure, so only the status is true.
+      const node = details && !cluster.status.quorum ? { ...logged, state: details.state } : logged;
       const owned = cluster.ownedBy(node.id).length;
       set(card, "class", `node ${classOf(node.id)} ${node.state}`);
       updateBadge(card.parts.badge, node.id);
@@ -53,7 +55,7 @@ export class Nodes {
   offer(card, node, owned) {
     const [drain, uncordon] = card.parts.buttons;
     const isDraining = node.drain?.state === "running";
-    drain.hidden = isDraining || (node.cordoned && !owned) || ["down", "left"].includes(node.state);
+    drain.hidden = isDraining || (node.cordoned && !owned) || ["down", "left", "unreachable", "empty", "waiting"].includes(node.state);
     uncordon.hidden = !node.cordoned && !isDraining;
   }
 }
@@ -66,7 +68,7 @@ function stateOf(node, details) {
   const words = [node.state];
   if (node.cordoned && node.state === "up") words.push("cordoned");
   if (node.drain?.state === "running") words.push(`${node.drain.left} to move`);
-  if (details?.raft === "leader") words.push("leader");
+  if (details?.raft === "leader" && node.state !== "unreachable") words.push("leader");
   return words.join(", ");
 }
 

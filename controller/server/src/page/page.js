@@ -68,7 +68,11 @@ class Page {
   }
 
   async askStatus() {
-    const status = await ask("v1/status");
+    const status = await ask("v1/status").catch((error) => {
+      // A frozen node keeps the stream open.
+      if (error.status === 0 && !this.lostAt) this.watch.reconnect();
+      throw error;
+    });
     this.cluster.takeStatus(status);
     // A cluster that began anew, or from a snapshot, has a shorter log than this page remembers. A node may lag for a moment.
     const isBehind = status.applied < this.cluster.revision;

@@ -1,12 +1,11 @@
 //! What is wrong with a cluster, judged by what its nodes answer.
 
+use crate::cli::conditions::listed;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::snapshot::RECOVERY;
-use baton_node::health::Problem;
-use baton_proto::admin::{Alarm, Node, StatusReply};
-use migration::NodeId;
+use baton_node::health::{EMPTY_DISK, conditions};
+use baton_proto::admin::{Condition, StatusReply};
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Something that needs attention.
 #[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
@@ -20,6 +19,12 @@ pub(super) struct Finding {
 impl Finding {
     pub(super) fn new(what: impl Into<String>, next: impl Into<String>) -> Self {
         Self { what: what.into(), next: next.into() }
+    }
+}
+
+impl From<Condition> for Finding {
+    fn from(Condition { what, next, .. }: Condition) -> Self {
+        Self { what, next }
     }
 }
 
@@ -50,10 +55,7 @@ impl Skew {
 
 /// Returns all findings, the worst first.
 pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> {
-    let is_alarm =
-        |problem: &String| status.alarms.iter().any(|alarm| *problem == alarm_text(alarm));
-    let problems = status.problems.iter().filter(|problem| !is_alarm(problem));
-    let mut findings: Vec<Finding> = problems.map(|problem| explain(problem, status)).collect();
+    let mut findings: Vec<_> = listed(status).into_iter().map(Finding::from).collect();
     for Answer { node, address, answer } in answers {
         match answer {
             Ok((seen, _)) if seen.answered_by != *node => findings.push(Finding::new(
@@ -64,83 +66,29 @@ pub(super) fn cluster(status: &StatusReply, answers: &[Answer]) -> Vec<Finding> 
             )),
             Ok((seen, _)) => {
                 // Its view of other problems may be out of date.
-                let own = |problem: &&String| {
-                    problem.starts_with(&format!("node {node} is "))
-                        || problem.starts_with(&format!("node {node} knows "))
-                        || problem.starts_with("no answer from ")
-                };
-                findings.extend(seen.problems.iter().filter(own).map(|it| explain(it, seen)));
+                let starts = [format!("node {node} is "), format!("node {node} knows "), format!("node {node}: "), "no answer from ".to_owned()];
+                let own = |condition: &Condition| starts.iter().any(|start| condition.what.starts_with(start));
+                findings.extend(listed(seen).into_iter().filter(own).map(Finding::from));
+                if *node != status.answered_by || status.tolerance.is_none() {
+                    findings.extend(seen.disk_free_bytes.and_then(|free| conditions::of_disk(*node, free)).map(Finding::from));
+                }
             }
             Err(failure) => findings.push(unreached(*node, address, failure)),
         }
     }
-    findings.extend(status.remedies.iter().map(|it| Finding::new(&it.what, &it.next)));
     findings.extend(in_band(status));
-    findings.extend(alarms(status));
-    findings.extend(disks(answers));
-    findings.extend(releases(&status.nodes));
+    findings.extend(conditions::of_releases(&status.nodes).map(Finding::from));
     findings.extend(clocks(answers));
     let mut known = BTreeSet::new();
     findings.retain(|finding| known.insert(finding.what.clone()));
     findings
 }
 
-/// Adds the next step to a problem that a node reports.
-fn explain(problem: &str, status: &StatusReply) -> Finding {
-    if let Some(remedy) = status.remedies.iter().find(|remedy| remedy.what == problem) {
-        return Finding::new(problem, &remedy.next);
-    }
-    let nodes = status.nodes.iter().flat_map(|node| {
-        let (id, node) = (node.id, NodeId(node.id));
-        [
-            (
-                Problem::NodeDown(node),
-                format!("start it; if it is gone for good: baton node remove {id} --force-dead"),
-            ),
-            (
-                Problem::NodeLeft(node),
-                format!("start it again; if it is not needed any more: baton node remove {id}"),
-            ),
-            (Problem::HalfRemoved(node), format!("baton node remove {id}")),
-            (
-                Problem::Learner(node),
-                "see whether it runs, and wait until it has caught up: baton node list".to_owned(),
-            ),
-            (Problem::NeverRegistered(node), "start it".to_owned()),
-        ]
-    });
-    let orphans = status.orphans.iter().filter_map(|dpid| {
-        let next = format!(
-            "see which nodes could serve it, and why they do not: baton switch show {dpid}"
-        );
-        Some((Problem::Orphan(dpid.parse().ok()?), next))
-    });
-    let unreachable = status.unreachable.iter().filter_map(|dpid| {
-        let next = format!(
-            "see whether it runs, and whether it names the nodes as its controllers; if it is gone for good: baton switch forget {dpid}"
-        );
-        Some((Problem::Unconnected(dpid.parse().ok()?), next))
-    });
-    if let Some((problem, next)) = problem.split_once("; next: ") {
-        return Finding::new(problem, next);
-    }
-    let mut known = nodes.chain(orphans).chain(unreachable);
-    let next = known.find(|(known, _)| problem.starts_with(&known.to_string()));
-    let next = next.map_or_else(
-        || {
-            let next = "start the members that are down, and make their peer addresses reachable: baton node list --stale -o wide";
-            if status.quorum { next.to_owned() } else { format!("{next}; {RECOVERY}") }
-        },
-        |(_, next)| next,
-    );
-    Finding::new(problem, next)
-}
-
 /// Points to the recipe for nodes in band, if other nodes are silent. One that refuses the connection is reached.
 fn in_band(status: &StatusReply) -> Option<Finding> {
     let is_silent = |it: &str| {
-        it.contains("no answer from ")
-            && !["refused", "127.0.0.1"].iter().any(|word| it.contains(word))
+        it.split_once("no answer from ").is_some_and(|(_, member)| member.contains(':'))
+            && !["refused", "127.0.0.1", EMPTY_DISK].iter().any(|word| it.contains(word))
     };
     let what = "if the nodes reach each other through their own switches (in band), Raft and forwarding wait for each other";
     let next = "at each switch, with the peer port: ovs-ofctl add-flow BRIDGE priority=65000,tcp,tp_dst=6654,actions=normal, and the same \
@@ -159,49 +107,6 @@ fn unreached(node: u64, address: &str, failure: &Failure) -> Finding {
     }
     let next = format!("open the way from this machine to {address}, or run this command there");
     Finding::new(format!("node {node} is up, and cannot be reached from here: {why}"), next)
-}
-
-fn alarm_text(alarm: &Alarm) -> String {
-    format!("{}: {}", alarm.subject, alarm.text)
-}
-
-fn alarms(status: &StatusReply) -> impl Iterator<Item = Finding> {
-    // A node that is down is reported already.
-    let is_down = move |alarm: &Alarm| {
-        let mut down = status.nodes.iter().filter(|node| node.state == "down");
-        alarm.kind == "no-log" && down.any(|node| alarm.subject == format!("node {}", node.id))
-    };
-    status.alarms.iter().filter(move |alarm| !is_down(alarm)).map(|alarm| {
-        let text = alarm_text(alarm);
-        // These texts end with what to do.
-        let parts = match alarm.kind.as_str() {
-            "certificate-ends" | "miss-flow-refused" => text.rsplit_once(": "),
-            "expectation-broken" => text.rsplit_once("; next: "),
-            "no-log" | "address-theft" | "declared-missing" | "guest-away" | "app-fails" | "oversized" | "sessions-full" | "backup-fails" | "timing-tight" | "duplicate-address" | "pipeline-refused" | "overloaded" => text.rsplit_once("; "),
-            _ => None,
-        };
-        let next = "look at the cables there: one leads back to the same network; then see whether it is over: baton status";
-        let (what, next) = parts.unwrap_or((text.as_str(), next));
-        Finding::new(what, next)
-    })
-}
-
-fn disks(answers: &[Answer]) -> impl Iterator<Item = Finding> {
-    seen(answers).filter_map(|(node, status, _)| {
-        let free = status.disk_free_bytes.filter(|free| *free < LOW_DISK_BYTES)?;
-        let what = format!("the disk of node {node} is nearly full: {} MiB are free", free >> 20);
-        Some(Finding::new(what, "free space there, before the node stops serving switches"))
-    })
-}
-
-fn releases(nodes: &[Node]) -> Option<Finding> {
-    let mut releases = BTreeMap::<&str, Vec<String>>::new();
-    for node in nodes.iter().filter(|node| !node.version.is_empty()) {
-        releases.entry(&node.version).or_default().push(node.id.to_string());
-    }
-    let list = releases.iter().map(|(version, nodes)| format!("{version} at {}", nodes.join(",")));
-    let what = format!("the nodes run different releases: {}", list.collect::<Vec<_>>().join("; "));
-    (releases.len() > 1).then(|| Finding::new(what, "finish the upgrade: baton upgrade check"))
 }
 
 fn clocks(answers: &[Answer]) -> Vec<Finding> {
@@ -235,12 +140,11 @@ fn seen(answers: &[Answer]) -> impl Iterator<Item = (u64, &StatusReply, Skew)> {
 }
 
 const MAX_SKEW_MS: i64 = 1_000;
-/// A node stops serving at 32 MiB.
-const LOW_DISK_BYTES: u64 = 512 << 20;
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use baton_proto::admin::{Alarm, Node};
 
     fn node(id: u64, version: &str) -> Node {
         let (state, version) = ("up".to_owned(), version.to_owned());
@@ -312,7 +216,8 @@ mod tests {
             ),
             alarm("no-log", "node 2", "gets no log: refused; start it"),
         ];
-        let problems = alarms.iter().map(alarm_text).collect();
+        let problems =
+            alarms.iter().map(|alarm| format!("{}: {}", alarm.subject, alarm.text)).collect();
         let status = StatusReply { alarms, problems, ..StatusReply::default() };
         let expected = [
             Finding::new("certificate node-1: it ends on Monday", "baton pki rotate node-1"),

@@ -16,8 +16,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// The next step once a cluster has lost its majority.
-pub(in crate::cli) const RECOVERY: &str = "if the majority is gone for good, recover from a survivor: \
-    baton snapshot save FILE --stale (or --data-dir DIR), then baton snapshot restore";
+pub(in crate::cli) const RECOVERY: &str = baton_node::health::conditions::RECOVERY;
 
 pub(super) fn save(common: &Common, args: &Save) -> Result<(), Failure> {
     let file = &args.file;

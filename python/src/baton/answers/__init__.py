@@ -21,6 +21,7 @@ from .status import (
     Alarm,
     Balancer,
     Bridge,
+    Condition,
     Event,
     LinkCount,
     NodeDelays,
@@ -29,6 +30,7 @@ from .status import (
     Remedy,
     Status,
     Timing,
+    Tolerance,
 )
 from .switches import (
     Change,
@@ -62,6 +64,7 @@ __all__ = [
     "Bridge",
     "Candidate",
     "Change",
+    "Condition",
     "Cordon",
     "Counted",
     "Decision",
@@ -106,6 +109,7 @@ __all__ = [
     "SwitchDetails",
     "SwitchSettings",
     "Timing",
+    "Tolerance",
     "Transit",
     "Visit",
 ]

@@ -79,6 +79,23 @@ class Remedy(Answer):
     next: str
 
 
+class Condition(Answer):
+    """A problem, an alarm or a warning."""
+
+    kind: str
+    severity: str
+    """unhealthy, degraded, or warning for one that leaves the cluster healthy."""
+    what: str
+    next: str
+
+
+class Tolerance(Answer):
+    """How many voters can fail at the same time: now, and while all members work."""
+
+    failures: int
+    intended: int
+
+
 class Bridge(Answer):
     """A switch of the cluster, as its OVSDB manager sees it."""
 
@@ -155,6 +172,10 @@ class Status(Answer):
     """How many nodes the load needs; 0 from releases before 0.4."""
     commit_failures: list[str] = msgspec.field(default_factory=list)
     """What went wrong with a trial commit, if one was asked for."""
+    tolerance: Optional[Tolerance] = None
+    """Nothing from releases before 0.5."""
+    conditions: list[Condition] = msgspec.field(default_factory=list)
+    """All that needs attention, the worst first."""
 
 
 class LinkCount(Answer):

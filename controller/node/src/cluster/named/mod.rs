@@ -11,6 +11,7 @@
 
 mod founding;
 mod invitation;
+mod no_log;
 pub(crate) mod removal;
 mod search;
 mod seed;

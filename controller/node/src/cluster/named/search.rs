@@ -50,7 +50,9 @@ impl Search {
 
     /// Returns the services of the peer port.
     pub(crate) fn routes(&self) -> Routes {
-        Routes::new(SeedServer::new(self.clone())).add_service(self.calls.clone())
+        Routes::new(SeedServer::new(self.clone()))
+            .add_service(self.calls.clone())
+            .add_service(super::no_log::NoLog)
     }
 
     /// Returns this node's place and the id of its cluster; fails if a cluster refuses it for good. With an `objection` it only joins.

@@ -16,7 +16,7 @@ use baton_proto::peer::seed_server::{Seed, SeedServer};
 use baton_proto::peer::{EnrolReply, EnrolRequest, GreetReply, GreetRequest};
 use consensus::Founder;
 use migration::NodeId;
-use migration::ownership::{Op, Ownership};
+use migration::ownership::{Op, Ownership, Refusal};
 use tonic::{Request, Response, Status};
 
 /// The service that gives numbers.
@@ -24,11 +24,20 @@ pub(crate) struct Enrolments {
     member: Member,
     metrics: Metrics,
     audit: Audit,
+    on_used_name: OnUsedName,
 }
 
+/// Takes the node whose name another waits for, and the text of the alarm.
+type OnUsedName = Box<dyn Fn(NodeId, String) + Send + Sync>;
+
 impl Enrolments {
-    pub(crate) fn service(member: Member, metrics: Metrics, audit: Audit) -> SeedServer<Self> {
-        SeedServer::new(Self { member, metrics, audit })
+    pub(crate) fn service(
+        member: Member,
+        metrics: Metrics,
+        audit: Audit,
+        on_used_name: OnUsedName,
+    ) -> SeedServer<Self> {
+        SeedServer::new(Self { member, metrics, audit, on_used_name })
     }
 
     /// Refuses a caller whose certificate does not have this name.
@@ -42,6 +51,19 @@ impl Enrolments {
         self.metrics.impostor_refused();
         self.audit.refused(&Principal::from(caller), "node enrol", format!("node {name}"), &why);
         Err(Status::permission_denied(why))
+    }
+
+    /// Raises an alarm if an applicant waits for the name of a node at another address.
+    fn report_used_name(&self, refusal: &Refusal, address: &str) {
+        let Refusal::NameTaken { name, node } = refusal else { return };
+        let members = self.member.log.consensus.status().members;
+        if members.get(node).is_some_and(|holder| holder.address != address) {
+            let text = format!(
+                "an empty node at {address} waits for its name {name}, and replaces it once it stops; \
+                 next: stop the empty node, or give it another node.name and a new data directory"
+            );
+            (self.on_used_name)(*node, text);
+        }
     }
 
     /// Gives the applicant a number, and removes its former self. Each step can be repeated.
@@ -79,7 +101,10 @@ impl Enrolments {
             match consensus.read(|state| state.check_level(&op).and(state.check_enrol(&naming))) {
                 Ok(Some(node)) => break node,
                 Ok(None) => drop(propose(consensus, requester.clone(), op).await?),
-                Err(refusal) => return Err(Status::unavailable(refusal.to_string())),
+                Err(refusal) => {
+                    self.report_used_name(&refusal, &address);
+                    return Err(Status::unavailable(refusal.to_string()));
+                }
             }
         };
         for member in consensus.status().members.into_keys() {

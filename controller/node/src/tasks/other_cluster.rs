@@ -1,0 +1,23 @@
+//! Raises an alarm while nodes of another cluster take this node for one of their members.
+
+use crate::alarms::Alarms;
+use crate::clock::next_round;
+use crate::cluster::log::Log;
+use migration::ownership::{AlarmKind, Subject};
+use std::time::Duration;
+
+pub(crate) async fn run(log: Log, alarms: Alarms) {
+    let mut counted = 0;
+    loop {
+        next_round(CHECK_INTERVAL).await;
+        let count = log.consensus.metrics().foreign_messages.count();
+        if std::mem::replace(&mut counted, count) < count {
+            let subject = Subject::Node(log.id);
+            alarms.raise_for(subject, AlarmKind::OtherCluster, TEXT.to_owned(), CHECK_INTERVAL);
+        }
+    }
+}
+
+const TEXT: &str = "nodes of another cluster call its peer port, and may claim the same switches; \
+    next: look for nodes from before a restore or of a second founding, stop them, and keep their data";
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);

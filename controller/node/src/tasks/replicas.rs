@@ -1,0 +1,84 @@
+//! Raises an alarm while this node's state differs from another's at the same entry of the log.
+//!
+//! The nodes that are up form a ring by their numbers, and each compares itself with the next. So a node that differs from all
+//! others is named in two alarms. Nothing is computed or sent while the log stays at an entry that was compared.
+
+use crate::alarms::Alarms;
+use crate::clock::next_round;
+use crate::cluster::joining::dial;
+use crate::cluster::member::Member;
+use crate::registry::Registry;
+use baton_proto::peer::DigestsRequest;
+use consensus::Tasks;
+use migration::NodeId;
+use migration::ownership::{AlarmKind, Level, Ownership, Subject};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::task::spawn_blocking;
+
+/// Computes digests, and raises and clears the alarm.
+pub(crate) async fn run(node: Member, registry: Arc<Registry>, alarms: Alarms) {
+    let (me, consensus, digests) = (node.log.id, &node.log.consensus, &registry.digests);
+    let (mut last_applied, mut compared) = (0, None);
+    loop {
+        next_round(ROUND_INTERVAL).await;
+        let (began, copy) = (Instant::now(), digests.take_copy());
+        let Some(other) = consensus.read(|state| next_in_ring(state, me)) else {
+            alarms.clear(&Subject::Node(me), KIND);
+            continue;
+        };
+        let resting = consensus.read_applied(|state, applied| {
+            let rests = std::mem::replace(&mut last_applied, applied) == applied;
+            (rests && !digests.recent().contains_key(&applied)).then(|| (applied, state.clone()))
+        });
+        for (index, state) in copy.into_iter().chain(resting) {
+            digests
+                .add(index, Tasks::join(spawn_blocking(move || consensus::digest(&state))).await);
+        }
+        let (cost, own) = (began.elapsed(), digests.recent());
+        let Some(&newest) = own.keys().next_back() else { continue };
+        if compared != Some((other, newest))
+            && let Some(theirs) = ask(&node, other).await
+        {
+            compared = theirs.range(newest..).next().map(|_| (other, newest));
+            match own.iter().rev().find_map(|(index, digest)| Some(theirs.get(index)? == digest)) {
+                Some(true) => alarms.clear(&Subject::Node(me), KIND),
+                Some(false) => alarms.raise(Subject::Node(me), KIND, text(other)),
+                None => {}
+            }
+        }
+        let pause = (cost * PAUSE_FACTOR).min(MAX_PAUSE);
+        if pause > ROUND_INTERVAL {
+            tokio::time::sleep(pause).await;
+        }
+    }
+}
+
+fn next_in_ring(state: &Ownership, me: NodeId) -> Option<NodeId> {
+    let others = state.nodes().iter().filter(|(id, node)| **id != me && node.is_up());
+    let next = others.map(|(&id, _)| id).min_by_key(|&id| (id < me, id));
+    next.filter(|_| state.level() >= Level::FIFTH)
+}
+
+async fn ask(node: &Member, other: NodeId) -> Option<BTreeMap<u64, u64>> {
+    let consensus = &node.log.consensus;
+    let address = consensus.status().members.remove(&other)?.address;
+    let mut peer = dial(&node.security, Some(other), &address, ROUND_INTERVAL).await.ok()?;
+    let reply = peer.show_digests(DigestsRequest {}).await.ok()?.into_inner();
+    (reply.cluster == consensus.cluster()).then(|| reply.digests.into_iter().collect())
+}
+
+/// It names no entry, because each new text would be a new entry.
+fn text(other: NodeId) -> String {
+    format!(
+        "its state differs from that of node {other} at the same entry of the log; next: save the state of each with \
+         baton snapshot save FILE --stale --admin HOST:PORT, and then replace the disk of the node whose state is wrong"
+    )
+}
+
+const KIND: AlarmKind = AlarmKind::ReplicasDiffer;
+const ROUND_INTERVAL: Duration = Duration::from_secs(2);
+/// Keeps the digests of a large state at about a hundredth of a processor.
+const PAUSE_FACTOR: u32 = 100;
+const MAX_PAUSE: Duration = Duration::from_secs(10);

@@ -1,0 +1,94 @@
+//! Where a working cluster would not survive a failure.
+
+use super::Operations;
+use baton_node::config::{Named, bridge};
+use baton_node::health::Health;
+use baton_node::health::conditions::{self, Warning};
+use baton_proto::admin::{Condition, Node};
+use migration::NodeId;
+use migration::ownership::{AlarmKind, Ownership, Subject};
+use openflow::Dpid;
+use std::collections::BTreeSet;
+
+impl Operations {
+    /// Returns the risks. They are no problems, since a user may have chosen them.
+    pub(super) fn warnings(&self, health: &Health, state: &Ownership) -> Vec<Condition> {
+        let nodes = self.nodes(state);
+        let mut warnings = Vec::new();
+        if health.lease_valid {
+            if nodes.len() == 2 {
+                let what = "a cluster of two nodes tolerates no failure: each needs the other for a majority";
+                let next = "add a third node: baton run --config FILE --join HOST:PORT";
+                warnings.push(Warning::TwoVoters.with(what, next));
+            }
+            warnings.extend(self.single_connections(state));
+            warnings.extend(undialled(&nodes, state));
+        }
+        warnings.extend(conditions::of_disk(self.node.id.0, self.node.consensus.free_bytes()));
+        warnings.extend(conditions::of_releases(&nodes));
+        warnings
+    }
+
+    fn single_connections(&self, state: &Ownership) -> Vec<Condition> {
+        let scheme = if self.node.security.switches().is_some() { "ssl" } else { "tcp" };
+        let addresses = state.nodes().values().map(|node| &node.addresses.openflow);
+        let targets: String = addresses.map(|address| format!(" {scheme}:{address}")).collect();
+        let remedy = |what: String, bridge: &str| {
+            let next = format!(
+                "give it every node: ovs-vsctl set-controller {bridge}{targets} -- set-fail-mode {bridge} secure"
+            );
+            Warning::NoStandby.with(what, next)
+        };
+        let alone = self.without_standby(state);
+        let named = alone.iter().take(NAMED_SWITCHES).map(|&(dpid, node)| {
+            let what =
+                format!("switch {} has no standby: only node {node} is connected", Named(dpid));
+            remedy(what, bridge(dpid).as_deref().unwrap_or("BRIDGE"))
+        });
+        let more = alone.len().checked_sub(NAMED_SWITCHES).filter(|more| *more > 0);
+        let more =
+            more.map(|more| remedy(format!("{more} more switches have no standby"), "BRIDGE"));
+        named.chain(more).collect()
+    }
+
+    /// Returns the switches that have one node, although another would accept them.
+    fn without_standby(&self, state: &Ownership) -> Vec<(Dpid, NodeId)> {
+        let nodes = state.nodes().iter().filter(|(id, it)| it.is_up() && !refuses(state, **id));
+        let accepting: Vec<NodeId> = nodes.map(|(&id, _)| id).collect();
+        let awaited = accepting.iter().flat_map(|&node| self.node.monitor.awaited(node, state));
+        let awaited: BTreeSet<Dpid> = awaited.collect();
+        let single = state.switches().iter().filter(|(_, switch)| switch.connected.len() == 1);
+        let single = single.filter_map(|(&dpid, it)| Some((dpid, *it.connected.keys().next()?)));
+        let lacks_one = |(dpid, only): &(Dpid, NodeId)| {
+            !awaited.contains(dpid) && accepting.iter().any(|node| node != only)
+        };
+        single.filter(lacks_one).collect()
+    }
+}
+
+/// Returns a warning for each node that has no session, while another has one.
+fn undialled(nodes: &[Node], state: &Ownership) -> impl Iterator<Item = Condition> {
+    let has_switches = nodes.iter().any(|node| node.connected > 0);
+    let is_undialled = move |node: &&Node| {
+        let id = NodeId(node.id);
+        let accepts = state.nodes().get(&id).is_some_and(|record| record.takes_switches())
+            && !refuses(state, id);
+        has_switches && accepts && node.connected + node.awaited == 0
+    };
+    nodes.iter().filter(is_undialled).map(|Node { id, openflow, .. }| {
+        let what = format!("no switch dials node {id}, so it can take over none");
+        let next =
+            format!("add {openflow} to the controllers of each switch, and see that they reach it");
+        Warning::NodeUndialled.with(what, next)
+    })
+}
+
+/// Returns whether an alarm says that `node` accepts no further switch.
+fn refuses(state: &Ownership, node: NodeId) -> bool {
+    let kinds = [AlarmKind::GuestAway, AlarmKind::SessionsFull];
+    let mut alarms = state.alarms().keys();
+    alarms.any(|alarm| alarm.subject == Subject::Node(node) && kinds.contains(&alarm.kind))
+}
+
+/// Switches without a standby that are named one by one.
+const NAMED_SWITCHES: usize = 5;
