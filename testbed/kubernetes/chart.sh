@@ -32,6 +32,8 @@ render statefulset | has "image: baton:$("$BATON" --version | cut -d' ' -f2)"
 
 cat >other.yaml <<END
 autoscaling: {enabled: true}
+backup: {claim: saved}
+serviceMonitor: {enabled: true, labels: {release: own}}
 openflow: {type: LoadBalancer}
 config:
   cluster: {founders: 0}
@@ -45,13 +47,17 @@ for line in 'held_bytes = 1000000000' 's1 = 100' 'answer_arp = false' 'plain = [
 has '"founders" = 0' <node.toml
 render statefulset --values other.yaml | has 'terminationGracePeriodSeconds: 60'
 render autoscaler --values other.yaml | has 'maxReplicas: 6'
+for line in 'balance = true' 'dir = "/var/backups/baton"'; do has "$line" <effective; done
+render statefulset --values other.yaml | has 'claimName: "saved"'
+render service-monitor --values other.yaml | has '"release":"own"'
+[ "$(render services | grep -c 'resource-policy.*keep')" = 13 ] || fail "an uninstall would delete a Service"
 
 for key in config.cluster.founders config.log.level config.timing config podAnnotations; do check_configuration --set $key=null; done
 render statefulset --set config=null | has "terminationGracePeriodSeconds: $(($(sed -n 's/^drain_ms = //p' effective) / 1000 + 10))"
 render statefulset --set 'image.pullSecrets={own}' | has '- {"name":"own"}'
 render services --set openflow.nodes.pool-1.nodePort=30651 | has 'port: 6653, nodePort: 30651}'
 
-[ "$(render statefulset | grep -v ' replicas:')" = "$(render statefulset --set replicas=6 | grep -v ' replicas:')" ] ||
+[ "$(render statefulset | grep -v ' replicas:')" = "$(render statefulset --set replicas=6,autoscaling.enabled=true | grep -v ' replicas:')" ] ||
     fail "scaling would restart the pods"
 expect 1 'raise maxReplicas' 'helm template chart --set replicas=7'
 expect 1 'minimum' 'helm template chart --set replicas=2'
@@ -60,3 +66,33 @@ expect 1 'config.listen.peer is set by the chart' 'helm template chart --set con
 expect 1 'want string' 'helm template chart --set image.tag=20261228'
 expect 1 'want boolean' 'helm template chart --set-string autoscaling.enabled=false'
 expect 1 'begin with a letter' 'helm template 5g chart'
+
+# From here on, the chart finds the objects of the namespace in `global`.
+echo '{{ define "baton.lookup" }}{{ dig (index . 2) (last .) dict ((first .).Values.global | default dict) | toJson }}{{ end }}' >chart/templates/_lookup.tpl
+volumes() { seq -s, -f 'global.PersistentVolumeClaim.data-pool-%g.found=true' 0 $(($1 - 1)); }
+running() { echo "global.StatefulSet.pool.spec.replicas=$1,global.StatefulSet.pool.status.readyReplicas=$2"; }
+# Renders a step with the Service that the last one has left, and checks the numbers of pods and of founders.
+step() {
+    render statefulset --values kept.yaml --set "$3" --show-only templates/configmap.yaml --show-only templates/services.yaml >rendered
+    has "  replicas: $1" <rendered
+    has "\"founders\" = $2" <rendered
+    grep checksum/config rendered >>checksums
+    echo "global: {Service: {pool: {metadata: {annotations: {$(grep '^ *baton/' rendered | paste -sd,)}}}}}" >kept.yaml
+}
+: >kept.yaml
+step 3 3 paused=false
+step 3 3 "$(volumes 3),$(running 3 0)" # The first install has never become ready.
+step 5 0 "$(volumes 3),$(running 3 3),replicas=5"
+step 5 0 "$(volumes 5)" # Each step without `running` is a reinstall.
+step 5 0 "$(volumes 5),$(running 5 5)"
+step 4 0 "$(volumes 5),$(running 5 5),replicas=4"
+step 4 0 "$(volumes 5)"
+step 6 0 "$(volumes 6)" # kubectl has scaled it.
+step 3 0 "$(volumes 6),$(running 3 3),autoscaling.enabled=true"
+step 6 0 "$(volumes 6)"
+step 8 0 "$(volumes 6),$(running 6 6),replicas=8,maxReplicas=8"
+expect 1 '8 nodes are more than maxReplicas' "helm template pool chart --values kept.yaml --set $(volumes 8)"
+: >kept.yaml
+step 3 3 paused=false
+step 3 0 paused=false # All volumes are lost.
+[ "$(sort -u checksums | wc -l)" = 1 ] || fail "one of these steps would restart the pods"

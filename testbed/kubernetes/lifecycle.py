@@ -57,6 +57,8 @@ def main():
     # The default delivery may repeat a packet-in after a crash.
     assert (planned["lost"], planned["twice"], crash["lost"]) == (0, 0, 0)
     stop_and_restore()
+    reinstall()
+    lose_two_volumes()
     assert sys.argv[1:] or not not_run, not_run
 
 
@@ -194,6 +196,8 @@ def autoscale():
     until("three pods", lambda: len(pods()) == 3)
     extra = 3
     settle(4)
+    until("the balancer", lambda: baton("status")["balancer"])
+    baton("balance off")
     before = containers()
     helm_set("maxReplicas=6")
     settle(4)
@@ -217,9 +221,6 @@ def crash_without_data():
 def stop_and_restore():
     """The state outlasts a stop of all pods. A restore takes it back to the snapshot."""
 
-    def flows():
-        return set(re.findall(r"10\.9\.0\.\d", json.dumps(baton("flow list"))))
-
     size = len(pods())
     baton("flow add s1 ip,nw_dst=10.9.0.1,actions=drop")
     sh("kubectl scale statefulset baton --replicas 0")
@@ -229,10 +230,46 @@ def stop_and_restore():
     os.environ["address"] = address("baton")
     manual("Back up and restore")
     baton("flow add s1 ip,nw_dst=10.9.0.2,actions=drop")
+    Path("damaged.snapshot").write_bytes(Path("cluster.snapshot").read_bytes()[:-1])
+    sh("! " + BLOCKS["Back up and restore"][1].replace("cluster.snapshot", "damaged.snapshot"))
     assert flows() == {"10.9.0.1", "10.9.0.2"}
-    manual("Back up and restore", 1)
+    recover("Back up and restore", 1)
     settle(size)
     assert flows() == {"10.9.0.1"}
+
+
+def reinstall() -> None:
+    services = "kubectl get services -o jsonpath={..clusterIP}"
+    size, addresses = len(pods()), sh(services)
+    helm_set("replicas=null")
+    manual("Reinstall")
+    settle(size)
+    assert (sh(services), flows()) == (addresses, {"10.9.0.1"})
+
+
+def lose_two_volumes() -> None:
+    helm_set("replicas=3")
+    settle(3)
+    sh("kubectl delete pvc/data-baton-{1,2} pod/baton-{1,2}")
+    until("the way out", lambda: any(condition["kind"] == "majority-lost" for condition in status_at("baton").get("conditions", [])))
+    recover("Recover from lost volumes", 0)
+    settle(3)
+    assert flows() == {"10.9.0.1"}
+
+
+def recover(chapter: str, block: int) -> None:
+    """Runs a recovery, and waits until every pod has the new log, which begins at a far higher index."""
+    least = status_at("baton-0")["applied"] + 2**31
+    manual(chapter, block)
+    until("the new cluster", lambda: all(status_at(pod).get("applied", 0) > least for pod in pods()))
+
+
+def status_at(service: str) -> dict:
+    return json.loads(sh(f"baton --tls pki/person-ann --admin {address(service)}:6655 -o json status || true") or "{}")
+
+
+def flows() -> set[str]:
+    return set(re.findall(r"10\.9\.0\.\d", json.dumps(baton("flow list"))))
 
 
 def settle(size):

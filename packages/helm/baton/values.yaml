@@ -1,9 +1,9 @@
-# Nodes. The first three found the cluster.
-replicas: 3
+# Nodes. The first three found the cluster. Without a number, the first install has three, and later ones keep their number.
+replicas: null
 # The most nodes that the pool may have. Each needs its Secret, and has its Services, even while it does not run.
 # A change restarts all pods, one at a time.
 maxReplicas: 6
-# Pods run no node, so that `kubectl exec` can save or restore their data.
+# Pods run no node, so that `kubectl exec` reaches the data of one that cannot start.
 paused: false
 
 image:
@@ -18,7 +18,7 @@ image:
 # Sections and keys of node.toml. The chart sets the name, the addresses, the folders and the seeds.
 config:
   cluster:
-    # Set 0 once the cluster runs, and empty volumes never found a second one.
+    # The chart sets 0 once it has seen the cluster run, so that empty volumes never found a second one.
     founders: 3
     # A node that was scaled away is removed after this time. Until then the cluster is degraded.
     remove_after_ms: 60000
@@ -31,7 +31,7 @@ openflow:
   # ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
   annotations: {}
-  # Addresses that outlast an uninstall, by pod: {baton-0: {clusterIP: 10.96.0.50, nodePort: 30650, annotations: {}}}.
+  # Addresses of your choice, by pod: {baton-0: {clusterIP: 10.96.0.50, nodePort: 30650, annotations: {}}}.
   nodes: {}
 
 # Kubernetes refuses to change these after the install. Edit each claim to enlarge it.
@@ -40,7 +40,18 @@ storage:
   # Empty means the default class, and "-" none.
   className: ""
 
-# Follows the load between `replicas` and `maxReplicas`.
+backup:
+  # A claim of yours that all pods can mount (ReadWriteMany). Each node saves snapshots there, as often as config.backup says.
+  claim: ""
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  # The labels by which your Prometheus selects it.
+  labels: {}
+
+# Follows the load between `replicas` and `maxReplicas`. A pod that starts turns the balancer on, unless config.cluster.balance is false.
 autoscaling:
   enabled: false
   # An external metric with one value: max(baton_nodes_needed) of this release's pods.

@@ -120,3 +120,11 @@ async fn plans_know_the_round_trip_from_a_switch_to_each_node() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_turns_the_balancer_on_if_its_configuration_says_so() {
+    let mut cluster = prepare_cluster(Options { nodes: 1, ..long_leases() }).await;
+    super::pool::edit(&cluster, 1, |text| text.replace("[cluster]", "[cluster]\nbalance = true"));
+    cluster.form().await.unwrap();
+    until_status(&cluster, "the balancer", |status| status["balancer"]["moves"] == 15).await;
+}

@@ -2,10 +2,12 @@
 //!
 //! Both run on the leader, which proposes each plan as a group migration.
 
+mod at_start;
 mod load;
 mod measured;
 mod rules;
 
+pub(crate) use at_start::turn_on;
 pub(crate) use load::run;
 pub use measured::{DrainTargets, with_round_trips};
 pub(crate) use rules::run as enforce_rules;

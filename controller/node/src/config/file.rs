@@ -150,6 +150,9 @@ pub struct ClusterSection {
     /// How many seeds, from the first on, found the cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub founders: usize,
+    /// Whether this node turns the balancer on when it starts.
+    #[serde(skip_serializing_if = "is_default")]
+    pub balance: bool,
     /// How long a node without a vote may be stopped before it is removed; 0 is for ever.
     #[serde(skip_serializing_if = "is_default")]
     pub remove_after_ms: u64,

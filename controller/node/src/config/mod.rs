@@ -56,6 +56,8 @@ pub struct Config {
     pub abandoned: Vec<u64>,
     /// Directory of all persistent data.
     pub data_dir: PathBuf,
+    /// Whether this node turns the balancer on when it starts.
+    pub balance: bool,
     /// Addresses to bind.
     pub listen: Listen,
     /// Encryption and authentication.
@@ -308,6 +310,7 @@ impl TryFrom<File> for Config {
             by_name,
             abandoned: seeds::abandoned(&file.cluster.abandoned)?,
             data_dir: file.node.data_dir,
+            balance: file.cluster.balance,
             ovsdb: Ovsdb::of(&file.ovsdb, &listen, &tls)?,
             listen,
             tls,

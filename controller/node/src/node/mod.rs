@@ -339,6 +339,9 @@ async fn serve(
     );
     tasks.spawn("leader's clock", leader_clock::run(member.clone(), Arc::clone(&registry)));
     tasks.spawn("group migrations", groups::run(log.clone()));
+    if config.balance {
+        tasks.spawn("start of the balancer", balancing::turn_on(log.clone()));
+    }
     tasks.spawn("placement rules", balancing::enforce_rules(log.clone()));
     tasks.spawn(
         "load reports",

@@ -41,18 +41,6 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* With an autoscaler, an upgrade keeps the present number. Leaving the field out would set it to 1. */}}
-{{- define "baton.replicas" -}}
-{{- $replicas := int .Values.replicas }}
-{{- if gt $replicas (int .Values.maxReplicas) }}
-{{- fail "replicas is above maxReplicas; nothing has changed. Create the Secrets of the further nodes, and raise maxReplicas" }}
-{{- end }}
-{{- if .Values.autoscaling.enabled }}
-{{- $replicas = lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" $replicas }}
-{{- end }}
-{{- $replicas }}
-{{- end }}
-
 {{/* The keys that the other templates rely on. */}}
 {{- define "baton.fixedConfig" -}}
 node:
@@ -64,6 +52,10 @@ listen:
   http: 0.0.0.0:6656
 tls:
   key: /etc/baton/key.pem
+{{- if (.Values.backup).claim }}
+backup:
+  dir: /var/backups/baton
+{{- end }}
 cluster:
   seeds:
     {{- range until 3 }}
@@ -71,8 +63,20 @@ cluster:
     {{- end }}
 {{- end }}
 
-{{/* node.toml, the same for every node and every number of nodes. */}}
+{{/* node.toml, the same for every node and every number of nodes. It adds the keys that matter only to a node that starts. */}}
 {{- define "baton.config" -}}
+{{- $config := merge (deepCopy (.Values.config | default dict)) (dict "cluster" dict) }}
+{{- if eq (get (include "baton.record" . | fromYaml) "baton/founded") "true" }}
+{{- $_ := set $config.cluster "founders" 0 }}
+{{- end }}
+{{- if and .Values.autoscaling.enabled (not (hasKey $config.cluster "balance")) }}
+{{- $_ := set $config.cluster "balance" true }}
+{{- end }}
+{{- include "baton.runningConfig" (dict "Release" .Release "Values" (dict "config" $config "backup" .Values.backup)) }}
+{{- end }}
+
+{{/* The keys whose change restarts the pods. */}}
+{{- define "baton.runningConfig" -}}
 {{- $fixed := include "baton.fixedConfig" . | fromYaml }}
 {{- range $section, $keys := .Values.config }}
 {{- range $key, $_ := $keys }}

@@ -9,7 +9,7 @@ spec:
     apiVersion: apps/v1
     kind: StatefulSet
     name: {{ .Release.Name }}
-  minReplicas: {{ .Values.replicas }}
+  minReplicas: {{ .Values.replicas | default 3 }}
   maxReplicas: {{ .Values.maxReplicas }}
   metrics:
     - type: External

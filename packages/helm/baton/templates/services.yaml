@@ -1,9 +1,12 @@
-# The API of any node that is ready.
+# All Services outlast an uninstall, so that switches and clients keep their addresses.
+# This one leads to the API of any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "baton.labels" . | nindent 4 }}
+  annotations: {{- include "baton.record" . | trim | nindent 4 }}
+    helm.sh/resource-policy: keep
 spec:
   selector: {{- include "baton.selector" . | nindent 4 }}
   ports:
@@ -20,6 +23,7 @@ metadata:
   name: {{ $pod }}
   labels: {{- include "baton.labels" $ | nindent 4 }}
     app.kubernetes.io/component: node
+  annotations: {helm.sh/resource-policy: keep}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -37,7 +41,7 @@ metadata:
   name: {{ $pod }}-openflow
   labels: {{- include "baton.labels" $ | nindent 4 }}
     app.kubernetes.io/component: openflow
-  annotations: {{ merge dict ($own.annotations | default dict) ($.Values.openflow.annotations | default dict) | toJson }}
+  annotations: {{ merge (dict "helm.sh/resource-policy" "keep") ($own.annotations | default dict) ($.Values.openflow.annotations | default dict) | toJson }}
 spec:
   type: {{ $.Values.openflow.type }}
   {{- with $own.clusterIP }}

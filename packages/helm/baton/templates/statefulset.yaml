@@ -4,16 +4,16 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "baton.labels" . | nindent 4 }}
 spec:
-  replicas: {{ include "baton.replicas" . }}
+  replicas: {{ get (include "baton.record" . | fromYaml) "baton/replicas" }}
   serviceName: {{ .Release.Name }}
-  # No node is ready without a majority. Upgrades still replace one pod at a time.
+  # No node works without a majority. Upgrades still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "baton.selector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "baton.labels" . | nindent 8 }}
-      annotations: {{ merge (dict "checksum/config" (include "baton.config" . | sha256sum)) (.Values.podAnnotations | default dict) | toJson }}
+      annotations: {{ merge (dict "checksum/config" (include "baton.runningConfig" . | sha256sum)) (.Values.podAnnotations | default dict) | toJson }}
     spec:
       # On SIGTERM a node hands its switches over, and then its leadership and its vote.
       terminationGracePeriodSeconds: {{ ternary 1 (div (((.Values.config).timing).drain_ms | default 20000) 1000 | add 10) .Values.paused }}
@@ -51,19 +51,27 @@ spec:
           livenessProbe:
             httpGet: {path: /livez, port: http}
             timeoutSeconds: 5
+          # A survivor stays in the Service while the other voters are gone or empty, so that `baton status` gets an answer.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?or=no-majority", port: http}
             periodSeconds: 2
             timeoutSeconds: 2
           {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/baton}
+            {{- if (.Values.backup).claim }}
+            - {name: backups, mountPath: /var/backups/baton}
+            {{- end }}
             - {name: config, mountPath: /etc/baton/config, readOnly: true}
             - {name: certificates, mountPath: /etc/baton/certificates, readOnly: true}
             # A template cannot choose a Secret by the pod's name, but it can choose one file. Kubernetes never updates such a
             # file, so the certificates, which are public, have a volume of their own.
             - {name: keys, mountPath: /etc/baton/key.pem, subPathExpr: $(BATON_NODE__NAME), readOnly: true}
       volumes:
+        {{- with (.Values.backup).claim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
         - name: config
           configMap:
             name: {{ .Release.Name }}
