@@ -75,7 +75,7 @@ async fn a_used_name_a_node_without_switches_and_another_master_are_conditions()
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "test-all: slow"]
-async fn a_replica_that_differs_is_an_alarm_until_it_is_gone() {
+async fn a_replica_that_differs_and_a_node_of_another_cluster_are_alarms_until_they_are_gone() {
     // Both have the same CRC-32C, so a node does not notice the change in its file.
     let (written, changed) = ("navfbpwoka", b"uqkjavaqqw");
     let mut cluster = start_cluster(long_leases()).await;
@@ -98,6 +98,15 @@ async fn a_replica_that_differs_is_an_alarm_until_it_is_gone() {
         until_condition(&cluster, node, "replicas-differ").await;
     }
     cluster.stop(3).await.unwrap();
+    fs::remove_dir_all(cluster.data(3)).unwrap();
+    let config = cluster.configuration(3);
+    let unrelated =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/releases/0.4/cluster.snapshot");
+    let restore = format!("snapshot restore {unrelated} --config {}", config.display());
+    expect(&cluster, &restore, DONE).await;
+    cluster.run(3).unwrap();
+    until_condition(&cluster, 1, "other-cluster").await;
+    cluster.kill(3).await.unwrap();
     expect(&cluster, "node remove 3", DONE).await;
     expect(&cluster, "wait --for healthy", DONE).await;
 }
