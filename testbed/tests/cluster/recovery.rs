@@ -124,6 +124,37 @@ async fn a_new_cluster_with_the_same_id_needs_consent_and_keeps_the_former_backu
     assert!(former.iter().all(|file| files().contains(file)));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn a_cluster_that_is_recovered_on_another_machine_stops_the_former_at_a_shared_switch() {
+    let mut lab = start_with(1, Options { nodes: 1, joiners: 1, ..long_leases() }).await;
+    let file = path(&lab.cluster, "state");
+    expect(&lab.cluster, &format!("snapshot save {file}"), DONE).await;
+    recover(&lab.cluster, 2, &format!("{file} --force"), DONE).await;
+    lab.set_rate(20);
+    lab.cluster.run(2).unwrap();
+    assert!(!lab.cluster.ended(1).await.unwrap());
+    assert_eq!(log_lines(&lab.cluster, 1, "a restore has replaced"), 1);
+    lab.answers(5).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "test-all: slow"]
+async fn one_member_that_is_restored_by_mistake_does_not_stop_the_majority() {
+    let mut cluster = start_cluster(long_leases()).await;
+    let (file, config) = (path(&cluster, "state"), cluster.configuration(3));
+    expect(&cluster, &format!("snapshot save {file}"), DONE).await;
+    lose_disk(&mut cluster, 3).await;
+    expect(&cluster, &format!("snapshot restore {file} --config {}", config.display()), DONE).await;
+    cluster.run(3).unwrap();
+    until_logged(&cluster, 3, "serving").await;
+    // A node asks all members at its start.
+    cluster.kill(2).await.unwrap();
+    cluster.run(2).unwrap();
+    until("its return", async || ensure(log_lines(&cluster, 2, "registered with") > 1, 2)).await;
+    cluster.check_alive().unwrap();
+}
+
 async fn recover(cluster: &Cluster, machine: u64, more: &str, code: i32) -> Call {
     let config = cluster.configuration(machine);
     expect(cluster, &format!("snapshot recover --config {} {more}", config.display()), code).await

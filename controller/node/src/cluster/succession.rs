@@ -11,7 +11,7 @@ use crate::private_file;
 use baton_proto::peer::{Affiliation, GreetRequest};
 use consensus::{Archive, NamedDir};
 use migration::NodeId;
-use migration::ownership::{Level, Lineage, Op, Ownership, Subject};
+use migration::ownership::{AlarmKind, Level, Lineage, Op, Ownership, Subject};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
@@ -116,7 +116,7 @@ pub(crate) async fn announce(node: Member) {
 fn shares_a_switch(state: &Ownership) -> bool {
     let mut alarms = state.alarms().keys();
     alarms.any(|alarm| {
-        alarm.kind.name() == "other-cluster" && matches!(alarm.subject, Subject::Switch(_))
+        alarm.kind == AlarmKind::OtherCluster && matches!(alarm.subject, Subject::Switch(_))
     })
 }
 
@@ -197,13 +197,14 @@ async fn ask(node: Member, addresses: Vec<String>) -> Option<Replaced> {
     let mut answers = joining::survey(&node.security, addresses, &request);
     while let Some(answer) = answers.join_next().await {
         let Ok((address, Ok(reply))) = answer else { continue };
-        let Some(Affiliation { cluster, ancestors, restored_at_ms, rejoins, .. }) =
+        let Some(Affiliation { cluster, ancestors, restored_at_ms, rejoins, term, .. }) =
             reply.affiliation
         else {
             continue;
         };
         let other = Lineage { cluster, ancestors, restored_at_ms, rejoins, peers: vec![] };
-        if other.replaces(&node.succession.lineage(&node.log)) {
+        // A restore that has never had a leader may be one member, restored by mistake beside a working majority.
+        if term > 0 && other.replaces(&node.succession.lineage(&node.log)) {
             return Some(step_back(&node, &address, &other));
         }
     }
