@@ -7,6 +7,8 @@ mod linux;
 #[cfg(any(test, not(target_os = "linux")))]
 #[cfg_attr(test, allow(unreachable_pub))]
 mod portable;
+#[cfg(target_os = "linux")]
+mod procfs;
 #[cfg(all(test, target_os = "linux"))]
 mod tests;
 

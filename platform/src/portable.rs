@@ -3,8 +3,10 @@
 use rustix::process::Pid;
 use rustix::time::{ClockId, clock_gettime};
 use std::ffi::OsStr;
+use std::net::SocketAddrV4;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 use std::{fs, io, thread};
 
@@ -67,4 +69,19 @@ pub fn thread_id() -> Option<Pid> {
 #[cfg_attr(test, allow(dead_code))]
 pub fn is_on_read_only_tmpfs(_: &fs::File) -> bool {
     false
+}
+
+/// Returns `None`: POSIX does not tell how much memory a process has taken.
+#[cfg_attr(test, allow(dead_code))]
+pub fn free_memory() -> Option<u64> {
+    None
+}
+
+/// Asks `lsof` for the user whose TCP socket connects `client` to `server`. Without that program, no user is known.
+pub fn connection_user(client: SocketAddrV4, server: SocketAddrV4) -> Option<u32> {
+    let listing =
+        Command::new("lsof").args(["-nPw", "-Fun", &format!("-iTCP@{client}")]).output().ok()?;
+    let listing = String::from_utf8(listing.stdout).ok()?;
+    let (before, _) = listing.split_once(&format!("\nn{client}->{server}\n"))?;
+    before.lines().rev().find_map(|line| line.strip_prefix('u')?.parse().ok())
 }

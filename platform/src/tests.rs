@@ -1,5 +1,7 @@
 use super::{linux, portable};
 use std::fs;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener, TcpStream};
+use std::process::Command;
 use std::time::Duration;
 
 #[tokio::test]
@@ -51,4 +53,38 @@ fn only_linux_has_abstract_sockets() {
 #[test]
 fn both_paths_name_this_program() {
     assert_eq!(linux::own_program().canonicalize().unwrap(), portable::own_program());
+}
+
+#[test]
+fn a_connection_has_a_user_until_its_client_closes_it() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let end = |address: SocketAddr| SocketAddrV4::new(Ipv4Addr::LOCALHOST, address.port());
+    let (client, server) = (end(stream.local_addr().unwrap()), end(stream.peer_addr().unwrap()));
+    let users =
+        || [linux::connection_user(client, server), portable::connection_user(client, server)];
+    let has_lsof = Command::new("lsof").arg("-v").output().is_ok();
+    assert_eq!(users(), [Some(crate::user_id()), has_lsof.then(crate::user_id)]);
+    drop(stream);
+    assert_eq!(users(), [None, None]);
+}
+
+#[test]
+fn the_tightest_control_group_counts_without_its_cached_files() {
+    let root = tempfile::tempdir().unwrap();
+    for (file, text) in [
+        ("pod/memory.max", "1000\n"),
+        ("pod/memory.current", "900\n"),
+        ("pod/memory.stat", "anon 600\ninactive_file 200\nactive_file 100\n"),
+        ("pod/node/memory.max", "max\n"),
+        ("pod/node/memory.current", "800\n"),
+        ("memory/memory.limit_in_bytes", "70\n"),
+        ("memory/memory.usage_in_bytes", "20\n"),
+    ] {
+        fs::create_dir_all(root.path().join(file).parent().unwrap()).unwrap();
+        fs::write(root.path().join(file), text).unwrap();
+    }
+    let free = ["0::/pod/node", "4:memory:/hidden\n0::/", "0::/"]
+        .map(|membership| crate::procfs::free_in_groups(root.path(), membership));
+    assert_eq!(free, [Some(400), Some(50), None]);
 }

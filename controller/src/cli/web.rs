@@ -9,9 +9,10 @@ use super::exit::{Exit, Failure};
 use super::{actor, out, person, reach};
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::extract::{ConnectInfo, Request, State};
 use axum::http::Method;
 use axum::http::header::{self, HeaderName};
+use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::any;
 use baton_pki::certificate::Identity;
@@ -46,12 +47,39 @@ pub(super) async fn web(common: Common, args: Web) -> Result<(), Failure> {
     let proxy = Proxy { common, channel: Arc::new(Mutex::new(Some(channel))) };
     let router = files(powers)
         .merge(Router::new().route("/ui/v1/{*path}", any(forward)).with_state(Arc::new(proxy)));
-    let router = HostNames::new([]).protect(router);
+    let router = HostNames::new([]).protect(router).layer(from_fn_with_state(address, admit));
+    let service = router.into_make_service_with_connect_info::<SocketAddr>();
     out::notice(format!("the page is at http://{address}/ui/ until you press Ctrl+C"));
     tokio::select! {
-        served = axum::serve(listener, router) => served.map_err(failed),
+        served = axum::serve(listener, service) => served.map_err(failed),
         _ = tokio::signal::ctrl_c() => Ok(()),
     }
+}
+
+/// Refuses the other users of this machine. The system names a connection's user, so the caller's browser and scripts need no secret.
+async fn admit(
+    State(server): State<SocketAddr>,
+    ConnectInfo(client): ConnectInfo<SocketAddr>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let user = tokio::task::spawn_blocking(move || match (client, server) {
+        (SocketAddr::V4(client), SocketAddr::V4(server)) => {
+            platform::connection_user(client, server)
+        }
+        _ => None,
+    });
+    if user.await.ok().flatten().is_some_and(is_caller) {
+        return next.run(request).await;
+    }
+    problem(&Status::permission_denied(
+        "this page is only for the user who has started it: nothing was changed; next: start your own, with baton web --port 0",
+    ))
+}
+
+/// Returns whether a user has started this command, perhaps with `sudo`, or is root, who can read the caller's key anyway.
+fn is_caller(user: u32) -> bool {
+    [0, platform::user_id()].contains(&user) || std::env::var("SUDO_UID") == Ok(user.to_string())
 }
 
 /// Forwards the page's requests to the cluster.

@@ -6,8 +6,10 @@ use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
+const NOBODY: u32 = 65_534;
+
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "test-all: needs curl"]
+#[ignore = "test-all: needs curl and root"]
 async fn the_page_moves_a_switch_in_the_name_of_its_user() {
     let lab = start_with(1, secured()).await;
     let operator = lab.cluster.pki().unwrap().folder("person-operator");
@@ -28,6 +30,10 @@ async fn the_page_moves_a_switch_in_the_name_of_its_user() {
             curl_as(None, &format!("{page}{path}"), &["-H", "Host: elsewhere.example"]).await;
         assert_eq!(renamed.0, 403, "{path}");
     }
+    let mut stranger = Command::new("curl");
+    stranger.args(["-qs", "--noproxy", "*", &format!("{page}v1/status")]).uid(NOBODY);
+    let refused = stranger.output().await.expect("root may become another user");
+    assert!(String::from_utf8_lossy(&refused.stdout).contains("only for the user"), "{refused:?}");
     let next = lab.another(lab.owner(&lab.switches[0]).await.unwrap());
     let request =
         format!(r#"{{"dpid": "0000000000000001", "candidates": [{next}], "reason": "dragged"}}"#);

@@ -1,0 +1,69 @@
+//! What Linux tells only through files: the memory that is left, and the owners of sockets.
+
+use rustix::process::{Resource, getrlimit};
+use std::fs;
+use std::net::SocketAddrV4;
+use std::path::Path;
+
+/// Returns the bytes that this process may still take: the least that its resource limits, its control groups and the machine allow.
+pub fn free_memory() -> Option<u64> {
+    let status = read("/proc/self/status");
+    let limits = [(Resource::Data, "VmData:"), (Resource::As, "VmSize:")].map(|(limit, used)| {
+        Some(getrlimit(limit).current?.saturating_sub(field(&status, used)? << 10))
+    });
+    let machine = field(&read("/proc/meminfo"), "MemAvailable:").map(|kib| kib << 10);
+    let groups = free_in_groups(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup"));
+    limits.into_iter().chain([machine, groups]).flatten().min()
+}
+
+/// Returns the user whose open TCP socket connects `client` to `server`, if it is on this machine.
+pub fn connection_user(client: SocketAddrV4, server: SocketAddrV4) -> Option<u32> {
+    let find = |(table, prefix): (&str, &str)| {
+        let ends = [client, server].map(|end| {
+            format!("{prefix}{:08X}:{:04X}", u32::from_ne_bytes(end.ip().octets()), end.port())
+        });
+        read(table).lines().find_map(|line| match Vec::from_iter(line.split_whitespace())[..] {
+            // A socket that its process has closed has no inode, and may be listed as root's.
+            [_, near, far, _, _, _, _, user, _, inode, ..]
+                if ends == [near, far] && inode != "0" =>
+            {
+                user.parse().ok()
+            }
+            _ => None,
+        })
+    };
+    let mapped = format!("{:024X}", u32::from_ne_bytes([0, 0, 0xff, 0xff]));
+    // A reading can skip a line while other sockets close.
+    [("/proc/net/tcp", ""), ("/proc/net/tcp6", &*mapped)].repeat(2).into_iter().find_map(find)
+}
+
+/// Returns the least room in the control groups of `membership` and in their parents. Cached files count as room.
+pub(crate) fn free_in_groups(root: &Path, membership: &str) -> Option<u64> {
+    let of_line = |line: &str| {
+        let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
+        let [limit, used, total] = match controllers {
+            "" => ["memory.max", "memory.current", ""],
+            "memory" => ["memory.limit_in_bytes", "memory.usage_in_bytes", "total_"],
+            _ => return None,
+        };
+        let of_group = |group: &Path| {
+            let file = |name| read(root.join(controllers).join(group).join(name));
+            let (limit, used) = (field(&file(limit), "")?, field(&file(used), "")?);
+            let counts = file("memory.stat");
+            let cached =
+                ["active", "inactive"].map(|list| field(&counts, &format!("{total}{list}_file ")));
+            Some(limit.saturating_sub(used.saturating_sub(cached.into_iter().flatten().sum())))
+        };
+        Path::new(group).ancestors().filter_map(of_group).min()
+    };
+    membership.lines().filter_map(of_line).min()
+}
+
+fn read(path: impl AsRef<Path>) -> String {
+    fs::read_to_string(path).unwrap_or_default()
+}
+
+/// Returns the number after `name` at the start of a line.
+fn field(text: &str, name: &str) -> Option<u64> {
+    text.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse().ok())
+}
