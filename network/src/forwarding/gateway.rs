@@ -4,7 +4,7 @@ use super::Forwarding;
 use super::calls::advertise_by;
 use crate::entries::SERVICE_MAC;
 use crate::packet::ethernet::Header;
-use crate::packet::frames::{as_it_came, fragments};
+use crate::packet::frames::{USUAL_MTU, as_it_came, fragments};
 use crate::packet::icmp::{self, Undelivered};
 use crate::packet::ip::{Datagram, ICMPV6, Outgoing, TCP, UDP, group_address};
 use crate::packet::membership::ALL_HOSTS;
@@ -166,8 +166,11 @@ impl Forwarding {
         // Only the switch knows how long the fragments of a reassembled datagram were. A router may fragment only IPv4.
         let is_known = cx.directory.is_some_and(|it| it.user_of(gateway.vlan, hop).is_some());
         let may_be_reassembled = !is_known && packet.protocol != TCP && cx.setup.tracks(cx.dpid);
-        let parts =
-            (hop.is_ipv4() || may_be_reassembled).then(|| fragments(header, frame, mtu)).flatten();
+        let guesses_mtu = cx.setup.tracks(cx.dpid) && !cx.setup.policy.interfaces.has_mtus();
+        let longest = if guesses_mtu { USUAL_MTU } else { mtu };
+        let parts = (hop.is_ipv4() || may_be_reassembled)
+            .then(|| fragments(header, frame, longest))
+            .flatten();
         if parts.is_none() && header.payload(frame).len() > mtu.into() {
             return self.report(cx, Undelivered::TooBig(mtu), header, frame, out);
         }

@@ -4,7 +4,6 @@ use super::floods::MULTICAST;
 use super::registers::{Flag, copy, from_bit, set_flag, set_in_port, set_vlan};
 use super::{Flows, Inner, Layout, Section, Stage, icmp, nicira};
 use crate::packet::ethernet::{ARP, IPV4, IPV6};
-use crate::packet::frames::USUAL_MTU;
 use crate::packet::ip::ethertype;
 use crate::packet::resolution::{ADVERTISEMENT, SOLICITATION};
 use crate::policy::cube::Cube;
@@ -98,13 +97,15 @@ pub(crate) fn compile(at: Layout, policy: &Policy, directory: &Directory) -> Sec
 
 /// Adds [`Inner::Size`].
 fn add_sizes(at: Layout, policy: &Policy, flows: &mut Flows) {
-    let differs = policy.interfaces.vlans.values().any(|it| it.mtu.is_some());
+    let differs = policy.interfaces.has_mtus();
     let networks = policy.routing.networks().filter(|_| differs);
     let networks = networks.map(|(it, vlan, _)| {
         (1 + u16::from(it.prefix_len()), Cube::to(it), policy.interfaces.mtu(vlan))
     });
     let (register, bit) = Flag::Large.place();
-    for (priority, packets, mtu) in networks.chain([(0, Cube::any(), USUAL_MTU)]) {
+    for (priority, packets, mtu) in
+        networks.chain([(0, Cube::any(), policy.interfaces.default_mtu())])
+    {
         for (tag, header) in [(0, 14), (key::VLAN_PRESENT, 18)] {
             let check = NiciraAction::CheckPktLarger {
                 length: mtu.saturating_add(header),

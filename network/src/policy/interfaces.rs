@@ -19,7 +19,7 @@ pub struct Interfaces {
 /// The gateway in one VLAN.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Interface {
-    /// Bytes of the longest packet that it routes into the VLAN, if not 1,500.
+    /// Bytes of the longest packet that it routes into the VLAN, if the file says so.
     pub mtu: Option<u16>,
     /// The addresses whose networks its router advertisements name.
     pub advertised: BTreeSet<IpNet>,
@@ -27,7 +27,16 @@ pub struct Interface {
 
 impl Interfaces {
     pub(crate) fn mtu(&self, vlan: u16) -> u16 {
-        self.vlans.get(&vlan).and_then(|it| it.mtu).unwrap_or(USUAL_MTU)
+        self.vlans.get(&vlan).and_then(|it| it.mtu).unwrap_or_else(|| self.default_mtu())
+    }
+
+    /// Returns the MTU of a VLAN that has none. OpenFlow does not tell it, so there is no limit until some gateway names one.
+    pub(crate) fn default_mtu(&self) -> u16 {
+        if self.has_mtus() { USUAL_MTU } else { u16::MAX }
+    }
+
+    pub(crate) fn has_mtus(&self) -> bool {
+        self.vlans.values().any(|interface| interface.mtu.is_some())
     }
 
     /// Returns the members of each bond of a switch, as far as it has their names.

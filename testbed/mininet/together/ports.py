@@ -12,8 +12,11 @@ from .campus import Campus, receive, run
 
 
 def routers(_):
-    """The gateway advertises itself, defends its address, takes link-local next hops, and knows MTUs."""
+    """The gateway advertises itself, defends its address, takes link-local next hops, and routes jumbo frames until it is given an MTU."""
     with Campus("h1-s1 h2-s1 h3-s1", h1=10, h2=20) as net:
+        set_mtu(net, 9_000)
+        net.await_pings("h2", *net.addresses("h1"), options="-M do -s 8000")
+        set_mtu(net, 1_500)
         net.file["switches"]["s1"]["ports"].append("port=s1-eth3,tag=10")
         net.file["gateways"][1] |= {"advertise": True, "mtu": 1_400}
         run(net["h2"], "ip address add fe80::2/64 dev h2-eth0 nodad", "ip address add 2001:db8::1/128 dev lo")
@@ -30,6 +33,12 @@ def routers(_):
         net.file["gateways"][1]["advertise"] = False
         net.declare()
         wait_until("the withdrawal", lambda: "default" not in net["h3"].cmd("ip -6 route"))
+
+
+def set_mtu(net: Campus, mtu: int) -> None:
+    for number in (1, 2):
+        run(net[f"h{number}"], f"ip link set h{number}-eth0 mtu {mtu}")
+        vsctl("set", "interface", f"s1-eth{number}", f"mtu_request={mtu}")
 
 
 def bonds(_):
