@@ -65,7 +65,8 @@ def compare(trial: Trial, newest: str) -> Counter:
     """Returns how many objects of each kind were compared."""
     trial.build()
     reconnect_quickly()
-    trial.edit()
+    # Without any `mtu`, release 0.4 limits routed packets to 1,500 bytes, and this one does not (docs/upgrades.md).
+    trial.edit(names_mtu=True)
     trial.move_a_switch()
     trial.announce()
     add_services(trial)

@@ -208,7 +208,7 @@ class Trial:
         assert reply.status == 200, body
         return body
 
-    def edit(self):
+    def edit(self, names_mtu: bool = False):
         """Changes some VLANs and rules, moves a host, and applies the file."""
         chance, file = self.chance, self.file
         self.settings[chance.choice(self.edges)] = chance.choice(SETTINGS)
@@ -226,6 +226,8 @@ class Trial:
         file["gateways"] = [{"vlan": vlan, "address": it} for vlan in routed for it in (f"10.0.{vlan}.1/24", f"fd00:{vlan}::1/64")]
         for gateway in file["gateways"][2:] if self.draws(0.5) else ():
             gateway["mtu"] = 1280
+        for gateway in file["gateways"][:2] if names_mtu else ():
+            gateway["mtu"] = 1500
         routers = [host for host in self.hosts if host.vlan in routed][:1]
         file["routes"] = [{"to": to, "via": via} for host in routers for (to, _), via in zip(REMOTE, host.addresses)]
         file["sets"] = {name: [it for host in chance.sample(self.hosts, 2) for it in host.addresses] for name in ("red", "blue")}
