@@ -84,6 +84,11 @@ impl Client {
         self.framer.bytes() + self.database.bytes() + self.output.capacity()
     }
 
+    /// Returns the memory that parsing the unfinished message will take.
+    pub fn parsing_bytes(&self) -> usize {
+        self.framer.parsed_bytes()
+    }
+
     fn handle_message(&mut self, message: &Value) -> Result<Option<Event>, Error> {
         let [method, id, params, result, error] =
             ["method", "id", "params", "result", "error"].map(|key| &message[key]);
@@ -96,7 +101,9 @@ impl Client {
                 return Ok(Some(outcome(result, error)));
             }
             (Some("echo"), _) => {
-                self.send(&json!({ "id": id, "result": params, "error": null }));
+                // A copy of the parsed values would double their memory.
+                let reply = format!(r#"{{"error":null,"id":{id},"result":{params}}}"#);
+                self.output.extend_from_slice(reply.as_bytes());
                 return Ok(None);
             }
             _ => return Ok(None),

@@ -10,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Cluster {
     /// The cluster's id.
     pub id: u64,
+    /// The ids of the clusters that it replaces since a restore. Their rows count as its own.
+    pub ancestors: Vec<u64>,
     /// Whether switches connect with TLS.
     pub has_tls: bool,
     /// The OpenFlow address of each node.
@@ -48,10 +50,13 @@ impl Cluster {
         format!("{:016x}/{}/{address}", self.id, node.0)
     }
 
-    /// Returns the node for which this cluster has marked a row.
+    /// Returns the node for which this cluster or an ancestor has marked a row.
     pub(crate) fn marked(&self, remote: &Remote) -> Option<NodeId> {
-        let node = NodeId(remote.mark.split('/').nth(1)?.parse().ok()?);
-        (remote.mark == self.mark(node, &remote.address()?)).then_some(node)
+        let mut parts = remote.mark.splitn(3, '/');
+        let id = u64::from_str_radix(parts.next()?, 16).ok()?;
+        let node = NodeId(parts.next()?.parse().ok()?);
+        let is_ours = id == self.id || self.ancestors.contains(&id);
+        (is_ours && parts.next()? == remote.address()?).then_some(node)
     }
 }
 

@@ -10,6 +10,8 @@ pub(crate) struct Framer {
     /// Open braces outside of strings.
     depth: usize,
     place: Place,
+    /// The most memory that the values so far take once they are parsed.
+    parsed_bytes: usize,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,6 +32,12 @@ impl Framer {
             return Err(Error::LongMessage(MAX_MESSAGE_BYTES));
         }
         self.message.push(byte);
+        self.parsed_bytes += match (self.place, byte) {
+            (Place::Structure, b'{') => 700,
+            (Place::Structure, b'[') => 180,
+            (Place::Structure, b',' | b':') => 100,
+            _ => 2,
+        };
         match (self.place, byte) {
             (Place::Structure, b'{') => self.depth += 1,
             (Place::Structure, b'}') => self.depth -= 1,
@@ -42,7 +50,14 @@ impl Framer {
             return Ok(None);
         }
         let message = std::mem::take(&mut self.message);
+        if std::mem::take(&mut self.parsed_bytes) > MAX_PARSED_BYTES {
+            return Err(Error::LargeDatabase(MAX_PARSED_BYTES));
+        }
         serde_json::from_slice(&message).map(Some).map_err(|_| Error::NotJson)
+    }
+
+    pub(crate) fn parsed_bytes(&self) -> usize {
+        self.parsed_bytes
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -52,3 +67,5 @@ impl Framer {
 
 /// The first reply has all rows, and a controller's takes about 500 bytes.
 const MAX_MESSAGE_BYTES: usize = 4 << 20;
+/// The longest message of real rows takes less. One of tiny objects would take a hundred times its length.
+const MAX_PARSED_BYTES: usize = 96 << 20;

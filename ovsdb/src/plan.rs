@@ -149,13 +149,25 @@ impl<'a> Planner<'a> {
         let mut missing = by_address(list.nodes);
         let (mut obsolete, mut model, mut has_foreign, mut keeps_contact) =
             (Vec::new(), None, false, false);
-        for (uuid, remote) in self.database.remotes(list.uuids) {
+        // A row never changes back to plain text: while TLS is turned on node by node, the nodes would undo each other's changes.
+        let has_tls = self.cluster.has_tls;
+        let is_plain = |remote: &Remote| has_tls && remote.target.starts_with("tcp:");
+        let mut rows = Vec::from_iter(self.database.remotes(list.uuids));
+        // Of two rows for one node, the first stays.
+        rows.sort_by_key(|(_, remote)| is_plain(remote));
+        for (uuid, remote) in rows {
             let Some(address) = remote.address() else { continue };
             match (missing.remove(address.as_str()), self.cluster.marked(remote)) {
-                (Some(node), marked) => {
+                (Some(node), _) => {
                     keeps_contact |= list.reached.contains(&node);
-                    if marked != Some(node) {
-                        self.adopt(list, uuid, remote, &self.cluster.mark(node, &address));
+                    let mark = self.cluster.mark(node, &address);
+                    if remote.mark != mark {
+                        self.adopt(list, uuid, remote, &mark);
+                    }
+                    // A node that the switch reaches in plain text has no TLS yet.
+                    if is_plain(remote) && !(remote.is_connected && list.reached.contains(&node)) {
+                        let target = self.cluster.target(&address);
+                        self.update(list, list.kind.table, uuid, "target", target.into());
                     }
                     self.keep_settings(list, uuid, remote);
                 }

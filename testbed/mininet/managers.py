@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Baton as the OVSDB manager of Open vSwitch: the lists follow the nodes, and no flow or frame is lost.
 
-sudo python3 testbed/mininet/managers.py [plain|tls|minority|certificates]
+sudo python3 testbed/mininet/managers.py [plain|tls|minority|certificates|secured]
 """
 
 import json
@@ -228,6 +228,23 @@ def try_certificates():
         pool.join()
         wait_until("the controllers", lambda: listed("controller", "s1") == sorted(pool.controllers()))
         assert listed("controller", "s2") == sorted(before)
+
+
+# scenario(short, waits)
+def try_secured() -> None:
+    """After TLS is turned on, one manager with `ssl:` brings the switch back, with its flows."""
+    with one_bridge(Pool()) as pool:
+        pool.set_up()
+        pool.settle()
+        ofctl("add-flow", "s1", "cookie=0x77,priority=7,udp,tp_dst=7,actions=drop")
+        kill(pool, [1, 2, 3])
+        pool.tls, pool.scheme = True, "ssl"
+        pool.make_certificates()
+        for node in pool.members:
+            pool.start_node(node)
+        vsctl("--", "--id=@row", "create", "Manager", 'target="ssl:127.0.0.1:6640"', "--", "add", "Open_vSwitch", ".", "manager_options", "@row")
+        pool.settle()
+        assert "cookie=0x77" in ofctl("dump-flows", "s1")
 
 
 if __name__ == "__main__":

@@ -94,6 +94,23 @@ fn rows_of_users_and_of_other_clusters_stay() {
 }
 
 #[test]
+fn rows_of_ancestors_are_adopted_or_removed() {
+    let restored = Cluster { id: 9, ancestors: vec![8, 7], ..cluster(&[1], &[1]) };
+    let expected = "s1: adopt tcp:10.0.0.1:6653, s1: remove tcp:10.0.0.2:6653";
+    assert_eq!(changes(&[1, 2].map(marked), &restored), expected);
+}
+
+#[test]
+fn with_tls_a_plain_row_changes_unless_it_is_in_use() {
+    let secured = |connected| Cluster { has_tls: true, ..cluster(&[1], connected) };
+    assert_eq!(changes(&[marked(1)], &secured(&[])), r#"s1: set target="ssl:10.0.0.1:6653""#);
+    assert_eq!(changes(&[with(marked(1), "is_connected", true)], &secured(&[1])), "");
+    let both = [marked(1), with(marked(1), "target", "ssl:10.0.0.1:6653")];
+    assert_eq!(changes(&both, &secured(&[1])), "s1: remove tcp:10.0.0.1:6653");
+    assert_eq!(changes(&both[1..], &cluster(&[1], &[])), "");
+}
+
+#[test]
 fn a_replacement_at_the_same_address_takes_the_row_over() {
     let mut cluster = cluster(&[1, 2], &[1]);
     cluster.controllers.insert(NodeId(9), cluster.controllers[&NodeId(2)].clone());
@@ -168,6 +185,8 @@ fn a_lost_race_is_no_refusal() {
 fn messages_and_rows_are_bounded() {
     assert_eq!(Client::start().handle(&[4, 0, 0, 8]), Err(Error::NotJson));
     assert_eq!(Client::start().handle(&vec![b'{'; 5 << 20]), Err(Error::LongMessage(4 << 20)));
+    let tiny = format!(r#"{{"a":[{}0]}}"#, r#"{"":0},"#.repeat(120_000));
+    assert_eq!(Client::start().handle(tiny.as_bytes()), Err(Error::LargeDatabase(96 << 20)));
     let fill = |rows: usize| {
         let mut client = Client::start();
         (0..1_200).try_for_each(|n| {
