@@ -17,6 +17,8 @@ mod guest;
 pub mod health;
 mod log_target;
 pub mod logging;
+#[doc(hidden)]
+pub mod memory;
 pub mod metrics;
 pub mod node;
 mod ovsdb;

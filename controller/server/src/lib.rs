@@ -5,6 +5,7 @@
 mod apps;
 mod compat;
 mod convert;
+mod cost;
 mod events;
 mod grpc;
 mod host_names;

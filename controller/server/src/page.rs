@@ -61,8 +61,11 @@ pub(super) fn read_only(node: Node) -> Router {
         return Router::new().route("/ui/", get(async move || (StatusCode::FORBIDDEN, why)));
     }
     let audit = node.audit.clone();
-    let rest = rest::router(Rest { service: Arc::new(Service(Operations::new(node))), audit });
-    files(Permissions::default()).nest("/ui", limits::apply(rest).layer(from_fn(as_viewer)))
+    let rest = rest::router(Rest {
+        service: Arc::new(Service(Operations::new(node))),
+        audit: audit.clone(),
+    });
+    files(Permissions::default()).nest("/ui", limits::apply(rest, audit).layer(from_fn(as_viewer)))
 }
 
 /// Answers GET only, with the rights of a viewer.

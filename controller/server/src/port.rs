@@ -9,6 +9,7 @@ use super::ofctl::{self, Ofctl};
 use super::operations::{MAX_WATCHERS, Operations};
 use super::rest::{self, Rest};
 use super::{Node, grpc as service, limits, probes};
+use axum::middleware::map_request;
 use baton_node::config::Port;
 use baton_node::transport::grpc::{self, Accepted};
 use baton_node::transport::listener::{Bounds, Listener};
@@ -37,10 +38,14 @@ pub async fn serve(
     let service = Arc::new(service::Service(Operations::new(node.clone())));
     let rest = rest::router(Rest { service: Arc::clone(&service), audit: audit.clone() });
     let ofctl = ofctl::router(Ofctl { service: Arc::clone(&service), audit: audit.clone() });
-    let routes = Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit));
+    let routes =
+        Routes::from(rest.merge(ofctl)).add_service(service::guarded(service, audit.clone()));
     // Reflection and applications stream their requests, so they come after the layer that reads them whole.
-    let routes = probes::add(limits::apply(routes.into_axum_router()).into(), node.clone());
-    let routes = routes.add_service(super::apps::stream::service(node.clone()));
+    let streams =
+        probes::add(Routes::new(super::apps::stream::service(node.clone())), node.clone());
+    let streams =
+        streams.into_axum_router().reset_fallback().layer(map_request(limits::streams::limit));
+    let routes = Routes::from(limits::apply(routes.into_axum_router(), audit).merge(streams));
     let routes =
         if is_plain { node.host_names.protect(routes.into_axum_router()).into() } else { routes };
 

@@ -15,9 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 impl Ownership {
     /// Carries one entry of the log out.
-    pub fn apply(&mut self, command: Command) -> Applied {
+    pub fn apply(&mut self, mut command: Command) -> Applied {
         let deed = command.deed();
-        let early = self.check_level(&command.op);
+        let early = self.check_level(&command.op).and_then(|()| self.pass_fence(&mut command.op));
         let (scope, chose) = (Scope::of(&command.op), self.chooses_standbys());
         let mut entry = Entry {
             state: self,
@@ -200,6 +200,7 @@ impl Entry<'_> {
                 self.route(name, pair, Some(route), Some(detours))
             }
             Op::Protect(changes) => self.protect(changes),
+            Op::Fenced(_) => Err(Refusal::UploadLost),
             Op::Stage(piece) => self.stage(piece),
             Op::SetPolicy { last, expects, .. } => self.set_policy(&last, expects),
             Op::Spares(dpid, ports) => self.note_spares(dpid, ports),

@@ -63,7 +63,8 @@ impl Ownership {
         if let Some(asked) = expects.filter(|asked| *asked != now) {
             return Err(Refusal::AppKeyChanged { now, asked });
         }
-        within_limit(self.app_bytes_after(write))
+        let bytes = self.app_bytes_after(write);
+        within_limit(bytes.saturating_sub(self.lock_bytes_after(write))).map(|_| bytes)
     }
 
     /// Checks writes that are made together.

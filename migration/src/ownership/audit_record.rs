@@ -94,7 +94,8 @@ impl Command {
     /// Returns what the audit trail tells of this command, but for its outcome; nothing if no one outside asked for it.
     pub fn deed(&self) -> Option<AuditRecord> {
         let origin = self.origin.clone()?;
-        let (action, object, reason) = self.op.words();
+        let step = self.op.fenced_step();
+        let (action, object, reason) = step.as_ref().unwrap_or(&self.op).words();
         Some(AuditRecord {
             at_ms: self.at_ms,
             actor: self.actor.clone(),
@@ -165,7 +166,7 @@ impl Op {
                 reason,
             ),
             // Nodes ask these by themselves.
-            Self::Stage(_) => ("stage", String::new(), ""),
+            Self::Stage(_) | Self::Fenced(_) => ("stage", String::new(), ""),
             Self::Switching { dpid, .. } | Self::Spares(dpid, _) => {
                 ("switching", format!("switch {dpid}"), "")
             }

@@ -369,6 +369,8 @@ pub enum Op {
     Spares(Dpid, std::collections::BTreeSet<openflow::PortNo>),
     /// A restored cluster records which clusters it replaces.
     Descend(super::Lineage),
+    /// A step of `baton apply`, which needs its lock.
+    Fenced(super::Fenced),
 }
 
 /// A request to move a switch.

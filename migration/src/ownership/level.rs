@@ -85,6 +85,7 @@ impl Op {
             | Self::BeginGroup { .. }
             | Self::AdvanceGroup { .. }
             | Self::Balance { .. } => Level::SECOND,
+            Self::Fenced(_) => Level::FIFTH,
             Self::InStep { .. } | Self::Removed { .. } => Level::FOURTH,
             Self::Set { changes, .. }
                 if changes.iter().any(|change| matches!(change, Setting::Standbys(_))) =>

@@ -14,6 +14,7 @@ mod advance;
 mod alarm;
 mod answers;
 mod apply;
+mod apply_lock;
 mod apps;
 mod audit;
 mod audit_record;
@@ -61,6 +62,7 @@ pub use advance::Advance;
 pub use alarm::{
     Alarm, AlarmChange, AlarmKind, Details, MAX_ALARM_CHANGES, MAX_ALARM_TEXT, MAX_ALARMS, Subject,
 };
+pub use apply_lock::Fenced;
 pub use apps::AppWrite;
 pub use audit::{Broken, Entry as AuditEntry, KEPT_ENTRIES, NoSeal, Place, Seal, Trail};
 pub use audit_record::{AuditRecord, MAX_AUDIT_RECORDS, Origin, Verdict};

@@ -218,6 +218,11 @@ impl Policy {
 
     /// Checks all of it.
     pub fn check(&self) -> Result<(), NoPolicy> {
+        self.check_within(&mut |_| true)
+    }
+
+    /// Does the same, and fails once there is no room for the flows of a rule. A short rule that names sets can take thousands.
+    pub fn check_within(&self, is_room: &mut dyn FnMut(usize) -> bool) -> Result<(), NoPolicy> {
         let bytes = postcard::experimental::serialized_size(&(self, &self.interfaces))
             .unwrap_or(usize::MAX);
         if bytes > MAX_POLICY_BYTES {
@@ -228,11 +233,14 @@ impl Policy {
         }
         for assigned in self.lists.iter().filter(|assigned| assigned.parsed.0.get().is_none()) {
             let first = assigned.switches.keys().next().copied().unwrap_or_default();
-            let parsed =
-                assigned.list.parse(&self.sets).map_err(|why| NoPolicy::List(first, why))?;
+            let parsed = assigned
+                .list
+                .parse_within(&self.sets, is_room)
+                .map_err(|why| NoPolicy::List(first, why))?;
             assigned.parsed.0.get_or_init(|| Arc::new(parsed));
         }
-        self.parsed_expectations().map_err(NoPolicy::Expectations)?;
+        let expected = RuleList { rules: self.expectations.clone(), denies_by_default: false };
+        expected.parse_within(&self.sets, is_room).map_err(NoPolicy::Expectations)?;
         self.routing.check()?;
         let routes = !self.routing.gateways.is_empty();
         if routes && self.mode != Mode::Switched {

@@ -2,6 +2,7 @@
 
 use super::pool::Pool;
 use crate::log_target;
+use crate::memory::Reservation;
 use crate::transport::listener::{Connection, Eviction, Refused, Transport};
 use baton_pki::tls::Identity;
 use baton_proto::admin::{Bridge, Remedy};
@@ -98,7 +99,12 @@ impl Task {
     ) -> Result<Infallible, End> {
         let (mut pool_changed, mut received_at) = (self.pool.changed.subscribe(), Instant::now());
         let (mut buffer, mut reserved) = (vec![0; READ_BYTES], None::<SemaphorePermit<'_>>);
+        let mut parsing = Reservation::default();
         loop {
+            match self.client.parsing_bytes() {
+                0 => parsing = Reservation::default(),
+                bytes => parsing.grow_to(self.client.bytes() + bytes).map_err(|_| End::NoMemory)?,
+            }
             drop(reserved);
             let bytes = u32::try_from(self.client.bytes() + self.report_bytes).unwrap_or(u32::MAX);
             reserved = Some(memory.try_acquire_many(bytes).map_err(|_| End::NoMemory)?);

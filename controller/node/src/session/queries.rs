@@ -3,6 +3,7 @@
 //! A switch has a few requests at once, and never two equal ones. Other readers wait, and those with equal requests share one
 //! reply. It is requested after all of them have arrived, so nobody gets a reply that is older than their request.
 
+use crate::memory::Reservation;
 use crate::registry::{Query, QueryResult, refused_with};
 use openflow::{Frame, Message, MultipartReplyBody, MultipartRequest, Version, Xid, encode};
 use std::collections::{BTreeMap, VecDeque};
@@ -25,6 +26,7 @@ struct Request {
     readers: Vec<Query>,
     parts: Vec<MultipartReplyBody>,
     bytes: usize,
+    memory: Reservation,
 }
 
 impl Queries {
@@ -51,6 +53,7 @@ impl Queries {
                 readers: vec![query],
                 parts: Vec::new(),
                 bytes: 0,
+                memory: Reservation::default(),
             }),
         }
     }
@@ -85,7 +88,11 @@ impl Queries {
                 let Some(open) = self.open.get_mut(&frame.xid) else { return false };
                 open.parts.push(reply.body.clone());
                 open.bytes += size_of_part(frame);
+                let room = open.memory.grow_to(open.bytes.saturating_mul(MEMORY_PER_BYTE));
                 match reply.has_more() {
+                    true if room.is_err() => Err(Status::failed_precondition(
+                        "the switch's reply takes more memory than the node can spare; next: try again, or give the node more memory",
+                    )),
                     true if open.bytes < MAX_REPLY_BYTES => return true,
                     true => Err(Status::failed_precondition(format!(
                         "the switch's reply has more than {MAX_REPLY_BYTES} bytes"
@@ -129,6 +136,8 @@ const MAX_OPEN: usize = 16;
 const MAX_WAITING: usize = 1_024;
 /// Bytes of one reply, in any number of parts: some switches send one for each flow.
 const MAX_REPLY_BYTES: usize = 256 << 20;
+/// The memory that a byte of a reply takes once it is decoded, and written as text.
+const MEMORY_PER_BYTE: usize = 12;
 
 #[cfg(test)]
 mod tests {

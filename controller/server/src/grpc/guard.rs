@@ -79,7 +79,27 @@ pub(crate) fn permit(
     method: &str,
     summary: impl FnOnce() -> Summary,
 ) -> Result<(), Status> {
-    check(caller, method).inspect_err(|status| {
+    permit_role(audit, caller, (method, known(method).0), summary)
+}
+
+/// Does the same for a request that is no dry run, of a method whose dry runs are open to viewers.
+pub(super) fn permit_change(
+    audit: &Audit,
+    caller: Option<&Caller>,
+    method: &str,
+    reason: &str,
+) -> Result<(), Status> {
+    let summary = || Summary { reason: reason.to_owned(), ..Summary::default() };
+    permit_role(audit, caller, (method, Role::Operator), summary)
+}
+
+fn permit_role(
+    audit: &Audit,
+    caller: Option<&Caller>,
+    (method, needed): (&str, Role),
+    summary: impl FnOnce() -> Summary,
+) -> Result<(), Status> {
+    check_role(caller, method, needed).inspect_err(|status| {
         if let Some(who) = caller.map(Principal::from) {
             refuse(audit, &who, method, summary(), status);
         }
@@ -100,9 +120,12 @@ fn refuse(audit: &Audit, who: &Principal, method: &str, summary: Summary, status
 }
 
 fn check(caller: Option<&Caller>, method: &str) -> Result<(), Status> {
+    check_role(caller, method, known(method).0)
+}
+
+fn check_role(caller: Option<&Caller>, method: &str, needed: Role) -> Result<(), Status> {
     let unknown = || Status::permission_denied("the caller is unknown");
     let Caller { address, identity } = caller.ok_or_else(unknown)?;
-    let (needed, _) = known(method);
     let why = match identity {
         None => return Ok(()),
         Some(Identity::Person { name, tenant: Some(tenant), .. })
@@ -178,7 +201,8 @@ const METHODS: [(&str, Role, &str); 52] = [
     ("DrainNode", Role::Operator, "node drain"),
     ("SetLogLevel", Role::Operator, "node log-level"),
     ("Declare", Role::Operator, "declare"),
-    ("Apply", Role::Operator, "apply"),
+    // A viewer may only make a dry run: see `permit_change`.
+    ("Apply", Role::Viewer, "apply"),
     ("ConnectHosts", Role::Operator, "connect"),
     ("SetPolicy", Role::Operator, "policy"),
     ("ForgetHost", Role::Operator, "host forget"),

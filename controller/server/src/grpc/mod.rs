@@ -106,6 +106,9 @@ impl Admin for Service {
     }
 
     async fn apply(&self, request: Request<ApplyRequest>) -> Reply<ApplyReply> {
+        if let ApplyRequest { dry_run: false, reason, .. } = request.get_ref() {
+            guard::permit_change(&self.0.node.audit, request.extensions().get(), "Apply", reason)?;
+        }
         let scope = self.scope(&request);
         let (call, is_tenant) = (Attributed::of(request), scope.is_tenant());
         self.0.apply(call, is_tenant, move |file| scope.check_file(file)).await.map(Response::new)

@@ -96,6 +96,7 @@ impl Operations {
             {
                 return Err(Status::invalid_argument(format!("the value is not JSON: {error}")));
             }
+            crate::cost::check_depth("value", value.as_deref().unwrap_or_default())?;
             let write = AppWrite { app, key, value, expects };
             let op = Op::SetApp { write: write.clone(), reason: requester.reason.clone() };
             self.lookup(|state| {

@@ -21,7 +21,7 @@ pub(super) use openapi::document;
 pub use origin::is_same_origin;
 pub use problem::of as problem;
 pub(crate) use problem::too_large;
-pub(super) use routes::router;
+pub(super) use routes::{method_of, router};
 
 use super::grpc::{Service, permit};
 use super::operations::{MAX_APPLY_REQUEST, summarize};
@@ -90,8 +90,8 @@ impl Rest {
         origin::check(&request)?;
         let caller = request.extensions().get::<Caller>().cloned();
         let read = request::read::<Q>(route, request).await;
-        let encoded = read.as_ref().map(|read| read.0.encode_to_vec()).unwrap_or_default();
-        let summary = || summarize(route.method, &encoded).unwrap_or_default();
+        let encoded = || read.as_ref().map(|read| read.0.encode_to_vec()).unwrap_or_default();
+        let summary = || summarize(route.method, &encoded()).unwrap_or_default();
         permit(&self.audit, caller.as_ref(), route.method, summary)?;
         let (message, page) = read?;
         let mut request = tonic::Request::new(message);

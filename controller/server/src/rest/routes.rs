@@ -4,6 +4,7 @@ use super::{Rest, Route, openapi, problem};
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::header;
+use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, delete, get, post, put};
 use baton_proto::admin::admin_server::Admin;
@@ -103,6 +104,17 @@ routes! {
         get "/v1/declared" ListDeclared, declared;
         post "/v1/snapshot" SaveSnapshot, snapshot;
     }
+}
+
+/// Returns the method of the admin service that answers a request.
+pub(crate) fn method_of(request: &Parts) -> Option<&'static str> {
+    let answers = |route: &&Route| {
+        let [wanted, given] = [route.path, request.uri.path()].map(|path| path.split('/'));
+        route.verb.eq_ignore_ascii_case(request.method.as_str())
+            && wanted.clone().count() == given.clone().count()
+            && wanted.zip(given).all(|(wanted, given)| wanted == given || wanted.starts_with('{'))
+    };
+    ROUTES.iter().find(answers).map(|route| route.method)
 }
 
 async fn not_found(request: Request) -> Response {

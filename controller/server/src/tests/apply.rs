@@ -11,6 +11,7 @@ use baton_pki::tls::{ClientMaterial, Identity, Role};
 use baton_proto::{APPLY_FAILURE, MAX_BULK_REQUEST};
 use migration::ownership::{AppWrite, Ownership};
 use serde_json::json;
+use std::sync::Mutex;
 use tonic::Status;
 
 const FLOWS: &str = "switches: {a: {flows: ['tcp,actions=drop'], rules: [{deny: udp}]}}\n";
@@ -227,4 +228,84 @@ async fn a_tenant_applies_only_to_its_switches_and_the_trail_has_each_step() {
     let entries = trail[1..].iter().map(|it| (&*it.actor, &*it.action, it.outcome.is_refused()));
     let expected = [("bob", "apply", true), ("bob", "policy", false), ("bob", "declare", false)];
     assert_eq!(Vec::from_iter(entries), expected);
+}
+
+#[tokio::test]
+async fn a_viewer_makes_dry_runs_and_no_change() {
+    let (dir, mut bench) = (secured::folders(), Bench::with_switch().await);
+    bench.secure(dir.path()).await;
+    let tls = secured::folder(dir.path(), Role::Viewer);
+    let mut viewer = connect(&[bench.address.clone()], Some(tls), TIMEOUT).await.unwrap();
+    let before = contents(&bench);
+    let planned = viewer.apply(proto::ApplyRequest { dry_run: true, ..request(FLOWS) }).await;
+    assert_eq!(planned.unwrap().get_ref().differences[0].added, ["flow tcp", "rule deny udp"]);
+    for text in [FLOWS, "{ not parsed"] {
+        assert_eq!(viewer.apply(request(text)).await.unwrap_err().code(), Code::PermissionDenied);
+    }
+    // The role is checked before the size is known.
+    let large =
+        proto::DeclareRequest { reason: " ".repeat(MAX_BULK_REQUEST), ..Default::default() };
+    assert_eq!(viewer.declare(large).await.unwrap_err().code(), Code::PermissionDenied);
+    assert_eq!(contents(&bench), before);
+}
+
+fn write(app: &str, key: &str, value: &str) -> AppWrite {
+    AppWrite { app: app.into(), key: key.into(), value: Some(value.into()), expects: None }
+}
+
+/// A service whose first plan lets the test act between the lock and the first step.
+struct Pause(Mutex<Option<(tokio::sync::oneshot::Sender<()>, std::sync::mpsc::Receiver<()>)>>);
+
+impl Service for Pause {
+    fn plan(&self, _: &Network, _: &mut Plan) -> Outcome {
+        if let Some((reached, resume)) = self.0.lock().unwrap().take() {
+            reached.send(()).unwrap();
+            resume.recv().unwrap();
+        }
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn an_apply_that_has_lost_its_lock_changes_nothing() {
+    let (mut bench, mut registry) = (Bench::with_switch().await, Registry::default());
+    let (reached, resume) = (tokio::sync::oneshot::channel(), std::sync::mpsc::channel());
+    let pause = Pause(Mutex::new(Some((reached.0, resume.1))));
+    registry.apps.extensions.services.push(("pause".to_owned(), Arc::new(pause)));
+    bench.restart_port(Node { registry: Arc::new(registry), ..bench.node.clone() }).await;
+    bench.propose(Op::Switching { dpid: DPID, is_switching: true }).await;
+    let take_lock = async {
+        reached.1.await.unwrap();
+        bench
+            .propose(Op::SetApp { write: write("baton-apply", "lock", "7"), reason: String::new() })
+            .await;
+        let taken = contents(&bench);
+        resume.0.send(()).unwrap();
+        taken
+    };
+    let text = format!("{FLOWS}forwarding: switched\napps: {{pause: 1}}");
+    let (outcome, taken) = tokio::join!(apply(&bench, &text), take_lock);
+    assert!(outcome.unwrap_err().message().ends_with("another apply has begun"));
+    assert_eq!(contents(&bench), taken);
+}
+
+#[test]
+fn a_full_state_has_room_for_the_lock_alone() {
+    let mut state = Ownership::default();
+    let mut accepts = |op| {
+        let command =
+            migration::ownership::Command { actor: String::new(), at_ms: 0, origin: None, op };
+        state.apply(command).result.is_ok()
+    };
+    let set = |app, key: &str, value: &str| Op::SetApp {
+        write: write(app, key, value),
+        reason: String::new(),
+    };
+    assert!(accepts(Op::Raise(Level::FOURTH)));
+    let value = "1".repeat((16 << 10) - 4);
+    assert!((0..256).all(|key| accepts(set("a", &format!("{key:03}"), &value))));
+    assert!(!accepts(set("baton-apply", "lock", "7")), "release 0.4 refuses it");
+    assert!(accepts(Op::Raise(Level::FIFTH)) && accepts(set("baton-apply", "lock", "7")));
+    assert!(accepts(set("a", "000", &value)), "the lock takes no room from a file");
+    assert!(!accepts(set("a", "b", "1")) && !accepts(set("baton-apply", "lock", &value)));
 }

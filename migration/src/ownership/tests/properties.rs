@@ -217,6 +217,7 @@ fn fitted(op: Op, state: &Ownership) -> Op {
         | Op::AdvanceEach(_)
         | Op::NodesDownAvoiding { .. }
         | Op::Stage(_)
+        | Op::Fenced(_)
         | Op::SetPolicy { .. }
         | Op::Switching { .. }
         | Op::Spares(..)

@@ -163,6 +163,15 @@ impl RuleList {
 
     /// Parses every rule.
     pub fn parse(&self, sets: &Sets) -> Result<ParsedList, NoList> {
+        self.parse_within(sets, &mut |_| true)
+    }
+
+    /// Does the same while there `is_room` for the flows of each rule.
+    pub(super) fn parse_within(
+        &self,
+        sets: &Sets,
+        is_room: &mut dyn FnMut(usize) -> bool,
+    ) -> Result<ParsedList, NoList> {
         if self.rules.len() > MAX_RULES {
             return Err(NoList::TooManyRules(self.rules.len()));
         }
@@ -175,7 +184,7 @@ impl RuleList {
                 why,
             })?;
             flows += selector.size();
-            if flows > MAX_RULE_FLOWS {
+            if flows > MAX_RULE_FLOWS || !is_room(selector.size()) {
                 return Err(NoList::TooManyFlows);
             }
             let mark = if verdict == Verdict::AllowStateful { mark(&selector, &rules) } else { 0 };

@@ -5,6 +5,7 @@
 //! from=admins,to=10.0.1.0/24|fd00:1::/64,tcp=ssh    both families; these words spare ARP and neighbour discovery
 //! ```
 
+use super::MAX_RULE_FLOWS;
 use super::names::{self, Member, Sets};
 use super::selector::{PortName, Selector, Variant};
 use crate::MAX_VLAN;
@@ -14,6 +15,7 @@ use crate::policy::cube::Cube;
 use ipnet::IpNet;
 use openflow::ofctl::{self, ParseError};
 use openflow::{Key, key};
+use std::collections::BTreeSet;
 
 /// Why a text is not a rule.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -60,6 +62,11 @@ pub enum NoRule {
     /// A rate is invalid.
     #[error("{0:?} is not a rate; expected one like 500kbit, 10mbit or 100pps")]
     Rate(String),
+    /// It alone takes more flows than a list may.
+    #[error(
+        "it takes more than {MAX_RULE_FLOWS} flows at a switch; next: use networks in place of single addresses"
+    )]
+    TooManyFlows,
 }
 
 /// The parts of a text, by what they concern.
@@ -178,7 +185,7 @@ impl<'a> Parts<'a> {
             "tp_dst" => self.ports[DESTINATION] = Some(ports(&lower)?),
             "tcp" | "udp" | "sctp" => self.protocols.push((protocol(name)?, Some(ports(&lower)?))),
             "proto" => {
-                for value in &lower {
+                for value in BTreeSet::from_iter(&lower) {
                     self.protocols.push((protocol(value)?, None));
                 }
             }
@@ -196,7 +203,7 @@ impl<'a> Parts<'a> {
 
     fn finish(mut self) -> Result<Selector, NoRule> {
         let has_ports = self.ports.iter().any(Option::is_some);
-        let (mut variants, mut error) = (Vec::new(), None);
+        let (mut variants, mut error, mut flows) = (BTreeSet::new(), None, 0);
         // The plain part may need the family and the protocol that other words give, as in `proto=tcp,tcp_flags=+syn`.
         let own = cube(&self.plain.join(",")).ok();
         let has_protocol = own.as_ref().is_some_and(|it| it.value(key::IP_PROTO).is_some());
@@ -209,19 +216,25 @@ impl<'a> Parts<'a> {
         }
         for (prefix, ports) in self.prefixes(own.as_ref()) {
             match self.variant(&prefix, ports) {
-                Ok(variant) => variants.extend(variant),
+                Ok(Some(variant)) if !variants.contains(&variant) => {
+                    flows += variant.lists.iter().map(Vec::len).sum::<usize>();
+                    variants.insert(variant);
+                }
+                Ok(_) => {}
                 Err(why @ (NoRule::Notation(_) | NoRule::NoTransport)) => {
                     error = error.or(Some(why))
                 }
                 Err(why) => return Err(why),
+            }
+            if flows > MAX_RULE_FLOWS {
+                return Err(NoRule::TooManyFlows);
             }
         }
         // An empty set is no mistake: it may get members later.
         if variants.is_empty() && !self.hosts.iter().flatten().any(Vec::is_empty) {
             return Err(error.unwrap_or(NoRule::Contradiction));
         }
-        variants.sort_unstable();
-        variants.dedup();
+        let variants = Vec::from_iter(variants);
         Ok(Selector { variants, ports: self.in_ports, spares_control: self.is_neutral })
     }
 
@@ -324,7 +337,8 @@ fn host(member: Member, side: usize) -> Cube {
 /// Returns the members that some values name, or `None` for any host. Without `sets`, a set stands for any host.
 fn hosts(values: &[String], sets: Option<&Sets>) -> Result<Option<Vec<Member>>, NoRule> {
     let (mut members, mut is_any) = (Vec::new(), false);
-    for value in values {
+    let mut seen = BTreeSet::new();
+    for value in values.iter().filter(|value| seen.insert(*value)) {
         match sets.map(|sets| sets.get(value)) {
             _ if value == "any" => is_any = true,
             _ if !names::is_set_name(value) => members.push(names::member(value)?),

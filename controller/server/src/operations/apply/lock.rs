@@ -2,12 +2,14 @@
 //!
 //! It is a key in the state of applications, written with compare-and-set, so every release of level 3 can store it. The
 //! holder writes it again while it works. A key that stays the same for [`EXPIRY`] belongs to a node that has failed.
+//! From level 5 on, the log refuses the steps of a holder that has lost the lock ([`Fenced`]).
 
 use super::POLL_INTERVAL;
 use crate::operations::Operations;
-use baton_node::cluster::proposal::unavailable;
+use baton_node::cluster::proposal::{Requester, unavailable};
 use baton_pki::utc::unix_ms;
-use migration::ownership::{AppWrite, Command, Op, Refusal};
+use migration::ownership::{AppWrite, Command, Done, Fenced, Level, Op, Refusal};
+use std::error::Error;
 use std::sync::Weak;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -44,7 +46,21 @@ impl<'a> Lock<'a> {
         if self.since.elapsed() < EXPIRY / 4 || self.claim().await? {
             return Ok(());
         }
-        Err(Status::failed_precondition("this node was too slow, and another apply has begun"))
+        Err(Status::failed_precondition(LOST))
+    }
+
+    /// Proposes a step that takes effect only while this lock is held.
+    pub(super) async fn propose(&self, requester: Requester, step: Op) -> Result<Done, Status> {
+        let level = self.operations.node.consensus.read(|state| state.level());
+        // A piece changes nothing before the step that ends its upload.
+        let is_fenced = level >= Level::FIFTH && self.revision > 0 && !matches!(step, Op::Stage(_));
+        let op = if is_fenced { Op::Fenced(Fenced::new(self.revision, &step)) } else { step };
+        self.operations.propose(requester, op).await.map_err(|status| {
+            match status.source().and_then(|source| source.downcast_ref()) {
+                Some(Refusal::AppKeyChanged { .. }) => Status::failed_precondition(LOST),
+                _ => status,
+            }
+        })
     }
 
     /// Gives the lock back. If that fails, it expires.
@@ -56,13 +72,21 @@ impl<'a> Lock<'a> {
     async fn claim(&mut self) -> Result<bool, Status> {
         let token = self.operations.upload_id().to_string();
         match self.write(Some(token.clone())).await? {
-            Ok(()) => Ok(self.read().await? == Some(token)),
+            Ok(()) if self.read().await? == Some(token) => Ok(true),
+            Ok(()) => {
+                // The revision is that of another holder, whose lock this one must not release.
+                self.revision = 0;
+                Ok(false)
+            }
             Err(Refusal::AppKeyChanged { .. }) => Ok(false),
-            // The level is below 3, or the state of applications is full. A file must still be able to empty it.
-            Err(_) => {
+            // Below level 3, the log has no place for a lock.
+            Err(Refusal::NeedsLevel { .. }) => {
                 self.since = Instant::now();
                 Ok(true)
             }
+            Err(refusal) => Err(Status::failed_precondition(format!(
+                "its lock has no room until the upgrade is finished: {refusal}"
+            ))),
         }
     }
 
@@ -89,6 +113,7 @@ impl<'a> Lock<'a> {
     }
 }
 
-const APP: &str = "baton-apply";
-const KEY: &str = "lock";
+const APP: &str = Fenced::APP;
+const KEY: &str = Fenced::KEY;
+const LOST: &str = "this node was too slow, and another apply has begun";
 const EXPIRY: Duration = Duration::from_secs(20);

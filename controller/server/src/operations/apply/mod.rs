@@ -20,6 +20,7 @@ use super::{MAX_DEADLINE_MS, Operations, offload};
 use baton_app::SECTION;
 use baton_node::apps::services;
 use baton_node::cluster::proposal::{Requester, is_audited};
+use baton_node::memory::Reservation;
 use baton_proto::APPLY_FAILURE;
 use baton_proto::admin::{ApplyReply, ApplyRequest};
 use lock::Lock;
@@ -63,9 +64,12 @@ impl Operations {
             let _turn = turn;
             let run = async {
                 let requester = operations.requester(&call)?;
-                let file = offload(move || file::parse(&text))
-                    .await?
-                    .map_err(|why| failure("file", "the file", Status::invalid_argument(why)))?;
+                let parse = move || {
+                    let mut memory = Reservation::default();
+                    file::parse_within(&text, &mut memory).map(|file| (file, memory))
+                };
+                let (file, _memory) =
+                    offload(parse).await?.map_err(|why| failure("file", "the file", why))?;
                 permit(&file)?;
                 let apps = Vec::from_iter(file.apps.iter().flat_map(|it| it.keys().cloned()));
                 let operations = operations.clone();
@@ -166,7 +170,7 @@ impl Job {
                 room.await.map_err(failed(&what))?;
             }
             let is_change = !matches!(op, Op::Stage(_));
-            match self.operations.propose(self.requester.clone(), op).await {
+            match lock.propose(self.requester.clone(), op).await {
                 Ok(_) if is_change && begun.is_none() => *begun = Some(reply.clone()),
                 Ok(_) => {}
                 // A command without an answer may have been committed.

@@ -2,6 +2,7 @@
 //!
 //! That parser keeps the whole document in memory, takes quadratic time for nested brackets, and copies every alias.
 
+use crate::cost;
 use serde::de::{
     self, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
@@ -38,7 +39,8 @@ pub fn check_shape(text: &str) -> Result<(), String> {
         match byte {
             b' ' | b'\t' => {}
             b'\n' | b'\r' => is_in_text = false,
-            b'"' | b'\'' if !is_in_text => at = end_of_quote(bytes, at, byte),
+            // Outside of brackets it may stand in a text of several lines, where nothing closes it.
+            b'"' | b'\'' if !is_in_text => at = end_of_quote(bytes, at, byte, depth == 0),
             b'#' if at == 1 || bytes[at - 2].is_ascii_whitespace() => {
                 at += bytes[at..].iter().take_while(|it| !matches!(it, b'\n' | b'\r')).count();
             }
@@ -80,9 +82,9 @@ pub fn check_shape(text: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the position after the closing `quote`.
-fn end_of_quote(bytes: &[u8], mut at: usize, quote: u8) -> usize {
-    while at < bytes.len() && bytes[at] != quote {
+/// Returns the position after the closing `quote`, or after the line if the quote `ends_with_line`.
+fn end_of_quote(bytes: &[u8], mut at: usize, quote: u8, ends_with_line: bool) -> usize {
+    while at < bytes.len() && bytes[at] != quote && !(ends_with_line && bytes[at] == b'\n') {
         at += if quote == b'"' && bytes[at] == b'\\' { 2 } else { 1 };
     }
     bytes.len().min(at + 1)
@@ -90,11 +92,21 @@ fn end_of_quote(bytes: &[u8], mut at: usize, quote: u8) -> usize {
 
 /// Refuses a document that exceeds the limits once its aliases are replaced.
 pub fn check_aliases(text: &str) -> Result<(), String> {
-    if !(text.contains('&') && text.contains('*')) {
-        return Ok(());
+    alias_cost(text).map(drop)
+}
+
+/// Does the same, and returns the memory that the document then takes; 0 if it has no aliases.
+pub(super) fn alias_cost(text: &str) -> Result<usize, String> {
+    // The parser copies the directive's prefix into every tag.
+    if text.lines().any(|line| line.trim_start_matches('\u{feff}').starts_with("%TAG")) {
+        return Err("it has the directive %TAG, which no section uses; remove it".to_owned());
     }
-    let size = Size::default().deserialize(serde_norway::Deserializer::from_str(text));
-    size.map_err(|error| error.to_string())
+    let mut size = Size::default();
+    if text.contains('&') && text.contains('*') {
+        size.deserialize(serde_norway::Deserializer::from_str(text))
+            .map_err(|error| error.to_string())?;
+    }
+    Ok(size.values * cost::YAML_VALUE + size.bytes * cost::BYTE)
 }
 
 /// The size of a document so far.
@@ -178,7 +190,7 @@ mod tests {
             let error = check_shape(&format!("switches: {}", open.repeat(200_000))).unwrap_err();
             assert!(error.contains("32 levels of nesting"), "{open}: {error}");
         }
-        for start in ["", "\u{feff}", "--- ", "a: &b ", "- !c "] {
+        for start in ["", "\u{feff}", "--- ", "a: &b ", "- !c ", "a: |\n \"\nb: "] {
             assert!(check_shape(&format!("{start}{}", "[".repeat(99))).is_err(), "{start}");
         }
         for (start, item) in [("[", "0,"), ("", "- ")] {

@@ -31,7 +31,9 @@ mod tests;
 pub use rule_flows::rules_among;
 
 use super::read_connection;
+use crate::cost;
 use baton_node::config;
+use baton_node::memory::Reservation;
 use baton_proto::admin::{
     Bond, ConnectionChange, Gateway, Placement, Policy, RuleList, StaticRoute,
 };
@@ -47,6 +49,7 @@ use serde::de::{self, Deserializer, MapAccess, Visitor};
 use serde_norway::Mapping;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
+use tonic::Status;
 
 /// A file, read and checked.
 #[derive(Debug, PartialEq)]
@@ -226,13 +229,26 @@ fn present<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
     Option::<T>::deserialize(section).map(|it| Some(it.unwrap_or_default()))
 }
 
-pub(crate) fn parse(text: &str) -> Result<File, String> {
-    limits::check_shape(text)?;
+/// Reads a file. Each step first reserves its `memory`, which must last as long as the file and its plan.
+pub(crate) fn parse_within(text: &str, memory: &mut Reservation) -> Result<File, Status> {
+    limits::check_length(text.len()).map_err(Status::invalid_argument)?;
+    memory.grow_to(text.len() * cost::BYTE)?;
+    limits::check_shape(text).map_err(Status::invalid_argument)?;
+    memory.grow_to(cost::of_yaml(text.as_bytes()))?;
     let text = &json::as_yaml(text).unwrap_or_else(|| {
         let text = config::text::tidy(text);
         json::as_yaml(&text).unwrap_or(text)
     });
-    limits::check_aliases(text)?;
+    memory.grow_to(limits::alias_cost(text).map_err(Status::invalid_argument)?)?;
+    read(text).map_err(Status::invalid_argument)
+}
+
+#[cfg(test)]
+pub(crate) fn parse(text: &str) -> Result<File, String> {
+    parse_within(text, &mut Reservation::default()).map_err(|status| status.message().to_owned())
+}
+
+fn read(text: &str) -> Result<File, String> {
     let written: RawFile = serde_norway::from_str(text).map_err(|error| error.to_string())?;
     let (mut policy, replaces) = policy(&written)?;
     let switches = written.switches.0;

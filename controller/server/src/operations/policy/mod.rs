@@ -11,10 +11,13 @@ pub(super) use wire::read_change;
 use super::declared::BySwitch;
 use super::request::Attributed;
 use super::{Operations, offload};
+use crate::cost;
 use baton_node::cluster::proposal::refused;
 use baton_node::config::Named;
+use baton_node::memory::Reservation;
 use baton_proto::admin as proto;
 use migration::ownership::{Done, Level, Op, Refusal};
+use network::rules::RuleList;
 use network::{NoPolicy, Policy, PolicyChange};
 use openflow::Dpid;
 use std::collections::BTreeSet;
@@ -104,9 +107,17 @@ impl Operations {
         declared: &BySwitch,
         reason: &str,
     ) -> Result<(Vec<Op>, proto::SetPolicyReply), Status> {
+        let change = &with_first_empty_lists(change.clone(), before);
         let listed = change.lists.iter().flat_map(|(switches, _)| switches).copied().collect();
         let after = Arc::new(before.after(change.clone()));
-        after.check().map_err(|why| match why {
+        let (mut memory, mut flows, mut room) = (Reservation::default(), 0, Ok(()));
+        let checked = after.check_within(&mut |more| {
+            flows += more;
+            room = memory.grow_to(flows * cost::RULE_FLOW);
+            room.is_ok()
+        });
+        room?;
+        checked.map_err(|why| match why {
             NoPolicy::RoutingNeedsSwitched | NoPolicy::BondsNeedSwitched => {
                 Status::failed_precondition(why.to_string())
             }
@@ -129,6 +140,20 @@ impl Operations {
         summary.extend((!more.is_empty()).then(|| format!(" and {} more", more.len())));
         Ok((Op::set_policy(change, self.upload_id(), revision, summary, reason.to_owned()), reply))
     }
+}
+
+/// Makes the log record that a switch is to have no rules, which lifts those of another cluster.
+///
+/// The log keeps an empty list only for a switch that has had rules, so the same change first gives it some.
+fn with_first_empty_lists(mut change: PolicyChange, before: &Policy) -> PolicyChange {
+    let emptied =
+        change.lists.iter().filter(|(_, list)| list.is_empty()).flat_map(|(switches, _)| switches);
+    let first =
+        BTreeSet::from_iter(emptied.copied().filter(|dpid| before.list_of(*dpid).is_none()));
+    if !first.is_empty() {
+        change.lists.insert(0, (first, RuleList { rules: Vec::new(), denies_by_default: true }));
+    }
+    change
 }
 
 /// Names the parts that differ. Only the switches in `listed` may have another list.
